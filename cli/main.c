@@ -88,11 +88,11 @@ static enum exit_code report_surplus(const struct cli *cli, const char *word)
         uint32_t character = character_read(&reader);
 
         if (character_is_typographic(character)) {
-            return report_usage(cli, "%s is one argument too many, and has %s: type it anew", word,
+            return report_usage(cli, "%s is one argument too many, and has %s: type it again", word,
                                 character_name(character).text);
         }
     }
-    return report_usage(cli, "%s is one argument too many (what has spaces in it needs quotes)",
+    return report_usage(cli, "%s is one argument too many (an argument with spaces needs quotes)",
                         word);
 }
 

@@ -147,9 +147,9 @@ static enum exit_code copy_download(const struct cli *cli, const struct export_c
     enum status status;
 
     if (!source->store->objects) {
-        return report(cli, EXIT_FAILED, "the operator has to name the same one on all members",
-                      "cannot %s: the leader has changed, and the last one named no image store",
-                      what);
+        return report(
+            cli, EXIT_FAILED, "ask the operator to configure the same image store on all members",
+            "cannot %s: the leader has changed, and the last one named no image store", what);
     }
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         if (image_work_scratch(work, &sealing->store_fds[i]) != STATUS_OK) {
@@ -188,9 +188,9 @@ static enum exit_code copy_open(const struct cli *cli, const struct export_copy 
         sealing->store_fds[i] = file_open_regular(path);
         if (sealing->store_fds[i] < 0) {
             return report(cli, errno == EACCES ? EXIT_DENIED : EXIT_NOT_FOUND,
-                          "mount the nodes' folder for exports here, and name it with --from if "
-                          "its path is another; the operator knows how",
-                          "cannot open the files that the node has put into %s: %s: %s",
+                          "mount the nodes' export directory on this machine, and pass --from if "
+                          "its path differs here; ask the operator how",
+                          "cannot open the files that the node exported to %s: %s: %s",
                           copy->folder, path, strerror(errno));
         }
     }
@@ -281,11 +281,11 @@ static enum exit_code report_failure(const struct cli *cli, const struct image_w
     if (status != STATUS_REFUSED) {
         return report_status(cli, what, status);
     }
-    return report_refusal_with(
-        cli, what, &sealing->refusal,
-        exit_code_of(sealing->refusal.code) == EXIT_UNTRUSTED
-            ? "those are the exported files, or the snapshot's: try again, then ask the operator"
-            : "");
+    return report_refusal_with(cli, what, &sealing->refusal,
+                               exit_code_of(sealing->refusal.code) == EXIT_UNTRUSTED
+                                   ? "this concerns the exported files or the snapshot's files: "
+                                     "try again, then ask the operator"
+                                   : "");
 }
 
 /* Where the manifest is to name its file. */

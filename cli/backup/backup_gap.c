@@ -22,7 +22,7 @@ void backup_gap_warn(const struct cli *cli, const char *name, const char *why)
 {
     const struct cli telling = loud(cli);
 
-    note(&telling, "warning: the second disk %s is NOT in the backup: %s", name, why);
+    note(&telling, "warning: the data disk %s is NOT in the backup: %s", name, why);
 }
 
 struct value *backup_gap_value(const Tccp__VmStatus *vm, const struct image_work *work)
@@ -65,7 +65,7 @@ enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
     }
     status = names_seal(work, names.text, &box);
     return status == STATUS_OK ? image_work_store(cli, work, file_name, bytes_view(&box))
-                               : report_status(cli, "seal the names of the second disks", status);
+                               : report_status(cli, "seal the names of the data disks", status);
 }
 
 static bool names_open(const struct image_folder *backup, struct view image_key, struct view box,
@@ -96,10 +96,11 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
     }
     CLI_TRY(file_load(cli, path, sizeof names + VM_BOX_OVERHEAD, &box));
     if (!names_open(backup, image_key, bytes_view(&box), &names)) {
-        return report(cli, EXIT_UNTRUSTED,
-                      "it only names second disks that the backup lacks: remove it to go on",
-                      "cannot trust the backup: %s was changed", path);
+        return report(
+            cli, EXIT_UNTRUSTED,
+            "the file only lists the data disks that the backup lacks: remove it to continue",
+            "cannot trust the backup: %s was changed", path);
     }
-    note(&telling, "warning: the backup lacks the second disks that its VM had: %s", names.text);
+    note(&telling, "warning: the backup lacks these data disks of its VM: %s", names.text);
     return EXIT_DONE;
 }

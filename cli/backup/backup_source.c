@@ -60,7 +60,7 @@ static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingD
     TRY(disk_key_open(vm, owned, &key, ret_refusal));
     if (strcmp(key.name, source->disk.name) != 0 ||
         !view_equal(digest_view(&key.id), protobuf_view(source->disk.status->id))) {
-        return refuse(ret_refusal, REFUSAL_PROOF, "that is the deed of another disk");
+        return refuse(ret_refusal, REFUSAL_PROOF, "the key grant belongs to another disk");
     }
     source->id = key.id;
     source->key = TAKE(key.key);
@@ -116,7 +116,7 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
             continue;
         }
         if (option_is_set(cli, "ephemeral")) {
-            backup_gap_warn(cli, disk.name, "a copy that is --ephemeral has none");
+            backup_gap_warn(cli, disk.name, "an --ephemeral copy cannot have data disks");
         } else if (snapshot && !snapshot_find(disk.status, snapshot)) {
             backup_gap_warn(cli, disk.name, "it has no snapshot of that name");
         } else {
@@ -128,10 +128,12 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
 
 /* --- what they began as --- */
 
-enum { WHOSE_SIZE = sizeof "the backup that the disk  began as" + SECOND_DISK_NAME_LENGTH_MAX };
+enum {
+    WHOSE_SIZE = sizeof "the backup that the disk  was created from" + SECOND_DISK_NAME_LENGTH_MAX
+};
 
 static const char image_words[] = "the VM's image";
-static const char image_hint[] = "--image names a folder that has the files of the VM's image";
+static const char image_hint[] = "use --image to name a directory with the files of the VM's image";
 
 /* Where blobs lie: in a directory of this machine, or else in one of the image store. */
 struct blob_place {
@@ -278,7 +280,7 @@ static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_v
         store_client_directory(first->store, vm->request.image_location)};
 
     if (!place.folder && !place.directory) {
-        return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image lies on a server: %s",
+        return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image is stored on a server: %s",
                       vm->request.image_location);
     }
     note(cli, "verifying the image of %s ...", vm->name);
@@ -297,7 +299,8 @@ static enum exit_code origin_fetch(const struct cli *cli, const struct image_wor
     const char *directory = store_client_directory(source->store, source->origin.location);
     char whose[WHOSE_SIZE], path[IMAGE_PATH_SIZE];
 
-    (void)snprintf(whose, sizeof whose, "the backup that the disk %s began as", source->disk.name);
+    (void)snprintf(whose, sizeof whose, "the backup that the disk %s was created from",
+                   source->disk.name);
     if (named) {
         if (path_in(cli, named, hex_digest(&source->origin.blob.digest).text, path) != EXIT_DONE) {
             return EXIT_USAGE;
@@ -305,7 +308,7 @@ static enum exit_code origin_fetch(const struct cli *cli, const struct image_wor
         folder = (!folder && !directory) || file_exists(path) ? named : folder;
     }
     if (!folder && !directory) {
-        return report(cli, EXIT_NOT_FOUND, image_hint, "%s lies on a server: %s", whose,
+        return report(cli, EXIT_NOT_FOUND, image_hint, "%s is stored on a server: %s", whose,
                       source->origin.location);
     }
     note(cli, "verifying %s ...", whose);

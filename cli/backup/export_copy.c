@@ -51,7 +51,7 @@ static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *
         const char *name = disk->status->snapshots[i]->name;
 
         if (is_of_an_export(name)) {
-            note(cli, "deleting the snapshot %s, which another export has left", name);
+            note(cli, "deleting the snapshot %s, which another export has left behind", name);
             CLI_TRY(snapshot_drop(session, disk, name));
         }
     }
@@ -143,15 +143,15 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
     if (code == REFUSAL_DISK_UNREACHABLE) {
         return report_refusal(cli, what, session_refusal_said(session));
     }
-    return report_refusal_with(
-        cli, "take a snapshot for the export", session_refusal_said(session),
-        "--snapshot exports one that the VM has, and takes none: `tccpctl vm snapshot list` shows "
-        "them");
+    return report_refusal_with(cli, "take a snapshot for the export", session_refusal_said(session),
+                               "use --snapshot to export an existing snapshot instead: `tccpctl vm "
+                               "snapshot list` shows them");
 }
 
 static enum exit_code report_deleted(const struct cli *cli, const struct export_copies *copies)
 {
-    return report(cli, EXIT_FAILED, "a later export of the VM does that to an earlier one",
+    return report(cli, EXIT_FAILED,
+                  "a later export of the same VM deletes the snapshot of an earlier export",
                   "cannot %s: its snapshot %s was deleted meanwhile", what, copies->snapshot);
 }
 
@@ -182,7 +182,7 @@ static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__
         (void)snprintf(copies->why_first_alone, sizeof copies->why_first_alone, "%s",
                        snapshot->detail);
     } else if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
-        return report(awaiting->cli, EXIT_FAILED, "the disk is not harmed",
+        return report(awaiting->cli, EXIT_FAILED, "the disk is not damaged",
                       "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
                       *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
     }
@@ -255,12 +255,12 @@ static enum exit_code snapshots_take(struct cli *cli, struct cli_session *sessio
         if (awaiting.generation == awaiting.first_generation) {
             return EXIT_DONE;
         }
-        note(cli, "the VM or its agent was stopped or started meanwhile: the snapshots may not be "
-                  "of one instant");
+        note(cli, "the VM or its agent was stopped or started meanwhile, so the snapshots may not "
+                  "be from the same instant");
     }
-    return report(cli, EXIT_FAILED, "try again when it runs or is stopped",
-                  "cannot %s: %d times its snapshots were not of one instant", what,
-                  ATTEMPT_COUNT_MAX);
+    return report(cli, EXIT_FAILED, "try again when the VM is running or stopped",
+                  "cannot %s: in %d attempts, its snapshots were not taken at the same instant",
+                  what, ATTEMPT_COUNT_MAX);
 }
 
 static enum exit_code snapshots_find(struct cli *cli, struct cli_session *session, const char *name,
@@ -358,11 +358,11 @@ enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
     struct copy_sight sight = {.waits_for = ""};
     enum exit_code exit_code;
 
-    note(cli, "waiting until its node has handed out the files ...");
+    note(cli, "waiting until the node has exported the files ...");
     session_restart_timeout(session);
     vm_wait_patiently(cli, session);
     session_heed_interruptions(session, true);
-    session_set_waiting(session, "the node has not handed out the files in time",
+    session_set_waiting(session, "the node did not export the files in time",
                         "try again, with a longer --timeout");
     session_keep_refusals(session, true);
     copy->is_asked_for = true;
@@ -399,12 +399,12 @@ void export_copies_end(const struct cli *cli, struct cli_session *session,
         is_told = files_release(session, &copies->at[i]);
     }
     if (!is_told) {
-        note(cli, "warning: the exported files may stay in the node's folder for a day");
+        note(cli, "warning: the exported files may stay in the node's export directory for a day");
     }
     if (copies->owns_snapshots && (!is_told || snapshots_drop(session, copies) != EXIT_DONE)) {
         note(cli,
-             "warning: the snapshot %s may be left: the next export deletes it, or `tccpctl vm "
-             "snapshot delete`",
+             "warning: the snapshot %s may be left behind; the next export deletes it, or use "
+             "`tccpctl vm snapshot delete`",
              copies->snapshot);
     }
     session_keep_refusals(session, false);

@@ -167,7 +167,7 @@ static enum exit_code vm_export(struct cli *cli)
     const char *folder = argument_at(cli, 1);
 
     if (!*folder) {
-        return report_usage(cli, "DIR is empty: is a variable of the shell not set?");
+        return report_usage(cli, "DIR is empty: is a shell variable unset?");
     }
     CLI_TRY(backup_open(cli, &backup));
     CLI_TRY(backup_make(cli, &backup, folder));
@@ -220,8 +220,8 @@ static enum exit_code vm_copy(struct cli *cli)
                                                              : backup.vm.status->disk_size));
     CLI_TRY(backup_make(cli, &backup, folder));
     note(cli,
-         "%s is the image of %s, and has to stay; should the launch fail, `tccpctl vm import` "
-         "goes on from there",
+         "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can continue "
+         "from it",
          folder, name);
     cli->arguments[0] = folder;
     leave_out_forget(cli);

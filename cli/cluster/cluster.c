@@ -58,8 +58,7 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
     note(cli, "Now the key holders run `tccpctl ete endorse %s%s --manifest SIGNED --key KEY`.",
          out, made->challenge.len ? " --challenge CHALLENGE" : "");
     if (next) {
-        note(cli, "Then `tccpctl %s --endorsement %s.endorsement` brings it into force.", next,
-             out);
+        note(cli, "Then `tccpctl %s --endorsement %s.endorsement` puts it into effect.", next, out);
     } else {
         note(
             cli,
@@ -82,7 +81,7 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
                      ADMIN_REQUEST(bootstrap_begin, &begin), &response));
     if (protobuf_pack(&response->endorsement_request->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) !=
         STATUS_OK) {
-        return report_status(cli, "keep the request", STATUS_TOO_LARGE);
+        return report_status(cli, "save the request", STATUS_TOO_LARGE);
     }
     return request_store(cli, response->endorsement_request, bytes_view(&bytes),
                          "cluster bootstrap");
@@ -117,7 +116,8 @@ static enum exit_code request_try(const struct cli *cli, const Tccp__Endorsement
         *ret_is_endorsed = bundle->endorsed;
         return EXIT_DONE;
     }
-    note(cli, "The key holders would refuse what %s shows. Ask another member: --addr ADDRESS.",
+    note(cli,
+         "The key holders would refuse the evidence of %s. Ask another member with --addr ADDRESS.",
          made->member);
     return report_either(cli, "use this member's request", status, &refusal);
 }
@@ -141,11 +141,11 @@ static enum exit_code cluster_request(struct cli *cli)
         return report(cli, EXIT_FAILED,
                       "ask an upgraded member (--addr), or agree with the key holders to leave out "
                       "--challenge",
-                      "member %s is of an earlier release, which answers no challenge",
+                      "member %s runs an earlier release, which does not support challenges",
                       made->member);
     }
     if (protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
-        return report_status(cli, "keep the request", STATUS_TOO_LARGE);
+        return report_status(cli, "save the request", STATUS_TOO_LARGE);
     }
     CLI_TRY(request_try(cli, made, bytes_view(&bytes), &is_endorsed));
     return request_store(cli, made, bytes_view(&bytes), is_endorsed ? "perimeter apply" : NULL);
@@ -189,9 +189,10 @@ static enum exit_code running_wait(const struct cli *cli)
         }
         (void)nanosleep(&pause, NULL);
     }
-    return is_running ? EXIT_DONE
-                      : report(cli, EXIT_TIMED_OUT, "`tccpctl cluster status` shows what it does",
-                               "the cluster does not run yet after %u s", cli->timeout_s);
+    return is_running
+               ? EXIT_DONE
+               : report(cli, EXIT_TIMED_OUT, "`tccpctl cluster status` shows the member's progress",
+                        "the cluster is still not running after %u s", cli->timeout_s);
 }
 
 static enum exit_code bootstrap_complete(const struct cli *cli, const char *path)
@@ -423,8 +424,9 @@ static void references_look(const struct cli *cli, struct report_lists *lists)
 
     if (cli_session_open(cli, false, &session) != EXIT_DONE ||
         policy_store_list(session, &response) != EXIT_DONE) {
-        (void)snprintf(problem.text, sizeof problem.text,
-                       "the reference sets could not be read: whether some end soon is not known");
+        (void)snprintf(
+            problem.text, sizeof problem.text,
+            "the reference sets could not be read, so it is not known whether any expire soon");
         problem_add(lists, &problem);
         return;
     }

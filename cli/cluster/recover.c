@@ -66,7 +66,7 @@ static enum exit_code request_get(const struct cli *cli, const char *out)
     CLI_TRY(file_store_message(cli, out, &tccp__recovery_request__descriptor, bytes_view(&bytes)));
     note(cli,
          "Now the key holders run `tccpctl ete recover %s --manifest SIGNED --key KEY`,\nand then "
-         "`tccpctl cluster recover --order %s.order` has this member go on.",
+         "`tccpctl cluster recover --order %s.order` completes the recovery.",
          out, out);
     value_set_string(object, "file", out);
     return recovery_show(cli, object, &draft);
@@ -80,13 +80,13 @@ static enum exit_code order_confirm(const struct cli *cli, const struct recovery
 
     time_print(order->state_time_s, state_time);
     note(cli,
-         "Member %s was appraised. Its state is that of %s: what was decided later is lost.\n"
-         "A node that was revoked since is trusted again, unless version %" PRIu64
-         " of the manifest leaves it out.\n"
-         "Sign only when you know that the other members are off: else there are two coordinators.",
+         "Member %s was appraised. Its state is that of %s, and all later changes are lost.\nA "
+         "node that was revoked since then is trusted again, unless version %" PRIu64
+         " of the manifest omits it.\nSign only if you know that the other members are off. "
+         "Otherwise there will be two coordinators.",
          order->member, state_time, order->manifest_version);
-    (void)snprintf(question, sizeof question, "Let %s go on alone, in era %" PRIu64, order->member,
-                   order->era);
+    (void)snprintf(question, sizeof question, "Let %s continue alone, in era %" PRIu64,
+                   order->member, order->era);
     return confirm(cli, question);
 }
 
@@ -156,8 +156,8 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
     enum exit_code exit_code = EXIT_DONE;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    session_set_waiting(session, "the member has taken the order, and does not lead yet",
-                        "`journalctl -u tcd` shows what it does");
+    session_set_waiting(session, "the member has accepted the order, but is not the leader yet",
+                        "`journalctl -u tcd` shows its progress");
     while (exit_code == EXIT_DONE || exit_code == EXIT_NOT_READY) {
         Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -188,7 +188,7 @@ static enum exit_code order_bring(const struct cli *cli, const char *path)
     CLI_TRY(
         ask_once(cli, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document), &response));
     CLI_TRY(era_wait(cli, &order));
-    note(cli, "The coordinator goes on. `tccpctl status` says what is left to do.");
+    note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.");
     return recovery_show(cli, object, &order);
 }
 
@@ -197,7 +197,8 @@ enum exit_code cluster_recover(struct cli *cli)
     const char *order = option_value(cli, "order"), *out = option_value(cli, "out");
 
     if (order && out) {
-        return report_usage(cli, "--out is for the request, --order brings the answer to it");
+        return report_usage(cli, "--out and --order exclude each other: --out writes the request, "
+                                 "and --order applies the answer");
     }
     return order ? order_bring(cli, order) : request_get(cli, out ? out : "recovery-request");
 }

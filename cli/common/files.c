@@ -174,7 +174,7 @@ static enum exit_code write_file(const struct cli *cli, const char *path, mode_t
 
     if (may_exist && stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
         return report(cli, EXIT_FAILED, "name a file",
-                      "cannot write %s: it is a folder, a device or a pipe", path);
+                      "cannot write %s: it is a directory, a device or a pipe", path);
     }
     return write_atomically(path, mode, content, may_exist) ? EXIT_DONE
                                                             : report_errno(cli, "write", path);
@@ -231,8 +231,9 @@ enum exit_code file_rewrite(const struct cli *cli, const char *path, struct view
 
 enum exit_code folder_make(const struct cli *cli, const char *path)
 {
-    return mkdir(path, 0700) == 0 || errno == EEXIST ? EXIT_DONE
-                                                     : report_errno(cli, "make the folder", path);
+    return mkdir(path, 0700) == 0 || errno == EEXIST
+               ? EXIT_DONE
+               : report_errno(cli, "create the directory", path);
 }
 
 void folders_make(const char *path)

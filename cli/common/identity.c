@@ -37,9 +37,9 @@ enum exit_code identity_load(const struct cli *cli, bool bare, struct identity *
 
     if (!path) {
         return report(cli, EXIT_USAGE,
-                      "give --identity, set TCCP_IDENTITY, or write it into the context; `tccpctl "
-                      "user new` makes one",
-                      "no identity is given: the file of your private key");
+                      "pass --identity, set TCCP_IDENTITY, or set it in the context; `tccpctl user "
+                      "new` creates a key",
+                      "no identity is given: tccpctl needs the file with your private key");
     }
     (void)snprintf(ret_identity->path, sizeof ret_identity->path, "%s", path);
     CLI_TRY(certificate_path(cli, ret_identity, certificate));

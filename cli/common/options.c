@@ -83,7 +83,7 @@ static enum exit_code value_check(const struct cli *cli, const char *what, const
         return typed_check(cli, what, TYPED_LINE, value);
     }
     if ((strcmp(takes, "FILE") == 0 || strcmp(takes, "DIR") == 0) && !*value) {
-        return report_usage(cli, "%s is empty: is a variable of the shell not set?", what);
+        return report_usage(cli, "%s is empty: is a shell variable unset?", what);
     }
     return EXIT_DONE;
 }
@@ -96,7 +96,8 @@ enum exit_code command_line_check(const struct cli *cli)
 
     if (cli->argument_count == 1) {
         if (strcmp(takes, "NAME") == 0 && !typed_is_valid(TYPED_NAME, cli->arguments[0], &fault)) {
-            return report_usage(cli, "%.80s is no name: %s", cli->arguments[0], fault.text);
+            return report_usage(cli, "%.80s is not a valid name: %s", cli->arguments[0],
+                                fault.text);
         }
         CLI_TRY(value_check(cli, takes, takes, cli->arguments[0]));
     }

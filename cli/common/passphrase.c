@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #define PRIVATE_HINT                                                                               \
-    "`tccpctl user new` makes one; `openssl pkcs8 -topk8 -scrypt` converts one of OpenSSL; keys "  \
-    "of SSH do not serve"
-#define PUBLIC_HINT "`tccpctl user new` writes one as NAME.key.pub; keys of SSH do not serve"
+    "`tccpctl user new` creates one; `openssl pkcs8 -topk8 -scrypt` converts an OpenSSL key; SSH " \
+    "keys cannot be used"
+#define PUBLIC_HINT "`tccpctl user new` writes one as NAME.key.pub; SSH keys cannot be used"
 
 /* The first line, without its end. */
 static struct view line_of(const struct secret *text)
@@ -33,12 +33,12 @@ static enum exit_code first_line(const struct cli *cli, const struct secret *tex
     size_t size = line_of(text).size;
 
     if (size == 0 || size > PASSPHRASE_SIZE_MAX) {
-        return report(cli, EXIT_FAILED, "of a file, line 1 is taken",
+        return report(cli, EXIT_FAILED, "the passphrase is the first line of the file",
                       "the passphrase is empty, or longer than %d bytes", PASSPHRASE_SIZE_MAX);
     }
     return secret_copy((struct view){text->data, size}, ret_line) == STATUS_OK
                ? EXIT_DONE
-               : report_status(cli, "keep a passphrase", STATUS_NO_MEMORY);
+               : report_status(cli, "store a passphrase", STATUS_NO_MEMORY);
 }
 
 static enum exit_code ask(const struct cli *cli, const char *prompt, struct secret *ret_passphrase)
@@ -58,7 +58,7 @@ static enum exit_code ask(const struct cli *cli, const char *prompt, struct secr
     }
     if (secret_new(PASSPHRASE_SIZE_MAX + 1, &line) != STATUS_OK) {
         (void)close(terminal);
-        return report_status(cli, "keep a passphrase", STATUS_NO_MEMORY);
+        return report_status(cli, "store a passphrase", STATUS_NO_MEMORY);
     }
     silent = usual;
     silent.c_lflag &= ~(tcflag_t)ECHO;
@@ -102,7 +102,7 @@ static enum exit_code of_file(const struct cli *cli, const char *path,
 
 static enum exit_code report_no_key(const struct cli *cli, const char *path)
 {
-    return report(cli, EXIT_FAILED, PRIVATE_HINT, "%s is no private key of P-256 or Ed25519", path);
+    return report(cli, EXIT_FAILED, PRIVATE_HINT, "%s is not a P-256 or Ed25519 private key", path);
 }
 
 /* The setting is for the identity alone: a key holder's or another user's key is asked for. */
@@ -134,7 +134,8 @@ static enum exit_code command_read(const struct cli *cli, const char *command,
     }
     if (pclose(output) != 0 || size == 0 ||
         secret_copy((struct view){content.data, size}, ret_content) != STATUS_OK) {
-        return report(cli, EXIT_DENIED, "run it by hand: its first line has to be the passphrase",
+        return report(cli, EXIT_DENIED,
+                      "run it by hand: the first line of its output must be the passphrase",
                       "the passphrase-command failed or printed nothing");
     }
     return EXIT_DONE;
@@ -163,11 +164,11 @@ static enum exit_code key_decrypt(const struct cli *cli, const char *path, struc
         }
     }
     if (status == STATUS_DENIED) {
-        return report(
-            cli, EXIT_DENIED,
-            file ? "it is all of line 1 of --passphrase-file, with any spaces, tabs and quotes"
-                 : "",
-            "the passphrase of %s is wrong", path);
+        return report(cli, EXIT_DENIED,
+                      file ? "the passphrase is the whole first line of --passphrase-file, "
+                             "including any spaces, tabs and quotes"
+                           : "",
+                      "the passphrase of %s is wrong", path);
     }
     return status == STATUS_OK ? EXIT_DONE : report_no_key(cli, path);
 }
@@ -195,12 +196,12 @@ static enum exit_code block_load(const struct cli *cli, const char *path, const 
     CLI_TRY(file_load_secret(cli, path, &saved));
     if (plain_text_decode_secret(secret_view(&saved), ret_text, &error) != STATUS_OK ||
         pem_block_parse(secret_view(ret_text), &at, ret_block, &error) != STATUS_OK) {
-        return report(cli, EXIT_FAILED, hint, "%s is no %s: line %u: %s", path, wanted, error.line,
-                      error.message);
+        return report(cli, EXIT_FAILED, hint, "%s is not a %s: line %u: %s", path, wanted,
+                      error.line, error.message);
     }
     return pem_block_parse(secret_view(ret_text), &at, &second, &error) == STATUS_NOT_FOUND
                ? EXIT_DONE
-               : report(cli, EXIT_FAILED, hint, "%s is no %s: it has more than one line BEGIN",
+               : report(cli, EXIT_FAILED, hint, "%s is not a %s: it has more than one BEGIN line",
                         path, wanted);
 }
 
@@ -214,7 +215,7 @@ enum exit_code key_load(const struct cli *cli, const char *path, struct private_
     CLI_TRY(block_load(cli, path, "private key", PRIVATE_HINT, &text, &block));
     if (public_key_of_block(&block, &public_half)) {
         return report(cli, EXIT_FAILED, "give the file without .pub",
-                      "%s is no private key: it is the public half of one", path);
+                      "%s is not a private key: it is a public key", path);
     }
     status = pem_block_print(&block, &pem);
     if (status == STATUS_OK) {
@@ -297,9 +298,9 @@ enum exit_code public_key_load(const struct cli *cli, const char *path, struct p
     if (strstr(block.label, "PRIVATE KEY")) {
         return report(cli, EXIT_FAILED,
                       "give the file that ends with .pub; if the private key has left its owner, "
-                      "have a new one made",
-                      "%s is no public key: it is a private key", path);
+                      "the owner should create a new one",
+                      "%s is not a public key: it is a private key", path);
     }
     return report(cli, EXIT_FAILED, PUBLIC_HINT,
-                  "%s is no public key: base64 of a P-256 or Ed25519 key", path);
+                  "%s is not a public key: a P-256 or Ed25519 key in base64 is expected", path);
 }

@@ -18,7 +18,7 @@ static enum exit_code path_of(const struct cli *cli, const struct digest *perime
     (void)strcat(name, ".seen");
     if (!path_of_state(name, PATH_MAX, ret_path)) {
         return report(cli, EXIT_FAILED, "set HOME or XDG_STATE_HOME",
-                      "there is no folder to remember what was seen of the perimeter");
+                      "there is no directory in which to record the perimeter's latest version");
     }
     return EXIT_DONE;
 }

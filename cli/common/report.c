@@ -88,9 +88,10 @@ enum exit_code report_refusal(const struct cli *cli, const char *what,
     bool is_member = wire_cause_of(refusal) == WIRE_CAUSE_MEMBER_REPLACED;
 
     return report_refusal_with(cli, what, refusal,
-                               is_member ? "write `replaces =` and the `ak` that it had into the "
-                                           "member's section, where the signers see it"
-                                         : refusal_hint(refusal->code));
+                               is_member
+                                   ? "add `replaces =` with the previous `ak` to the member's "
+                                     "section, so that the signers see the replacement"
+                                   : refusal_hint(refusal->code));
 }
 
 enum exit_code report_refusal_with(const struct cli *cli, const char *what,
@@ -151,11 +152,11 @@ enum exit_code report_errno(const struct cli *cli, const char *verb, const char 
         return report_about(cli, verb, path, STATUS_REFUSED, &refusal);
     }
     if (error == EEXIST) {
-        hint = "nothing is written over: name another file, or remove this one";
+        hint = "tccpctl does not overwrite it: name another file, or remove this one";
     } else if (error == ENOENT && path[0] == '~') {
-        hint = "no shell has put the home folder in the place of '~' here: write the whole path";
+        hint = "the shell has not expanded '~' here: write the full path";
     } else if (error == ENOENT && strchr(path, '\r')) {
-        hint = "the path has a carriage return in it: does a script have the line ends of Windows?";
+        hint = "the path contains a carriage return: does a script have Windows line endings?";
     }
     return report(cli, exit_code, hint, "cannot %s %s: %s", verb, path, strerror(error));
 }
@@ -204,7 +205,8 @@ enum exit_code confirm(const struct cli *cli, const char *question)
         return EXIT_DONE;
     }
     if (!isatty(STDIN_FILENO)) {
-        return report_usage(cli, "%s? Nobody can be asked here: say --yes", question);
+        return report_usage(cli, "%s? There is no terminal to confirm this on: pass --yes",
+                            question);
     }
     (void)fprintf(stderr, "%s? [y/N] ", question);
     if (!fgets(answer, sizeof answer, stdin) ||

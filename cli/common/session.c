@@ -130,7 +130,8 @@ static enum status member_check(struct cli_session *session, const struct view *
 
     if (count != 2) {
         return refuse(ret_refusal, REFUSAL_CERTIFICATE_CHAIN,
-                      "%zu certificates are shown; a member's and its CA's are expected", count);
+                      "the peer sent %zu certificates, but a member's and its CA's are expected",
+                      count);
     }
     session->expectation.now_s = now_s();
     TRY(cluster_trust_check(chain[1], &session->expectation, &session->trust, ret_refusal));
@@ -263,11 +264,11 @@ static void answer_failure(struct cli_session *session, const Tccp__Failure *fai
     } else if (is_reason(failure, "not-leader") || is_reason(failure, "no-quorum")) {
         finish(session,
                report(session->cli, EXIT_NOT_READY, "give --addr with the members' addresses",
-                      "this member does not lead%s%s", *failure->leader_address ? "; ask " : "",
+                      "this member is not the leader%s%s", *failure->leader_address ? "; ask " : "",
                       failure->leader_address));
     } else {
         finish(session,
-               report(session->cli, EXIT_FAILED, "look at the state before asking again",
+               report(session->cli, EXIT_FAILED, "check the current state before you try again",
                       "cannot %s: %s: %s", session->what, failure->reason, failure->detail));
     }
 }
@@ -280,9 +281,8 @@ static void on_frame(struct client *client, void *argument, struct view frame)
 
     session->rejections = 0;
     if (!answer) {
-        finish(session,
-               report(session->cli, EXIT_FAILED, "",
-                      "%s answered with something that is no message", client_address(client)));
+        finish(session, report(session->cli, EXIT_FAILED, "",
+                               "%s sent a response that cannot be parsed", client_address(client)));
         return;
     }
     if (session->done || answer->tag != session->tag) {
@@ -315,7 +315,7 @@ static enum exit_code report_distrust(const struct cli_session *session)
 
     if (code == REFUSAL_CERTIFICATE_EXPIRED) {
         (void)snprintf(renewal, sizeof renewal,
-                       "if this machine's clock is right, the endorsement has ended: %s",
+                       "if this machine's clock is right, the endorsement has expired: %s",
                        refusal_hint(REFUSAL_ENDORSEMENT_EXPIRED));
         hint = renewal;
     } else if (code == REFUSAL_WRONG_PERIMETER) {
@@ -348,12 +348,13 @@ static void on_failure(struct client *client, void *argument, enum status reason
         finish(session, report_distrust(session));
     } else if (session->rejections >= ROUNDS_MAX * session->addresses.count &&
                !option_is_set(session->cli, "wait")) {
-        finish(session, report(session->cli, EXIT_DENIED,
-                               "where the clocks agree, run `tccpctl user enroll`",
-                               "no member lets %s in: %s", session->identity.path, detail));
+        finish(session,
+               report(session->cli, EXIT_DENIED, "if the clocks agree, run `tccpctl user enroll`",
+                      "no member accepts the identity %s: %s", session->identity.path, detail));
     } else if (session->sent && session->kind == SESSION_ONCE) {
-        finish(session, report(session->cli, EXIT_FAILED, "look at the state before asking again",
-                               "the connection was lost before the answer came: %s", detail));
+        finish(session,
+               report(session->cli, EXIT_FAILED, "check the current state before you try again",
+                      "the connection was lost before the answer came: %s", detail));
     } else if (!session->sent && session->failures >= ROUNDS_MAX * session->addresses.count &&
                !session->waiting && !option_is_set(session->cli, "wait")) {
         finish(
@@ -361,7 +362,8 @@ static void on_failure(struct client *client, void *argument, enum status reason
             report(
                 session->cli, EXIT_NOT_READY,
                 strncmp(client_address(client), "unix:", 5) == 0
-                    ? "where no member runs, give --addr or TCCP_ADDR with their addresses"
+                    ? "if no member runs on this machine, give the members' addresses with --addr "
+                      "or TCCP_ADDR"
                     : "on a member's machine, `tccpctl cluster status` says why it does not answer",
                 "no member can be reached: %s", detail));
     }
@@ -375,16 +377,15 @@ static void time_is_up(struct cli_session *session)
                       session->waiting, *session->detail ? "; last: " : "", session->detail));
     } else if (session->sent && session->kind != SESSION_READ) {
         finish(session,
-               report(session->cli, EXIT_TIMED_OUT, "look at the state before asking again",
-                      "cannot %s: no answer in %u s; it may have been done, or not%s%s",
+               report(session->cli, EXIT_TIMED_OUT, "check the current state before you try again",
+                      "cannot %s: no answer in %u s; it may or may not have been done%s%s",
                       session->what, session->cli->timeout_s, *session->detail ? "; last: " : "",
                       session->detail));
     } else if (session->saw_no_leader) {
-        finish(session,
-               report(session->cli, EXIT_NOT_READY,
-                      "`tccpctl cluster status` of each "
-                      "member tells more",
-                      "no member leads%s%s", *session->detail ? ": " : "", session->detail));
+        finish(session, report(session->cli, EXIT_NOT_READY,
+                               "run `tccpctl cluster status` on each member for details",
+                               "the cluster has no leader%s%s", *session->detail ? ": " : "",
+                               session->detail));
     } else {
         finish(session,
                report(session->cli, EXIT_TIMED_OUT, "", "no answer in %u s%s%s",
@@ -619,7 +620,7 @@ static enum exit_code tls_open(struct cli_session *session)
                &session->tls) == STATUS_OK
                ? EXIT_DONE
                : report(session->cli, EXIT_FAILED, "run `tccpctl user enroll`",
-                        "the certificate of %s does not fit its key", session->identity.path);
+                        "the certificate of %s does not match its key", session->identity.path);
 }
 
 static enum exit_code connect_start(struct cli_session *session)
@@ -717,9 +718,10 @@ enum exit_code session_enroll(struct cli_session *session, const char *what, str
     if (status == STATUS_OK) {
         status = bytes_copy(der, ret_der);
     }
-    return status == STATUS_OK ? EXIT_DONE
-                               : report_either(session->cli, "keep the certificate that was issued",
-                                               status, &refusal);
+    return status == STATUS_OK
+               ? EXIT_DONE
+               : report_either(session->cli, "accept the certificate that was issued", status,
+                               &refusal);
 }
 
 /* Enrolls on a second connection. That borrows the key, so nobody types a passphrase twice. */

@@ -104,7 +104,7 @@ static enum exit_code context_read(struct cli *cli)
     name = name ? name : environment("TCCP_CONTEXT");
     if (name && (strchr(name, '/') ||
                  snprintf(file_name, sizeof file_name, "%s.conf", name) >= (int)sizeof file_name)) {
-        return report_usage(cli, "%s is no name of a context", name);
+        return report_usage(cli, "%s is not a valid context name", name);
     }
     if (!path_of_config(name ? file_name : "config", sizeof path, path) ||
         (!name && !file_exists(path))) {
@@ -160,7 +160,8 @@ static enum exit_code report_setting(const struct cli *cli, const char *key, boo
     if (is_in_file) {
         (void)!config_error(cli->context, key, place, "%s", "");
     }
-    return report_usage(cli, "%s%.*s is no %s: %s", place, (int)strcspn(value, "\r\n"), value, what,
+    return report_usage(cli, "%s%.*s is not a valid %s: %s", place, (int)strcspn(value, "\r\n"),
+                        value, what,
                         typed_is_valid(TYPED_ASCII, value, &fault) ? expected : fault.text);
 }
 
@@ -170,14 +171,14 @@ enum exit_code setting_perimeter_id(const struct cli *cli, struct digest *ret_id
 
     if (!text) {
         return report(cli, EXIT_USAGE,
-                      "give --perimeter tccp1-..., set TCCP_PERIMETER, or write it into the "
-                      "context; `tccpctl ete show` prints it",
+                      "pass --perimeter tccp1-..., set TCCP_PERIMETER, or set it in the context; "
+                      "`tccpctl ete show` prints the id",
                       "no perimeter is pinned");
     }
     if (perimeter_id_parse(text, ret_id) != STATUS_OK) {
-        return report_setting(cli, "perimeter", text == context_string(cli, "perimeter"), text,
-                              "perimeter id",
-                              "tccp1- and 52 letters and digits, as `tccpctl ete show` prints it");
+        return report_setting(
+            cli, "perimeter", text == context_string(cli, "perimeter"), text, "perimeter id",
+            "an id is tccp1- followed by 52 letters and digits, as `tccpctl ete show` prints it");
     }
     return EXIT_DONE;
 }

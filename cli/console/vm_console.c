@@ -80,7 +80,8 @@ static enum exit_code show_last_words(struct watch *watch)
                                    "`tccpctl vm get` says why it ended");
     }
     (void)snprintf(text, sizeof text,
-                   "the node has no log of %s any more: these are its last words", watch->vm.name);
+                   "the node no longer has the log of %s: these are its last lines",
+                   watch->vm.name);
     screen_notice(&watch->screen, text, true);
     watch->screen.is_last_words = true;
     watch->screen.is_guests = false;
@@ -118,7 +119,7 @@ static enum exit_code type_until_end(struct watch *watch, enum stream_end *ret_e
         exit_code = report_errno(watch->cli, "set up", "the terminal");
     } else {
         if (is_terminal) {
-            note(watch->cli, "[the console of %s; ^] leaves it]", watch->vm.name);
+            note(watch->cli, "[the console of %s; press ^] to detach]", watch->vm.name);
         }
         exit_code = console_stream_run(watch->stream, ret_end);
     }
@@ -154,8 +155,8 @@ static enum exit_code watch_stream(struct watch *watch)
     CLI_TRY(watch->types ? type_until_end(watch, &end) : console_stream_run(stream, &end));
     CLI_TRY(tell_end(watch, end));
     if (watch->has_lost_input) {
-        return report(watch->cli, EXIT_FAILED, "`tccpctl vm log` shows what it has answered",
-                      "not all of the input is known to have reached %s", watch->vm.name);
+        return report(watch->cli, EXIT_FAILED, "`tccpctl vm log` shows the guest's output",
+                      "some of the input may not have reached %s", watch->vm.name);
     }
     return EXIT_DONE;
 }
@@ -170,7 +171,7 @@ static enum exit_code watch_run(struct watch *watch)
         exit_code = vm_owner_open(watch->cli, session, argument_at(watch->cli, 0), &watch->vm);
     }
     if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, WIRE_VM_PAUSED)) {
-        note(watch->cli, "%s is paused, and answers nothing; %s", watch->vm.name,
+        note(watch->cli, "%s is paused and does not respond; %s", watch->vm.name,
              vm_hint_to_run(watch->vm.status, argument_at(watch->cli, 0)).text);
     }
     if (exit_code == EXIT_DONE) {

@@ -139,7 +139,7 @@ static void fail(struct console_stream *stream, enum exit_code exit_code, const 
     }
     stream->config.on_notice(stream->config.argument, "", LOSS_NONE);
     console_stream_stop(stream, report(stream->config.cli, exit_code,
-                                       "try again; if it stays so, tell the operator",
+                                       "try again; if the problem persists, tell the operator",
                                        "cannot read the %s of %s: %s", subject(stream),
                                        stream->config.name, why));
 }
@@ -150,7 +150,7 @@ static void take_close(struct console_stream *stream, const struct console_frame
         [CONSOLE_AGAIN] = "the channel was closed",
         [CONSOLE_BUSY] = "its node is busy",
         [CONSOLE_NODE_AWAY] = "its node is not connected",
-        [CONSOLE_NODE_OUT] = "its node has no lease, or was found bad",
+        [CONSOLE_NODE_OUT] = "its node has no lease, or is not trusted",
         [CONSOLE_ABSENT] = "its node has not started it, or waits for its key",
     };
     const bool is_gone =
@@ -158,7 +158,7 @@ static void take_close(struct console_stream *stream, const struct console_frame
         (frame->reason == CONSOLE_NODE_AWAY && stream->detached_ticks >= AWAY_TICKS_MAX);
 
     if (frame->reason == CONSOLE_REFUSED) {
-        fail(stream, EXIT_UNTRUSTED, "its node refused this key, or what came from here");
+        fail(stream, EXIT_UNTRUSTED, "its node refused this key, or the data that was sent");
     } else if (frame->has_ended && is_gone) {
         end(stream, stream->saw_end ? STREAM_VM_ENDED : STREAM_LOG_GONE);
     } else {
@@ -196,7 +196,7 @@ static void tell_break(const struct console_stream *stream, const struct console
                "lines may be missing here: they did not arrive with a migration");
         break;
     case CONSOLE_STARTED_ANEW:
-        notice(stream, LOSS_OF_OUTPUT, "%s was started anew: this is its new log",
+        notice(stream, LOSS_OF_OUTPUT, "%s was restarted: this is its new log",
                stream->config.name);
         break;
     }
@@ -372,7 +372,7 @@ enum exit_code console_stream_run(struct console_stream *stream, enum stream_end
 
     (void)snprintf(what, sizeof what, "read the %s of %s", subject(stream), stream->config.name);
     set_cause(stream, "no leader answers");
-    session_set_waiting(session, stream->waiting, "`tccpctl vm get` shows how the VM is");
+    session_set_waiting(session, stream->waiting, "`tccpctl vm get` shows the VM's state");
     timer_start(stream->ticker, TICK_MS);
     exit_code =
         session_stream(session, what, &(struct session_stream){dial, on_answer, on_lost, stream});

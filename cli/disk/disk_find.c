@@ -15,8 +15,8 @@ enum exit_code disk_name_check(const struct cli *cli, const char *what, const ch
     return second_disk_name_is_valid(name)
                ? EXIT_DONE
                : report_usage(cli,
-                              "%s has %d characters at most: the guest sees it as the disk's "
-                              "serial number",
+                              "%s can have at most %d characters, because the guest sees it as the "
+                              "disk's serial number",
                               what, SECOND_DISK_NAME_LENGTH_MAX);
 }
 
@@ -30,11 +30,11 @@ enum exit_code vm_lasting_check(const struct cli *cli, const char *what, const T
         return EXIT_DONE;
     }
     refusal = refusal_make(REFUSAL_WRONG_STATE,
-                           "%s has no disk that lasts: it was launched with --ephemeral, or the "
-                           "client, members or nodes were of an earlier release",
+                           "%s has no persistent disk: it was launched with --ephemeral, or when "
+                           "the client, members or nodes ran an earlier release",
                            vm->name);
     return report_refusal_with(cli, what, &refusal,
-                               "a VM that is launched once all are upgraded has one");
+                               "a VM gets one if it is launched after all of them are upgraded");
 }
 
 enum exit_code vm_disk_named(const struct cli *cli, const Tccp__VmStatus *vm, const char *name,
@@ -50,7 +50,7 @@ enum exit_code vm_disk_named(const struct cli *cli, const Tccp__VmStatus *vm, co
     }
     (void)snprintf(hint, sizeof hint, "it has%s%s; `tccpctl vm disk list` shows where each is",
                    vm->n_second_disks ? ": " : " none", second_disk_names_of(vm).text);
-    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no second disk %s", vm->name, name);
+    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no data disk %s", vm->name, name);
     return EXIT_NOT_FOUND;
 }
 
@@ -79,7 +79,7 @@ enum exit_code vm_disk_again(const struct cli *cli, const struct listed_disk *di
 static enum exit_code page_ask(struct cli_session *session, const char *word,
                                ProtobufCBinaryData after, Tccp__AdminResponse **ret_response)
 {
-    static const char what[] = "list the second disks";
+    static const char what[] = "list the data disks";
     Tccp__DisksList list = TCCP__DISKS_LIST__INIT;
 
     list.word = protobuf_string(word);
@@ -95,7 +95,7 @@ static enum exit_code page_append(const struct cli *cli, Tccp__DisksReply *disks
         reallocarray(disks->disks, disks->n_disks + more->n_disks, sizeof(Tccp__LastingDisk *));
 
     if (!all) {
-        return report_status(cli, "list the second disks", STATUS_NO_MEMORY);
+        return report_status(cli, "list the data disks", STATUS_NO_MEMORY);
     }
     disks->disks = all;
     disks->has_more = more->has_more && more->n_disks > 0;

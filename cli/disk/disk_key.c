@@ -72,25 +72,25 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
     struct disk_deed deed;
 
     if (disk->deed.len == 0) {
-        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of the disk %s may",
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of the disk %s may do this",
                       disk->name);
     }
     TRY(disk_deed_check(protobuf_view(disk->deed), &vm->scope, &deed, &key->id, refusal));
     if (strcmp(deed.name, disk->name) != 0 ||
         !view_equal(protobuf_view(disk->id), digest_view(&key->id))) {
-        return refuse(refusal, REFUSAL_PROOF, "the disk was made under another name or id");
+        return refuse(refusal, REFUSAL_PROOF, "the disk was created under another name or id");
     }
     if (!owns(vm, deed.owners[0].key)) {
         const struct digest maker = sha256(deed.owners[0].key);
 
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
-                      "the disk %s was added by the key %s, which is no owner of %s", deed.name,
+                      "the disk %s was added by the key %s, which is not an owner of %s", deed.name,
                       hex_short(digest_view(&maker)).text, vm->name);
     }
     /* Anybody can launch a VM with the caller as its second key, and knows that K_VM. */
     if (!names(&deed, bytes_view(&vm->request.guest->owners[0].key))) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
-                      "%s was launched by a key that is no owner of the disk %s", vm->name,
+                      "%s was launched by a key that is not an owner of the disk %s", vm->name,
                       deed.name);
     }
     if (deed.owner_count > 1 && !owns(vm, deed.owners[1].key)) {

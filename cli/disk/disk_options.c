@@ -22,7 +22,9 @@ enum exit_code disk_size_read(const struct cli *cli, const char *what, const cha
     }
     if (!disk_size_is_good(size)) {
         return report_usage(
-            cli, "%s: %" PRIu64 " bytes are no whole number of sectors of %d; is a unit missing?",
+            cli,
+            "%s: %" PRIu64
+            " bytes is not a whole number of sectors of %d bytes; is a unit missing?",
             what, size, DISK_SECTOR_SIZE);
     }
     *ret_size = size;
@@ -33,16 +35,16 @@ static enum exit_code asked_size_read(const struct cli *cli, const char *text, u
                                       uint64_t *ret_size)
 {
     if (option_is_set(cli, "ephemeral")) {
-        return report_usage(cli, "an --ephemeral disk has its image's size: take that option or "
-                                 "--disk-size");
+        return report_usage(cli, "--ephemeral and --disk-size exclude each other: an ephemeral "
+                                 "disk has its image's size");
     }
     if (disk_size_read(cli, "--disk-size", text, ret_size) != EXIT_DONE) {
         return EXIT_USAGE;
     }
     if (image_size == 0) {
-        return report(cli, EXIT_FAILED, "launch from a folder that has all of the image's files",
-                      "cannot make a disk that lasts: the image's disk is not in the folder, so "
-                      "its size is not known");
+        return report(cli, EXIT_FAILED, "launch from a directory that has all of the image's files",
+                      "cannot create a persistent disk: the image's disk is not in the directory, "
+                      "so its size is not known");
     }
     return *ret_size >= image_size
                ? EXIT_DONE
@@ -63,9 +65,10 @@ enum exit_code disk_options_read(const struct cli *cli, uint64_t image_size,
         CLI_TRY(asked_size_read(cli, text, image_size, &ret_options->size));
     }
     if (ret_options->lasts && !disk_size_is_good(ret_options->size)) {
-        return report(cli, EXIT_FAILED, "--ephemeral gives it a disk that ends with each stop",
-                      "cannot make a disk that lasts: the image's has %s, and %s is the most",
-                      size_show(image_size).text, size_show(DISK_SIZE_MAX).text);
+        return report(
+            cli, EXIT_FAILED, "--ephemeral gives the VM a disk that is discarded at each stop",
+            "cannot create a persistent disk: the image's disk has %s, and the maximum is %s",
+            size_show(image_size).text, size_show(DISK_SIZE_MAX).text);
     }
     return EXIT_DONE;
 }

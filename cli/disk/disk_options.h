@@ -22,7 +22,7 @@ enum exit_code disk_size_read(const struct cli *cli, const char *what, const cha
 /* clang-format off */
 #define LEAVE_OUT_OPTION {"leave-out", 0, "DISK", "skip this data disk; repeatable"}
 /* clang-format on */
-#define LEAVE_OUT_HINT "--leave-out DISK goes on without a second disk"
+#define LEAVE_OUT_HINT "use --leave-out DISK to continue without a data disk"
 bool disk_is_left_out(const struct cli *cli, const char *name);
 
 #endif

@@ -12,8 +12,9 @@ enum exit_code launch_disks_check(const struct cli *cli, const struct image_fold
 
     for (size_t i = 0; (name = option_value_at(cli, "leave-out", i)); i++) {
         if (!image_manifest_disk(manifest, name)) {
-            return report(cli, EXIT_NOT_FOUND, "`tccpctl image inspect` shows those that it has",
-                          "the image has no second disk %.80s", name);
+            return report(cli, EXIT_NOT_FOUND,
+                          "`tccpctl image inspect` lists the image's data disks",
+                          "the image has no data disk %.80s", name);
         }
     }
     for (unsigned i = 0; i < manifest->second_disk_count; i++) {
@@ -24,10 +25,10 @@ enum exit_code launch_disks_check(const struct cli *cli, const struct image_fold
         }
         if (!lasts) {
             return report(cli, EXIT_USAGE, LEAVE_OUT_HINT,
-                          "the second disk %s needs a first one that lasts, and %s", disk->name,
+                          "the data disk %s needs a persistent boot disk, but %s", disk->name,
                           option_is_set(cli, "ephemeral")
                               ? "--ephemeral is given"
-                              : "the image's disk is not in the folder");
+                              : "the image's disk is not in the directory");
         }
         if (!option_is_set(cli, "location")) {
             CLI_TRY(image_folder_check_disk(cli, image, disk, false));
@@ -93,5 +94,5 @@ enum exit_code launch_disks_make(const struct cli *cli, const struct cli_session
     message->n_second_disks = disks->count;
     return status == STATUS_OK
                ? EXIT_DONE
-               : report_either(cli, "make the keys of the second disks", status, &refusal);
+               : report_either(cli, "create the keys of the data disks", status, &refusal);
 }

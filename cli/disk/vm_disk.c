@@ -45,8 +45,8 @@ static enum exit_code vm_disk_resize(struct cli *cli)
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
     CLI_TRY(vm_disk_choose(cli, what, vm, &disk));
     if (resize.size < disk.size) {
-        return report(cli, EXIT_FAILED, "SIZE is the whole new size, not what is added",
-                      "cannot %s: it has %s, and never gets smaller", what,
+        return report(cli, EXIT_FAILED, "SIZE is the new total size, not the amount to add",
+                      "cannot %s: it has %s, and a disk cannot shrink", what,
                       size_show(disk.size).text);
     }
     resize.disk = disk.status->id;
@@ -54,17 +54,18 @@ static enum exit_code vm_disk_resize(struct cli *cli)
                              &resize.vm, &subject, &response));
     if (option_is_set(cli, "wait") && !vm_has_ended(vm)) {
         vm_wait_patiently(cli, session);
-        CLI_TRY(vm_wait(cli, session,
-                        &(struct vm_wait){
-                            .subject = &subject,
-                            .until = "sees the new size",
-                            .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
-                            .look = look_for_size,
-                            .argument = &(struct growth){cli, disk, resize.size},
-                            .takes_end = true,
-                        }));
+        CLI_TRY(vm_wait(
+            cli, session,
+            &(struct vm_wait){
+                .subject = &subject,
+                .until = "sees the new size",
+                .hint = "the operation continues: `tccpctl vm disk list` shows its progress",
+                .look = look_for_size,
+                .argument = &(struct growth){cli, disk, resize.size},
+                .takes_end = true,
+            }));
     }
-    note(cli, "%s grows to %s%s; partition and file system are the guest's to grow%s",
+    note(cli, "%s grows to %s%s; the guest must enlarge its partition and file system%s",
          listed_disk_title(&disk).text, size_show(resize.size).text,
          vm_has_ended(vm) ? " at its next start" : "",
          *disk.name ? "" : ", as cloud-init does at each boot");
@@ -88,7 +89,7 @@ static enum exit_code report_nothing_found(const struct cli *cli, const char *wh
     if (!other.status->found) {
         return report_refusal_with(
             cli, what, &refusal,
-            vm_has_ended(disk->vm) ? "`tccpctl vm start` has its node look at the files" : "");
+            vm_has_ended(disk->vm) ? "`tccpctl vm start` makes the node check the files" : "");
     }
     (void)snprintf(hint, sizeof hint, "%s was refused: `tccpctl vm disk accept %s%s`",
                    listed_disk_title(&other).text, disk->vm->name, listed_disk_option(&other).text);
@@ -98,9 +99,9 @@ static enum exit_code report_nothing_found(const struct cli *cli, const char *wh
 static enum exit_code accept_confirm(const struct cli *cli, const char *what,
                                      const struct listed_disk *disk)
 {
-    static const char left_behind[] = "This is the copy that its last migration left behind. If "
-                                      "the guest has run on the new node "
-                                      "unheard, all that it wrote there is lost.";
+    static const char left_behind[] =
+        "This is the copy that the last migration left behind. If the guest ran on the new node "
+        "without the coordinator's knowledge, everything that it wrote there is lost.";
     struct disk_state remembered, found;
     char question[sizeof(struct disk_phrase) + 64];
     struct cli telling = *cli;
@@ -117,10 +118,9 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
              ? left_behind
              : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
     if (disk->status->found_left_behind && disk->vm->n_second_disks) {
-        note(&telling, "Its second disks go back with it: %s.",
-             second_disk_names_of(disk->vm).text);
+        note(&telling, "Its data disks revert with it: %s.", second_disk_names_of(disk->vm).text);
     }
-    (void)snprintf(question, sizeof question, "Have %s go on from the found state",
+    (void)snprintf(question, sizeof question, "Continue %s from the state that was found",
                    listed_disk_holder(disk).text);
     return confirm(cli, question);
 }
@@ -142,7 +142,7 @@ static enum exit_code vm_disk_accept(struct cli *cli)
     accept.disk = disk.status->id;
     accept.found = disk.status->found;
     CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_disk_accept, &accept), &response));
-    note(cli, "accepted: `tccpctl vm start %s` goes on from it", argument_at(cli, 0));
+    note(cli, "accepted: `tccpctl vm start %s` continues from this state", argument_at(cli, 0));
     return done_show(cli, response->done);
 }
 

@@ -102,7 +102,7 @@ static enum exit_code list_of_vm(const struct cli *cli)
 
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
     if (!vm->disk_lasts) {
-        note(cli, "the disk of %s does not last: each start begins from its image", vm->name);
+        note(cli, "%s has no persistent disk: each start begins from its image", vm->name);
     }
     for (size_t i = 0; i <= vm->n_second_disks; i++) {
         const struct listed_disk disk =

@@ -64,24 +64,23 @@ static struct disk_text next_after(const struct listed_disk *disk, enum refusal_
     const struct disk_phrase option = listed_disk_option(disk);
 
     if (code == REFUSAL_DISK_OLDER) {
-        return text_make("have its last files brought back and `tccpctl vm start` it; only if "
-                         "they are gone, `tccpctl vm disk accept%s`",
+        return text_make("have its latest files restored and `tccpctl vm start` it; only if they "
+                         "are gone, `tccpctl vm disk accept%s`",
                          option.text);
     }
     if (code == REFUSAL_DISK_NEWER) {
         return text_make("if the coordinator was recovered, `tccpctl vm disk accept%s`",
                          option.text);
     }
-    return text_make("have its last files brought back%s, and `tccpctl vm start` it",
+    return text_make("have its latest files restored%s, and `tccpctl vm start` it",
                      *disk->name ? " or `tccpctl vm disk detach` that disk" : "");
 }
 
 struct disk_text disk_refusal_hint(const struct listed_disk *disk, enum refusal_code code)
 {
     if (*disk->status->restore) {
-        return text_make("those are a snapshot's files: have them brought back and `tccpctl vm "
-                         "start` it, restore another snapshot, or `tccpctl vm snapshot "
-                         "cancel-restore%s`",
+        return text_make("these are a snapshot's files: have them restored and `tccpctl vm start` "
+                         "it, restore another snapshot, or `tccpctl vm snapshot cancel-restore%s`",
                          listed_disk_option(disk).text);
     }
     return *disk->name ? next_after(disk, code) : text_make("%s", refusal_hint(code));
@@ -133,9 +132,9 @@ static const char *next_after_node_gone(const struct listed_disk *disk)
 static struct disk_text remark_alone(const struct listed_disk *disk)
 {
     if (is_in(disk, WIRE_DISK_WAITS_FOR_DISK)) {
-        return text_make("stands still: %s%s%s; it goes on by itself once an operator has mended "
-                         "that",
-                         disk->name, *disk->name ? ": " : "", disk->problem);
+        return text_make(
+            "is paused: %s%s%s; it resumes automatically once an operator has fixed that",
+            disk->name, *disk->name ? ": " : "", disk->problem);
     }
     if (is_in(disk, WIRE_DISK_ERASING)) {
         return text_make("its %sfiles are erased as soon as a node reaches them",
@@ -163,11 +162,11 @@ static struct disk_text remark_behind(const struct listed_disk *disk)
                          subject.text);
     }
     if (is_in(disk, WIRE_DISK_NODE_GONE)) {
-        return text_make("%s lies on a node that is out of the perimeter: %s", subject.text,
+        return text_make("%s is on a node that has left the perimeter: %s", subject.text,
                          next_after_node_gone(disk));
     }
     if (is_in(disk, WIRE_DISK_ATTACHING)) {
-        return text_make("%s is being given to the guest", subject.text);
+        return text_make("%s is being attached to the guest", subject.text);
     }
     if (is_in(disk, WIRE_DISK_GROWING)) {
         return text_make("%s is growing to %s", subject.text, size_show(disk->size).text);
@@ -205,7 +204,7 @@ bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
 
     /* The whole list has no room for what each one waits for. */
     if (!*disk.condition && vm->disk_lasts && !vm->disk && state_is(&disk, WIRE_VM_LOST)) {
-        *ret_remark = text_make("%s%s`tccpctl vm get` says how it goes on", vm->detail,
+        *ret_remark = text_make("%s%s`tccpctl vm get` shows the next steps", vm->detail,
                                 *vm->detail ? "; " : "");
         return true;
     }
@@ -235,14 +234,13 @@ struct disk_text disk_accept_price(const struct disk_state *remembered,
     }
     if (found->sequence == remembered->sequence &&
         digest_equal(&found->chain, &remembered->chain)) {
-        return text_make(
-            "These files have the remembered writes. A start that the coordinator does "
-            "not remember has taken them since.");
+        return text_make("These files have the remembered writes. Since then, a start that the "
+                         "coordinator does not remember has opened them.");
     }
     /* More writes are no sign of the later disk: a history that was given up may be the longer. */
     if (found->sequence == remembered->sequence || refused_as != REFUSAL_DISK_NEWER) {
-        return text_make("These files have another history. All that the guest saved since the "
-                         "two parted is lost, changed passwords too.");
+        return text_make("These files have a different history. All that the guest saved since the "
+                         "two diverged is lost, changed passwords too.");
     }
     return text_make("These files have writes that the coordinator does not remember (%" PRIu64
                      "). That is to be expected only after it was recovered, and nobody can tell "

@@ -55,8 +55,8 @@ static enum exit_code report_detached(const struct attachment *attachment)
     CLI_TRY(disk_look_up(cli, attachment->session, hex_digest(&attachment->key.id).text,
                          attachment->vm.status, &response, &disk));
     return report(cli, EXIT_FAILED,
-                  "the disk is not harmed: `tccpctl vm disk attach` tries again. If its "
-                  "files were refused, attach it while the VM is stopped, and start that",
+                  "the disk is not damaged: `tccpctl vm disk attach` tries again. If its files "
+                  "were refused, attach it while the VM is stopped, and then start the VM",
                   "%s did not get the disk %s: %s", attachment->vm.name, disk->name,
                   *disk->detail ? disk->detail : "it was detached meanwhile");
 }
@@ -101,10 +101,10 @@ static enum exit_code attachment_show(const struct attachment *attachment, const
     value_set_number(object, "revision", done->revision);
     value_set_bool(object, "changed", true);
     if (attachment->has_ended) {
-        note(attachment->cli, "%s has it from its next start on", attachment->vm.name);
+        note(attachment->cli, "%s gets the disk at its next start", attachment->vm.name);
     } else if (!attachment->is_seen) {
-        note(attachment->cli, "its node gives it to the guest: `tccpctl vm disk list` shows what "
-                              "becomes of that");
+        note(attachment->cli, "the node is attaching the disk to the guest: `tccpctl vm disk list` "
+                              "shows the progress");
     }
     return output_object(attachment->cli, object, columns);
 }
@@ -129,15 +129,16 @@ static enum exit_code attachment_ask(struct attachment *attachment, Tccp__AdminR
                              &subject, &response));
     if (option_is_set(cli, "wait") && !attachment->has_ended) {
         vm_wait_patiently(cli, attachment->session);
-        CLI_TRY(vm_wait(cli, attachment->session,
-                        &(struct vm_wait){
-                            .subject = &subject,
-                            .until = "has the disk",
-                            .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
-                            .look = look_for_disk,
-                            .argument = attachment,
-                            .takes_end = true,
-                        }));
+        CLI_TRY(vm_wait(
+            cli, attachment->session,
+            &(struct vm_wait){
+                .subject = &subject,
+                .until = "has the disk",
+                .hint = "the operation continues: `tccpctl vm disk list` shows its progress",
+                .look = look_for_disk,
+                .argument = attachment,
+                .takes_end = true,
+            }));
     }
     return attachment_show(attachment, response->done);
 }
@@ -154,7 +155,7 @@ enum exit_code vm_disk_add(struct cli *cli)
     CLI_TRY(attachment_begin(&attachment));
     status = disk_key_make(&attachment.vm, name, &attachment.key);
     if (status != STATUS_OK) {
-        return report_status(cli, "make the disk's key", status);
+        return report_status(cli, "create the disk's key", status);
     }
     add.deed = protobuf_data(bytes_view(&attachment.key.deed));
     add.size = attachment.size;
@@ -182,7 +183,8 @@ enum exit_code vm_disk_attach(struct cli *cli)
         return report_either(cli, attachment.what, status, &refusal);
     }
     if (!digest_is_zero(&attachment.key.stranger)) {
-        note(cli, "warning: the key %s, which is no owner of %s, has the key of the disk too",
+        note(cli,
+             "warning: the key %s, which is not an owner of %s, also has access to the disk's key",
              hex_short(digest_view(&attachment.key.stranger)).text, attachment.vm.name);
     }
     attachment.size = disk->size;
@@ -217,8 +219,8 @@ enum exit_code vm_disk_detach(struct cli *cli)
     CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_disk_detach, &detach),
                              &detach.vm, &subject, &response));
     note(cli,
-         "%s keeps what it holds, and counts in the quota until it is removed: `tccpctl vm disk "
-         "attach VM %s` gives it to a VM",
+         "%s keeps its contents, and counts against the quota until it is removed: `tccpctl vm "
+         "disk attach VM %s` attaches it to a VM",
          disk.name, disk.name);
     return done_show(cli, response->done);
 }
@@ -251,8 +253,7 @@ static enum exit_code remove_confirm(const struct cli *cli, const char *what,
         return report_refusal_with(cli, what, &refusal, text);
     }
     (void)snprintf(text, sizeof text,
-                   "Remove the disk %s of %s? It is erased with all that was written to it%s%s; go "
-                   "on",
+                   "Remove the disk %s of %s? It is erased with all its contents%s%s. Continue",
                    disk->name, size_show(disk->size).text,
                    disk->n_snapshots ? ", and with its snapshots: " : "",
                    snapshot_names_of(disk).text);
@@ -273,8 +274,8 @@ enum exit_code vm_disk_remove(struct cli *cli)
     message.disk = disk->id;
     CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(disk_remove, &message), &response));
     note(cli,
-         "%s is erased as soon as a node reaches its files: `tccpctl vm disk list --all` says so "
-         "until then",
+         "%s is erased as soon as a node reaches its files; until then, `tccpctl vm disk list "
+         "--all` lists it",
          disk->name);
     return done_show(cli, response->done);
 }

@@ -108,7 +108,7 @@ static struct value *detail_value(const struct listed_disk *disk,
         return value_string(disk_copying_show(disk->copied_size, disk->copy_size).text);
     }
     if (strcmp(snapshot->name, disk->status->restore) == 0) {
-        return value_string("the disk goes back to it when the VM starts");
+        return value_string("the disk is restored from it when the VM starts");
     }
     return *snapshot->detail ? value_string(snapshot->detail) : value_null();
 }
@@ -142,9 +142,9 @@ static enum exit_code vm_snapshot_list(struct cli *cli)
     if (option_is_set(cli, "disk")) {
         CLI_TRY(vm_disk_named(cli, vm, option_value(cli, "disk"), &disk));
     } else if (!vm->disk_lasts) {
-        note(cli, "%s has no disk that lasts, and so no snapshots", vm->name);
+        note(cli, "%s has no persistent disk, and so no snapshots", vm->name);
     } else if (vm->n_second_disks) {
-        note(cli, "these are of its first disk; --disk shows those of: %s",
+        note(cli, "these are the snapshots of the boot disk; use --disk for those of: %s",
              second_disk_names_of(vm).text);
     }
     for (size_t i = 0; i < disk.status->n_snapshots; i++) {
@@ -180,8 +180,8 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
     }
     if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
         return report(taking->cli, EXIT_FAILED,
-                      "the disk is not harmed; the same command tries again, and `tccpctl vm "
-                      "snapshot delete` forgets it",
+                      "the disk is not damaged; repeat the command to try again, or remove the "
+                      "failed snapshot with `tccpctl vm snapshot delete`",
                       "the snapshot %s of %s has failed: %s", taking->name,
                       listed_disk_holder(&disk).text, snapshot->detail);
     }
@@ -200,9 +200,10 @@ static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
         hint[HEX_SIZE(SHA256_SIZE) + sizeof(struct disk_phrase) + 128];
 
     (void)snprintf(until, sizeof until, "has the snapshot %s", taking->name);
-    (void)snprintf(hint, sizeof hint,
-                   "the snapshot goes on: `tccpctl vm snapshot list %s%s` shows what becomes of it",
-                   argument_at(cli, 0), listed_disk_option(taking->disk).text);
+    (void)snprintf(
+        hint, sizeof hint,
+        "the node is still taking the snapshot: `tccpctl vm snapshot list %s%s` shows its progress",
+        argument_at(cli, 0), listed_disk_option(taking->disk).text);
     vm_wait_patiently(cli, session);
     return vm_wait(cli, session,
                    &(struct vm_wait){
@@ -234,7 +235,7 @@ static enum exit_code takings_await(struct cli *cli, struct cli_session *session
             return report(cli, EXIT_FAILED,
                           "`tccpctl vm snapshot delete --all-disks` removes them; then try again",
                           "%s was stopped, started or moved meanwhile, so the snapshots may not be "
-                          "of one instant",
+                          "from the same instant",
                           vm->name);
         }
         result = result ?: TAKE(taken);
@@ -281,7 +282,9 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
     CLI_TRY(disks_choose(cli, what, vm, &set));
     CLI_TRY(snapshots_ask(cli, session, what, &set, &subject));
     if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
-        note(cli, "it has the first disk only; --all-disks takes all, and --disk one of: %s",
+        note(cli,
+             "the snapshot covers the boot disk only; use --all-disks for all disks, or --disk for "
+             "one of: %s",
              second_disk_names_of(vm).text);
     }
     return takings_await(cli, session, &subject, &set);
@@ -300,8 +303,8 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
 
     CLI_TRY(snapshot_look_up(cli, what, false, &vms, &set));
     (void)snprintf(question, sizeof question,
-                   "Delete the snapshot %s of %s%s? The disk stays as it is, and can never go back "
-                   "to it; go on",
+                   "Delete the snapshot %s of %s%s? The disk is unchanged, but can never be "
+                   "restored from it. Continue",
                    set.snapshots[0]->name, set.count > 1 ? "each disk of " : "",
                    set.count > 1 ? set.disks[0].vm->name : listed_disk_holder(&set.disks[0]).text);
     CLI_TRY(confirm(cli, question));
@@ -337,8 +340,8 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
     CLI_TRY(
         ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_restore_cancel, &cancel), &response));
     note(cli,
-         "`tccpctl vm start %s` goes on from the disk as it was, unless a start has replaced its "
-         "files already",
+         "`tccpctl vm start %s` continues from the disk as it was, unless a start has already "
+         "replaced its files",
          argument_at(cli, 0));
     return done_show(cli, response->done);
 }

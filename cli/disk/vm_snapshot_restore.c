@@ -56,8 +56,8 @@ static enum exit_code restore_ask(struct restore *restore, struct cli_session *s
                                      &restore->subject, ret_response);
         if (exit_code != EXIT_DONE && i > 0) {
             note(restore->cli,
-                 "only %zu of its disks would go back at the next start: repeat this command, or "
-                 "take each back with `tccpctl vm snapshot cancel-restore`",
+                 "only %zu of its disks would be restored at the next start: repeat this command, "
+                 "or cancel each restore with `tccpctl vm snapshot cancel-restore`",
                  i);
         }
     }
@@ -89,12 +89,12 @@ static enum exit_code restore_confirm(const struct restore *restore)
          *restore->disk.name ? " to " : "", restore->disk.name,
          time_show(restore->snapshot->created_at_s).text);
     if (!telling.assume_yes) {
-        note(&telling, "To keep it, first: `tccpctl vm snapshot create %s NAME%s`.",
+        note(&telling, "To keep it, first run `tccpctl vm snapshot create %s NAME%s`.",
              argument_at(&telling, 0),
              restore->set.count > 1 ? " --all-disks" : listed_disk_option(&restore->disk).text);
     }
     if (restore->set.count > 1) {
-        note(&telling, "Its data disks go back too: %s.",
+        note(&telling, "Its data disks are restored too: %s.",
              second_disk_names_of(restore->disk.vm).text);
     } else if (restore->disk.vm->n_second_disks) {
         note(&telling, "Its other disks stay as they are.");
@@ -102,7 +102,7 @@ static enum exit_code restore_confirm(const struct restore *restore)
     if (restore->stops) {
         note(&telling, "It is stopped by force%s.", restore->starts ? ", and started again" : "");
     }
-    (void)snprintf(question, sizeof question, "Put %s back to %s",
+    (void)snprintf(question, sizeof question, "Restore %s to %s",
                    listed_disk_title(&restore->disk).text, restore->snapshot->name);
     return confirm(restore->cli, question);
 }
@@ -142,8 +142,8 @@ static enum exit_code stop_by_force(struct restore *restore, struct cli_session 
     }
     return exit_code == EXIT_DONE
                ? vm_wait_for_stop(restore->cli, session, &restore->subject,
-                                  "the stop goes on, and nothing was restored: the same command "
-                                  "again, then `tccpctl vm start`")
+                                  "the VM is still stopping, and nothing was restored: repeat the "
+                                  "command, then run `tccpctl vm start`")
                : exit_code;
 }
 
@@ -157,13 +157,13 @@ static enum exit_code start_again(struct restore *restore, struct cli_session *s
         vm_change_listed(restore->cli, session, "start the VM", restore->disk.vm,
                          ADMIN_REQUEST(vm_start, &start), &start.vm, &restore->subject, &response);
     if (exit_code != EXIT_DONE) {
-        note(restore->cli, "%s is stopped, and goes back to %s at `tccpctl vm start %s`",
+        note(restore->cli, "%s is stopped, and will be restored to %s by `tccpctl vm start %s`",
              restore->disk.vm->name, restore->snapshot->name, argument_at(restore->cli, 0));
         return exit_code;
     }
     return vm_wait_for_start(
         restore->cli, session, &restore->subject,
-        "restore and start go on: `tccpctl vm get` shows what becomes of them");
+        "the restore and the start continue: `tccpctl vm get` shows their progress");
 }
 
 static enum exit_code restore_run(struct restore *restore)
@@ -191,7 +191,7 @@ static enum exit_code restore_run(struct restore *restore)
     CLI_TRY(exit_code);
     note(cli,
          restore->starts ? "%s runs from the snapshot %s"
-                         : "%s goes back to the snapshot %s at its next start",
+                         : "%s will be restored to the snapshot %s at its next start",
          restore->starts ? restore->disk.vm->name : listed_disk_holder(&restore->disk).text,
          restore->snapshot->name);
     return done_show(cli, response->done);

@@ -156,5 +156,5 @@ enum exit_code health_reports_store(const struct cli *cli, const char *path,
 
     return status == STATUS_OK
                ? file_store_message(cli, path, &tccp__health_file__descriptor, bytes_view(&bytes))
-               : report_status(cli, "keep the reports", status);
+               : report_status(cli, "save the reports", status);
 }

@@ -114,8 +114,9 @@ static struct value *details_value(const char *findings, const struct health_det
         }
         value_set_string(object, "finding", name);
         value_set_string(object, "meaning",
-                         health_finding_by_name(name, &finding) ? health_finding_meaning(finding)
-                                                                : "a later tccpctl knows this");
+                         health_finding_by_name(name, &finding)
+                             ? health_finding_meaning(finding)
+                             : "a newer tccpctl is needed to explain this");
         value_set(object, "subjects", subjects);
         value_add(list, object);
     }
@@ -296,7 +297,7 @@ enum exit_code health_print(const struct cli *cli, const struct value *object)
     }
     CLI_TRY(print_section(cli, "Its policy responds:", value_get(object, "responses"),
                           response_columns));
-    CLI_TRY(print_section(cli, "What has changed, the oldest first:", value_get(object, "history"),
+    CLI_TRY(print_section(cli, "Recent changes, oldest first:", value_get(object, "history"),
                           history_columns));
     return output_end(cli);
 }

@@ -74,7 +74,7 @@ static enum exit_code question_read(const struct cli *cli, struct question *ques
     CLI_TRY(nonce_read(cli, &question->nonce));
     CLI_TRY(option_duration(cli, "every", HEALTH_PERIOD_MAX_S, &question->period_s));
     if (option_is_set(cli, "stop") && (option_is_set(cli, "every") || option_is_set(cli, "out"))) {
-        return report_usage(cli, "--stop goes with neither --every nor --out");
+        return report_usage(cli, "--stop cannot be combined with --every or --out");
     }
     return EXIT_DONE;
 }
@@ -92,14 +92,15 @@ static enum exit_code subscribe(const struct cli *cli, struct cli_session *sessi
     watch.n_properties = question->property_count;
     watch.nonce = protobuf_data(digest_view(&question->nonce));
     watch.period_s = (uint32_t)question->period_s;
-    CLI_TRY(vm_ask(cli, session, SESSION_CHANGE, "change how the VM is watched", owned->status,
-                   ADMIN_REQUEST(vm_health_watch, &watch), ret_response));
+    CLI_TRY(vm_ask(cli, session, SESSION_CHANGE, "change the VM's periodic health checks",
+                   owned->status, ADMIN_REQUEST(vm_health_watch, &watch), ret_response));
     if (question->period_s > 0) {
-        note(cli,
-             "%s is looked at every %s while it runs: `tccpctl vm health %s` shows the verdicts",
+        note(cli, "%s is checked every %s while it runs: `tccpctl vm health %s` shows the verdicts",
              owned->name, duration_show(question->period_s).text, argument_at(cli, 0));
     } else {
-        note(cli, "that has ended; what the policy of %s has a response for is still looked at",
+        note(cli,
+             "the periodic checks have ended; the properties that the policy of %s responds to are "
+             "still checked",
              owned->name);
     }
     return EXIT_DONE;
@@ -127,7 +128,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     attest.n_properties = question->property_count;
     attest.nonce = protobuf_data(digest_view(&question->nonce));
     attest.wait = waits;
-    return vm_ask(cli, session, SESSION_READ, "have the VM looked at", owned->status,
+    return vm_ask(cli, session, SESSION_READ, "check the VM's health", owned->status,
                   ADMIN_REQUEST(vm_attest, &attest), ret_response);
 }
 
@@ -158,7 +159,7 @@ static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
 
     if (path && reports->file.count == 0) {
         return report(cli, EXIT_NOT_FOUND,
-                      vm_is_in(vm, WIRE_VM_RUNNING) ? "`tccpctl vm attest --wait` makes some"
+                      vm_is_in(vm, WIRE_VM_RUNNING) ? "`tccpctl vm attest --wait` creates reports"
                                                     : vm_hint_to_run(vm, argument_at(cli, 0)).text,
                       "cannot write %s: there are no reports yet", path);
     }
@@ -240,7 +241,7 @@ static enum exit_code vm_attest(struct cli *cli)
 
         value_set_string(object, "name", owned.name);
         value_set_hex(object, "vm", digest_view(&owned.id));
-        note(cli, "%s is being looked at: `tccpctl vm health %s` shows the verdicts", owned.name,
+        note(cli, "%s is being checked: `tccpctl vm health %s` shows the verdicts", owned.name,
              argument_at(cli, 0));
         return output_object(cli, object, columns);
     }
@@ -265,7 +266,8 @@ static enum exit_code health_verify(const struct cli *cli, const char *path)
          hex_digest(&reports.reports[0].vm).text);
     object = health_value(NULL, &reports, NULL);
     exit_code = health_print(cli, object);
-    demanded = verdict_demand(cli, "by them, the VM", health_verdict_in(&reports, NULL));
+    demanded = verdict_demand(cli, "according to these reports, the VM",
+                              health_verdict_in(&reports, NULL));
     return exit_code == EXIT_DONE && option_is_set(cli, "healthy") ? demanded : exit_code;
 }
 
@@ -318,7 +320,7 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
     *ret_is_over = vm_is_in(vm, WIRE_VM_RUNNING) || vm_is_in(vm, WIRE_VM_MIGRATING);
     return strcmp(vm->health_response, health_response_name(HEALTH_SUSPEND)) == 0
                ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, argument_at(cli, 0)).text,
-                        "%s went on, and was suspended again for its %s", vm->name,
+                        "%s was resumed, and then suspended again for its %s", vm->name,
                         vm->health_property)
                : EXIT_DONE;
 }
@@ -368,7 +370,7 @@ static enum exit_code vm_resume(struct cli *cli)
         CLI_TRY(vm_wait(cli, session,
                         &(struct vm_wait){.subject = &subject,
                                           .until = "runs",
-                                          .hint = "`tccpctl vm get` shows what becomes of it",
+                                          .hint = "`tccpctl vm get` shows the VM's state",
                                           .look = look_for_run,
                                           .argument = cli}));
     }

@@ -42,7 +42,7 @@ static void drop_last(const struct cli *cli, struct kernel_profiles *profiles)
 {
     const struct view release = kernel_profile_release(&profiles->kernels[--profiles->count]);
 
-    note(cli, "warning: Linux %.*s is not known any more: a profile has no room for it",
+    note(cli, "warning: Linux %.*s was dropped from the profile, which has no room for it",
          (int)release.size, release.data);
 }
 
@@ -56,7 +56,7 @@ static enum exit_code join(const struct cli *cli, struct view added, struct view
 
     ASSERT(kernel_profiles_parse(added, &joined) == STATUS_OK);
     if (present.size > 0 && (status = kernel_profiles_parse(present, &others)) != STATUS_OK) {
-        return report_status(cli, "read the VM's present profile", status);
+        return report_status(cli, "read the VM's current profile", status);
     }
     for (size_t i = 0; i < others.count; i++) {
         if (view_equal(kernel_profile_release(&others.kernels[i]),
@@ -99,7 +99,7 @@ static enum exit_code file_make(const struct cli *cli, const struct profile_plac
     OWN(bytes) struct bytes present = {0};
 
     if (!digest_is_zero(present_digest) && !present_read(place, present_digest, &present)) {
-        note(cli, "warning: %s lacks the VM's present profile, so only the new kernel is known",
+        note(cli, "warning: %s lacks the VM's current profile, so only the new kernel is known",
              place->folder ?: "the image store");
     }
     return join(cli, added, bytes_view(&present), ret_file);
@@ -159,9 +159,9 @@ static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
     CLI_TRY(store_client_open(cli, session, &store));
     place.directory = store_client_directory(&store, owned->request.image_location);
     if (!place.folder && !place.directory) {
-        return report_usage(cli,
-                            "the image of %s lies at %s: name a copy of its folder with --image",
-                            owned->name, owned->request.image_location);
+        return report_usage(
+            cli, "the image of %s is stored at %s: use --image to name a copy of its directory",
+            owned->name, owned->request.image_location);
     }
     CLI_TRY(present_ask(session, owned, &digest));
     CLI_TRY(file_make(cli, &place, &digest, added, &file));

@@ -204,8 +204,8 @@ static enum exit_code blob_copy(const struct cli *cli, const struct image_work *
         return report(cli, EXIT_FAILED, "", "%s is empty", source);
     }
     if (ret_blob == &work->manifest.initrd && disk_is_kernel(bytes_view(ret_content))) {
-        return report_usage(
-            cli, "--initrd: %s is a kernel; have --kernel and --initrd changed places?", source);
+        return report_usage(cli, "--initrd: %s is a kernel; are --kernel and --initrd swapped?",
+                            source);
     }
     return image_work_store_blob(cli, work, bytes_view(ret_content), ret_blob);
 }
@@ -221,7 +221,8 @@ static enum exit_code seal(const struct cli *cli, const struct image_manifest *s
     CLI_TRY(blob_copy(cli, &work, "kernel", &kernel, &work.manifest.kernel));
     CLI_TRY(blob_copy(cli, &work, "initrd", &initrd, &work.manifest.initrd));
     if (work.manifest.kernel.size && !work.manifest.initrd.size) {
-        return report_usage(cli, "--kernel needs --initrd: nodes start no kernel without one");
+        return report_usage(cli,
+                            "--kernel needs --initrd: nodes do not start a kernel without one");
     }
     CLI_TRY(disk_seal(cli, bytes_view(&kernel), &work, &profile));
     CLI_TRY(image_work_sign(cli, &work, key, perimeter_id));
@@ -283,7 +284,8 @@ static enum exit_code signer_load(const struct cli *cli, struct public_key **ret
     char beside[IMAGE_PATH_SIZE];
 
     if (!path && !identity) {
-        return report_usage(cli, "--public-key or --identity is missing: whose image it is");
+        return report_usage(cli,
+                            "--public-key or --identity is missing: the key of the image's signer");
     }
     if (!path && snprintf(beside, sizeof beside, "%s.pub", identity) >= (int)sizeof beside) {
         return report_usage(cli, "the path %s is too long", identity);

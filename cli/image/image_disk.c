@@ -113,8 +113,8 @@ static enum status layout_check(struct opening *opening)
 
     if (layout->has_large_sectors) {
         return layout_refuse_or_warn(opening, true,
-                                     "partitioned for sectors of 4,096 bytes, and a VM's disk has "
-                                     "sectors of 512: use an image for those");
+                                     "partitioned for sectors of 4,096 bytes, but a VM's disk has "
+                                     "sectors of 512: use an image for 512-byte sectors");
     }
     if (!lacks_data && layout->table_size <= image->size) {
         return STATUS_OK;

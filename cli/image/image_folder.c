@@ -52,14 +52,14 @@ enum exit_code image_folder_load(const struct cli *cli, const char *path,
 
     if (!absolute || strlen(absolute) >= sizeof folder.path) {
         free(absolute);
-        return report(cli, EXIT_NOT_FOUND, "`tccpctl image seal` makes one",
-                      "there is no image folder %s: %s", path, strerror(errno));
+        return report(cli, EXIT_NOT_FOUND, "`tccpctl image seal` creates one",
+                      "there is no image directory %s: %s", path, strerror(errno));
     }
     strcpy(folder.path, absolute);
     free(absolute);
     if (stat(folder.path, &about) == 0 && !S_ISDIR(about.st_mode)) {
-        return report(cli, EXIT_FAILED, "`tccpctl image seal` makes one of a disk",
-                      "%s is a file, not the folder of a sealed image", path);
+        return report(cli, EXIT_FAILED, "`tccpctl image seal` creates one from a disk",
+                      "%s is a file, not the directory of a sealed image", path);
     }
     CLI_TRY(load(cli, folder.path, IMAGE_MANIFEST_FILE, IMAGE_MANIFEST_SIZE_MAX,
                  &folder.manifest_bytes));
@@ -86,7 +86,7 @@ enum exit_code image_folder_check_signature(const struct cli *cli,
     if (status == STATUS_REFUSED) {
         return report_refusal_with(cli, "trust the image's manifest", &refusal,
                                    "it was changed, or sealed with another identity or for another "
-                                   "perimeter: `tccpctl config` shows those in force");
+                                   "perimeter: `tccpctl config` shows the ones in use");
     }
     return status == STATUS_OK ? EXIT_DONE
                                : report_either(cli, "trust the image's manifest", status, &refusal);
@@ -215,9 +215,9 @@ static enum exit_code profile_check(const struct cli *cli, const struct image_fo
 enum exit_code image_folder_check_disk(const struct cli *cli, const struct image_folder *folder,
                                        const struct image_disk *disk, bool whole)
 {
-    char what[sizeof "second disk " + SECOND_DISK_NAME_LENGTH_MAX];
+    char what[sizeof "data disk " + SECOND_DISK_NAME_LENGTH_MAX];
 
-    (void)snprintf(what, sizeof what, "second disk %s", disk->name);
+    (void)snprintf(what, sizeof what, "data disk %s", disk->name);
     return blob_check(cli, folder, what, &disk->blob, whole);
 }
 
@@ -270,12 +270,12 @@ enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct sec
     }
     if (stat(path, &about) == 0 && (about.st_mode & 077)) {
         return report(cli, EXIT_DENIED,
-                      "chmod 600 it, if nobody read it; else seal the image again",
+                      "if nobody has read it, run chmod 600 on it; otherwise seal the image again",
                       "the image's key %s can be read by others", path);
     }
     CLI_TRY(file_load_secret(cli, path, &key));
     if (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key))) {
-        return report(cli, EXIT_FAILED, "", "%s is no key of an image: %d bytes are expected", path,
+        return report(cli, EXIT_FAILED, "", "%s is not an image key: %d bytes are expected", path,
                       VM_KEY_SIZE);
     }
     *ret_key = TAKE(key);

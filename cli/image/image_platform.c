@@ -80,7 +80,7 @@ enum exit_code platform_options_read(const struct cli *cli, struct guest_platfor
     }
     return guest_platform_is_valid(ret_platform)
                ? EXIT_DONE
-               : report_usage(cli, "Secure Boot needs the machine q35: leave --machine out");
+               : report_usage(cli, "Secure Boot needs the machine q35: omit --machine");
 }
 
 void platform_fit_disk(const struct cli *cli, const struct disk_image *disk,
@@ -99,7 +99,7 @@ void platform_fit_disk(const struct cli *cli, const struct disk_image *disk,
              "warning: %s has no boot sector that a BIOS would start: a VM finds nothing to boot "
              "there; %s",
              given,
-             disk->has_efi_partition ? "say --firmware uefi"
+             disk->has_efi_partition ? "pass --firmware uefi"
                                      : "name a kernel with --kernel and --initrd");
     } else if (platform->firmware != FIRMWARE_BIOS && !disk->has_efi_partition) {
         note(cli,

@@ -82,7 +82,7 @@ enum exit_code image_profile_of_kernel(const struct cli *cli, const char *path,
     return profile_of(cli, bytes_view(&kernel), ret_file, &refusal)
                ? EXIT_DONE
                : report(cli, EXIT_FAILED,
-                        "name the file that the guest boots, as /boot/vmlinuz-...",
+                        "name the file that the guest boots, such as /boot/vmlinuz-...",
                         "cannot make a profile of %s: %s", path, refusal.detail);
 }
 

@@ -31,7 +31,7 @@ static enum exit_code command_begin(const struct cli *cli, struct store_command 
     CLI_TRY(cli_session_open(cli, false, &command->session));
     CLI_TRY(store_client_open(cli, command->session, &command->client));
     if (!client->objects) {
-        return report(cli, EXIT_NOT_FOUND, "the operator can name one in tcd.conf",
+        return report(cli, EXIT_NOT_FOUND, "the operator can configure one in tcd.conf",
                       "this perimeter has no image store");
     }
     if (!store_client_has_login(client)) {

@@ -124,7 +124,7 @@ static enum status entries_read(const struct unpacking *unpacking, char *ret_nam
         }
         if (++count > 1) {
             return refuse(unpacking->refusal, REFUSAL_NO_DISK_IMAGE,
-                          "an archive of several files: take the disk out of it first");
+                          "an archive of several files: extract the disk first");
         }
         if (ret_name) {
             /* Only the suffixes count, as in ".vmdk.gz". */

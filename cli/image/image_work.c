@@ -77,17 +77,17 @@ static enum exit_code folder_begin(const struct cli *cli, const char *what, cons
         work->out[length - 1] = '\0';
     }
     if (file_exists(work->out)) {
-        return report(cli, EXIT_FAILED, "name a folder that does not exist yet",
+        return report(cli, EXIT_FAILED, "name a directory that does not exist yet",
                       "cannot %s: %s exists already", what, work->out);
     }
     if (key_file && file_exists(key_file)) {
-        return report(cli, EXIT_FAILED, "a key is for one image; name another file",
+        return report(cli, EXIT_FAILED, "each image has its own key; name another file",
                       "cannot %s: %s exists already", what, key_file);
     }
     path_beside(work->out, ".", sizeof beside, beside);
     absolute = realpath(beside, NULL);
     if (!absolute) {
-        return report(cli, EXIT_NOT_FOUND, "", "cannot open the folder %s: %s", beside,
+        return report(cli, EXIT_NOT_FOUND, "", "cannot open the directory %s: %s", beside,
                       strerror(errno));
     }
     (void)snprintf(parent, sizeof parent, "%s", absolute);
@@ -258,8 +258,8 @@ enum exit_code image_work_end(const struct cli *cli, struct image_work *work)
     work->folder[0] = '\0';
     name_sync(work->out);
     note(cli,
-         "keep %s to yourself, and a copy of it: whoever has it can read the image; publish "
-         "the other files only",
+         "keep %s secret and back it up, because whoever has it can read the image; publish only "
+         "the other files",
          work->key_path);
     return EXIT_DONE;
 }

@@ -104,8 +104,8 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
         return migrate_show(cli, migrate);
     case OUTCOME_ABORTED:
         (void)snprintf(hint, sizeof hint,
-                       "it stays on its node, see `tccpctl vm get %s`; ask again, or for another "
-                       "node with --node",
+                       "it stays on its node (see `tccpctl vm get %s`); try again, or choose "
+                       "another node with --node",
                        name);
         return report(cli, EXIT_FAILED, *migrate->hint.text ? migrate->hint.text : hint,
                       "%s was not moved: migration %" PRIu64 " failed%s%s", name,
@@ -116,7 +116,8 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
     }
     (void)snprintf(hint, sizeof hint, "see `tccpctl vm get %s`", name);
     return report(cli, EXIT_FAILED, hint,
-                  "what became of migration %" PRIu64 " is not known any more: %s has had another",
+                  "the outcome of migration %" PRIu64
+                  " is no longer known, because %s has had another migration since",
                   migrate->migration, name);
 }
 
@@ -126,7 +127,7 @@ static enum exit_code await(const struct cli *cli, struct cli_session *session,
     char hint[REQUEST_NAME_LENGTH_MAX + 80];
     enum exit_code exit_code;
 
-    (void)snprintf(hint, sizeof hint, "the migration goes on: see `tccpctl vm get %s -o wide`",
+    (void)snprintf(hint, sizeof hint, "the migration continues: see `tccpctl vm get %s -o wide`",
                    migrate->subject.name);
     exit_code = vm_wait(cli, session,
                         &(struct vm_wait){
@@ -153,10 +154,10 @@ static enum exit_code begin(const struct cli *cli, struct cli_session *session,
     migrate->done = (*ret_response)->done;
     migrate->migration = migrate->done->id;
     (void)snprintf(migrate->node, sizeof migrate->node, "%s", migrate->done->name);
-    return migrate->migration ? EXIT_DONE
-                              : report(cli, EXIT_FAILED, "look at the state before asking again",
-                                       "cannot migrate the VM: the coordinator gives the "
-                                       "migration no number");
+    return migrate->migration
+               ? EXIT_DONE
+               : report(cli, EXIT_FAILED, "check the current state before you try again",
+                        "cannot migrate the VM: the coordinator returned no migration number");
 }
 
 enum exit_code vm_migrate(struct cli *cli)
@@ -172,8 +173,7 @@ enum exit_code vm_migrate(struct cli *cli)
         return await(cli, session, &migrate);
     }
     note(cli,
-         "migration %" PRIu64 " of %s was begun: `tccpctl vm get %s -o wide` shows what "
-         "becomes of it",
+         "migration %" PRIu64 " of %s has started: `tccpctl vm get %s -o wide` shows its progress",
          migrate.migration, migrate.subject.name, migrate.subject.name);
     return migrate_show(cli, &migrate);
 }

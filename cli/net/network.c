@@ -118,7 +118,7 @@ static enum exit_code subnet_take(const struct cli *cli, size_t size, char **ret
     }
     if (gateway_text && (fault = ip_address_parse(view_string(gateway_text), &gateway)
                                      ? ip_range_gateway_fault(&range, &gateway)
-                                     : "it is no address")) {
+                                     : "it is not an address")) {
         return report_usage(cli, "--%s %s: %s", gateway_name, gateway_text, fault);
     }
     *ret_range = protobuf_string(range_text ? range_text : "");
@@ -133,7 +133,7 @@ static enum exit_code limits_take(const struct cli *cli, Tccp__NetworkAdd *add)
 
     if (rate && !rate_read(rate, &add->rate)) {
         return report_usage(
-            cli, "--rate takes bits a second from 100k to 1000G, as in 100M, not %s", rate);
+            cli, "--rate takes bits per second from 100k to 1000G, as in 100M, not %s", rate);
     }
     if (mtu && (number_parse(mtu, &number) != STATUS_OK || number < CARD_MTU_MIN ||
                 number > CARD_MTU_MAX)) {
@@ -165,11 +165,12 @@ static void added_note(const struct cli *cli, const Tccp__NetworkAdd *add)
 {
     if (add->open && add->n_customers == 0) {
         note(cli,
-             "Warning: on %s the VMs of all customers reach each other on all ports, whatever "
-             "their owners allow. --for keeps an open network to those who trust each other.",
+             "Warning: on %s the VMs of all customers reach each other on all ports, regardless of "
+             "their firewall rules. Use --for to restrict an open network to customers who trust "
+             "each other.",
              add->name);
     }
-    note(cli, "Nodes have it where launcher.conf names its bridge: networks = {\"%s=BRIDGE\"}",
+    note(cli, "To offer it on a node, name its bridge in launcher.conf: networks = {\"%s=BRIDGE\"}",
          add->name);
 }
 

@@ -200,12 +200,12 @@ enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_respons
     Tccp__NodeGet get = TCCP__NODE_GET__INIT;
 
     get.node = protobuf_string(argument_at(cli, 0));
-    CLI_TRY(ask_once(cli, SESSION_READ, "look at the node", ADMIN_REQUEST(node_get, &get),
-                     ret_response));
+    CLI_TRY(
+        ask_once(cli, SESSION_READ, "get the node", ADMIN_REQUEST(node_get, &get), ret_response));
     if (!(*ret_response)->node->status) {
         tccp__admin_response__free_unpacked(*ret_response, NULL);
         *ret_response = NULL;
-        return report(cli, EXIT_FAILED, "", "cannot look at the node: the answer is incomplete");
+        return report(cli, EXIT_FAILED, "", "cannot get the node: the answer is incomplete");
     }
     return EXIT_DONE;
 }
@@ -307,7 +307,8 @@ static enum exit_code node_revoke(struct cli *cli)
     char question[160];
 
     (void)snprintf(question, sizeof question,
-                   "Revoke %s? Its VMs are paused, moved or stopped; go on", argument_at(cli, 0));
+                   "Revoke %s? Its VMs are paused, moved or stopped. Continue",
+                   argument_at(cli, 0));
     tccp__node_revoke__init(&revoke);
     revoke.node = protobuf_string(argument_at(cli, 0));
     revoke.reason = protobuf_string(reason ? reason : "");

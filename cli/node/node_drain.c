@@ -147,7 +147,7 @@ static enum exit_code vm_add(struct drain *drain, const Tccp__VmStatus *status)
         return EXIT_DONE;
     }
     if (digest_of_view(protobuf_view(status->vm), &vm.subject.vm) != STATUS_OK) {
-        return report(drain->cli, EXIT_FAILED, "", "the coordinator gives a VM no id");
+        return report(drain->cli, EXIT_FAILED, "", "the coordinator listed a VM without an id");
     }
     for (size_t i = 0; i < drain->count; i++) {
         if (digest_equal(&drain->vms[i].subject.vm, &vm.subject.vm)) {
@@ -172,8 +172,8 @@ static enum exit_code node_look(struct drain *drain)
     uint64_t count;
 
     get.node = protobuf_string(drain->node);
-    CLI_TRY(session_ask(drain->session, SESSION_READ, "look at the node",
-                        ADMIN_REQUEST(node_get, &get), &response));
+    CLI_TRY(session_ask(drain->session, SESSION_READ, "get the node", ADMIN_REQUEST(node_get, &get),
+                        &response));
     count = response->node->vm_count;
     drain->held = count > drain->resting ? count - drain->resting : 0;
     return EXIT_DONE;
@@ -226,7 +226,7 @@ static void tell(struct drain *drain, bool is_first)
     drain->told = gone;
     names_of(drain, sizeof names, names);
     (void)snprintf(drain->waiting, sizeof drain->waiting, "%s still has %s after %u s", drain->node,
-                   *names ? names : "the rest of VMs that run elsewhere by now",
+                   *names ? names : "leftovers of VMs that now run elsewhere",
                    drain->cli->timeout_s);
 }
 
@@ -295,17 +295,17 @@ static enum exit_code drain_answer(const struct drain *drain)
     }
     names_of(drain, sizeof names, names);
     (void)snprintf(hint, sizeof hint,
-                   "have their customers stop them, or `tccpctl vm stop NAME`, which only a "
-                   "lasting disk survives; then "
-                   "`tccpctl node drain %s` again. `tccpctl node uncordon %s` gives it VMs again",
+                   "ask their owners to stop them, or run `tccpctl vm stop NAME`, which only a "
+                   "persistent disk survives; then run `tccpctl node drain %s` again. `tccpctl "
+                   "node uncordon %s` lets it take VMs again",
                    drain->node, drain->node);
     return report(drain->cli, EXIT_FAILED, hint, "%s is not empty: %s", drain->node, names);
 }
 
 enum exit_code node_drain(struct cli *cli)
 {
-    static const char hint[] =
-        "what was begun goes on: the same command again waits for it, and moves the others";
+    static const char hint[] = "the migrations under way continue: repeat the command to wait for "
+                               "them and move the other VMs";
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *cordoned = NULL;
     struct drain drain = {.cli = cli, .node = argument_at(cli, 0)};

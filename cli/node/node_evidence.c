@@ -86,7 +86,7 @@ static enum exit_code parse(const struct cli *cli, const char *node, struct view
     enum exit_code exit_code;
 
     if (!message || !message->evidence) {
-        exit_code = report(cli, EXIT_FAILED, "", "what comes as the evidence of %s is none", node);
+        exit_code = report(cli, EXIT_FAILED, "", "the evidence of %s cannot be parsed", node);
     } else {
         view = evidence_view_of_message(message->evidence);
         evidence.at_s = message->at_s;
@@ -214,11 +214,11 @@ enum exit_code nodes_evidence_fetch(const struct cli *cli, struct cli_session *s
                 }
                 pull_begin(&pulls[i], nodes[begun++]);
             }
-            (void)snprintf(message, sizeof message, "%.100s showed nothing within %u s",
+            (void)snprintf(message, sizeof message, "%.100s sent no evidence within %u s",
                            pulls[i].node, cli->timeout_s);
             session_set_waiting(session, message,
-                                "give more time with --timeout; a node that was asked just now is "
-                                "asked again when a tenth of its lease is over");
+                                "allow more time with --timeout; a node that was just asked is "
+                                "asked again only after a tenth of its lease");
             exit_code = pull_step(cli, session, &pulls[i], &is_done, &moved);
             moved_any |= moved;
             if (exit_code != EXIT_DONE || is_done) {

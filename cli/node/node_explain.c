@@ -253,8 +253,8 @@ static struct value *lines_value(char *text)
 static struct value *explanation_value(struct node_explanation *explanation,
                                        const Tccp__NodeStatus *node)
 {
-    static const char unproven[] = "who was refused has not shown that it holds the node's TPM: it "
-                                   "may have been anybody";
+    static const char unproven[] = "the refused party has not proved that it holds the node's TPM, "
+                                   "so it may have been anybody";
     struct value *object = value_object();
 
     value_set_string(object, "name", node->name);
@@ -281,7 +281,7 @@ static struct value *explanation_value(struct node_explanation *explanation,
     value_set_time(object, "ek_not_after", node->ek_not_after_s);
     value_set_string(object, "attention",
                      node->ek_needs_decision
-                         ? "from the end of its EK certificate on it cannot register again"
+                         ? "it cannot register again once its EK certificate has expired"
                          : NULL);
     value_set(object, "next", lines_value(explanation->next));
     return object;

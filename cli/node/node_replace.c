@@ -30,7 +30,7 @@ static enum exit_code ek_read(const struct cli *cli, struct tpm_name *ret_name)
     if (size > sizeof bytes || hex_decode(text, bytes, size) != STATUS_OK ||
         tpm_name_of_view((struct view){bytes, size}, ret_name) != STATUS_OK) {
         return report_usage(cli,
-                            "%s is no TPM name: 000b and a SHA-256 digest, or 000c and a "
+                            "%s is not a TPM name: 000b and a SHA-256 digest, or 000c and a "
                             "SHA-384 digest, in hexadecimal",
                             text);
     }
@@ -58,9 +58,10 @@ static enum exit_code answer(const struct cli *cli, const char *path, struct vie
     value_set_hex(object, "ek_name", tpm_name_view(&node->ek_name));
     value_set_hex(object, "replaces", tpm_name_view(&node->replaces));
     value_set(object, "next", manifest_steps(path, manifest->version, NULL));
-    note(cli,
-         "once it is applied the old host's registration ends, and the new host inherits its local "
-         "disks: give it the same drives. Take `replaces` out in the version after it");
+    note(
+        cli,
+        "once the manifest is applied, the old host's registration ends, and the new host inherits "
+        "its local disks: give it the same drives. Remove `replaces` in the following version");
     return output_object(cli, object, columns);
 }
 

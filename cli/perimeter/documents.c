@@ -42,7 +42,7 @@ enum exit_code signed_document_load(const struct cli *cli, const char *path,
     (void)snprintf(what, sizeof what, "read %s", path);
     status = is_text(bytes_view(&bytes))
                  ? refuse(&refusal, REFUSAL_MALFORMED,
-                          "a text that nobody signed: `tccpctl ete sign` does that")
+                          "an unsigned text: sign it with `tccpctl ete sign`")
                  : signed_document_parse(bytes_view(&bytes), ret_document, &refusal);
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
 }
@@ -165,10 +165,9 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
     } else {
         ret_file->document = document_of(bytes_view(&content), &ret_file->is_bundle);
         if (!ret_file->document) {
-            return report(cli, EXIT_FAILED, "",
-                          "%s is neither the text of a manifest nor a signed one nor a bundle "
-                          "with one",
-                          path);
+            return report(
+                cli, EXIT_FAILED, "",
+                "%s is not a manifest's text, a signed manifest or a bundle with a manifest", path);
         }
     }
     status = manifest_parse(ret_file->document ? protobuf_view(ret_file->document->document)

@@ -95,7 +95,8 @@ static enum exit_code root_make(const struct cli *cli, const char *folder,
     }
     (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
     CLI_TRY(file_create(cli, path, 0644, bytes_view(&bytes)));
-    note(cli, "Give each key to another person, offline. Customers pin the perimeter's id.");
+    note(cli, "Give each key to a different person, and keep it offline. Customers pin the "
+              "perimeter's id.");
     return root_show(cli, &root, path);
 }
 
@@ -119,7 +120,7 @@ static enum exit_code ete_init(struct cli *cli)
     }
     (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
     if (file_exists(path)) {
-        return report(cli, EXIT_FAILED, "choose another folder", "%s exists already", path);
+        return report(cli, EXIT_FAILED, "choose another directory", "%s exists already", path);
     }
     exit_code = folder_make(cli, folder);
     if (exit_code == EXIT_DONE) {

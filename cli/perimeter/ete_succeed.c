@@ -43,14 +43,14 @@ static enum exit_code key_remove(const struct cli *cli, struct successor *succes
         hex_encode(digest_view(&successor->keys[i].id), text);
         if (length >= 4 && strncasecmp(text, name, length) == 0) {
             if (found != PERIMETER_KEY_COUNT_MAX) {
-                return report_usage(cli, "--remove %s fits more than one key", name);
+                return report_usage(cli, "--remove %s matches more than one key", name);
             }
             found = i;
         }
     }
     if (found == PERIMETER_KEY_COUNT_MAX) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl ete show` lists the keys",
-                      "--remove %s fits no key in force (give 4 or more characters)", name);
+                      "--remove %s matches no current key (give 4 or more characters)", name);
     }
     successor->count--;
     memmove(&successor->keys[found], &successor->keys[found + 1],
@@ -99,10 +99,10 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
         keys[i] = perimeter_key_view(&successor.keys[i]);
     }
     if (succession_build(root, keys, successor.count, threshold, ret_document) != STATUS_OK) {
-        return report_usage(cli,
-                            "these keys are no root: %zu keys, threshold %u; no key may be there "
-                            "twice",
-                            successor.count, threshold);
+        return report_usage(
+            cli,
+            "these keys do not form a valid root: %zu keys, threshold %u; no key may appear twice",
+            successor.count, threshold);
     }
     return EXIT_DONE;
 }
@@ -180,7 +180,7 @@ enum exit_code ete_succeed(struct cli *cli)
     job.document = bytes_view(&document);
     CLI_TRY(signing_look(cli, &signing, &job, &so_far));
     CLI_TRY(describe(cli, &signing, job.document, object));
-    CLI_TRY(confirm(cli, "Put these keys in the place of those in force"));
+    CLI_TRY(confirm(cli, "Replace the current keys with these"));
     CLI_TRY(signing_end(cli, &signing, &job, so_far, &count));
     signing_describe(object, &signing, &job, count);
     if (count >= signing.files.root.threshold) {

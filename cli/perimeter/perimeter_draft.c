@@ -175,7 +175,7 @@ static enum exit_code name_of_file(const struct cli *cli, const char *path, cons
     (void)snprintf(ret_name, NAME_MAX + 1, "%.*s", (int)strcspn(file, "."), file);
     return typed_is_valid(TYPED_MANIFEST_NAME, ret_name, &fault)
                ? EXIT_DONE
-               : report_usage(cli, "%s: the file is to have its %s name: %s", path, whose,
+               : report_usage(cli, "%s: the file name must be the %s name: %s", path, whose,
                               fault.text);
 }
 
@@ -196,14 +196,16 @@ static enum exit_code identity_add(struct draft *draft, const char *path)
         *suffix = '\0';
     }
     if (strpbrk(machine.host, " \t\n#{}=")) {
-        return report_usage(draft->cli, "%s: the file is to have its machine's name", path);
+        return report_usage(draft->cli, "%s: the file name must be the machine's name", path);
     }
     if (identity_fill(draft, bytes_view(&identity), &machine, &error) != STATUS_OK) {
         return report(draft->cli, EXIT_FAILED, IDENTITY_HINT,
-                      "%s is no machine's identity: line %u: %s", path, error.line, error.message);
+                      "%s is not a machine's identity: line %u: %s", path, error.line,
+                      error.message);
     }
     if (!machine.is_node && !machine.is_member) {
-        return report(draft->cli, EXIT_FAILED, IDENTITY_HINT, "%s is no machine's identity", path);
+        return report(draft->cli, EXIT_FAILED, IDENTITY_HINT, "%s is not a machine's identity",
+                      path);
     }
     if (machine.is_node && !*draft->node_policy) {
         return report_usage(draft->cli, "--node-policy is missing: %s is a node", path);
@@ -251,8 +253,9 @@ static enum exit_code policy_load(const struct cli *cli, const char *path, struc
     }
     if (statement.count != 2 || !statement.opens || !view_is(statement.words[0].text, "policy") ||
         statement.words[1].text.size > MANIFEST_NAME_LENGTH_MAX) {
-        return report(cli, EXIT_FAILED, "`tccpctl policy learn --values` makes one of a good boot",
-                      "%s is no policy", path);
+        return report(cli, EXIT_FAILED,
+                      "`tccpctl policy learn --values` creates one from a good boot",
+                      "%s is not a policy", path);
     }
     (void)snprintf(ret_name, MANIFEST_NAME_LENGTH_MAX + 1, "%.*s",
                    (int)statement.words[1].text.size, (const char *)statement.words[1].text.data);
@@ -285,7 +288,7 @@ static enum exit_code draft_write(struct draft *draft, const struct digest *peri
         policy_add(draft, nodes, bytes_view(&node_policy));
     } else if (nodes && !view_equal(bytes_view(&member_policy), bytes_view(&node_policy))) {
         return report(cli, EXIT_FAILED,
-                      "give one another name: in its text, or by `tccpctl policy learn --name`",
+                      "rename one of them in its text, or with `tccpctl policy learn --name`",
                       "%s and %s differ, and both are called policy %s", members, nodes,
                       draft->node_policy);
     }
@@ -318,7 +321,7 @@ static enum exit_code answer(const struct draft *draft, struct view text)
         return output_text(cli, "manifest", text);
     }
     CLI_TRY(file_create(cli, out, 0644, text));
-    note(cli, "Read it, and change what is to be otherwise; then `tccpctl ete sign %s`.", out);
+    note(cli, "Review the draft and edit it as needed; then run `tccpctl ete sign %s`.", out);
     manifest_describe(object, manifest);
     value_set_string(object, "file", out);
     return output_object(cli, object, columns);

@@ -28,12 +28,12 @@ static enum exit_code shown_verify(const struct cli *cli, const Tccp__PerimeterB
     enum status status;
 
     if (setting_perimeter(cli)) {
-        return bundle_verify(cli, "trust what is shown", bytes, ret_bundle);
+        return bundle_verify(cli, "trust the member's bundle", bytes, ret_bundle);
     }
-    note(cli, "warning: no perimeter is pinned: this is what the member's socket says");
+    note(cli, "warning: no perimeter is pinned, so this is only what the member's socket reports");
     status = bundle_check(bytes, &expectation, ret_bundle, &refusal);
     return status == STATUS_OK ? EXIT_DONE
-                               : report_either(cli, "trust what is shown", status, &refusal);
+                               : report_either(cli, "trust the member's bundle", status, &refusal);
 }
 
 static enum exit_code show_online(const struct cli *cli)

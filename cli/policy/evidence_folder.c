@@ -73,7 +73,7 @@ static enum exit_code part_load(const struct cli *cli, const char *path, const s
     }
     /* Whoever opens a FIFO waits for its writer. */
     if (stat(file, &info) == 0 && !S_ISREG(info.st_mode)) {
-        return report(cli, EXIT_FAILED, "", "%s is no regular file", file);
+        return report(cli, EXIT_FAILED, "", "%s is not a regular file", file);
     }
     return file_load(cli, file, part->size_max, part_of(folder, part));
 }
@@ -90,7 +90,7 @@ static enum exit_code quote_read(const struct cli *cli, const char *where,
         }
     }
     if (tpm_quote_info_parse(bytes_view(&folder->quote), &info) != STATUS_OK) {
-        return report(cli, EXIT_FAILED, "", "%s: quote/quote.attest is no quote of a TPM", where);
+        return report(cli, EXIT_FAILED, "", "%s: quote/quote.attest is not a TPM quote", where);
     }
     /* That there is one selection, and of which bank, is for the appraisal to judge. */
     for (size_t i = 0; i < info.selection_count; i++) {
@@ -137,7 +137,7 @@ enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
 
     for (size_t i = 0; i < ARRAY_SIZE(copies); i++) {
         if (bytes_copy(copies[i].from, copies[i].to) != STATUS_OK) {
-            return report_status(cli, "keep the evidence", STATUS_NO_MEMORY);
+            return report_status(cli, "save the evidence", STATUS_NO_MEMORY);
         }
     }
     (void)snprintf(where, sizeof where, "what %s shows", name);
@@ -154,15 +154,15 @@ enum exit_code evidence_folder_check_new(const struct cli *cli, const char *path
 
     if (!folder) {
         return errno == ENOENT ? EXIT_DONE
-                               : report(cli, EXIT_FAILED, "", "cannot use %s as a folder: %s", path,
-                                        strerror(errno));
+                               : report(cli, EXIT_FAILED, "", "cannot use %s as a directory: %s",
+                                        path, strerror(errno));
     }
     while (is_empty && (entry = readdir(folder))) {
         is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
     }
     (void)closedir(folder);
     return is_empty ? EXIT_DONE
-                    : report(cli, EXIT_FAILED, "name a new folder", "%s is not empty", path);
+                    : report(cli, EXIT_FAILED, "name a new directory", "%s is not empty", path);
 }
 
 enum exit_code evidence_folder_store(const struct cli *cli, const char *path,
@@ -241,7 +241,7 @@ static enum status demand_check(const struct evidence_folder *folder,
     bool has_ek = folder->ek_public.size && folder->ek_certificate.size;
     const char *missing = unquoted                                       ? "PCRs "
                           : demand->event_log && !folder->event_log.size ? "an event log"
-                          : demand->ima_log && !folder->ima_log.size     ? "a log of IMA"
+                          : demand->ima_log && !folder->ima_log.size     ? "an IMA log"
                           : wants_ek && !has_ek ? "an endorsement key and its certificate"
                                                 : NULL;
 
@@ -268,7 +268,7 @@ enum status evidence_folder_appraise(const struct evidence_folder *folder,
     struct tpm_public ak;
 
     if (tpm_public_parse(evidence.ak_public, &ak) != STATUS_OK) {
-        return refuse(ret_refusal, REFUSAL_AK_ATTRIBUTES, "quote/ak.tpmt is no TPMT_PUBLIC");
+        return refuse(ret_refusal, REFUSAL_AK_ATTRIBUTES, "quote/ak.tpmt is not a TPMT_PUBLIC");
     }
     TRY(demand_check(folder, &demand, ek.ca_count > 0, ret_refusal));
     return appraisal_run(&evidence,

@@ -154,7 +154,8 @@ static enum status archives_read(struct initramfs *initramfs, struct view bytes,
 static enum status not_compressed(struct initramfs *initramfs, const char *why)
 {
     return refuse(initramfs->refusal, REFUSAL_MALFORMED,
-                  "the initramfs has something that is no archive: %s", why ? why : "unknown form");
+                  "the initramfs has a part that is not an archive: %s",
+                  why ? why : "unknown form");
 }
 
 static enum status decompress_all(struct initramfs *initramfs, struct archive *archive,

@@ -33,7 +33,7 @@ static enum status unreadable(const struct package *package, struct archive *arc
     const char *why = archive_error_string(archive);
 
     return refuse(package->refusal, REFUSAL_MALFORMED, "%s: %s", package->path,
-                  why ? why : "no Debian package");
+                  why ? why : "not a Debian package");
 }
 
 /* A name in bytes where the locale allows it, as the kernel will have it. */
@@ -160,7 +160,7 @@ static enum status format_check(struct package *package, struct archive_entry *f
                    archive_read_data(package->outer, version, sizeof version) == sizeof version &&
                    memcmp(version, "2.", 2) == 0
                ? STATUS_OK
-               : refuse(package->refusal, REFUSAL_MALFORMED, "%s: no Debian package",
+               : refuse(package->refusal, REFUSAL_MALFORMED, "%s: not a Debian package",
                         package->path);
 }
 

@@ -118,7 +118,7 @@ static enum status tree_visit(struct walk *walk, FTS *tree)
     while ((errno = 0, entry = fts_read(tree))) {
         TRY(entry_visit(walk, entry));
     }
-    return errno == 0 ? STATUS_OK : unreadable(walk->refusal, "the folder", errno);
+    return errno == 0 ? STATUS_OK : unreadable(walk->refusal, "the directory", errno);
 }
 
 enum status file_measurements_of_root(const char *root, const struct file_visitor *visitor,

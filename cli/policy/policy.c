@@ -49,8 +49,9 @@ static enum exit_code set_write(const struct cli *cli, const char *path, struct 
         CLI_TRY(file_load(cli, path, POLICY_TEXT_SIZE_MAX, &present));
     }
     if (present.data && reference_set_open(bytes_view(&present), &older, NULL) != STATUS_OK) {
-        return report(cli, EXIT_FAILED, "remove it, or give another --out",
-                      "cannot write the reference set: %s exists already, and is none", path);
+        return report(
+            cli, EXIT_FAILED, "remove it, or give another --out",
+            "cannot write the reference set: %s exists already, and is not a reference set", path);
     }
     return file_rewrite(cli, path, set);
 }

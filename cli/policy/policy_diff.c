@@ -76,7 +76,7 @@ static enum exit_code texts_compare(struct comparison *comparison)
     enum status status;
 
     if (!comparison->texts[0] || !comparison->texts[1]) {
-        note(cli, "compiled sets keep no names: only texts are compared by their statements");
+        note(cli, "compiled sets have no names: only texts can be compared statement by statement");
         return EXIT_DONE;
     }
     status = policy_diff(comparison->texts[0], comparison->texts[1],
@@ -140,7 +140,8 @@ static void host_add(struct comparison *comparison, const char *name,
 {
     struct value *object = value_object();
     enum verdict verdicts[2] = {VERDICT_UNKNOWN, VERDICT_UNKNOWN};
-    struct refusal refusals[2] = {{.detail = "it showed nothing"}, {.detail = "it showed nothing"}};
+    struct refusal refusals[2] = {{.detail = "it sent no evidence"},
+                                  {.detail = "it sent no evidence"}};
     const struct refusal *said;
 
     for (size_t i = 0; evidence && i < 2; i++) {

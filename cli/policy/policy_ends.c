@@ -33,9 +33,10 @@ static struct value *end_text(const Tccp__ReferenceStatus *set, const Tccp__Refe
 {
     static const char *const consequences[2][2] = {
         {"will be refused: no other set is enforced then",
-         "must fit another set by then; `tccpctl policy diff OLD NEW --nodes` says who does not"},
+         "must match another set by then; `tccpctl policy diff OLD NEW --nodes` shows which do "
+         "not"},
         {"are refused: no other set is enforced",
-         "must fit another set; `tccpctl policy rollback` takes this one out of the manifest"},
+         "must match another set; `tccpctl policy rollback` removes this one from the manifest"},
     };
     char text[TEXT_SIZE], end[TIME_TEXT_SIZE];
 

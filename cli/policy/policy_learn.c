@@ -68,7 +68,7 @@ static enum status boot_learn(struct lesson *lesson, const char *path,
         return policy_add_values(policy, &appraisal->pcrs, boot.judged_pcrs);
     }
     if (status != STATUS_OK) {
-        TRY(gap_note(lesson, path, status, refusal, "values stand in the place of events"));
+        TRY(gap_note(lesson, path, status, refusal, "PCR values are used instead of events"));
         return policy_add_values(policy, &appraisal->pcrs, boot.judged_pcrs);
     }
     status = policy_learn(policy, &boot, &unread_count, refusal);
@@ -171,14 +171,15 @@ static enum exit_code evidence_learn(struct lesson *lesson, const char *path, bo
 /* What no log showed is not judged, and who gets such a policy has to know. */
 static enum exit_code logs_check(const struct cli *cli, struct policy *policy)
 {
-    static const char hint[] = "a node shows the logs that its policies judge, staged sets too";
+    static const char hint[] =
+        "a node sends only the logs that its policies check, including staged sets";
     bool judges_boot =
         policy->events.covered != 0 || policy->wants_secure_boot || policy->pcrs.listed;
 
     if (!judges_boot && !policy->judges_files) {
         return report(cli, EXIT_FAILED, hint,
-                      "there is nothing to learn: the evidence has neither an event log nor a log "
-                      "of IMA under its quote");
+                      "there is nothing to learn: the evidence has neither an event log nor an IMA "
+                      "log under its quote");
     }
     if (!judges_boot) {
         open_note(cli, "warning", policy,
@@ -186,7 +187,7 @@ static enum exit_code logs_check(const struct cli *cli, struct policy *policy)
     }
     if (!policy->judges_files) {
         open_note(cli, "warning", policy,
-                  "any file is accepted: no evidence has a log of IMA under its quote; %s", hint);
+                  "any file is accepted: no evidence has an IMA log under its quote; %s", hint);
     }
     return EXIT_DONE;
 }
@@ -197,12 +198,11 @@ enum exit_code policy_learn_run(struct cli *cli)
     struct lesson lesson = {.cli = cli};
 
     if (!option_value_at(cli, "from", 0)) {
-        return report_usage(cli,
-                            "--from EVIDENCE is missing: a folder with a good boot's evidence, "
-                            "or the name of a node that shows it");
+        return report_usage(cli, "--from EVIDENCE is missing: a directory with a good boot's "
+                                 "evidence, or the name of a node to fetch it from");
     }
     if (option_is_set(cli, "values") && option_is_set(cli, "firmware")) {
-        return report_usage(cli, "--values says nothing of firmware");
+        return report_usage(cli, "--values cannot be combined with --firmware");
     }
     CLI_TRY(policy_begin(cli, "learned", &policy));
     lesson.policy = policy;

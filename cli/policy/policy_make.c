@@ -40,11 +40,11 @@ static enum status evidence_check(const struct evidence_folder *folder, struct a
     struct pcr_bank bank;
 
     if (tpm_public_parse(evidence.ak_public, &ak) != STATUS_OK) {
-        return refuse(refusal, REFUSAL_AK_ATTRIBUTES, "quote/ak.tpmt is no TPMT_PUBLIC");
+        return refuse(refusal, REFUSAL_AK_ATTRIBUTES, "quote/ak.tpmt is not a TPMT_PUBLIC");
     }
     if (pcr_bank_of_view(evidence.pcr_values, folder->pcr_mask, &bank) != STATUS_OK) {
         return refuse(refusal, REFUSAL_QUOTE_DIGEST,
-                      "quote/pcrs_quoted.bin does not fit the quote");
+                      "quote/pcrs_quoted.bin does not match the quote");
     }
     for (uint32_t pcr = 0; pcr < PCR_COUNT; pcr++) {
         if (folder->pcr_mask >> pcr & 1) {

@@ -117,8 +117,8 @@ static const struct manifest_reference *reference_of(const struct manifest *mani
 static enum exit_code report_enforced(const struct cli *cli, const char *policy)
 {
     return report(cli, EXIT_FAILED,
-                  "`tccpctl policy rollback` takes it out; `tccpctl policy enable` of another set "
-                  "gives it an end with --others-until",
+                  "`tccpctl policy rollback` removes it; `tccpctl policy enable` of another set "
+                  "lets it expire with --others-until",
                   "cannot stage the set: policy %s enforces it", policy);
 }
 
@@ -226,8 +226,8 @@ enum exit_code policy_enable(struct cli *cli)
         return report_usage(cli, "--others-until takes a time such as 2027-01-31T00:00:00Z");
     }
     if (until && until_s <= now_s()) {
-        return report_usage(cli, "--others-until has passed: who needs the others would be out at "
-                                 "once (`policy rollback` takes them out)");
+        return report_usage(cli, "--others-until has passed: nodes that need the other sets would "
+                                 "be refused at once (`policy rollback` removes those sets)");
     }
     return run(cli, "enforced", until_s);
 }

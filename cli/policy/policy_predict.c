@@ -196,10 +196,11 @@ enum exit_code policy_predict_run(struct cli *cli)
                             "of a good boot of such a machine, for what its firmware measures");
     }
     if (says_values && (option_is_set(cli, "firmware") || names_files)) {
-        return report_usage(cli, "--values says nothing of firmware and files");
+        return report_usage(cli,
+                            "--values cannot be combined with options about firmware or files");
     }
     if (option_is_set(cli, "no-files") && names_files) {
-        return report_usage(cli, "--no-files says nothing of what --root and --package name");
+        return report_usage(cli, "--no-files cannot be combined with --root or --package");
     }
     CLI_TRY(policy_begin(cli, "predicted", &policy));
     CLI_TRY(good_evidence_load(cli, like, &good, &appraisal));

@@ -138,7 +138,7 @@ bool policy_end_review(const struct manifest *manifest, const struct manifest_po
     }
     (void)snprintf(warning, sizeof warning,
                    "policy %s enforces no reference set %s%s: its nodes (%zu) are %s; `tccpctl "
-                   "policy enable %s %s --manifest %s` mends it",
+                   "policy enable %s %s --manifest %s` fixes it",
                    policy->name, last ? "after " : "any more", last ? end : "",
                    node_count(manifest, policy),
                    last ? "refused from then on" : "judged by the listed values of PCRs alone",

@@ -227,7 +227,7 @@ static enum exit_code piece_get(const struct cli *cli, struct cli_session *sessi
                         ADMIN_REQUEST(reference_get, &get), &response));
     if (response->reference_piece->data.len == 0 ||
         response->reference_piece->size > MANIFEST_REFERENCE_SIZE_MAX) {
-        return report(cli, EXIT_FAILED, "", "the coordinator shows no reference set");
+        return report(cli, EXIT_FAILED, "", "the coordinator sent no reference set");
     }
     writer_view(content, protobuf_view(response->reference_piece->data));
     *ret_size = response->reference_piece->size;
@@ -257,7 +257,7 @@ static enum exit_code download(const struct cli *cli, const char *name, const st
     seen = sha256((struct view){content.data, content.size});
     if (!digest_equal(&seen, digest)) {
         return report(cli, EXIT_UNTRUSTED, "",
-                      "the coordinator shows other bytes than those of this digest");
+                      "the coordinator sent data that does not match this digest");
     }
     return writer_take(&content, ret_content) == STATUS_OK
                ? EXIT_DONE
@@ -272,7 +272,7 @@ enum exit_code policy_download(struct cli *cli)
     struct digest digest;
 
     if (!out) {
-        return report_usage(cli, "--out is missing: where the set goes");
+        return report_usage(cli, "--out is missing: the file to write the set to");
     }
     if (hex_decode(name, digest.bytes, sizeof digest.bytes) != STATUS_OK) {
         return report_usage(cli, "not a digest: 64 hexadecimal digits");

@@ -72,7 +72,7 @@ static void add_all_reasons(const struct cli *cli, struct value *reasons,
         add_reason(reasons, first);
     }
     if (count > OBJECTION_COUNT_MAX) {
-        note(cli, "%zu reasons more are not shown", count - OBJECTION_COUNT_MAX);
+        note(cli, "%zu more reasons are not shown", count - OBJECTION_COUNT_MAX);
     }
 }
 
@@ -94,7 +94,8 @@ static enum exit_code trust_load(const struct cli *cli, struct evidence_folder *
                    : EXIT_DONE;
     }
     if (at && time_parse(view_string(at), &ret_trust->now_s) != STATUS_OK) {
-        return report_usage(cli, "--at: %s is no time like 2030-01-31 or 2030-01-31T12:00:00Z", at);
+        return report_usage(
+            cli, "--at: %s is not a time such as 2030-01-31 or 2030-01-31T12:00:00Z", at);
     }
     CLI_TRY(certificate_files_load(cli, "intermediate", CERTIFICATE_LIST_COUNT_MAX, &untrusted));
     return evidence_folder_sort_certificates(cli, folder, &untrusted);
@@ -156,7 +157,7 @@ enum exit_code policy_try_run(struct cli *cli)
         return report_status(cli, "appraise the evidence", status);
     }
     if (cas.count == 0) {
-        note(cli, "without --ca nothing is said of whose TPM it is");
+        note(cli, "without --ca, the TPM's manufacturer is not verified");
     } else if (!trust.accepts_expired && ek_ends_soon(appraisal.ek_not_after_s, trust.now_s)) {
         char end[TIME_TEXT_SIZE];
 

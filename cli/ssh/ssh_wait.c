@@ -152,13 +152,13 @@ enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *con
     }
     freeaddrinfo(address);
     if (error == ENETUNREACH) {
-        return report(cli, EXIT_FAILED, "-J HOST goes through a host that has one",
+        return report(cli, EXIT_FAILED, "use -J HOST to connect through a host that has a route",
                       "this machine has no route to %s at %s", name, route.host);
     }
     return error == 0 ? EXIT_DONE
                       : report(cli, EXIT_TIMED_OUT,
-                               "`tccpctl vm log` shows how far it booted, `tccpctl vm get -o wide` "
-                               "what it lets in",
+                               "`tccpctl vm log` shows how far it has booted, and `tccpctl vm get "
+                               "-o wide` shows its firewall rules",
                                "no sshd of %s answered at %s, port %s, in %u s: %s", name,
                                route.host, route.port, cli->timeout_s, strerror(error));
 }

@@ -65,7 +65,8 @@ static enum exit_code host_visit(const struct cli *cli, struct cli_session *sess
     (void)snprintf(host.name, sizeof host.name, "%.*s", is_host_name(owned.name) ? 63 : 16,
                    is_host_name(owned.name) ? owned.name : host.id.text);
     if (!is_host_name(owned.name)) {
-        note(cli, "%s is listed as %s, because ssh cannot take its name", owned.name, host.name);
+        note(cli, "%s is listed as %s, because ssh does not accept its name", owned.name,
+             host.name);
     }
     visit(cli, &host, result);
     return EXIT_DONE;

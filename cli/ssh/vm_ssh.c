@@ -153,9 +153,10 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(cli, session, word + user.size, &owned));
     if (owned.status->n_cards == 0) {
-        return report(cli, EXIT_FAILED,
-                      "`tccpctl vm console` needs none; `vm launch --network` gives one",
-                      "%s has no network card", owned.name);
+        return report(
+            cli, EXIT_FAILED,
+            "`tccpctl vm console` works without one; `vm launch --network` gives a VM one",
+            "%s has no NIC", owned.name);
     }
     if (vm_has_ended(owned.status) || vm_is_in(owned.status, WIRE_VM_PAUSED)) {
         return report(cli, EXIT_FAILED, vm_hint_to_run(owned.status, word + user.size).text,
@@ -173,7 +174,9 @@ enum exit_code vm_ssh(struct cli *cli)
     CLI_TRY(target_find(cli, &target));
     words_make(cli, &target, &words);
     if (!target.is_open && !option_is_set(cli, "port")) {
-        note(cli, "warning: %s does not let tcp/22 in from outside: see `tccpctl vm allow`",
+        note(cli,
+             "warning: the firewall of %s does not allow tcp/22 from outside: see `tccpctl vm "
+             "allow`",
              target.name);
     } else if (target.may_be_booting && !option_is_set(cli, "timeout")) {
         cli->timeout_s = BOOT_S;

@@ -29,7 +29,7 @@ static enum exit_code customer_take(const struct cli *cli, char **ret_customer)
     const size_t key_id_length = HEX_SIZE(SHA256_SIZE) - 1;
 
     if (!word == !option_is_set(cli, "default")) {
-        return report_usage(cli, "name a customer or give --default, one of the two");
+        return report_usage(cli, "name a customer or give --default, but not both");
     }
     *ret_customer = protobuf_string(word ? word : "");
     if (!word ||

@@ -35,7 +35,7 @@ static enum exit_code user_new(struct cli *cli)
     } else if (path_of_config(file_name, sizeof path, path)) {
         folders_make(path);
     } else {
-        return report_usage(cli, "there is no home folder: give --out");
+        return report_usage(cli, "there is no home directory: give --out");
     }
     if (private_key_generate(KEY_ECDSA_P256, &key) != STATUS_OK) {
         return report_status(cli, "make a key", STATUS_CRYPTO);

@@ -57,7 +57,7 @@ static enum exit_code allow_read(const struct cli *cli, const struct backup_sett
         words[count++] = word;
     }
     if (count > 0 && options->network_count == 0) {
-        return report_usage(cli, "--allow needs --network: without a card nobody reaches the VM");
+        return report_usage(cli, "--allow needs --network: without a NIC nobody can reach the VM");
     }
     if (count == 0 && former && former->network_count > 0) {
         options->firewall = former->firewall;
@@ -73,10 +73,10 @@ static enum exit_code networks_read(const struct cli *cli, const struct backup_s
 
     while ((name = option_value_at(cli, "network", options->network_count))) {
         if (options->network_count == GUEST_CARD_COUNT_MAX) {
-            return report_usage(cli, "a VM has %d cards at most", GUEST_CARD_COUNT_MAX);
+            return report_usage(cli, "a VM can have at most %d NICs", GUEST_CARD_COUNT_MAX);
         }
         if (strchr(name, ',')) {
-            return report_usage(cli, "--network takes one name: repeat it for each card");
+            return report_usage(cli, "--network takes one name: repeat it for each NIC");
         }
         if (typed_check(cli, "--network", TYPED_NAME, name) != EXIT_DONE) {
             return EXIT_USAGE;
@@ -85,7 +85,7 @@ static enum exit_code networks_read(const struct cli *cli, const struct backup_s
                        "%s", name);
     }
     if (options->network_count > 0 && option_is_set(cli, "no-network")) {
-        return report_usage(cli, "--network and --no-network: take one of the two");
+        return report_usage(cli, "--network and --no-network exclude each other");
     }
     if (options->network_count == 0 && former && !option_is_set(cli, "no-network")) {
         options->network_count = former->network_count;
@@ -177,7 +177,8 @@ static enum exit_code user_data_read(const struct cli *cli, struct bytes *data)
     }
     CLI_TRY(user_data_check(cli, path, data));
     if (data->size > BOOT_USER_DATA_SIZE_MAX) {
-        return report(cli, EXIT_USAGE, "compress it with gzip, or put what is large into the image",
+        return report(cli, EXIT_USAGE,
+                      "compress it with gzip, or move the large parts into the image",
                       "--user-data %s has %zu bytes, more than %d", path, data->size,
                       BOOT_USER_DATA_SIZE_MAX);
     }

@@ -48,8 +48,9 @@ enum exit_code launch_size_check(const struct cli *cli, struct cli_session *sess
         return EXIT_DONE;
     }
     refusal = refusal_make(REFUSAL_LEVEL, "--memory and --vcpu need command level %d", SIZE_LEVEL);
-    return report_refusal_with(cli, what, &refusal,
-                               "give them to `tccpctl image seal`, or ask the operator to upgrade");
+    return report_refusal_with(
+        cli, what, &refusal,
+        "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
 }
 
 /* "DIR/web.launch" becomes "DIR/web.0123456789abcdef.launch". */

@@ -121,7 +121,7 @@ enum exit_code launch_record_load(const struct cli *cli, const char *path,
 
     CLI_TRY(file_load(cli, path, LAUNCH_RECORD_SIZE_MAX, &bytes));
     if (launch_record_parse(bytes_view(&bytes), ret_record) != STATUS_OK) {
-        return report(cli, EXIT_FAILED, "", "%s is no record of a launch", path);
+        return report(cli, EXIT_FAILED, "", "%s is not a launch record", path);
     }
     return EXIT_DONE;
 }
@@ -133,7 +133,7 @@ enum exit_code launch_record_store(const struct cli *cli, const char *path, bool
     enum status status = launch_record_build(record, &bytes);
 
     if (status != STATUS_OK) {
-        return report_status(cli, "keep a record of the launch", status);
+        return report_status(cli, "save the launch record", status);
     }
     return is_new ? file_create(cli, path, 0600, bytes_view(&bytes))
                   : file_store(cli, path, 0600, bytes_view(&bytes));

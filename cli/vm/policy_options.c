@@ -199,7 +199,7 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
         says_something |= config_has(file, keys[i].name);
     }
     if (!says_something) {
-        note(cli, "warning: the policy %s says nothing", path);
+        note(cli, "warning: the policy %s has no settings", path);
     }
     policy->may_migrate = config_flag(file, "may-migrate");
     policy->may_restart = config_flag(file, "may-restart");
@@ -229,7 +229,7 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
         file_names_restart = !option_is_set(cli, "ephemeral");
     }
     if (restarts && stays_down) {
-        return report_usage(cli, "--may-restart and --no-restart: take one of the two");
+        return report_usage(cli, "--may-restart and --no-restart exclude each other");
     }
     CLI_TRY(values_set(cli, NULL, &policy));
     policy.may_migrate |= option_is_set(cli, "may-migrate");

@@ -16,7 +16,7 @@
 
 enum { GRACE_DEFAULT_S = 60, GRACE_MAX_S = 3600 };
 
-static const char goes_on[] = "it goes on: `tccpctl vm get` shows what becomes of it";
+static const char goes_on[] = "the operation continues: `tccpctl vm get` shows its progress";
 
 enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp__VmStatus *vm,
                              struct vm_subject *ret_subject)
@@ -25,7 +25,8 @@ enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp
     ret_subject->disk_lasts = vm->disk_lasts;
     return digest_of_view(protobuf_view(vm->vm), &ret_subject->vm) == STATUS_OK
                ? EXIT_DONE
-               : report(cli, EXIT_FAILED, "", "cannot %s: the coordinator gives it no id", what);
+               : report(cli, EXIT_FAILED, "",
+                        "cannot %s: the coordinator listed the VM without an id", what);
 }
 
 enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *session,
@@ -122,7 +123,7 @@ static enum exit_code grace_read(const struct cli *cli, uint64_t *ret_grace_ms)
     enum exit_code exit_code;
 
     if (option_is_set(cli, "force") && option_is_set(cli, "grace")) {
-        return report_usage(cli, "--force gives no --grace: take one of the two");
+        return report_usage(cli, "--force and --grace exclude each other");
     }
     exit_code = option_duration(cli, "grace", GRACE_MAX_S, &grace_s);
     *ret_grace_ms = grace_s * 1000;
@@ -140,10 +141,10 @@ static enum exit_code stop_confirm(const struct cli *cli)
     if (vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_LAUNCHING)) {
         return EXIT_DONE;
     }
-    (void)snprintf(question, sizeof question,
-                   "Stop %s? All that it wrote since its start is lost: its disk ends with it; "
-                   "go on",
-                   vm->name);
+    (void)snprintf(
+        question, sizeof question,
+        "Stop %s? Its disk is ephemeral, so all that it wrote since its start is lost. Continue",
+        vm->name);
     return confirm(cli, question);
 }
 
@@ -172,17 +173,18 @@ enum exit_code vm_stop(struct cli *cli)
     CLI_TRY(grace_read(cli, &stop.grace_ms));
     CLI_TRY(goal_check(cli, is_stopped, &is_reached));
     if (is_reached) {
-        return unchanged_show(cli, "%s does not run", argument_at(cli, 0));
+        return unchanged_show(cli, "%s is not running", argument_at(cli, 0));
     }
     if (asks) {
         CLI_TRY(stop_confirm(cli));
     }
     CLI_TRY(change(cli, "stop the VM", ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &wait, &subject));
     if (subject.disk_lasts) {
-        note(cli, "%s keeps its disk: `tccpctl vm start %s` goes on from it", subject.name,
+        note(cli, "%s keeps its disk: `tccpctl vm start %s` continues from it", subject.name,
              argument_at(cli, 0));
     } else if (!asks) {
-        note(cli, "%s ends: all that it wrote since its start is lost", argument_at(cli, 0));
+        note(cli, "%s is ephemeral: all that it wrote since its start is lost",
+             argument_at(cli, 0));
     }
     return EXIT_DONE;
 }
@@ -197,7 +199,7 @@ static enum exit_code start_await_stop(struct cli *cli, struct cli_session *sess
         return EXIT_DONE;
     }
     CLI_TRY(vm_subject_of(cli, what, vm, &subject));
-    note(cli, "%s is being stopped, and is started after that", vm->name);
+    note(cli, "%s is being stopped, and will be started afterwards", vm->name);
     return vm_wait_for_stop(cli, session, &subject,
                             "the guest is still shutting down, and no start was asked for: run "
                             "`tccpctl vm start` again");
@@ -207,10 +209,10 @@ static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
 {
     const char *word = argument_at(cli, 0), *restore = vm->disk ? vm->disk->restore : "";
 
-    note(cli, "%s starts %s%s: `tccpctl vm get %s` shows what becomes of it", word,
+    note(cli, "%s starts %s%s: `tccpctl vm get %s` shows its progress", word,
          *restore         ? "from the snapshot "
          : vm->disk_lasts ? "from its disk"
-                          : "anew from its image",
+                          : "afresh from its image",
          restore, word);
 }
 
@@ -223,7 +225,7 @@ static enum exit_code started_show(struct cli *cli, struct cli_session *session,
     if (option_is_set(cli, "wait")) {
         CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
     }
-    return unchanged_show(cli, "%s was started before", vm->name);
+    return unchanged_show(cli, "%s has already been started", vm->name);
 }
 
 enum exit_code vm_start(struct cli *cli)
@@ -294,10 +296,10 @@ enum exit_code vm_allow(struct cli *cli)
     CLI_TRY(firewall_read(cli, cli->arguments + 1, cli->argument_count - 1, &firewall));
     rules = firewall_show(&firewall);
     allow.allow = rules.text;
-    CLI_TRY(change(cli, "change who reaches the VM", ADMIN_REQUEST(vm_allow, &allow), &allow.vm,
-                   &wait, &subject));
-    note(cli, "%s lets in: %s%s", argument_at(cli, 0), rules.text,
-         firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; ssh is not among it");
+    CLI_TRY(change(cli, "change the VM's firewall rules", ADMIN_REQUEST(vm_allow, &allow),
+                   &allow.vm, &wait, &subject));
+    note(cli, "%s now allows: %s%s", argument_at(cli, 0), rules.text,
+         firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; this does not include ssh");
     return EXIT_DONE;
 }
 
@@ -326,7 +328,7 @@ enum exit_code vm_resize(struct cli *cli)
     }
     CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_resize, &resize), &resize.vm,
                              &subject, &response));
-    note(cli, "%s has %s and %u vCPU from its next start on: `tccpctl vm start %s`", vm->name,
+    note(cli, "%s has %s and %u vCPU from its next start: `tccpctl vm start %s`", vm->name,
          size_show(resize.memory_size ? resize.memory_size : vm->memory_size).text,
          resize.vcpu_count ? resize.vcpu_count : vm->vcpu_count, argument_at(cli, 0));
     return done_show(cli, response->done);
@@ -354,10 +356,11 @@ static enum exit_code delete_confirm(const struct cli *cli)
                        snapshot_names_of(listed_disk_first(vm).status).text);
     }
     if (vm && vm->n_second_disks) {
-        note(cli, "Its second disks are detached, and stay: %s.", second_disk_names_of(vm).text);
+        note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
     }
-    (void)snprintf(question, sizeof question, "Delete %s? It can never be started again%s; go on",
-                   argument_at(cli, 0), loss);
+    (void)snprintf(question, sizeof question,
+                   "Delete %s? It can never be started again%s. Continue", argument_at(cli, 0),
+                   loss);
     return confirm(cli, question);
 }
 
@@ -391,16 +394,16 @@ enum exit_code vm_delete_run(struct cli *cli)
         return EXIT_DONE;
     }
     note(cli,
-         "the disk of %s is erased as soon as a node reaches its files: `tccpctl vm list --all` "
-         "says so until then",
+         "the disk of %s is erased as soon as a node reaches its files; until then, `tccpctl vm "
+         "list --all` lists it",
          vm->name);
     if (vm->disk && vm->disk->n_snapshots) {
-        note(cli, "its snapshots go with it: %s", snapshot_names_of(vm->disk).text);
+        note(cli, "its snapshots are erased too: %s", snapshot_names_of(vm->disk).text);
     }
     if (vm->n_second_disks) {
         note(cli,
-             "its second disks stay, detached, and count in the quota until `tccpctl vm disk "
-             "remove`: %s",
+             "its data disks are detached and kept, and count against the quota until `tccpctl vm "
+             "disk remove`: %s",
              second_disk_names_of(vm).text);
     }
     return EXIT_DONE;

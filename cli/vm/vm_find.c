@@ -133,8 +133,8 @@ static void note_second_owner(const struct cli *cli, const struct cli_session *s
 
     if (!session_is_staff(session) && !view_equal(owner.key_id, digest_view(&caller))) {
         note(cli,
-             "%s belongs to %s, and yours is its second key: commands find it by name only "
-             "with --owner %s",
+             "%s belongs to %s, and you hold its second key: commands find it by name only with "
+             "--owner %s",
              vm->name, listed_owner_text(owner).text, hex_short(owner.key_id).text);
     }
 }

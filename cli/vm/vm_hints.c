@@ -144,7 +144,7 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
     if (disk_prevents_start(vm)) {
         return vm_hint_to_run(vm, word);
     }
-    return hint_make("try again when there is such a node");
+    return hint_make("try again when a suitable node is available");
 }
 
 struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,

@@ -121,7 +121,7 @@ static enum exit_code former_read(const struct cli *cli, struct vm_launch *launc
     CLI_TRY(path_in(cli, launch->image.path, IMAGE_SETTINGS_FILE, path));
     if (!file_exists(path)) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl vm launch` launches any image",
-                      "%s is no backup of `tccpctl vm export`: it has no file `%s`",
+                      "%s is not a backup from `tccpctl vm export`: it has no file `%s`",
                       argument_at(cli, 0), IMAGE_SETTINGS_FILE);
     }
     CLI_TRY(file_load(cli, path, BACKUP_SETTINGS_SIZE_MAX, &box));
@@ -399,9 +399,9 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
                                    "ask the operator");
     }
     if (launch->image.manifest.second_disk_count > 0 && is_for_age(refusal->code)) {
-        return report_refusal_with(cli, "launch the VM", refusal,
-                                   "a backup with second disks needs members and nodes of this "
-                                   "release: ask the operator");
+        return report_refusal_with(
+            cli, "launch the VM", refusal,
+            "a backup with data disks needs members and nodes of this release: ask the operator");
     }
     if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
         return report_refusal(cli, "launch the VM", refusal);
@@ -410,8 +410,8 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
         launch->memory_size || !guest_platform_is_first(&launch->image.manifest.platform)) {
         return report_refusal_with(
             cli, "launch the VM", refusal,
-            "disks that last, networks, boot data, second keys, UEFI and CPU "
-            "levels need members and nodes of this release: ask the operator");
+            "persistent disks, networks, boot data, second keys, UEFI and CPU levels need members "
+            "and nodes of this release: ask the operator");
     }
     launch->guest_version = GUEST_VERSION_FIRST;
     launch->disk.lasts = false;
@@ -427,17 +427,18 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
 /* Nobody finds out at the first stop that the disk is not what the default promises. */
 static void disk_warn(const struct cli *cli, const struct vm_launch *launch)
 {
-    const char *cause = "the image's disk is not in the folder, so its size is not known";
+    const char *cause = "the image's disk is not in the directory, so its size is not known";
 
     if (option_is_set(cli, "ephemeral") || launch_record_disk_lasts(&launch->record)) {
         return;
     }
     if (option_is_set(cli, "again")) {
-        cause = "so it was asked for the first time";
+        cause = "the original launch requested it that way";
     } else if (launch->guest_version == GUEST_VERSION_FIRST) {
         cause = "that needs members and nodes of this release";
     }
-    note(cli, "warning: the disk of %s does NOT last, and what it writes is lost at each stop: %s",
+    note(cli,
+         "warning: the disk of %s is NOT persistent, and what it writes is lost at each stop: %s",
          launch->record.name, cause);
 }
 
@@ -493,7 +494,7 @@ static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlace
         value_add(list, row);
     }
     exit_code = output_list(cli, list, columns);
-    note(cli, "nothing was launched%s", places->node_count ? "" : ", and no node would take it");
+    note(cli, "nothing was launched%s", places->node_count ? "" : ", and no node could run the VM");
     return exit_code == EXIT_DONE && places->node_count == 0 ? EXIT_FAILED : exit_code;
 }
 

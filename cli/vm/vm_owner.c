@@ -36,7 +36,8 @@ enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatu
     struct digest customer;
 
     if (!session_trust(session) || vm->request.len == 0) {
-        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of %s may", vm->name);
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of %s may do this",
+                      vm->name);
     }
     owned->status = vm;
     TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
@@ -72,7 +73,7 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
                                "a key of its own",
                                vm->name);
         return report_refusal_with(cli, "open the VM", &refusal,
-                                   "launch it anew once the perimeter is upgraded");
+                                   "launch it again once the perimeter is upgraded");
     }
     status = owned_vm_take(session, vm, owned, &refusal);
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, "open the VM", status, &refusal);

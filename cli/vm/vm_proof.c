@@ -221,7 +221,7 @@ enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                    &(struct vm_wait){
                        .subject = &subject,
                        .until = "runs",
-                       .hint = "`tccpctl vm proof get` goes on waiting with --wait",
+                       .hint = "`tccpctl vm proof get --wait` resumes waiting",
                        .look = look,
                        .argument = &question,
                    });

@@ -139,8 +139,8 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
     enum exit_code exit_code;
 
     note(cli, "waiting until %s %s ...", wait->subject->name, wait->until);
-    (void)snprintf(message, sizeof message, "nobody said in %u s what became of %s", cli->timeout_s,
-                   wait->subject->name);
+    (void)snprintf(message, sizeof message, "no answer in %u s about the state of %s",
+                   cli->timeout_s, wait->subject->name);
     session_set_waiting(session, message, wait->hint);
     progress_tell_interrupt(cli, wait->hint);
     for (;;) {
@@ -229,7 +229,7 @@ enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, co
                    &(struct vm_wait){
                        .subject = &subject,
                        .until = vm->stop_pending ? "has ended" : "runs",
-                       .hint = "nothing was asked for yet: the same command again",
+                       .hint = "nothing was requested yet: repeat the command",
                        .look = look_for_rest,
                        .argument = ret_has_ended,
                        .takes_end = true,

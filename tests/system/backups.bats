@@ -126,14 +126,14 @@ plant() {
 
     eventually 30 n2 -- is_empty exports
     refused 4 'has no snapshot never' web --snapshot never
-    refused 4 'name it with --from' web --from image
+    refused 4 'pass --from' web --from image
     eventually 30 n2 -- is_empty exports
     mount -o remount,size=8k exports
     refused 1 'export-directory is full' web --snapshot late
     mount -o remount,size=1G exports
     disk=$(customer image inspect image -o json -q | jq -r .disk)
     mv image moved
-    refused 4 '--image names a folder' web
+    refused 4 '--image to name a directory' web
     printf 'not as it was sealed' | dd of="moved/$disk" bs=1 seek=3000000 conv=notrunc status=none
     refused 3 image-digest web --image moved -o json
     snapshots_are web 'early late'
@@ -174,7 +174,7 @@ plant() {
     refute test -e of-a-copy/vm.key
     customer vm import of-a-copy --name web4 --key-file copy.key --ephemeral --wait
     boots_with_the_mark web4
-    refused 1 'no disk that lasts' web4
+    refused 1 'no persistent disk' web4
     customer vm stop web4 --force --wait
 }
 
@@ -185,10 +185,10 @@ plant() {
     for number in {1..16}; do
         customer vm snapshot create web3 "s$number"
     done
-    refused 1 '--snapshot exports one' web3
+    refused 1 '--snapshot to export an existing' web3
     customer vm snapshot delete web3 s1 --yes
     perimeter_ctl quota set carol --disk 1G
-    refused 5 '--snapshot exports one' web3
+    refused 5 '--snapshot to export an existing' web3
     customer vm export web3 of-a-snapshot --snapshot s16
     perimeter_ctl quota remove carol --yes
 }

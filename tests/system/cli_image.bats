@@ -139,7 +139,7 @@ seal() {
     t image seal vmlinuz --out image --vcpu 1 --memory 64M
     complains 1 "a kernel, not a disk"
     t image seal raw --out image --vcpu 1 --memory 64M --kernel initrd --initrd vmlinuz
-    complains 64 "changed places"
+    complains 64 "swapped"
     t image seal carol.key.pub --out image --vcpu 1 --memory 64M
     complains 1 "sectors"
     t image seal raw --out image --vcpu 1 --memory 64M --kernel kernel

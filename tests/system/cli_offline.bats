@@ -174,7 +174,7 @@ perimeter_signed() {
     while read -ra words; do
         "$tccpctl" help "${words[@]}" >>all.help
     done <commands
-    refute grep -E '^.{80}' all.help
+    [ "$(grep -cE '^.{80}' all.help)" = 0 ]
     # Without -r, read joins the lines that end in a backslash. --help stops before any action.
     # shellcheck disable=SC2162
     while read -a words; do
@@ -261,10 +261,10 @@ perimeter_signed() {
     contains "$errors" --node-policy
     t perimeter draft members --member-policy members "${options[@]}"
     expect 1
-    contains "$errors" "no machine's identity"
+    contains "$errors" "not a machine's identity"
     t perimeter draft tc1.example --member-policy tc1.example "${options[@]}"
     expect 1
-    contains "$errors" "is no policy"
+    contains "$errors" "is not a policy"
     t perimeter draft tc1.example n1.example --member-policy members --node-policy members "${options[@]}"
     expect 0
     contains "$output" "address = tc1.example:7440"

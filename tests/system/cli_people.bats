@@ -80,7 +80,7 @@ results() {
     printf 'identity = "key”\nformat = "json"\n' >config/tccp/config
     says 1 "config:1: the string that begins here has no end" config
     printf '\naddr = {"tc1.example"}\n' >config/tccp/config
-    TCCP_ADDR='' says 64 "config:2: addr: tc1.example is no address" config
+    TCCP_ADDR='' says 64 "config:2: addr: tc1.example is not a valid address" config
     TCCP_PERIMETER=$TCCP_PERIMETER$'\r' says 64 "a carriage return" "${draft[@]}"
 }
 
@@ -133,7 +133,7 @@ results() {
 @test "one half of a key is not taken for the other" {
     says 1 "it is a private key" user add max --role customer --public-key alice.key
     says 1 "it is a private key" "${draft[@]}" --operator alice.key
-    says 1 "the public half" ete sign manifest --key ete/key-1.pem.pub --yes
+    says 1 "it is a public key" ete sign manifest --key ete/key-1.pem.pub --yes
     key=$(cat alice.key.pub)
     openssl pkey -in alice.key -pubout -out alice.key.pub
     says 0 "key = $key" "${draft[@]}"
@@ -158,7 +158,7 @@ results() {
 @test "a perimeter that was not made leaves no keys in the way, and takes none away" {
     says 64 "--name" ete init new --name "test " --no-passphrase
     echo mine >new/key-2.pem
-    says 1 "nothing is written over" ete init new --name test --no-passphrase
+    says 1 "does not overwrite" ete init new --name test --no-passphrase
     [ "$(ls new)" = key-2.pem ]
 }
 

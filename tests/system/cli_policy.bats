@@ -217,7 +217,7 @@ tried() {
     expect 0
     is "$output" ""
     contains "$errors" "accepted by policy good"
-    contains "$errors" "without --ca nothing is said of whose TPM it is"
+    contains "$errors" "without --ca, the TPM's manufacturer is not verified"
     t policy try good.policy "$evidence/tampered"
     expect 3
     contains "$output" "file-not-allowed /payload/agent"
@@ -344,7 +344,7 @@ tried() {
     printf 'no quote' >broken/quote/quote.attest
     t policy try good.policy broken
     expect 1
-    contains "$errors" "no quote of a TPM"
+    contains "$errors" "not a TPM quote"
     t policy try good.policy missing
     expect 1
     t policy try good.policy good.policy
@@ -380,7 +380,7 @@ tried() {
     code=0
     errors=$(timeout 20 "$tccpctl" policy try good.policy broken 2>&1) || code=$?
     expect 1
-    contains "$errors" "eventlog.bin is no regular file"
+    contains "$errors" "eventlog.bin is not a regular file"
     t policy try good.policy
     expect 64
 }

@@ -106,7 +106,7 @@ node_is_live() {
 @test "without a node that satisfies the policy nothing is launched, and nothing is left" {
     t carol vm launch image-carol --name web -o json
     refused 1 no-placement
-    [[ $(error .hint) == *"such a node"* ]]
+    [[ $(error .hint) == *"a suitable node"* ]]
     [ ! -e image-carol/web.launch ]
     t carol vm list -o json
     expect 0
@@ -284,7 +284,7 @@ at() {
     cp -p image-dave/{manifest,manifest.sig,vm.key} bare-dave
     t dave vm launch bare-dave --name web --location "$perimeter/image-dave" -o json
     expect 0
-    [[ $(json .disk_lasts) == false && $errors == *"does NOT last"* ]]
+    [[ $(json .disk_lasts) == false && $errors == *"is NOT persistent"* ]]
     t operator vm list -o json
     [ "$(json length)" = 2 ]
     [ "$(json '.[0].node')" = n1 ]

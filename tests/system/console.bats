@@ -241,7 +241,7 @@ shown_is_registration() {
     counts_without_a_gap "$seen/follower"
     "$carol" vm log web | cmp - "$seen/follower"
     run -1 "$carol" vm console web <"$seen/input"
-    [[ $output == *"not all of the input"* ]]
+    [[ $output == *"some of the input may not have reached"* ]]
 }
 
 has_only_last_words() {
@@ -252,6 +252,6 @@ has_only_last_words() {
     process_end n2
     perimeter_start n2
     eventually 60 n2 -- has_only_last_words
-    grep -q 'last words' "$seen/log.said"
+    grep -q 'its last lines' "$seen/log.said"
     cmp <("$carol" vm log web --tail 2) <(tail -n 2 "$seen/follower")
 }

@@ -109,8 +109,8 @@ refused() {
     refused "--hostname takes letters" --hostname 'a: b'
     refused "--allow needs --network" --allow tcp/80
     refused "80: a rule is" --network lan --allow 80
-    refused "repeat it for each card" --network lan,back
-    refused "8 cards at most" --network=lan{,,,,,,,,}
+    refused "repeat it for each NIC" --network lan,back
+    refused "at most 8 NICs" --network=lan{,,,,,,,,}
     refused "your own key" --second-key carol.key.pub
     run -4 customer vm launch image --name wrong --network nowhere
     [[ $output == *"network list"* ]]
@@ -166,7 +166,7 @@ END
     run -5 perimeter_ctl vm allow web all
     run -64 customer vm allow web tcp/80@nowhere
     run -0 customer vm allow web tcp/80@10.9.1.0/24 --wait
-    [[ $output == *"ssh is not among it"* ]]
+    [[ $output == *"does not include ssh"* ]]
     refute answers
     eventually 20 n1 -- fetch 10.9.1.10
     customer vm allow web tcp/22 TCP/80 --wait

@@ -94,8 +94,8 @@ network_json() {
     refused 64 "it needs a range" add --gateway 10.8.0.1
     refused 64 "--dns takes addresses" add --dns resolver
     refused 64 "--dns takes at most 4" add --dns 10.8.0.1,10.8.0.2,10.8.0.3 --dns 10.8.0.4,10.8.0.5
-    refused 64 "--rate takes bits a second" add --rate 100
-    refused 64 "--rate takes bits a second" add --rate 100MB
+    refused 64 "--rate takes bits per second" add --rate 100
+    refused 64 "--rate takes bits per second" add --rate 100MB
     refused 64 "--mtu takes a number" add --mtu 576
     refused 64 "--for takes words" add --for carol,
     refused 64 "space" perimeter_ctl network add "two words"
@@ -128,8 +128,8 @@ network_json() {
 }
 
 @test "a wrong quota is refused in one sentence" {
-    refused 64 "one of the two" perimeter_ctl quota set --vms 1
-    refused 64 "one of the two" perimeter_ctl quota remove carol --default
+    refused 64 "but not both" perimeter_ctl quota set --vms 1
+    refused 64 "but not both" perimeter_ctl quota remove carol --default
     refused 64 "give a limit" perimeter_ctl quota set carol
     refused 64 "--vms takes a number" perimeter_ctl quota set carol --vms many
     refused 64 "give a unit" perimeter_ctl quota set carol --memory 512

@@ -179,7 +179,7 @@ follower_says_what_it_does_not_know() {
     end=$(date -u -d '+2 days' +%FT%TZ)
     manifest 4 "reference $old = $end" "reference $(digest "$perimeter/next.set") = enforced"
     apply
-    eventually 10 tc1 tc2 tc3 -- needs_attention "$old" "ends at $end: nodes of policy .* must fit another set by then"
+    eventually 10 tc1 tc2 tc3 -- needs_attention "$old" "ends at $end: nodes of policy .* must match another set by then"
     eventually 10 tc1 tc2 tc3 -- follower_says_what_it_does_not_know
     eventually 60 n1 tc1 tc2 tc3 -- node_is n1 live
 }

@@ -219,7 +219,7 @@ change_of() {
     process_signal n1 -STOP
     run -6 save n1 silent --timeout 4s
     process_signal n1 -CONT
-    [[ $output == *"n1 showed nothing within 4 s"* ]]
+    [[ $output == *"n1 sent no evidence within 4 s"* ]]
     [ ! -e "$perimeter/silent" ]
 }
 

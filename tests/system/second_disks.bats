@@ -351,7 +351,7 @@ has_no_snapshots() {
     customer vm disk detach web scratch
     customer vm disk remove scratch --yes
     run -0 customer vm delete web --yes
-    [[ $output == *"stay, detached"*": data"* ]]
+    [[ $output == *"detached and kept"*": data"* ]]
     disk_has data '.name == null and .closed and .sequence > 0'
     [ "$(customer vm disk list -o name)" = data ]
     eventually 30 tc1 tc2 tc3 -- detached_are 1
@@ -554,7 +554,7 @@ has_no_snapshots() {
     mv backup moved
     refused 4 'cannot open the VM' vm copy copy again
     run -0 customer vm copy copy brief --image moved --ephemeral -q
-    [[ $output == *"second disk data is NOT in the backup"* ]]
+    [[ $output == *"data disk data is NOT in the backup"* ]]
     discard brief
     customer vm copy copy again --image moved --leave-out vast --user-data user-data --node n2
     finds again data "$record"
@@ -589,12 +589,12 @@ has_no_snapshots() {
     cp -a backup broken
     data=$(file_of broken data) logs=$(file_of broken logs)
     rm "$data"
-    refused 4 "second disk data" vm import broken --name none
+    refused 4 "data disk data" vm import broken --name none
     cp "$logs" "$data"
-    refused 3 "second disk data" image verify broken
+    refused 3 "data disk data" image verify broken
     cp "$(file_of backup data)" "$data"
     printf changed | dd of="$data" bs=1 seek=$(($(stat -c %s "$data") - 100)) conv=notrunc status=none
-    refused 3 "second disk data" image verify broken
+    refused 3 "data disk data" image verify broken
     # A node that has not got the good file yet.
     process_signal n1 -KILL
     process_end n1
@@ -604,7 +604,7 @@ has_no_snapshots() {
     refused 1 "its disk data: image-digest" vm import broken --name spoilt --node n1 --wait
     discard spoilt
     refused 64 '--leave-out' vm import broken --name none --ephemeral
-    refused 4 'no second disk date' vm import broken --name none --leave-out date
+    refused 4 'no data disk date' vm import broken --name none --leave-out date
     import broken rest --leave-out data --leave-out vast
     finds rest logs 1
     discard rest
@@ -615,12 +615,12 @@ has_no_snapshots() {
     customer vm snapshot create db tuesday
     customer vm snapshot create db tuesday --disk data
     run -0 customer vm export db unasked --snapshot tuesday -q
-    [[ $output == *"second disk logs is NOT in the backup: it has no snapshot"* ]]
-    refused 4 'no second disk lags' vm export db partial --leave-out lags
+    [[ $output == *"data disk logs is NOT in the backup: it has no snapshot"* ]]
+    refused 4 'no data disk lags' vm export db partial --leave-out lags
     customer vm export db partial --snapshot tuesday --leave-out logs -o json >made
     [ "$(jq -c '[.second_disks, .left_out]' made)" = '[["data"],["logs"]]' ]
     run -0 customer vm import partial --name copy -q
-    [[ $output == *"lacks the second disks"*": logs"* ]]
+    [[ $output == *"lacks these data disks"*": logs"* ]]
     discard copy
     echo changed >>partial/left-out
     refused 3 left-out vm import partial --name other
@@ -638,7 +638,7 @@ has_no_snapshots() {
     customer vm export db alone -q -o json >made 2>warned
     perimeter_ctl quota remove carol
     [ "$(jq -c '[.second_disks, .left_out]' made)" = '[[],["data","logs"]]' ]
-    grep -q 'second disk data is NOT in the backup' warned
+    grep -q 'data disk data is NOT in the backup' warned
 }
 
 @test "a backup is whole and of one instant, whichever party is killed in its export and in its import" {
@@ -678,7 +678,7 @@ has_no_snapshots() {
     customer vm start db
     let_go
     export_ends parted
-    grep 'may not be of one instant' "$run/client.log"
+    grep 'may not be from the same instant' "$run/client.log"
     has_no_snapshots db
     finds db logs 1
     import parted copy --node n1
@@ -748,7 +748,7 @@ has_no_snapshots() {
     stop mine
     deputy vm disk add ours gift 8M --owner carol
     customer vm disk detach ours gift
-    refused 5 'no owner of mine' vm disk attach mine gift
+    refused 5 'not an owner of mine' vm disk attach mine gift
     perimeter_ctl quota set carol --disk 44M
     refused 5 quota vm disk add mine more 8M
     perimeter_ctl quota remove carol

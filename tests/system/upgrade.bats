@@ -162,7 +162,7 @@ snapshots_are() {
     user_data_make
     if [ "$release_level" = 1 ]; then
         run -0 customer vm launch image --name web --node n1 --may-migrate --wait --timeout 60s
-        [[ $output == *"does NOT last"* ]]
+        [[ $output == *"is NOT persistent"* ]]
     else
         customer vm launch image --name web --node n1 --may-migrate --user-data user-data --wait --timeout 60s
         guest_says web "this is boot 1."

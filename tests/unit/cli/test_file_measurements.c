@@ -274,8 +274,8 @@ TEST(refuses_what_is_no_package)
     refused(fixture, PACKAGE, "tar.deb", REFUSAL_MALFORMED, "tar.deb");
     refused(fixture, PACKAGE, "empty.deb", REFUSAL_MALFORMED, "empty.deb");
     refused(fixture, PACKAGE, "none.deb", REFUSAL_MALFORMED, "no files");
-    refused(fixture, PACKAGE, "unsaid.deb", REFUSAL_MALFORMED, "no Debian package");
-    refused(fixture, PACKAGE, "new.deb", REFUSAL_MALFORMED, "no Debian package");
+    refused(fixture, PACKAGE, "unsaid.deb", REFUSAL_MALFORMED, "not a Debian package");
+    refused(fixture, PACKAGE, "new.deb", REFUSAL_MALFORMED, "not a Debian package");
 }
 
 TEST(refuses_paths_that_lead_out_of_a_package)
@@ -359,14 +359,14 @@ TEST(refuses_an_initramfs_that_is_no_archive)
                  "(cat x; echo junk) | gzip >junk.gz && gzip -c x | head -c 60 >cut.gz && "
                  "(gzip -c x; echo junk) >behind && (head -c 1 /dev/zero; cat x) >moved && (echo f "
                  "| cpio -o -H odc) >odc");
-    refused(fixture, INITRAMFS, "text", REFUSAL_MALFORMED, "no archive");
-    refused(fixture, INITRAMFS, "text.gz", REFUSAL_MALFORMED, "no archive");
-    refused(fixture, INITRAMFS, "junk", REFUSAL_MALFORMED, "no archive");
-    refused(fixture, INITRAMFS, "junk.gz", REFUSAL_MALFORMED, "no archive");
-    refused(fixture, INITRAMFS, "cut.gz", REFUSAL_MALFORMED, "no archive");
-    refused(fixture, INITRAMFS, "behind", REFUSAL_MALFORMED, "no archive");
+    refused(fixture, INITRAMFS, "text", REFUSAL_MALFORMED, "not an archive");
+    refused(fixture, INITRAMFS, "text.gz", REFUSAL_MALFORMED, "not an archive");
+    refused(fixture, INITRAMFS, "junk", REFUSAL_MALFORMED, "not an archive");
+    refused(fixture, INITRAMFS, "junk.gz", REFUSAL_MALFORMED, "not an archive");
+    refused(fixture, INITRAMFS, "cut.gz", REFUSAL_MALFORMED, "not an archive");
+    refused(fixture, INITRAMFS, "behind", REFUSAL_MALFORMED, "not an archive");
     /* The kernel looks for archives at multiples of four. */
-    refused(fixture, INITRAMFS, "moved", REFUSAL_MALFORMED, "no archive");
+    refused(fixture, INITRAMFS, "moved", REFUSAL_MALFORMED, "not an archive");
     refused(fixture, INITRAMFS, "odc", REFUSAL_MALFORMED, "newc");
 }
 

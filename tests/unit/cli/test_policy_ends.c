@@ -59,7 +59,7 @@ TEST(end_that_is_near_says_who_must_fit_what)
 
     subject_make(&subject);
     subject.uses[0].not_after_s = NOW_S + 2 * DAY_S;
-    assert_said(&subject, "ends at 2001-09-11T01:46:40Z", "must fit another set by then");
+    assert_said(&subject, "ends at 2001-09-11T01:46:40Z", "must match another set by then");
     /* The other one ends with it, is only staged, or is another policy's. */
     subject.uses[1].not_after_s = NOW_S + 2 * DAY_S;
     assert_said(&subject, "ends at", "will be refused");
@@ -77,7 +77,7 @@ TEST(end_that_has_passed_says_who_is_refused)
 
     subject_make(&subject);
     subject.uses[0].not_after_s = NOW_S - 1;
-    assert_said(&subject, "ended at", "must fit another set;");
+    assert_said(&subject, "ended at", "must match another set;");
     subject.uses[1].not_after_s = NOW_S - 2 * DAY_S;
     assert_said(&subject, "ended at", "are refused");
 }

@@ -129,7 +129,7 @@ TEST(a_coordinator_that_lists_no_lasting_disk_is_asked_nothing_about_one)
 {
     struct story story = {.before = {"stopped", .is_ephemeral = true}};
 
-    expect(&story, "disk resize", "4G", EXIT_FAILED, "has no disk that lasts");
+    expect(&story, "disk resize", "4G", EXIT_FAILED, "has no persistent disk");
     expect(&story, "disk accept", NULL, EXIT_FAILED, "earlier release");
     expect(&story, "disk list", NULL, EXIT_DONE, "\"lasts\": false");
     assert_int_equal(story.changes, 0);
@@ -139,7 +139,7 @@ TEST(a_size_that_no_disk_can_get_is_not_asked_for)
 {
     struct story story = {.before = {"running"}};
 
-    expect(&story, "disk resize", "1G", EXIT_FAILED, "it has 2G, and never gets smaller");
+    expect(&story, "disk resize", "1G", EXIT_FAILED, "it has 2G, and a disk cannot shrink");
     expect(&story, "disk resize", "4000000001", EXIT_USAGE, "sectors");
     expect(&story, "disk resize", "17T", EXIT_USAGE, "16T at most");
     expect(&story, "disk resize", "+4G", EXIT_USAGE, "as in 20G");
@@ -185,8 +185,8 @@ TEST(the_price_of_an_acceptance_is_told_for_each_way_in_which_states_differ)
         const char *text;
     } cases[] = {
         {state_at(40), REFUSAL_DISK_OLDER, "last writes (10)"},
-        {state_at(57), REFUSAL_DISK_OLDER, "another history"},
-        {{4, 50, {{1}}, true}, REFUSAL_DISK_NEWER, "another history"},
+        {state_at(57), REFUSAL_DISK_OLDER, "a different history"},
+        {{4, 50, {{1}}, true}, REFUSAL_DISK_NEWER, "a different history"},
         {state_at(50), REFUSAL_DISK_NEWER, "have the remembered writes"},
         {state_at(57), REFUSAL_DISK_NEWER, "not remember (7)"},
     };
@@ -242,9 +242,9 @@ TEST(a_list_says_what_is_going_on_and_what_to_do)
         struct sight sight;
         const char *text;
     } cases[] = {
-        {{"lost", "disk-older", .detail = OLDER}, OLDER "; have its last files brought back"},
+        {{"lost", "disk-older", .detail = OLDER}, OLDER "; have its latest files restored"},
         {{"lost", "waits-for-node", .detail = "so it was"}, "so it was; waits for a node"},
-        {{"running", .condition = "waits-for-disk"}, "stands still: its folder is full"},
+        {{"running", .condition = "waits-for-disk"}, "is paused: its folder is full"},
         {{"lost", .condition = "node-gone"}, "usable again once an operator brings"},
         {{"running", .condition = "growing"}, "\"its disk is growing to 2G"},
         {{"lost", "of-a-later-release", .detail = "so it was"}, "\"so it was\""},

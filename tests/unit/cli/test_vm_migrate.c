@@ -249,7 +249,7 @@ TEST(a_vm_without_an_id_is_not_asked_for)
 
     story.has_no_id = true;
     migrate(&story, 0, &said, &member);
-    expect_failure(&said, EXIT_FAILED, "no id");
+    expect_failure(&said, EXIT_FAILED, "without an id");
     assert_int_equal(member.count, 1);
 }
 
@@ -285,7 +285,7 @@ TEST(an_answer_without_a_number_is_no_beginning)
 
     story.has_no_number = true;
     migrate(&story, WAITS, &said, &member);
-    expect_failure(&said, EXIT_FAILED, "no number");
+    expect_failure(&said, EXIT_FAILED, "no migration number");
     assert_int_equal(member.count, 3);
 }
 
@@ -350,7 +350,7 @@ TEST(the_outcome_of_another_migration_is_not_this_ones)
     migrate(&before, WAITS, &said, &member);
     expect_failure(&said, EXIT_FAILED, "not moved");
     migrate(&later, WAITS, &said, &member);
-    expect_failure(&said, EXIT_FAILED, "not known any more");
+    expect_failure(&said, EXIT_FAILED, "no longer known");
 }
 
 /* --- the time is up --- */
@@ -370,7 +370,7 @@ TEST(when_the_time_is_up_the_migration_goes_on)
         struct said said;
 
         migrate(&stories[i], WAITS | BRIEFLY, &said, &member);
-        expect_failure(&said, EXIT_TIMED_OUT, "goes on");
+        expect_failure(&said, EXIT_TIMED_OUT, "continues");
         expect_failure(&said, EXIT_TIMED_OUT,
                        i == 1                         ? "web is still resuming"
                        : i + 1 == ARRAY_SIZE(stories) ? "web"

@@ -174,7 +174,7 @@ TEST(a_disk_that_the_vm_does_not_have_is_never_taken_for_its_first)
     expect(&story, LINE("disk resize", {"web", "9G"}, "logs"), EXIT_NOT_FOUND, "it has: data");
     expect(&story, LINE("disk resize", {"web", "9G"}, ""), EXIT_USAGE, "DISK");
     expect(&story, LINE("snapshot restore", {"web", "monday"}, "logs"), EXIT_NOT_FOUND, "logs");
-    expect(&story, LINE("snapshot list", {"web"}, "logs"), EXIT_NOT_FOUND, "no second disk logs");
+    expect(&story, LINE("snapshot list", {"web"}, "logs"), EXIT_NOT_FOUND, "no data disk logs");
     expect(&story, LINE("disk detach", {"web", ""}, NULL), EXIT_USAGE, "DISK");
     assert_int_equal(story.changes, 0);
 }
@@ -184,7 +184,7 @@ TEST(a_name_or_size_that_no_disk_can_have_is_not_asked_for)
     struct story story = {0};
 
     expect(&story, LINE("disk add", {"web", "a-name-of-21-letters-", "1G"}, NULL), EXIT_USAGE,
-           "20 characters at most");
+           "at most 20 characters");
     expect(&story, LINE("disk add", {"web", "a/b", "1G"}, NULL), EXIT_USAGE, "DISK");
     expect(&story, LINE("disk add", {"web", "100G", "data"}, NULL), EXIT_USAGE, "as in 20G");
     expect(&story, LINE("disk resize", {"web", "4G"}, "data"), EXIT_FAILED, "it has 8G");
@@ -242,6 +242,6 @@ TEST(what_is_about_the_vm_says_what_becomes_of_its_second_disks)
     struct story story = {0};
 
     expect(&story, LINE("get", {"web"}, NULL), EXIT_DONE, "\"data\"");
-    expect(&story, LINE("snapshot list", {"web"}, NULL), EXIT_DONE, "--disk shows those of: data");
-    expect(&story, LINE("delete", {"web"}, NULL), EXIT_DONE, "second disks stay, detached");
+    expect(&story, LINE("snapshot list", {"web"}, NULL), EXIT_DONE, "--disk for those of: data");
+    expect(&story, LINE("delete", {"web"}, NULL), EXIT_DONE, "data disks are detached and kept");
 }

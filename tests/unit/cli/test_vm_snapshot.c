@@ -238,7 +238,8 @@ TEST(who_is_left_in_the_middle_of_a_restore_is_told_where)
     expect(refusing(story, "restore", "wrong-state"), "snapshot restore", "monday",
            "look check force look restore", EXIT_FAILED, "web was stopped: `tccpctl vm start web`");
     expect(refusing(story, "start", "no-placement"), "snapshot restore", "monday",
-           "look check force look restore start", EXIT_FAILED, "goes back to monday at `tccpctl");
+           "look check force look restore start", EXIT_FAILED,
+           "will be restored to monday by `tccpctl");
     expect(story, "snapshot restore", "monday", "look check force look restore start look",
            EXIT_FAILED, "web is lost");
     expect(STORY(RUNNING, STOPPED, {"lost", "ready", "disk-missing", .is_restoring = true}),
@@ -255,7 +256,7 @@ TEST(a_deletion_names_the_number_unless_that_may_still_change)
 TEST(a_start_waits_for_a_stop_that_is_under_way)
 {
     expect(STORY(STOPPING, STOPPING, STOPPED), "start", NULL, "look look look start", EXIT_DONE,
-           "is being stopped, and is started after that");
+           "is being stopped, and will be started afterwards");
     expect(STORY(STOPPED), "start", NULL, "look start", EXIT_DONE, "from its disk");
 }
 
@@ -263,7 +264,7 @@ TEST(other_verbs_tell_of_snapshots_and_copies)
 {
     const struct story restoring = STORY({"stopped", "ready", "restoring", .is_restoring = true});
 
-    expect(STORY(STOPPED), "delete", NULL, "look other", EXIT_DONE, "go with it: monday");
+    expect(STORY(STOPPED), "delete", NULL, "look other", EXIT_DONE, "are erased too: monday");
     expect(restoring, "get", NULL, "look", EXIT_DONE, "the snapshot monday at its next start");
     expect(restoring, "snapshot cancel-restore", NULL, "look other", EXIT_DONE, "as it was");
     expect(restoring, "disk list", NULL, "look", EXIT_DONE, "\"restore\": \"monday\"");
