@@ -57,6 +57,9 @@ Tccp__AdminResponse__KindCase admin_request_response_kind(const Tccp__AdminReque
     if (request->kind_case == REQUEST(VM_ATTEST) && request->vm_attest->wait) {
         return RESPONSE(VM_HEALTH);
     }
+    if (request->kind_case == REQUEST(VM_EXPORT) && request->vm_export->release) {
+        return RESPONSE(DONE);
+    }
     for (size_t i = 0; i < ARRAY_SIZE(responses); i++) {
         if (responses[i].request == request->kind_case) {
             return responses[i].response;

@@ -29,6 +29,16 @@ TEST(a_health_check_is_answered_with_reports_only_if_it_waits)
     assert_int_equal(admin_request_response_kind(request), TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH);
 }
 
+TEST(the_release_of_exported_files_is_answered_with_done)
+{
+    Tccp__VmExport export = TCCP__VM_EXPORT__INIT;
+    const Tccp__AdminRequest *request = ADMIN_REQUEST(vm_export, &export);
+
+    assert_int_equal(admin_request_response_kind(request), TCCP__ADMIN_RESPONSE__KIND_VM_EXPORT);
+    export.release = true;
+    assert_int_equal(admin_request_response_kind(request), TCCP__ADMIN_RESPONSE__KIND_DONE);
+}
+
 TEST(a_name_from_a_newer_member_is_none_of_the_known_ones)
 {
     assert_int_equal(wire_vm_state_of("running"), WIRE_VM_RUNNING);
