@@ -54,10 +54,11 @@ static enum exit_code disks_choose(const struct cli *cli, const char *what,
 {
     const bool is_all = option_is_set(cli, "all-disks");
 
-    ret_set->count = 1;
+    ret_set->count = 0;
     if (is_all && option_is_set(cli, "disk")) {
         return report_usage(cli, "--disk and --all-disks exclude each other");
     }
+    ret_set->count = 1;
     for (size_t i = 0; is_all && i < vm->n_second_disks && i < SECOND_DISK_COUNT_MAX; i++) {
         ret_set->disks[ret_set->count++] = listed_disk_second(vm, vm->second_disks[i]);
     }
@@ -74,6 +75,7 @@ enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool ne
     CLI_TRY(name_check(cli));
     CLI_TRY(vm_look_up_once(cli, ret_response, &vm));
     CLI_TRY(disks_choose(cli, what, vm, &chosen));
+    ASSERT(chosen.count > 0);
     ret_set->count = 0;
     for (size_t i = 0; i < chosen.count; i++) {
         const Tccp__SnapshotStatus *snapshot = snapshot_find(chosen.disks[i].status, name);
@@ -302,6 +304,7 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     struct snapshot_set set;
 
     CLI_TRY(snapshot_look_up(cli, what, false, &vms, &set));
+    ASSERT(set.count > 0);
     (void)snprintf(question, sizeof question,
                    "Delete the snapshot %s of %s%s? The disk is unchanged, but can never be "
                    "restored from it. Continue",

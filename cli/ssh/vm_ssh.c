@@ -187,6 +187,7 @@ enum exit_code vm_ssh(struct cli *cli)
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGXFSZ, SIG_DFL);
     /* execvp() takes them without const, and changes nothing. */
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
     (void)execvp(words.words[0], (char *const *)(uintptr_t)words.words);
     return report(cli, EXIT_FAILED, "install OpenSSH 8.5 or newer (Debian: openssh-client)",
                   "cannot run ssh: %s", strerror(errno));
