@@ -106,7 +106,7 @@ node_is_live() {
 @test "without a node that satisfies the policy nothing is launched, and nothing is left" {
     t carol vm launch image-carol --name web -o json
     refused 1 no-placement
-    [[ $(error .hint) == *"a suitable node"* ]]
+    [[ $(error .hint) == *"such a node"* ]]
     [ ! -e image-carol/web.launch ]
     t carol vm list -o json
     expect 0
