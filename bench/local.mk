@@ -36,7 +36,6 @@ bench_agents_LDADD = tests/support/libsofttpm.a $(LINK_ATTESTER) $(LINK_TEST)
 check_PROGRAMS += bench/vm_list
 bench_vm_list_SOURCES = %D%/vm_list.c %D%/listed_vms.c %D%/listed_vms.h
 bench_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-bench_vm_list_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
 bench_vm_list_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTEST)
 
 # bench/cards: see its head

@@ -10,13 +10,6 @@ nodeagent/launcher nodeagent/registration nodeagent/qmp nodeagent/qemu nodeagent
 nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.
 HELPERS=nodeagent/helpers
-# The headers that are included against that order, and by whom: the whole that each part of a member is handed, the
-# head of its sessions, and where a node's messages about VMs go.
-CROSSINGS='
-tcd/server/tcd.h          tcd/keys tcd/members tcd/nodes tcd/reconcile tcd/admin
-tcd/server/api_server.h   tcd/nodes tcd/admin
-tcd/reconcile/vm_orders.h tcd/nodes
-'
 PROGRAMS="tcd nodeagent cli"
 
 # One door per library: header (a prefix), files or folders that may include it.
@@ -161,7 +154,7 @@ includes()
 
 rule_includes_point_downwards()
 {
-    { folder_order | sed 's/^/ORDER /'; sed 's/^/CROSSING /' <<<"$CROSSINGS"; includes; } | awk -v programs="$PROGRAMS" '
+    { folder_order | sed 's/^/ORDER /'; includes; } | awk -v programs="$PROGRAMS" '
         function unit(path,    best, i) {
             best = ""
             for (i in rank) if (index(path, i "/") == 1 && length(i) > length(best)) best = i
@@ -169,12 +162,11 @@ rule_includes_point_downwards()
         }
         BEGIN { n = split(programs, p); for (i = 1; i <= n; i++) program[p[i]] = 1 }
         $1 == "ORDER" { rank[$2] = ++count; next }
-        $1 == "CROSSING" { for (i = 3; i <= NF; i++) crossing[$i " " $2] = 1; next }
         $3 == "quote" {
             from = unit($1); to = unit($4)
             if (from == "" || from ~ /^(tests|fuzz|bench)/) next
             if (to == "") { if ($4 !~ /^config\.h$/) print $1 ":" $2 ": includes \"" $4 "\", which is not a path of this tree"; next }
-            if (rank[to] > rank[from] && !((from " " $4) in crossing))
+            if (rank[to] > rank[from])
                 print $1 ":" $2 ": " from " includes \"" $4 "\", which stands below it"
             topfrom = from; sub(/\/.*/, "", topfrom); topto = to; sub(/\/.*/, "", topto)
             if (topfrom in program && topto in program && topfrom != topto)

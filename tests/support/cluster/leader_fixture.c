@@ -6,7 +6,7 @@
 
 static struct leader *leader_of(const struct consensus *consensus)
 {
-    return (struct leader *)EDITABLE(struct consensus, consensus);
+    return editable(consensus);
 }
 
 /* --- the log --- */

@@ -58,6 +58,14 @@ struct admin_session leader_session(struct leader *leader, enum caller caller,
 struct refusal leader_refusal_of(const Tccp__AdminResponse *response);
 
 /* A record of the registry, for a test that needs a state which is hard to reach by commands. */
-#define EDITABLE(type, record) ((type *)(uintptr_t)(const type *){record})
+static inline void *editable(const void *record)
+{
+    const union {
+        const void *fixed;
+        void *editable;
+    } pointer = {record};
+
+    return pointer.editable;
+}
 
 #endif

@@ -52,8 +52,8 @@ static int begin(UNUSED void **state)
     launch.launch_authorized.guest.traits.second_key = fixture_key_id(DEPUTY);
     fixture_must(&world.core, launch);
     fixture_bring_up(&world.core, 1);
-    world.vm = EDITABLE(struct vm, fixture_vm(&world.core, 1));
-    world.node = EDITABLE(struct node, fixture_node(&world.core, 0));
+    world.vm = editable(fixture_vm(&world.core, 1));
+    world.node = editable(fixture_node(&world.core, 0));
     leader_start(&world.leader, &world.core, (struct leader_hooks){.send = on_send});
     world.routes = (struct console_routes){&world.leader.consensus, world.leader.nodes};
     assert_ok(console_routes_open(&world.routes, &world.relay));

@@ -146,7 +146,7 @@ static void documents_make(void)
 
     assert_ok(in_force_of_bundle(bytes_view(&bundle), &perimeter->root.id, PERIMETER_TEST_NOW_S,
                                  &world.leader.in_force, NULL));
-    entry = EDITABLE(struct manifest_node, &world.leader.in_force->bundle->manifest->nodes[0]);
+    entry = editable(&world.leader.in_force->bundle->manifest->nodes[0]);
     entry->policy = &world.policy;
     world.policy = (struct manifest_policy){.name = "plain", .references = &world.reference};
     assert_ok(pcr_policy_list(&world.policy.pcrs, 0));
@@ -162,8 +162,8 @@ static int setup(UNUSED void **state)
     memset(&world, 0, sizeof world);
     fixture_start(&world.core, 1);
     fixture_register(&world.core, 0);
-    world.perimeter = EDITABLE(struct perimeter, registry_perimeter(world.core.registry));
-    world.node = EDITABLE(struct node, fixture_node(&world.core, 0));
+    world.perimeter = editable(registry_perimeter(world.core.registry));
+    world.node = editable(fixture_node(&world.core, 0));
     leader_start(&world.leader, &world.core, (struct leader_hooks){.propose = on_propose});
     documents_make();
     wires_open(&world.wires, on_frame);
