@@ -276,3 +276,18 @@ boot_unapproved() {
 @test "every block of the page was run" {
     diff <(blocks | cut -f 1 | sort -u) <(sort -u "$folder/followed")
 }
+
+@test "the key holders replace one of their keys as their guide says" {
+    page=$TOP_SRCDIR/docs/operate/key-holders.md
+    rm "$folder/followed"
+    follow 'Replace a key' 1 2 3 4 5
+    diff <(blocks | cut -f 1 | sort -u) <(sort -u "$folder/followed")
+    all_is_well
+    [ "$(operator 'tccpctl perimeter show -o json' | jq .succession)" = 1 ]
+    run -3 operator 'tccpctl ete sign manifest --key ete/key-1.pem -o json 2>&1'
+    [[ $output == *unknown-signer* ]]
+    # The members' bundles still have the old keys.
+    stop tc1 tc2 tc3
+    operator 'for host in $members; do ssh root@$host systemctl start tcd; done'
+    all_is_well
+}
