@@ -24,9 +24,9 @@ enum refusal_cause {
     "signed (`tccpctl ete endorse`), and copy the result of `tccpctl perimeter bundle "            \
     "--endorsement` over each member's bundle (docs/operate/emergencies.md)"
 
-/* code, stable name, what tccpctl ends with (EXIT_...), cause (REFUSAL_CAUSE_...), sentence, what
- * to do next ("" where the sentence says it all). Other processes, which may be of another release,
- * receive the name and never the number. */
+/* code, stable name, exit status of tccpctl (EXIT_...), cause (REFUSAL_CAUSE_...), sentence, what
+ * to do next ("" if the sentence says it all). Other processes, which may be of another release,
+ * receive the name and never the number. After a change, run build-aux/code-tables. */
 #define REFUSAL_LIST(X)                                                                            \
     X(NONE, "none", FAILED, ASKER, "accepted", "")                                                 \
     /* messages */                                                                                 \
@@ -40,25 +40,26 @@ enum refusal_cause {
     /* perimeter documents */                                                                      \
     X(WRONG_PERIMETER, "wrong-perimeter", UNTRUSTED, ASKER,                                        \
       "the document or proof belongs to another perimeter", "")                                    \
-    X(BAD_SIGNATURE, "bad-signature", UNTRUSTED, ASKER, "the signature does not hold", "")         \
+    X(BAD_SIGNATURE, "bad-signature", UNTRUSTED, ASKER, "the signature is not valid", "")          \
     X(TOO_FEW_SIGNATURES, "too-few-signatures", UNTRUSTED, ASKER,                                  \
       "fewer keys signed than the perimeter's threshold",                                          \
-      "have more key holders sign it, with the same verb of `tccpctl ete` as the first")           \
+      "have more key holders sign it, with the same `tccpctl ete` command as the first")           \
     X(DUPLICATE_SIGNER, "duplicate-signer", UNTRUSTED, ASKER,                                      \
       "one key signed twice; each counts once", "have another key holder sign it")                 \
     X(UNKNOWN_SIGNER, "unknown-signer", UNTRUSTED, ASKER,                                          \
       "the signing key is not a key of this perimeter", "")                                        \
     X(UNDECLARED_REPLACEMENT, "undeclared-replacement", FAILED, ASKER,                             \
-      "a name stands for another TPM than in the manifest in force, and `replaces` does not say "  \
-      "so",                                                                                        \
+      "a host has another TPM than in the manifest in force, and `replaces` does not declare "     \
+      "that",                                                                                      \
       "`tccpctl node replace` writes it into the manifest, where its signers see it")              \
     X(OLD_VERSION, "old-version", UNTRUSTED, ASKER,                                                \
       "the manifest is not newer than the one in force",                                           \
-      "take over what others changed (`tccpctl perimeter diff` shows it), then raise `version`")   \
+      "merge what others changed (`tccpctl perimeter diff` shows it), then raise `version`")       \
     X(OLD_EPOCH, "old-epoch", UNTRUSTED, ASKER, "the epoch is older than one seen before", "")     \
     X(OLD_SUCCESSION, "old-succession", UNTRUSTED, ASKER,                                          \
       "the perimeter's keys are older than those seen before", "")                                 \
-    X(EPOCH_MISMATCH, "epoch-mismatch", UNTRUSTED, ASKER, "the documents are of different epochs", \
+    X(EPOCH_MISMATCH, "epoch-mismatch", UNTRUSTED, ASKER,                                          \
+      "the documents are for different epochs",                                                    \
       "apply a manifest and an endorsement of one epoch together")                                 \
     X(MANIFEST_EXPIRED, "manifest-expired", UNTRUSTED, ASKER, "the manifest has expired",          \
       "have its next version signed (`tccpctl ete sign`), and use or apply that one")              \
@@ -67,19 +68,20 @@ enum refusal_cause {
     X(ENDORSEMENT_EXPIRED, "endorsement-expired", UNTRUSTED, ASKER,                                \
       "the cluster's endorsement has expired", ENDORSEMENT_EXPIRED_REMEDY)                         \
     X(ENDORSEMENT_MISSING, "endorsement-missing", UNTRUSTED, ASKER,                                \
-      "the coordinator shows no endorsement", "")                                                  \
+      "the coordinator presents no endorsement", "")                                               \
     X(VERSION_SIGNED, "version-signed", UNTRUSTED, ASKER,                                          \
-      "this key signed another manifest of the same version already",                              \
+      "this key has already signed another manifest of the same version",                          \
       "raise `version` in the manifest")                                                           \
     X(EPOCH_ENDORSED, "epoch-endorsed", UNTRUSTED, ASKER,                                          \
-      "another seed was endorsed for this epoch already",                                          \
-      "endorse what the coordinator that runs asks for: `tccpctl cluster request`")                \
+      "another seed has already been endorsed for this epoch",                                     \
+      "endorse a request from the running coordinator: `tccpctl cluster request`")                 \
     X(ERA_BEGUN, "era-begun", UNTRUSTED, ASKER,                                                    \
       "this key has ordered another recovery into this era",                                       \
-      "only if that one was not carried out, or its members are lost too: --era, one higher")      \
+      "give --era with the next number, but only if that recovery was not carried out or its "     \
+      "members are lost too")                                                                      \
     X(RECOVERY_VOID, "recovery-void", FAILED, ASKER,                                               \
       "this recovery cannot be carried out any more",                                              \
-      "if the majority is still lost, ask anew: `tccpctl cluster recover`")                        \
+      "if the majority is still lost, make a new request with `tccpctl cluster recover`")          \
     /* certificates and connections */                                                             \
     X(CERTIFICATE_CHAIN, "certificate-chain", UNTRUSTED, ASKER,                                    \
       "the certificate does not chain to the endorsed coordinator", "")                            \
@@ -100,14 +102,14 @@ enum refusal_cause {
       "if that CA is to be trusted, add `manufacturer_ca = <base64 of its DER form>` to the "      \
       "manifest's text, have it signed, and apply it")                                             \
     X(EK_MISMATCH, "ek-mismatch", UNTRUSTED, ASKER,                                                \
-      "the endorsement key is not the one in its certificate, or not of a known template", "")     \
+      "the endorsement key does not match its certificate, or does not use a known template", "")  \
     X(AK_ATTRIBUTES, "ak-attributes", UNTRUSTED, ASKER,                                            \
       "the attestation key is not a restricted, TPM-bound signing key", "")                        \
     X(AK_NAME, "ak-name", UNTRUSTED, ASKER, "the attestation key is not the one that was named",   \
       "")                                                                                          \
     X(CREDENTIAL, "credential", UNTRUSTED, ASKER,                                                  \
-      "the activated credential is wrong: attestation key and endorsement key are of different "   \
-      "TPMs",                                                                                      \
+      "the activated credential is wrong: the attestation key and the endorsement key belong to "  \
+      "different TPMs",                                                                            \
       "")                                                                                          \
     X(KEY_POSSESSION, "key-possession", UNTRUSTED, ASKER,                                          \
       "the trusted key's owner did not prove that it holds it", "")                                \
@@ -116,9 +118,9 @@ enum refusal_cause {
     X(QUOTE_NOT_A_QUOTE, "quote-not-a-quote", UNTRUSTED, ASKER,                                    \
       "the signed structure is not a TPM quote", "")                                               \
     X(QUOTE_SIGNATURE, "quote-signature", UNTRUSTED, ASKER,                                        \
-      "the quote's signature does not hold under the attestation key", "")                         \
+      "the quote's signature is not valid for the attestation key", "")                            \
     X(QUOTE_SCHEME, "quote-scheme", UNTRUSTED, ASKER,                                              \
-      "the signature scheme is not the one of the attestation key", "")                            \
+      "the signature scheme does not match the attestation key", "")                               \
     X(QUOTE_BINDING, "quote-binding", UNTRUSTED, ASKER,                                            \
       "the quote was made for another nonce, key, perimeter or connection", "")                    \
     X(QUOTE_BANK, "quote-bank", UNTRUSTED, ASKER, "the quote is not over the SHA-256 PCR bank",    \
@@ -126,15 +128,15 @@ enum refusal_cause {
     X(QUOTE_SELECTION, "quote-selection", UNTRUSTED, ASKER,                                        \
       "the quote does not cover the PCRs that were asked for", "")                                 \
     X(QUOTE_DIGEST, "quote-digest", UNTRUSTED, ASKER,                                              \
-      "the logs do not lead to the PCR values that were quoted",                                   \
-      "something extended a PCR and is in no log: find out what, and reboot the host. If it is "   \
-      "so after every boot, the firmware's log is full or faulty: update the firmware, or judge "  \
-      "values (`tccpctl policy learn --values`)")                                                  \
+      "the logs do not replay to the PCR values that were quoted",                                 \
+      "something extended a PCR and is in no log: find out what, and reboot the host. If this "    \
+      "happens after every boot, the firmware's log is full or faulty: update the firmware, or "   \
+      "list PCR values instead (`tccpctl policy learn --values`)")                                 \
     X(RESET, "reset", UNTRUSTED, ASKER, "the TPM was reset or restarted since the registration",   \
       "the node must register again")                                                              \
     X(CLOCK, "clock", UNTRUSTED, ASKER, "the TPM's clock did not advance", "")                     \
     X(FIRMWARE, "firmware", UNTRUSTED, ASKER,                                                      \
-      "the TPM's firmware is of a version that the policy does not allow",                         \
+      "the policy does not allow the TPM's firmware version",                                      \
       "if the version is wanted, add it to the policy")                                            \
     /* logs and policy */                                                                          \
     X(EVENT_LOG, "event-log", UNTRUSTED, ASKER,                                                    \
@@ -148,13 +150,13 @@ enum refusal_cause {
     X(EVENT_MISSING, "event-missing", UNTRUSTED, ASKER,                                            \
       "an event that the policy expects is missing from the boot", "")                             \
     X(SECURE_BOOT, "secure-boot", UNTRUSTED, ASKER,                                                \
-      "the Secure Boot state is not the one that the policy wants", "")                            \
+      "the Secure Boot state does not match the policy", "")                                       \
     X(FILE_NOT_ALLOWED, "file-not-allowed", UNTRUSTED, ASKER,                                      \
       "a file was run or read that the policy does not allow",                                     \
       "if the change is wanted, add the file's digest or signer to the policy")                    \
     X(IMA_VIOLATION, "ima-violation", UNTRUSTED, ASKER,                                            \
       "a file was written while it was measured",                                                  \
-      "except its path in the policy if that is expected there")                                   \
+      "if that is expected for this file, add `except_violation` for its path to the policy")      \
     X(PCR_NOT_ALLOWED, "pcr-not-allowed", UNTRUSTED, ASKER,                                        \
       "a PCR has a value that the policy does not allow",                                          \
       "if the change is wanted, add the value where the PCR is listed: in the manifest's text, "   \
@@ -163,7 +165,7 @@ enum refusal_cause {
       "there is no policy for this, or no host fits it",                                           \
       "no host fits such a policy: `tccpctl policy lint` says what it lacks")                      \
     X(NOT_PREDICTABLE, "not-predictable", FAILED, ASKER,                                           \
-      "what a boot of this image measures cannot be foretold", "")                                 \
+      "the boot measurements of this image cannot be predicted", "")                               \
     X(UNREADABLE, "unreadable", FAILED, ASKER, "a file cannot be read", "")                        \
     X(REFERENCE_MISSING, "reference-missing", FAILED, ASKER,                                       \
       "the coordinator does not have a reference set that the manifest names",                     \
@@ -173,29 +175,30 @@ enum refusal_cause {
       "`tccpctl policy enable POLICY SET --manifest FILE` names one; have the manifest signed, "   \
       "and apply it")                                                                              \
     X(REFERENCE_DIGEST, "reference-digest", UNTRUSTED, ASKER,                                      \
-      "the bytes of the reference set are not those that its digest names",                        \
+      "the reference set does not match its digest",                                               \
       "upload the whole file again: `tccpctl policy upload`")                                      \
     /* the replicated state */                                                                     \
     X(STALE_VERSION, "stale-version", FAILED, RACE,                                                \
-      "the state that the request rests on has moved", "try again")                                \
+      "the state changed while the request was being processed", "try again")                      \
     X(LEVEL, "level", FAILED, ASKER, "not all members of the coordinator understand this yet",     \
       "upgrade the other members; `tccpctl cluster members` says which are older")                 \
     X(UNKNOWN_REQUEST, "unknown-request", FAILED, ASKER,                                           \
       "the outcome of this request is not known any more",                                         \
-      "look at the state, then decide whether to ask again")                                       \
+      "check the state, then decide whether to repeat the request")                                \
     X(NOT_FOUND, "not-found", NOT_FOUND, ASKER, "there is no such thing", "")                      \
     X(ALREADY_EXISTS, "already-exists", FAILED, ASKER, "it exists already", "")                    \
     X(NO_LEASE, "no-lease", FAILED, ASKER, "the node has no live lease", "")                       \
     X(NODE_REVOKED, "node-revoked", FAILED, ASKER, "the node was revoked", "")                     \
     X(NODE_QUARANTINED, "node-quarantined", FAILED, ASKER, "the node is quarantined", "")          \
-    X(WRONG_STATE, "wrong-state", FAILED, ASKER, "that is not possible in its present state", "")  \
-    X(GENERATION, "generation", FAILED, ASKER, "the order or grant is of an older generation", "") \
+    X(WRONG_STATE, "wrong-state", FAILED, ASKER, "that is not possible in its current state", "")  \
+    X(GENERATION, "generation", FAILED, ASKER, "the order or grant is for an older generation",    \
+      "")                                                                                          \
     X(REGISTRATION, "registration", FAILED, ASKER,                                                 \
       "the order or grant is for another registration", "")                                        \
     X(TOMBSTONE, "tombstone", FAILED, ASKER,                                                       \
       "this VM was deleted; its ticket cannot be used again", "seal a new ticket")                 \
-    X(NO_PLACEMENT, "no-placement", FAILED, ASKER, "no node takes the VM",                         \
-      "ask for less, or again when there is such a node")                                          \
+    X(NO_PLACEMENT, "no-placement", FAILED, ASKER, "no node can run the VM",                       \
+      "ask for less, or try again when there is such a node")                                      \
     X(LIMIT, "limit", FAILED, BUSY, "a limit of the coordinator is reached", "")                   \
     X(NOT_READY, "not-ready", NOT_READY, BUSY, "the coordinator is not ready", "")                 \
     /* tickets, images, orders */                                                                  \
@@ -204,30 +207,30 @@ enum refusal_cause {
       "seal it again")                                                                             \
     X(TICKET_EXPIRED, "ticket-expired", FAILED, ASKER, "the ticket has expired", "seal it again")  \
     X(NO_DISK_IMAGE, "no-disk-image", FAILED, ASKER,                                               \
-      "the file is no disk image that can be sealed",                                              \
+      "the file is not a disk image that can be sealed",                                           \
       "`tccpctl help image seal` says what can be sealed")                                         \
-    X(NO_ROOM, "no-room", FAILED, ASKER, "the disk that is written to is full",                    \
+    X(NO_ROOM, "no-room", FAILED, ASKER, "the destination disk is full",                           \
       "make room, then try again")                                                                 \
     X(IMAGE_DIGEST, "image-digest", UNTRUSTED, ASKER,                                              \
-      "the image's bytes are not those of its manifest", "")                                       \
+      "the image does not match the digests in its manifest", "")                                  \
     X(ORDER, "order", FAILED, ASKER,                                                               \
       "the order is not for this node, or not from this coordinator", "")                          \
     X(PROOF, "proof", UNTRUSTED, ASKER, "the proof does not verify", "")                           \
-    X(GRANT_EXPIRED, "grant-expired", FAILED, ASKER, "the run grant's time is not now", "")        \
+    X(GRANT_EXPIRED, "grant-expired", FAILED, ASKER,                                               \
+      "the run grant has expired or is not valid yet", "")                                         \
     X(DEVELOPMENT, "development", FAILED, ASKER,                                                   \
-      "this host is set up for development, the perimeter is not",                                 \
-      "take `development` out of its configuration, and let it lock memory")                       \
+      "this host is set up for development, but the perimeter is not",                             \
+      "remove `development` from its configuration, and let it lock memory")                       \
     X(NODE_ABSENT, "node-absent", NOT_READY, ASKER,                                                \
       "the node has no connection to the coordinator",                                             \
-      "start its agent, or look at its log; `tccpctl node get` says when it renewed last")         \
+      "start its agent, or check its log; `tccpctl node get` shows its last renewal")              \
     /* documents that would end a coordinator that runs */                                         \
     X(OTHER_SEED, "other-seed", FAILED, ASKER,                                                     \
-      "the documents are not for the seed of the coordinator that runs, and would end it for "     \
-      "good",                                                                                      \
+      "the documents are not for the running coordinator's seed, and would stop it permanently",   \
       "keep `epoch` in the manifest; `tccpctl cluster request` asks for an endorsement of the "    \
       "seed that is in use")                                                                       \
     X(MEMBERS_DROPPED, "members-dropped", FAILED, ASKER,                                           \
-      "the manifest drops more than half of the members at once, and would end the coordinator",   \
+      "the manifest drops more than half of the members at once, and would stop the coordinator",  \
       "drop or replace them one by one, each with a manifest of its own; `tccpctl cluster "        \
       "members` shows when the next may follow")                                                   \
     X(MEMBER_UNFIT, "member-unfit", FAILED, ASKER,                                                 \
@@ -238,36 +241,35 @@ enum refusal_cause {
       "name an operator in the manifest, or let one in: `tccpctl user add`")                       \
     /* networks, quotas, guests */                                                                 \
     X(NODES_TOO_OLD, "nodes-too-old", FAILED, ASKER,                                               \
-      "the nodes that would take the VM are of a release without networks, consoles and boot "     \
-      "data",                                                                                      \
+      "the nodes that could run the VM have a release without networks, consoles and boot data",   \
       "ask the operator to upgrade agent and launcher")                                            \
-    X(QUOTA, "quota", DENIED, ASKER, "a quota of the customer is reached",                         \
+    X(QUOTA, "quota", DENIED, ASKER, "the customer's quota is reached",                            \
       "`tccpctl quota list` shows what is used; ask the operator for more, or use less")           \
     X(NETWORK_UNKNOWN, "network-unknown", NOT_FOUND, ASKER,                                        \
       "there is no such network for this user",                                                    \
-      "`tccpctl network list` shows those that there are")                                         \
+      "`tccpctl network list` shows the available networks")                                       \
     X(NETWORK_FULL, "network-full", FAILED, ASKER, "the network has no address left",              \
-      "delete a VM that is on it, or take another network")                                        \
-    X(NETWORK_IN_USE, "network-in-use", FAILED, ASKER, "VMs have cards on the network",            \
+      "delete a VM that is on it, or use another network")                                         \
+    X(NETWORK_IN_USE, "network-in-use", FAILED, ASKER, "VMs have NICs on the network",             \
       "`tccpctl vm list -o wide` shows them; they have to be deleted first")                       \
-    X(CARD, "card", FAILED, ASKER, "the node cannot make the VM's network card",                   \
-      "the operator finds the cause in the log of the node's launcher")                            \
-    X(NO_CONSOLE, "no-console", FAILED, ASKER, "the VM's console is not there", "")                \
+    X(CARD, "card", FAILED, ASKER, "the node cannot create the VM's NIC",                          \
+      "the operator can find the cause in the log of the node's launcher")                         \
+    X(NO_CONSOLE, "no-console", FAILED, ASKER, "the VM's console is not available", "")            \
     X(IMAGE_SOURCE, "image-source", FAILED, ASKER,                                                 \
       "the image cannot be fetched from its location", "")                                         \
     X(DISK_OLDER, "disk-older", UNTRUSTED, ASKER,                                                  \
       "the disk is older than the coordinator remembers it",                                       \
-      "have the operator bring back its last files; only if they are gone, go on from this "       \
+      "have the operator restore its latest files; only if they are gone, continue from this "     \
       "state with `tccpctl vm disk accept`")                                                       \
     X(DISK_NEWER, "disk-newer", UNTRUSTED, ASKER,                                                  \
       "the disk has writes that the coordinator does not remember",                                \
-      "if the coordinator was recovered, go on from this state with `tccpctl vm disk accept`")     \
+      "if the coordinator was recovered, continue from this state with `tccpctl vm disk accept`")  \
     X(DISK_CHANGED, "disk-changed", UNTRUSTED, ASKER,                                              \
       "the disk's files were changed, damaged or mixed",                                           \
-      "have the operator bring back its last files")                                               \
+      "have the operator restore its latest files")                                                \
     X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
-      "the operator has to bring back the folder; then `tccpctl vm start`")                        \
-    X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot hand out the disk's files",           \
+      "have the operator restore the directory, then run `tccpctl vm start`")                      \
+    X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot export the disk's files",             \
       "the disk is not harmed; ask the operator, then try again")                                  \
     X(REQUEST_NOT_FRESH, "request-not-fresh", UNTRUSTED, ASKER,                                    \
       "the request does not answer the key holders' challenge",                                    \

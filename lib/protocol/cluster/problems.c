@@ -14,7 +14,8 @@ struct finder {
     void *argument;
 };
 
-/* `next` is written as it is. */
+/* `next` is written as it is. build-aux/code-tables builds docs/reference/problem-codes.md from the
+ * calls of this function, so `code`, `next` and `format` have to be string constants. */
 PRINTF_LIKE(5, 6)
 static void tell(const struct finder *finder, const char *code, const char *subject,
                  const char *next, const char *format, ...)
@@ -86,31 +87,32 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
     }
     if (member->address_unbound) {
         tell(finder, "member-address-unbound", member->name,
-             "give the machine that address before tcd restarts; `journalctl -u tcd` there has the "
+             "give the machine that address before tcd restarts; `journalctl -u tcd` shows the "
              "error",
              "member %s cannot listen on its address in the manifest", member->name);
     }
     if (member->disk_low) {
         tell(finder, "disk-low", member->name,
-             "make room where its state folder is; `df -h /var/lib/tccp`",
+             "free some space for its state directory; see `df -h /var/lib/tccp`",
              "member %s cannot lead: %llu MiB are left on its disk", member->name,
              (unsigned long long)(member->disk_free >> 20));
     }
     if (member->clock_wrong) {
         duration_print(off_s, duration, sizeof duration);
-        tell(finder, "clock-wrong", member->name, "set it there: `timedatectl`",
+        tell(finder, "clock-wrong", member->name, "set that machine's clock with `timedatectl`",
              "the clock of member %s is %s %s", member->name, duration,
              member->clock_ahead_s < 0 ? "behind" : "ahead");
     }
     if (member->reported && !member->tpm_well) {
-        tell(finder, "tpm-unavailable", member->name, "there `journalctl -u tcd` says why",
-             "the TPM of member %s does not work: it registers nobody", member->name);
+        tell(finder, "tpm-unavailable", member->name,
+             "`journalctl -u tcd` on that machine says why",
+             "the TPM of member %s does not work, so it cannot register any host", member->name);
     }
     if (member->ek_needs_decision) {
         time_said_print(member->ek_not_after_s, end);
         tell(finder, "member-ek-ends", member->name, EK_EXPIRED_REMEDY,
-             "the EK certificate of member %s %s at %s: from then on it cannot join again",
-             member->name, member->ek_not_after_s <= finder->status->now_s ? "ended" : "ends", end);
+             "the EK certificate of member %s is valid until %s: after that it cannot join again",
+             member->name, end);
     }
 }
 
@@ -129,22 +131,24 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
         } else if (strcmp(member->contact, "silent") == 0) {
             time_said_print(member->silent_since_s, since);
             tell(finder, "member-silent", member->name,
-                 "there `systemctl status tcd`; where its disk is lost it joins again by itself",
+                 "run `systemctl status tcd` on that machine; if its disk is lost, it rejoins "
+                 "automatically",
                  "member %s has not answered since %s", member->name, since);
         } else if (strcmp(member->role, "absent") == 0) {
-            tell(finder, "member-absent", member->name, "start tcd there, with the same bundle",
-                 "member %s has not joined", member->name);
+            tell(finder, "member-absent", member->name,
+                 "start tcd on that machine, with the same bundle", "member %s has not joined",
+                 member->name);
         } else {
             look_at_condition(finder, member);
         }
     }
     if (members->clocks_differ) {
-        tell(finder, "clocks-differ", "", "look at each: `timedatectl`",
+        tell(finder, "clocks-differ", "", "check each clock with `timedatectl`",
              "the members' clocks differ, and too few agree to tell whose is wrong");
     }
     if (quorum.voters >= 3 && quorum.tolerance == 0 && *finder->status->leader) {
-        tell(finder, "no-failure-tolerated", "", "bring back who does not answer",
-             "%u of %u members answer: where one more fails, nothing is decided any more",
+        tell(finder, "no-failure-tolerated", "", "bring back the members that do not answer",
+             "%u of %u members answer: if one more fails, the coordinator stops working",
              quorum.answering, quorum.voters);
     }
 }
@@ -175,7 +179,7 @@ static void look_at_endorsement(const struct finder *finder)
 
     time_said_print(status->endorsement_not_after_s, end);
     if (is_waiting(status) && !is_cut_off(status)) {
-        tell(finder, "clock-wrong", status->member, "set it there: `timedatectl`",
+        tell(finder, "clock-wrong", status->member, "set that machine's clock with `timedatectl`",
              "by the clock of member %s, its endorsement is not valid yet", status->member);
     } else if (is_cut_off(status)) {
         tell(finder, "endorsement-ended", "",
@@ -193,9 +197,23 @@ static void look_at_endorsement(const struct finder *finder)
     } else if (status->endorsement_not_after_s &&
                status->endorsement_not_after_s < status->now_s + DOCUMENT_ENDS_SOON_S) {
         tell(finder, "endorsement-ends", "",
-             "`tccpctl cluster request`, then the key holders (`tccpctl ete endorse`), then "
-             "`tccpctl perimeter apply --endorsement`",
-             "the endorsement ends at %s", end);
+             "run `tccpctl cluster request`, have the key holders sign it (`tccpctl ete endorse`), "
+             "then run `tccpctl perimeter apply --endorsement`",
+             "the endorsement expires at %s", end);
+    }
+}
+
+static void look_at_expired_manifest(const struct finder *finder)
+{
+    if (is_cut_off(finder->status)) {
+        tell(finder, "manifest-expired", "",
+             "sign a newer one (`tccpctl ete sign`), and use it in each step that renews the "
+             "endorsement",
+             "the manifest has expired, and so has the endorsement");
+    } else {
+        tell(finder, "manifest-expired", "",
+             "sign a newer one (`tccpctl ete sign`), then run `tccpctl perimeter apply`",
+             "the manifest has expired, which blocks new nodes, launches, restarts and migrations");
     }
 }
 
@@ -207,21 +225,17 @@ static void look_at_documents(const struct finder *finder)
 
     if (status->manifest_version < status->manifest_version_min) {
         tell(
-            finder, "manifest-behind", "", "`tccpctl perimeter apply` that one, or a newer one",
+            finder, "manifest-behind", "",
+            "apply that version or a newer one with `tccpctl perimeter apply`",
             "nobody can register: the member that was recovered lacks version %llu of the manifest",
             (unsigned long long)status->manifest_version_min);
     } else if (status->manifest_expired || is_past(status, status->manifest_not_after_s)) {
-        tell(finder, "manifest-expired", "",
-             is_cut_off(status)
-                 ? "sign a newer one (`tccpctl ete sign`), and use it in each step that renews the "
-                   "endorsement"
-                 : "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
-             "the manifest has expired: no new node, launch, restart or migration");
+        look_at_expired_manifest(finder);
     } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
         time_print(status->manifest_not_after_s, end);
         tell(finder, "manifest-ends", "",
-             "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
-             "the manifest ends at %s", end);
+             "sign a newer one (`tccpctl ete sign`), then run `tccpctl perimeter apply`",
+             "the manifest expires at %s", end);
     }
     look_at_endorsement(finder);
 }
@@ -253,8 +267,9 @@ static void look_at_leader(const struct finder *finder)
              "this member cannot take part in the coordinator, so it knows no leader");
     } else {
         tell(finder, "no-leader", "",
-             "a majority has to run and to reach each other: `tccpctl cluster status` on each says "
-             "what it needs; only if a majority is lost for good, `tccpctl cluster recover`",
+             "a majority of the members must be running and connected: `tccpctl cluster status` on "
+             "each says what it needs; use `tccpctl cluster recover` only if a majority is lost "
+             "for good",
              "no member leads");
     }
 }
@@ -272,7 +287,8 @@ static void look_at_guests(const struct finder *finder)
     }
     if (status->nodes_expired) {
         tell(finder, "nodes-expired", "",
-             "`tccpctl node list` names them; there `systemctl status tccp-launcher nodeagent`",
+             "`tccpctl node list` names them; run `systemctl status tccp-launcher nodeagent` on "
+             "each",
              "nodes have lost their leases (%u)", status->nodes_expired);
     }
     if (status->nodes_unmarked) {
@@ -284,7 +300,7 @@ static void look_at_guests(const struct finder *finder)
     }
     if (status->nodes_revoked) {
         tell(finder, "nodes-revoked", "",
-             "take them out of the manifest, or `tccpctl node replace NAME`",
+             "remove them from the manifest, or run `tccpctl node replace NAME`",
              "the manifest names nodes that were revoked (%u)", status->nodes_revoked);
     }
     if (status->nodes_ek_ending) {
@@ -293,10 +309,9 @@ static void look_at_guests(const struct finder *finder)
         time_said_print(status->nodes_ek_first_end_s, end);
         tell(finder, "nodes-ek-end", "",
              "`tccpctl node list -o wide` has the dates; " EK_EXPIRED_REMEDY,
-             "EK certificates of nodes end (%u), the first %sat %s: from then on they cannot "
-             "register again",
-             status->nodes_ek_ending, status->nodes_ek_first_end_s <= status->now_s ? "did " : "",
-             end);
+             "nodes have EK certificates that expire soon or have expired (%u), the first at %s: "
+             "after that they cannot register again",
+             status->nodes_ek_ending, end);
     }
     if (status->vms_lost) {
         tell(finder, "vms-lost", "",
@@ -305,37 +320,36 @@ static void look_at_guests(const struct finder *finder)
     }
     if (status->vms_panicked) {
         tell(finder, "vms-panicked", "",
-             "`tccpctl vm list` names them; to an owner `tccpctl vm get NAME` quotes the log",
+             "`tccpctl vm list` names them; `tccpctl vm get NAME` shows an owner the console log",
              "the kernels of VMs have panicked (%u)", status->vms_panicked);
     }
     if (status->vms_unhealthy) {
         tell(finder, "vms-unhealthy", "",
-             "`tccpctl vm list` names them; to an owner `tccpctl vm health NAME` says why",
+             "`tccpctl vm list` names them; `tccpctl vm health NAME` shows an owner why",
              "VMs are unhealthy (%u)", status->vms_unhealthy);
     }
     if (status->vms_held) {
-        tell(
-            finder, "vms-held", "",
-            "an owner reads `tccpctl vm health NAME`, and may `tccpctl vm resume NAME` or start it",
-            "VMs are held for their health (%u)", status->vms_held);
+        tell(finder, "vms-held", "",
+             "an owner should read `tccpctl vm health NAME`, and can then run `tccpctl vm resume "
+             "NAME` or start the VM",
+             "VMs are held because of a health verdict (%u)", status->vms_held);
     }
     if (status->vms_network_problem) {
         tell(finder, "vms-network-problem", "",
              "`tccpctl vm list` names them, `tccpctl vm get NAME` says what it is",
-             "the cards of VMs are not as they should be (%u)", status->vms_network_problem);
+             "VMs have a problem with a NIC (%u)", status->vms_network_problem);
     }
     if (status->vms_sought) {
-        tell(
-            finder, "vms-sought", "", "`tccpctl node list` says which nodes are not back",
-            "since the recovery VMs wait for all nodes, at most for a lease and their --after (%u)",
-            status->vms_sought);
+        tell(finder, "vms-sought", "", "`tccpctl node list` says which nodes are not back",
+             "after the recovery, VMs are waiting for all nodes to return, for at most a lease "
+             "plus their --after (%u)",
+             status->vms_sought);
     }
     if (status->vms_unknown) {
         tell(finder, "vms-unknown", "",
              "`tccpctl vm list` names them; only the coordinator that launched them can resume "
              "them. If it is gone for good, ask their owners before `tccpctl vm delete NAME`",
-             "nodes hold VMs, frozen, that this coordinator does not know (%u)",
-             status->vms_unknown);
+             "nodes hold frozen VMs that this coordinator does not know (%u)", status->vms_unknown);
     }
 }
 
@@ -345,21 +359,22 @@ static void look_at_disks(const struct finder *finder)
 
     if (status->vms_disk_refused) {
         tell(finder, "vms-disk-refused", "",
-             "`tccpctl vm list` says why; an operator brings back the last files. Only if there "
-             "are none, an owner goes on with `tccpctl vm disk accept NAME`",
+             "`tccpctl vm list` says why; an operator should restore the latest files. Only if "
+             "they are gone should an owner run `tccpctl vm disk accept NAME`",
              "the disks of VMs were refused (%u)", status->vms_disk_refused);
     }
     if (status->vms_disk_waiting) {
         tell(finder, "vms-disk-waiting", "",
-             "`tccpctl vm list` says why; where a folder is full an operator makes room, and they "
-             "go on by themselves",
-             "guests stand still and wait for their disks (%u)", status->vms_disk_waiting);
+             "`tccpctl vm list` says why; if a directory is full, they resume as soon as an "
+             "operator frees some space",
+             "guests are paused and wait for their disks (%u)", status->vms_disk_waiting);
     }
     if (status->vms_waiting_for_node) {
-        tell(
-            finder, "vms-waiting-for-node", "",
-            "an operator brings it back; to operators `tccpctl vm disk list NAME -o wide` names it",
-            "lost VMs wait for a node that reaches their disks (%u)", status->vms_waiting_for_node);
+        tell(finder, "vms-waiting-for-node", "",
+             "an operator has to bring the node back; `tccpctl vm disk list NAME -o wide` shows "
+             "operators its name",
+             "lost VMs wait for a node that reaches their disks (%u)",
+             status->vms_waiting_for_node);
     }
     if (status->vms_not_erased) {
         tell(finder, "vms-not-erased", "",
@@ -388,8 +403,8 @@ static void look_at_networks(const struct finder *finder)
 
     for (size_t i = 0; i < status->n_networks_without_node; i++) {
         tell(finder, "network-without-node", status->networks_without_node[i],
-             "name its bridge under `networks` in launcher.conf of the nodes, or `tccpctl network "
-             "remove NAME`",
+             "name its bridge under `networks` in the nodes' launcher.conf, or run `tccpctl "
+             "network remove NAME`",
              "no live node has the network %s", status->networks_without_node[i]);
     }
     for (size_t i = 0; i < status->n_networks_nearly_full; i++) {
@@ -406,7 +421,7 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
     const struct finder finder = {status, found, argument};
 
     if (status->development) {
-        tell(&finder, "development", "", "for real VMs sign a manifest without `development`",
+        tell(&finder, "development", "", "for real VMs, sign a manifest without `development`",
              "this is a development perimeter: its PCRs protect nothing");
     }
     look_at_leader(&finder);
