@@ -97,7 +97,7 @@ list-long-tests:
 
 # check-unit leaves these unit tests to `make check`, because they need:
 # swtpm,
-UNIT_LEFT_OUT = test_attestation test_authority test_busy_tpm test_host test_host_evidence test_quoter \
+UNIT_LEFT_OUT = test_attestation test_authority test_busy_tpm test_custody test_host test_host_evidence test_quoter \
 	test_registrant test_registrar test_secrets_in_memory test_tpm
 # other programs, such as qemu-img, cpio and openssl, or the demo guest,
 UNIT_LEFT_OUT += test_boot test_download test_file_measurements test_image test_qcow2_flatten test_uki
