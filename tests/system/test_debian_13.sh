@@ -90,7 +90,10 @@ holds "quickstart passes, and stops what it started" in_root --net \
 # What quickstart does not reach: an overlay under QEMU 10, and the erasing of secrets from the memory of tss2 4.1.
 programs=(tests/system/test_vm_launch tests/system/test_vm_migration tests/unit/lib/tpm/test_tpm
     tests/unit/lib/tpm/test_secrets_in_memory)
-holds "the tests of QEMU and of the TPM pass" in_root --net "ip link set lo up
-    make -C build -j$(nproc) UNIT_OPTIMIZE=-O0 TESTS='${programs[*]}' check VERBOSE=yes \
-        check_PROGRAMS='${programs[*]} tests/support/tools/agent_stub tests/support/tools/launcher_plain'"
+holds "the tests of QEMU and of the TPM are built" in_root "make -C build -j$(nproc) UNIT_OPTIMIZE=-O0 ${programs[*]} \
+    tests/support/tools/agent_stub tests/support/tools/launcher_plain"
+for program in "${programs[@]}"; do
+    holds "${program##*/} passes" in_root --net \
+        "ip link set lo up; TOP_SRCDIR=/src TOP_BUILDDIR=/src/build build/$program"
+done
 printf '1..%d\n' $count

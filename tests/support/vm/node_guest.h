@@ -4,9 +4,6 @@
 
 #include "tests/support/vm/node_world.h"
 
-/* An emulated boot on a busy machine. */
-enum { GUEST_PATIENCE_MS = 180000 };
-
 /* All zeroes: the demo guest's kernel, on the first platform, without a card. */
 struct guest_plan {
     unsigned version; /* 0 means 2 */

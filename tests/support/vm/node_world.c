@@ -414,7 +414,7 @@ unsigned node_vm_last_count(struct node_vm *vm)
 
 unsigned node_vm_wait_count(struct node_vm *vm, unsigned above)
 {
-    for (unsigned waited = 0; waited < NODE_PATIENCE_MS; waited += 20 * TICK_MS) {
+    for (unsigned waited = 0; waited < GUEST_PATIENCE_MS; waited += 20 * TICK_MS) {
         unsigned count = node_vm_last_count(vm);
 
         if (count > above) {

@@ -18,6 +18,8 @@
 #include <uv.h>
 
 enum { NODE_PATIENCE_MS = 30000, NODE_REGISTRATION = 7, NODE_INVENTORY_MAX = 4 };
+/* An emulated boot on a busy machine. */
+enum { GUEST_PATIENCE_MS = 180000 };
 
 struct node {
     uv_loop_t *loop;
