@@ -181,6 +181,8 @@ LONG_TESTS += %D%/expiry_vms.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
 # Upgrades from the releases before the last.
 LONG_TESTS += %D%/test_upgrade_older.sh
+# ./quickstart in a Debian 13 root.
+LONG_TESTS += %D%/test_debian_13.sh
 # ./check samples these faults with tpm.bats, migration.bats and test_vm_migration_faults.
 LONG_TESTS += %D%/member_tpm.bats %D%/migration_faults.bats
 TESTS += $(LONG_TESTS)
@@ -192,5 +194,6 @@ tests/system/health_honest.log: TEST_LIMIT_S = 5400
 # Automake would take the name of a program's log for a rule of ours.
 SCAN_HONEST = tests/system/test_scan_honest
 $(SCAN_HONEST).log: TEST_LIMIT_S = 5400
+tests/system/test_debian_13.log: TEST_LIMIT_S = 5400
 tests/system/quickstart.log: TEST_LIMIT_S = 2000
 tests/system/ordinary_images.log: TEST_LIMIT_S = 5400
