@@ -10,7 +10,6 @@ enum {
     GUEST_VERSION_FIRST = 1,   /* a disk and nothing else; K_VM is the image's key */
     GUEST_VERSION_SETUP = 2,   /* launched with a GuestSetup: cards, console, boot data, power */
     GUEST_VERSION_DISPLAY = 3, /* the same, with a display device and a machine UUID */
-    GUEST_VERSION_DISCARD = 3, /* and with disks that free what the guest discards */
     GUEST_VERSION_LATEST = GUEST_VERSION_DISPLAY,
 };
 

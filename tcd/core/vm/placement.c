@@ -1,6 +1,7 @@
 #include "tcd/core/vm/placement.h"
 
 #include "lib/base/text.h"
+#include "lib/protocol/disk/disk_layout.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"

@@ -1,4 +1,5 @@
 /* Second disks: adding, attaching, detaching and removing them, and their records. */
+#include "lib/protocol/disk/disk_layout.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);
