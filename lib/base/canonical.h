@@ -1,8 +1,7 @@
 /*
  * Canonical inputs: the exact bytes that are signed, sealed, MACed or quoted
  * (docs/internals/protocol.md, "What exactly is signed"). Every one begins with its tag, the
- * perimeter and the epoch, so that no signature made for one purpose, perimeter or epoch can serve
- * another:
+ * perimeter and the epoch, so that no signature made for one of them can serve another:
  *
  *     u32 len(tag) | tag | perimeter_id (32) | epoch (u64) | field | field | ...
  *

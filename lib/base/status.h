@@ -50,8 +50,7 @@ const char *status_text(enum status status);
     __attribute__((format(printf, format_index, first_index)))
 #define ARRAY_SIZE(array) (sizeof(array) / sizeof((array)[0]))
 
-/* Returns the status of `call` from the calling function unless it is STATUS_OK. The only
- * flow-control macro. */
+/* Returns the status of `call` from the calling function unless it is STATUS_OK. */
 #define TRY(call)                                                                                  \
     do {                                                                                           \
         enum status try_status_ = (call);                                                          \

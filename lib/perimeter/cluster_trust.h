@@ -1,7 +1,6 @@
 /*
  * From a pinned perimeter id to the cluster's keys (docs/internals/protocol.md, section 1): all of
- * a bundle but its manifest, which bundle.h adds. The launcher needs no more of a perimeter than
- * this.
+ * a bundle but its manifest, which bundle.h adds. The launcher needs only this of a perimeter.
  */
 #ifndef TCCP_PERIMETER_CLUSTER_TRUST_H
 #define TCCP_PERIMETER_CLUSTER_TRUST_H

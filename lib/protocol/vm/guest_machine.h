@@ -104,8 +104,7 @@ static inline bool guest_platform_plugs_disks(const struct guest_platform *platf
     return platform->board != BOARD_Q35_7_2;
 }
 
-/* The "machine configuration" of docs/internals/protocol.md, section 10: board, machine, kernel and
- * initrd.
+/* Board, machine, kernel and initrd: "machine configuration" in docs/internals/protocol.md, 10.
  */
 struct digest guest_machine_digest(const struct guest_board *board,
                                    const struct image_manifest *manifest,
