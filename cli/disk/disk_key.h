@@ -1,4 +1,4 @@
-/* The key of a second disk, in an owner's hands (lib/protocol/disk/second_disk.h). Reports nothing.
+/* The key of a data disk, in an owner's hands (lib/protocol/disk/second_disk.h). Reports nothing.
  */
 #ifndef TCCP_CLI_DISK_KEY_H
 #define TCCP_CLI_DISK_KEY_H

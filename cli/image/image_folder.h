@@ -6,7 +6,7 @@
  *     HEX             blobs, named by their SHA-256: disk, kernel, initrd, kernel profile,
  *                     and a backup's second disks
  *     settings        of a backup only (lib/protocol/disk/backup_settings.h)
- *     left-out        of a backup that lacks second disks (cli/backup/backup_gap.h)
+ *     left-out        of a backup that lacks data disks (cli/backup/backup_gap.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
  *                     own key is derived from it
  *
