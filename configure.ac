@@ -26,10 +26,10 @@ AC_ARG_ENABLE([fuzz],
 PKG_CHECK_MODULES([LIBUV], [libuv >= 1.44])
 PKG_CHECK_MODULES([RAFT], [raft >= 0.22.1], [],
   [AC_MSG_ERROR([libraft 0.22.1 or newer is needed (Debian 12: bookworm-backports); older versions lose data on a full disk])])
-# Statically, so that three of its inner functions can be ours: tcd/replication/raft_wrap.h.
+# Statically, so that some of its inner functions can be ours: tcd/replication/raft_wrap.h.
 AS_IF([test ! -f "$($PKG_CONFIG --variable=libdir raft)/libraft.a"],
   [AC_MSG_ERROR([libraft.a is needed: Debian has it in libraft-dev, and libraft's own configure builds it with --enable-static])])
-RAFT_LIBS="-Wl,--wrap=UvOsIoDestroy,--wrap=UvOsFallocate,--wrap=byteCrc32 -Wl,-Bstatic $RAFT_LIBS -Wl,-Bdynamic -llz4 $LIBUV_LIBS"
+RAFT_LIBS="-Wl,--wrap=UvOsIoDestroy,--wrap=UvOsFallocate,--wrap=byteCrc32,--wrap=membershipUncommittedChange -Wl,-Bstatic $RAFT_LIBS -Wl,-Bdynamic -llz4 $LIBUV_LIBS"
 PKG_CHECK_MODULES([CRYPTO], [libcrypto >= 3.0])
 PKG_CHECK_MODULES([SSL], [libssl >= 3.0])
 PKG_CHECK_MODULES([TSS2], [tss2-esys >= 3.2 tss2-sys tss2-mu tss2-tctildr tss2-rc])

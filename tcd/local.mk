@@ -123,6 +123,7 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/raft_wrap.c %D%/replication/raft_wrap.h \
 	%D%/replication/raft_transport.c %D%/replication/raft_transport.h \
 	%D%/replication/replica.c %D%/replication/replica.h %D%/replication/replica_internal.h \
+	%D%/replication/replica_configurations.c \
 	%D%/replication/replica_disk.c \
 	%D%/replication/replica_elections.c \
 	%D%/replication/replica_files.c \

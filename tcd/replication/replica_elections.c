@@ -30,7 +30,7 @@ static void on_message(struct raft_io *io, struct raft_message *message)
     if (message->type == RAFT_REQUEST_VOTE && leader_is_overdue(replica)) {
         message->request_vote.disrupt_leader = true;
     }
-    replica->on_message(io, message);
+    replica_deliver(replica, message);
     if (acknowledges) {
         replica_note_acknowledgement(replica, sender);
     }

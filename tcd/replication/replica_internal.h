@@ -117,7 +117,8 @@ struct replica {
     int (*append_stored)(struct raft_io *io, struct raft_io_append *request,
                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done);
 
-    raft_io_recv_cb on_message; /* libraft's */
+    raft_io_recv_cb on_message;           /* libraft's */
+    const struct raft_message *delivered; /* while on_message runs */
     int (*send_other)(struct raft_io *io, struct raft_io_send *request,
                       const struct raft_message *message, raft_io_send_cb done);
 
@@ -149,6 +150,8 @@ enum status replica_check_leader(const struct replica *replica);
 /* replica_machine.c: for raft_init(); applies the entry that was postponed, if there is one. */
 struct raft_fsm replica_fsm(struct replica *replica);
 void replica_apply_postponed(struct replica *replica);
+/* replica_configurations.c: passes a received message on to libraft. */
+void replica_deliver(struct replica *replica, struct raft_message *message);
 /* replica_disk.c: watches the appends of replica->io, and the free space. */
 void replica_watch_disk(struct replica *replica);
 void replica_check_disk(struct replica *replica);

@@ -2,6 +2,7 @@
 #include "tests/unit/tcd/replication/replica_fixture.h"
 
 #include "lib/transport/connection.h"
+#include "tcd/replication/replica_internal.h"
 
 struct peer {
     struct connection *connection;
@@ -125,25 +126,40 @@ static void voter_add(struct fixture *leader, const struct fixture *follower)
     assert_ok(assigned.status);
 }
 
-TEST(a_follower_acknowledges_an_entry_before_it_applies_the_one_before)
+/* Makes the two fixtures voters on the leader's loop. No election happens by itself. */
+static void pair_start(struct fixture *leader, struct fixture *follower)
 {
-    enum { ROUNDS = 30, PATIENT_MS = 5000 };
-    struct fixture *leader = fixture_new(), *follower = fixture_new();
-    struct sight sight = {.follower = follower};
-    struct replica_statistics statistics;
-    unsigned postponed_count = 0;
+    enum { PATIENT_MS = 30000 };
 
     leader->config.identify = identify_second;
     follower->config.identify = identify_first;
     leader->config.election_timeout_ms = follower->config.election_timeout_ms = PATIENT_MS;
     follower->config.raft_id = 2;
     follower->config.loop = &leader->loop;
-    follower->config.memory = (struct replica_memory){all_matters, sight_take, &sight};
     fixture_start(leader, true);
     fixture_start(follower, false);
     assert_true(loop_until(&leader->loop, &leader->leads, WAIT_MS));
     voter_add(leader, follower);
     propose_and_wait(leader, view_string("first"));
+}
+
+static void pair_free(struct fixture *leader, struct fixture *follower)
+{
+    fixture_stop(follower);
+    fixture_free(follower);
+    fixture_free(leader);
+}
+
+TEST(a_follower_acknowledges_an_entry_before_it_applies_the_one_before)
+{
+    enum { ROUNDS = 30 };
+    struct fixture *leader = fixture_new(), *follower = fixture_new();
+    struct sight sight = {.follower = follower};
+    struct replica_statistics statistics;
+    unsigned postponed_count = 0;
+
+    follower->config.memory = (struct replica_memory){all_matters, sight_take, &sight};
+    pair_start(leader, follower);
     for (unsigned round = 0; round < ROUNDS; round++) {
         propose_and_wait(leader, view_string("next"));
         /* Not each time: a heartbeat, or a slow disk, has it applied sooner. */
@@ -160,7 +176,55 @@ TEST(a_follower_acknowledges_an_entry_before_it_applies_the_one_before)
         (void)uv_run(&leader->loop, UV_RUN_ONCE);
     }
     assert_false(replica_awaits_what_matters(follower->replica));
-    fixture_stop(follower);
-    fixture_free(follower);
-    fixture_free(leader);
+    pair_free(leader, follower);
+}
+
+/* --- configurations on a follower --- */
+
+TEST(a_member_that_caught_up_with_a_configuration_can_change_it_as_the_leader)
+{
+    struct fixture *first = fixture_new(), *second = fixture_new();
+    struct answer proposed = {0}, added = {0}, handed_over = {0}, removed = {0};
+    uint64_t last_index;
+
+    pair_start(first, second);
+    /* The second member receives a command and a configuration in one message. */
+    fixture_stop(second);
+    last_index = raft_last_index(&first->replica->raft);
+    assert_ok(replica_propose(first->replica, view_string("next"), NULL, on_answer, &proposed));
+    while (raft_last_index(&first->replica->raft) == last_index) {
+        (void)uv_run(&first->loop, UV_RUN_ONCE);
+    }
+    assert_ok(replica_add(first->replica, 3, NULL, on_answer, &added));
+    loop_for(&first->loop, 200);
+    fixture_start(second, false);
+    assert_true(loop_until(&first->loop, &added.is_done, WAIT_MS));
+    assert_ok(added.status);
+
+    assert_ok(replica_step_down(first->replica, 2, on_answer, &handed_over));
+    assert_true(loop_until(&first->loop, &second->leads, WAIT_MS));
+    assert_ok(replica_remove(second->replica, 3, on_answer, &removed));
+    assert_true(loop_until(&first->loop, &removed.is_done, WAIT_MS));
+    assert_ok(removed.status);
+    pair_free(first, second);
+}
+
+TEST(a_follower_would_return_to_the_configuration_just_before_an_uncommitted_one)
+{
+    struct fixture *leader = fixture_new(), *follower = fixture_new();
+    struct answer third = {0}, fourth = {0};
+    const struct raft *raft;
+
+    pair_start(leader, follower);
+    raft = &follower->replica->raft;
+    /* The message with the second change also says that the first one is committed. */
+    assert_ok(replica_add(leader->replica, 3, NULL, on_answer, &third));
+    assert_true(loop_until(&leader->loop, &third.is_done, WAIT_MS));
+    assert_ok(replica_add(leader->replica, 4, NULL, on_answer, &fourth));
+    while (raft->configuration.n < 4) {
+        (void)uv_run(&leader->loop, UV_RUN_ONCE);
+    }
+    assert_int_equal(raft->configuration_committed.n, 3);
+    assert_true(loop_until(&leader->loop, &fourth.is_done, WAIT_MS));
+    pair_free(leader, follower);
 }

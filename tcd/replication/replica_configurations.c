@@ -1,0 +1,79 @@
+/*
+ * Corrects how a follower of libraft 0.22.1 tracks configuration entries.
+ *
+ * Invariants, which libraft keeps on a leader and after a restart, but not on a follower:
+ * - `configuration_uncommitted_index` is 0 or the index of the latest configuration entry. libraft
+ *   takes the index of the first new entry in the message instead, and then never notices the
+ *   commit. Once that member leads, it refuses every change of the configuration.
+ * - `configuration_committed` is the configuration before that entry. libraft skips one if the next
+ *   arrives together with the news of its commit.
+ *
+ * Snapshots store the committed configuration, and a truncation of the log returns to it. A stale
+ * one would make this member count the wrong majority.
+ */
+#include "tcd/replication/replica_internal.h"
+
+/* The linker sends libraft's calls of this function here (see raft_wrap.h). */
+int configuration_appended(
+    struct raft *raft, raft_index index,
+    const struct raft_entry *entry) __asm__("__wrap_membershipUncommittedChange");
+int raft_own_configuration_appended(
+    struct raft *raft, raft_index index,
+    const struct raft_entry *entry) __asm__("__real_membershipUncommittedChange");
+
+void replica_deliver(struct replica *replica, struct raft_message *message)
+{
+    replica->delivered = message;
+    replica->on_message(&replica->io, message);
+    replica->delivered = NULL;
+}
+
+static int configuration_commit(struct raft *raft)
+{
+    struct raft_configuration copy;
+
+    raft_configuration_init(&copy);
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        const struct raft_server *server = &raft->configuration.servers[i];
+
+        if (raft_configuration_add(&copy, server->id, server->address, server->role) != 0) {
+            raft_configuration_close(&copy);
+            return RAFT_NOMEM;
+        }
+    }
+    raft_configuration_close(&raft->configuration_committed);
+    raft->configuration_committed = copy;
+    raft->configuration_committed_index = TAKE(raft->configuration_uncommitted_index);
+    return 0;
+}
+
+static raft_index index_in(const struct raft_message *message, const struct raft_entry *entry)
+{
+    const struct raft_append_entries *append;
+
+    ASSERT(message && message->type == RAFT_APPEND_ENTRIES);
+    append = &message->append_entries;
+    ASSERT(entry >= append->entries && entry < append->entries + append->n_entries);
+    return append->prev_log_index + 1 + (raft_index)(entry - append->entries);
+}
+
+int configuration_appended(struct raft *raft, raft_index index, const struct raft_entry *entry)
+{
+    const struct replica *replica = raft->data;
+    int error = 0;
+
+    if (raft->state == RAFT_LEADER) {
+        return raft_own_configuration_appended(raft, index, entry);
+    }
+    index = index_in(replica->delivered, entry);
+    /* A leader appends a configuration only after the previous one has been committed. */
+    if (raft->configuration_uncommitted_index != 0) {
+        error = configuration_commit(raft);
+    }
+    error = error ?: raft_own_configuration_appended(raft, index, entry);
+    /* libraft would do this a few steps later, and might take a snapshot in between. */
+    if (error == 0 && index <= raft->commit_index) {
+        error = configuration_commit(raft);
+    }
+    return error;
+}
