@@ -11,7 +11,7 @@
 store_manual_block()
 {
     sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`/!p}" "$TOP_SRCDIR/docs/operate/image-store.md" |
-        sed -E -e "s,/etc/tccp/store-logins,$perimeter/logins," -e "s,/(etc|srv)/tccp-store,$perimeter/store,"
+        sed -E -e "s,/etc/tccp/store-logins,$perimeter/logins," -e "s,/(etc|srv)/tccp-store,$perimeter/store,g"
 }
 
 store_server_curl()

@@ -42,6 +42,8 @@ status_is() {
 @test "nothing runs before it was started" {
     run "$TOP_SRCDIR/quickstart" status
     [ "$status" = 1 ]
+    run -1 "$TOP_SRCDIR/quickstart" store
+    [[ $output == *"start it with ./quickstart"* ]]
 }
 
 @test "a perimeter is made, refuses what it must, survives its leader, and goes on running" {
@@ -90,6 +92,23 @@ status_is() {
     # shellcheck disable=SC1091  # made by quickstart
     . "$TCCP_DEV/customer"
     [ "$(tccpctl vm list -o json | jq length)" = 0 ]
+}
+
+@test "store adds an image store, through which a customer launches an image that no node can read" {
+    local guest=$TOP_BUILDDIR/tests/guest/demo
+
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "image_store.bats tests the store itself: ./check --all"
+    run -0 "$TOP_SRCDIR/quickstart" store
+    run -0 "$TOP_SRCDIR/quickstart" store
+    # shellcheck disable=SC1091  # made by quickstart
+    . "$TCCP_DEV/customer"
+    cd "$BATS_TEST_TMPDIR"
+    tccpctl image seal "$guest/disk.raw" --out small --kernel "$guest/kernel" --initrd "$guest/initrd" \
+        --append "$(cat "$guest/cmdline")" --memory 96M --vcpu 1
+    tccpctl vm launch small --name small --wait
+    [ "$(tccpctl image list -o json | jq -c '[.[].complete]')" = '[true]' ]
+    tccpctl vm stop small --force --wait
 }
 
 # --- a customer who has no VM yet ---
