@@ -352,6 +352,17 @@ static bool pause_for(struct http_transfer *transfer, uint64_t pause_ms)
     return true;
 }
 
+static void retry_announce(const struct http_transfer *transfer, CURLcode error)
+{
+    const struct objects_config *config = &transfer->objects->config;
+    char reason[64];
+
+    (void)snprintf(reason, sizeof reason, "HTTP status %ld", transfer->exchange->code);
+    if (config->on_retry) {
+        config->on_retry(config->argument, error == CURLE_OK ? reason : curl_easy_strerror(error));
+    }
+}
+
 static CURLcode attempts_run(struct http_transfer *transfer)
 {
     const struct objects *objects = transfer->objects;
@@ -371,8 +382,13 @@ static CURLcode attempts_run(struct http_transfer *transfer)
         wait_s = wait_s > 0 ? wait_s : 0;
         if (transfer->failure != STATUS_OK || !may_pass(error, transfer->exchange->code) ||
             wait_s > objects->config.patience_s - (seconds_now() - marked_s) ||
-            (!objects->has_answered && attempts == BARE_ATTEMPTS_MAX) ||
-            !pause_for(transfer, pause_ms + (uint64_t)wait_s * 1000)) {
+            (!objects->has_answered && attempts == BARE_ATTEMPTS_MAX)) {
+            return error;
+        }
+        if (pause_ms == PAUSE_MS_FIRST) {
+            retry_announce(transfer, error);
+        }
+        if (!pause_for(transfer, pause_ms + (uint64_t)wait_s * 1000)) {
             return error;
         }
         pause_ms = pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : pause_ms;
@@ -399,9 +415,11 @@ enum status exchange_run(struct objects *objects, struct http_exchange *exchange
         return refuse(ret_refusal, REFUSAL_IMAGE_STORE,
                       "no address of it that image-networks allows can be reached");
     }
-    return error == CURLE_OK
-               ? STATUS_OK
-               : refuse(ret_refusal, REFUSAL_IMAGE_STORE, "%s", curl_easy_strerror(error));
+    if (error != CURLE_OK) {
+        return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "%s", curl_easy_strerror(error));
+    }
+    /* The patience is used up. A caller that ignores this answer would wait as long again. */
+    return may_pass(error, exchange->code) ? exchange_check(exchange, ret_refusal) : STATUS_OK;
 }
 
 /* --- the answer --- */

@@ -36,7 +36,7 @@ struct http_exchange {
 void exchange_free(struct http_exchange *exchange);
 DEFINE_OWN_VALUE(http_exchange, exchange_free)
 
-/* STATUS_OK with any final answer, successful or not. */
+/* STATUS_OK with any final answer, successful or not, except one that was retried in vain. */
 WARN_UNUSED enum status exchange_run(struct objects *objects, struct http_exchange *exchange,
                                      struct refusal *ret_refusal);
 /* Refuses unless the answer is successful. */

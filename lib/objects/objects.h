@@ -31,6 +31,8 @@ struct objects_config {
     /* Called at least once a second with the bytes of the object that is under way; false ends the
      * call. May be NULL. */
     bool (*on_progress)(void *argument, uint64_t done, uint64_t total);
+    /* Called once when a request has failed and is going to be repeated. May be NULL. */
+    void (*on_retry)(void *argument, const char *reason);
     void *argument;
 };
 

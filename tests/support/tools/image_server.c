@@ -74,7 +74,7 @@ static void request_read(struct request *request)
             _exit(0);
         }
     }
-    if (sscanf(request->head, "GET /%31[^/]/%127[^ ?/]", request->way, request->name) != 2) {
+    if (sscanf(request->head, "%*s /%31[^/]/%127[^ ?/]", request->way, request->name) != 2) {
         _exit(0);
     }
     range = strstr(request->head, "\r\nRange: bytes=");

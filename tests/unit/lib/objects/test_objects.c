@@ -146,3 +146,29 @@ TEST(a_store_that_asks_for_time_gets_it_unless_that_is_longer_than_the_patience)
     assert_status(download(place, "later", PLACE_BLOB_SIZE, &refusal), STATUS_OK);
     assert_true(place_shell(place, "[ $(wc -l <requests) -le 3 ]"));
 }
+
+static void retries_count(void *argument, const char *reason)
+{
+    assert_string_equal(reason, "HTTP status 503");
+    (*(unsigned *)argument)++;
+}
+
+TEST(an_upload_to_a_failing_store_says_so_and_ends_with_its_first_request)
+{
+    OWN(objects) struct objects *objects = NULL;
+    struct view content = view_string("content");
+    const struct object_source source = object_source_of_view(&content);
+    struct image_store store = {.url = ""};
+    struct refusal refusal;
+    unsigned retries = 0;
+    bool was_sent;
+
+    assert_true(image_store_set_url(&store, view_string(place_url(*state, "busy").text)));
+    assert_ok(objects_open(
+        &(struct objects_config){
+            .store = &store, .patience_s = 2, .on_retry = retries_count, .argument = &retries},
+        &objects));
+    assert_status(objects_put(objects, "name", &source, &was_sent, &refusal), STATUS_REFUSED);
+    assert_non_null(strstr(refusal.detail, "HEAD with HTTP status 503"));
+    assert_int_equal(retries, 1);
+}
