@@ -106,7 +106,7 @@ TESTS += %D%/cli_online.bats
 TESTS += %D%/cli_image.bats %D%/cli_image_formats.bats %D%/cli_image_profile.bats
 TESTS += %D%/cli_vm.bats %D%/image_sources.bats
 TESTS += %D%/image_store.bats
-LONG_TESTS += %D%/image_store_s3.bats
+LONG_TESTS += %D%/image_store_faults.bats %D%/image_store_s3.bats
 
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/tools/vm_customer
