@@ -51,7 +51,7 @@ const struct disk *admin_find_disk(struct admin_call *call, ProtobufCBinaryData 
     }
     if (!disk) {
         refusal = refusal_make(REFUSAL_NOT_FOUND, "the VM has no such disk");
-    } else if (disk->second && !second_disk_is_owned_by(disk->second, &call->session->key_id)) {
+    } else if (!disk_is_owned_by(disk, &call->session->key_id)) {
         refusal = refusal_make(REFUSAL_NOT_AUTHORIZED, "only its owners decide on a disk");
     } else {
         return disk;
@@ -230,11 +230,11 @@ void admin_vm_disk_attach(struct admin_call *call)
     const struct vm *vm = second_id(call, request->disk, &command.vm.disk_id)
                               ? admin_find_vm(call, request->vm)
                               : NULL;
-    const struct second_disk *second =
+    const struct disk *disk =
         vm ? registry_second_disk(admin_registry(call->session->admin), &command.vm.disk_id) : NULL;
 
-    if (second && second->origin.size > 0 && !request->knows_origins &&
-        second_disk_is_owned_by(second, &call->session->key_id)) {
+    if (disk && disk->origin.size > 0 && !request->knows_origins &&
+        disk_is_owned_by(disk, &call->session->key_id)) {
         const struct refusal refusal = refusal_make(
             REFUSAL_VERSION, "this tccpctl does not know disks that come from backups");
 

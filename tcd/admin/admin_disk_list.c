@@ -10,13 +10,13 @@ enum { DISKS_REPLY_COUNT_MAX = 256 }; /* in one answer: each has 10 KiB at most 
 /* Leaves the cursor behind the disk that was shown last. False: there is none. */
 static bool list_go_on(const struct registry *registry, struct view after, size_t *cursor)
 {
-    const struct second_disk *second;
+    const struct disk *disk;
 
     if (after.size == 0) {
         return true;
     }
-    while ((second = registry_second_disk_next(registry, cursor))) {
-        if (view_equal(digest_view(&second->disk.id), after)) {
+    while ((disk = registry_second_disk_next(registry, cursor))) {
+        if (view_equal(digest_view(&disk->id), after)) {
             return true;
         }
     }
@@ -29,23 +29,23 @@ static void add_disks(const struct admin_call *call, size_t cursor, struct disk_
     const struct admin_session *session = call->session;
     const char *word = call->request->disks_list->word;
     struct disk_survey survey = {.session = session};
-    const struct second_disk *second;
+    const struct disk *disk;
 
-    while ((second = registry_second_disk_next(admin_registry(session->admin), &cursor))) {
+    while ((disk = registry_second_disk_next(admin_registry(session->admin), &cursor))) {
         Tccp__LastingDisk *item;
 
-        if (!admin_may_see_disk(session, second) ||
-            !admin_word_means(word, second->name.text, &second->disk.id)) {
+        if (!admin_may_see_disk(session, disk) ||
+            !admin_word_means(word, disk->name.text, &disk->id)) {
             continue;
         }
         if (reply->n_disks == DISKS_REPLY_COUNT_MAX) {
             reply->has_more = true;
             return;
         }
-        item = admin_disk_describe(&survey, &second->disk, &items[reply->n_disks++]);
+        item = admin_disk_describe(&survey, disk, &items[reply->n_disks++]);
         if (*word && session->caller == CALLER_CUSTOMER) {
-            item->deed = protobuf_data(bytes_view(&second->deed));
-            item->origin = protobuf_data(bytes_view(&second->origin));
+            item->deed = protobuf_data(bytes_view(&disk->deed));
+            item->origin = protobuf_data(bytes_view(&disk->origin));
         }
     }
 }

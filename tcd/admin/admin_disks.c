@@ -38,8 +38,8 @@ static enum refusal_code refusal_of(const struct disk *disk)
     if (*detail == '\0') {
         return REFUSAL_NONE;
     }
-    (void)snprintf(prefix, sizeof prefix, "its disk%s%s: ", disk->second ? " " : "",
-                   disk->second ? disk->second->name.text : "");
+    (void)snprintf(prefix, sizeof prefix, "its disk%s%s: ", disk->name.text[0] ? " " : "",
+                   disk->name.text);
     if (strncmp(detail, prefix, strlen(prefix)) != 0) {
         return REFUSAL_NONE;
     }
@@ -136,8 +136,8 @@ static enum disk_condition condition_in_guest(const struct disk_survey *survey,
     if (disk_is_being_attached(disk)) {
         return CONDITION_ATTACHING;
     }
-    return guest.size != 0 && guest.size < disk_size(disk) ? CONDITION_GROWING
-                                                           : condition_of_copies(disk);
+    return guest.size != 0 && guest.size < disk->size ? CONDITION_GROWING
+                                                      : condition_of_copies(disk);
 }
 
 static enum disk_condition condition_of(struct disk_survey *survey, const struct disk *disk)
@@ -168,16 +168,14 @@ static enum disk_condition condition_of_vm(struct disk_survey *survey, const str
                                            const struct disk **ret_disk)
 {
     enum disk_condition gravest = CONDITION_NONE;
-    const struct disk *disk;
-    size_t cursor = 0;
 
     *ret_disk = &vm->disk;
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        const enum disk_condition condition = condition_of(survey, disk);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const enum disk_condition condition = condition_of(survey, vm->disks[i]);
 
         if (condition > gravest) {
             gravest = condition;
-            *ret_disk = disk;
+            *ret_disk = vm->disks[i];
         }
     }
     return gravest;
@@ -217,36 +215,32 @@ void admin_disk_count(struct disk_survey *survey, const struct vm *vm, Tccp__Sta
 {
     const struct disk *disk;
     const enum disk_condition condition = condition_of_vm(survey, vm, &disk);
-    size_t cursor = 0;
 
     reply->vms_disk_refused += condition == CONDITION_REFUSED;
     reply->vms_disk_waiting += condition == CONDITION_WAITS_FOR_DISK;
     reply->vms_waiting_for_node += condition == CONDITION_WAITS_FOR_NODE;
     reply->vms_not_erased += is_not_erased(survey, disk, condition);
-    while (survey->session->caller == CALLER_CUSTOMER && (disk = vm_disk_next(vm, &cursor))) {
-        reply->snapshots_failed += failed_snapshot_count(disk);
+    for (unsigned i = 0; survey->session->caller == CALLER_CUSTOMER && i < vm->disk_count; i++) {
+        reply->snapshots_failed += failed_snapshot_count(vm->disks[i]);
     }
 }
 
-bool admin_may_see_disk(const struct admin_session *session, const struct second_disk *second)
+bool admin_may_see_disk(const struct admin_session *session, const struct disk *disk)
 {
-    return (!second_disk_is_removed(second) || second->disk.is_to_erase) &&
-           (session->caller != CALLER_CUSTOMER ||
-            second_disk_is_owned_by(second, &session->key_id));
+    return (!disk_is_deleted(disk) || disk->is_to_erase) &&
+           (session->caller != CALLER_CUSTOMER || disk_is_owned_by(disk, &session->key_id));
 }
 
 void admin_second_disks_count(struct disk_survey *survey, Tccp__StatusReply *reply)
 {
-    const struct second_disk *second;
+    const struct disk *disk;
     size_t cursor = 0;
 
-    while ((second = registry_second_disk_next(registry_of(survey), &cursor))) {
-        const struct disk *disk = &second->disk;
-
-        if (!admin_may_see_disk(survey->session, second)) {
+    while ((disk = registry_second_disk_next(registry_of(survey), &cursor))) {
+        if (!admin_may_see_disk(survey->session, disk)) {
             continue;
         }
-        if (second_disk_is_removed(second)) {
+        if (disk_is_deleted(disk)) {
             reply->second_disks_not_erased +=
                 is_not_erased(survey, disk, condition_of(survey, disk));
         } else if (disk->vm) {
@@ -264,17 +258,16 @@ void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmSt
     const struct vm_orders *orders = survey->session->admin->vm_orders;
     const struct disk *disk;
     const enum disk_condition condition = condition_of_vm(survey, vm, &disk);
-    size_t cursor = 0;
 
-    item->disk_size = vm->guest.traits.disk_size;
+    item->disk_size = vm->disk.size;
     item->disk_lasts = vm_disk_lasts(vm);
     item->disk_condition = condition_name(condition, disk);
-    item->disk_name = protobuf_string(disk->second ? disk->second->name.text : "");
+    item->disk_name = protobuf_string(disk->name.text);
     if (condition == CONDITION_WAITS_FOR_DISK) {
         item->disk_problem = protobuf_string(vm_orders_disk(orders, disk).problem);
     }
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        const struct copy_progress copy = vm_orders_copy_progress(orders, disk);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct copy_progress copy = vm_orders_copy_progress(orders, vm->disks[i]);
 
         item->copied_size += copy.copied_size;
         item->copy_size += copy.size;
@@ -284,10 +277,10 @@ void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmSt
 void admin_disk_name(const struct disk *disk, Tccp__LastingDisk *ret_item)
 {
     tccp__lasting_disk__init(ret_item);
-    ret_item->size = disk_size(disk);
-    if (disk->second) {
+    ret_item->size = disk->size;
+    if (disk->is_data) {
         ret_item->id = protobuf_data(digest_view(&disk->id));
-        ret_item->name = protobuf_string(disk->second->name.text);
+        ret_item->name = protobuf_string(disk->name.text);
     }
 }
 
@@ -318,20 +311,20 @@ static void snapshots_describe(const struct disk *disk, struct disk_item *room)
     room->message.restore = protobuf_string(restored ? restored->name.text : "");
 }
 
-static void second_describe(const struct registry *registry, const struct second_disk *second,
-                            Tccp__LastingDisk *item)
+static void data_disk_describe(const struct registry *registry, const struct disk *disk,
+                               Tccp__LastingDisk *item)
 {
-    const struct user *customer = registry_user_by_key(registry, &second->customer);
-    const struct vm *vm = second->disk.vm;
+    const struct user *customer = registry_user_by_key(registry, &disk->customer);
+    const struct vm *vm = disk->vm;
 
-    item->customer = protobuf_data(digest_view(&second->customer));
+    item->customer = protobuf_data(digest_view(&disk->customer));
     item->customer_name = protobuf_string(customer ? customer->name.text : "");
-    if (!digest_is_zero(&second->second_key)) {
-        item->second_key = protobuf_data(digest_view(&second->second_key));
+    if (!digest_is_zero(&disk->second_key)) {
+        item->second_key = protobuf_data(digest_view(&disk->second_key));
     }
-    item->detail = protobuf_string(second->detail);
-    item->has_origin = second->origin.size > 0;
-    item->removed = second_disk_is_removed(second);
+    item->detail = protobuf_string(disk->detail);
+    item->has_origin = disk->origin.size > 0;
+    item->removed = disk_is_deleted(disk);
     if (vm) {
         item->vm = protobuf_data(digest_view(&vm->id));
         item->vm_name = protobuf_string(vm->name.text);
@@ -373,8 +366,8 @@ Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct 
     if (disk->vm) {
         guest_describe(survey->session->admin->vm_orders, disk, item);
     }
-    if (disk->second) {
-        second_describe(registry, disk->second, item);
+    if (disk->is_data) {
+        data_disk_describe(registry, disk, item);
     } else {
         room->wait = disk_waits_for(registry, disk->vm, names_places);
         item->next = room->wait.text;

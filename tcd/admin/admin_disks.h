@@ -28,7 +28,7 @@ void admin_second_disks_count(struct disk_survey *survey, Tccp__StatusReply *rep
 
 /* Customers know of the second disks that they own, who runs the cloud knows of all; nobody knows
  * of one that is erased. */
-bool admin_may_see_disk(const struct admin_session *session, const struct second_disk *second);
+bool admin_may_see_disk(const struct admin_session *session, const struct disk *disk);
 
 /* Size, and of a second disk id and name. */
 void admin_disk_name(const struct disk *disk, Tccp__LastingDisk *ret_item);

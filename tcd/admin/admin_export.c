@@ -64,7 +64,7 @@ void admin_vm_export(struct admin_call *call)
     }
     if (request->release) {
         release(call, disk, request->number);
-    } else if (disk->vm->second_count > 0 && !request->knows_second_disks) {
+    } else if (vm_data_disk_count(disk->vm) > 0 && !request->knows_second_disks) {
         refusal = refusal_make(REFUSAL_VERSION,
                                "this tccpctl would leave out the VM's second disks without a word");
         admin_refuse(call, &refusal);

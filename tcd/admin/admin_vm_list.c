@@ -243,8 +243,8 @@ DEFINE_OWN_VALUE(vm_parts, vm_parts_free)
 static bool has_room(const struct vm_parts *parts, const struct vm *vm)
 {
     return parts->card_count + vm->guest.card_count <= parts->cards.capacity &&
-           parts->second_count + vm->second_count <= parts->second_disks.capacity &&
-           parts->disk_count + 1 + vm->second_count <= ARRAY_SIZE(parts->disks);
+           parts->second_count + vm_data_disk_count(vm) <= parts->second_disks.capacity &&
+           parts->disk_count + vm->disk_count <= ARRAY_SIZE(parts->disks);
 }
 
 static void fill_disks(struct disk_survey *survey, const struct vm *vm, bool describes,
@@ -254,10 +254,10 @@ static void fill_disks(struct disk_survey *survey, const struct vm *vm, bool des
         item->disk = admin_disk_describe(survey, &vm->disk, &parts->disks[parts->disk_count++]);
     }
     item->second_disks = (Tccp__LastingDisk **)parts->second_disks.pointers + parts->second_count;
-    item->n_second_disks = vm->second_count;
-    parts->second_count += vm->second_count;
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        const struct disk *disk = &vm->seconds[i]->disk;
+    item->n_second_disks = vm_data_disk_count(vm);
+    parts->second_count += item->n_second_disks;
+    for (unsigned i = 0; i < item->n_second_disks; i++) {
+        const struct disk *disk = vm->disks[1 + i];
 
         if (describes) {
             item->second_disks[i] =

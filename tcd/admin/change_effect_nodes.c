@@ -243,15 +243,15 @@ static void strand(const struct survey *survey, const struct disk *disk, const c
 {
     char kind[sizeof(struct core_name) + 32] = "a detached data disk";
 
-    if (!disk->second) {
+    if (!disk->is_data) {
         (void)snprintf(kind, sizeof kind, "the VM's boot disk");
     } else if (disk->vm) {
         (void)snprintf(kind, sizeof kind, "a data disk of VM %s", disk->vm->name.text);
     }
     survey->effect->disks_stranded++;
     change_effect_add(survey->effect, EFFECT_DISK,
-                      disk->second ? disk->second->name.text : disk->vm->name.text, &disk->id,
-                      "stranded", "%s, %s", kind, reason);
+                      disk->is_data ? disk->name.text : disk->vm->name.text, &disk->id, "stranded",
+                      "%s, %s", kind, reason);
 }
 
 /* The disks of a node that was replaced pass to its heir when that has registered. */
@@ -320,11 +320,9 @@ static void check_vm(const struct survey *survey, const struct vm *vm)
 {
     const struct placement_demand demand = placement_demand_of(vm, NULL);
     struct outlook *host = table_find(&survey->by_id, &vm->owner.node);
-    const struct disk *disk;
-    size_t cursor = 0;
 
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        check_disk(survey, disk, &demand);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        check_disk(survey, vm->disks[i], &demand);
     }
     if (!host) {
         return;
@@ -361,7 +359,7 @@ static void list_node(const struct survey *survey, const struct outlook *outlook
 
 static void check_all(const struct survey *survey)
 {
-    const struct second_disk *second;
+    const struct disk *disk;
     const struct vm *vm;
     size_t vms = 0, disks = 0;
 
@@ -370,9 +368,9 @@ static void check_all(const struct survey *survey)
             check_vm(survey, vm);
         }
     }
-    while ((second = registry_second_disk_next(survey->registry, &disks))) {
-        if (!second->disk.vm && !second_disk_is_removed(second)) {
-            check_disk(survey, &second->disk, NULL);
+    while ((disk = registry_second_disk_next(survey->registry, &disks))) {
+        if (!disk->vm && !disk_is_deleted(disk)) {
+            check_disk(survey, disk, NULL);
         }
     }
     for (size_t i = 0; i < survey->count; i++) {

@@ -47,15 +47,14 @@ static enum refusal_code check_source(struct registry *registry, const struct vm
 
 static enum refusal_code check_disks_at_rest(struct registry *registry, const struct vm *vm)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i];
 
-    while ((disk = vm_disk_next(vm, &cursor))) {
         if (snapshot_wanted(disk)) {
             return snapshot_refuse_meanwhile(registry, disk);
         }
         if (disk_is_being_attached(disk)) {
-            return second_disk_refuse_meanwhile(registry, disk->second);
+            return second_disk_refuse_meanwhile(registry, disk);
         }
     }
     return REFUSAL_NONE;
@@ -65,12 +64,10 @@ static enum refusal_code check_disks_at_rest(struct registry *registry, const st
 static void interrupt_disks(struct registry *registry, struct vm *vm)
 {
     static const char why[] = "the VM had to leave its node";
-    struct disk *disk;
-    size_t cursor = 0;
 
     second_disks_give_up_attaching(registry, vm, why);
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        snapshot_give_up(registry, disk, why);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        snapshot_give_up(registry, vm->disks[i], why);
     }
 }
 

@@ -163,7 +163,7 @@ struct vm_card {
 
 /* All zeroes for a VM of guest version 1. */
 struct vm_guest {
-    struct guest_traits traits;
+    struct guest_traits traits; /* with a disk_size of 0: the boot disk has the size */
     unsigned card_count;
     struct vm_card *cards;
     /* A copy that its node has lost sight of may run so long: even a tombstone keeps the cards. */
@@ -210,14 +210,24 @@ struct vm_snapshots {
     struct disk_state before_restore; /* what was remembered until then */
 };
 
-/* A disk that lasts (disks.h), the first of a VM or a second one. Of a first one that does not last
- * there is nothing but `id` and `vm`. */
+/*
+ * A boot disk or a data disk (disks.h). The two kinds differ in their lifetime. A boot disk is part
+ * of its VM: it is stored in the VM's record, and has the VM's id, owners and generation. A data
+ * disk has a record of its own, and outlives its VM (second_disks.h).
+ *
+ * An ephemeral VM has a boot disk too, but that has no state and no files that are tracked here.
+ */
 struct disk {
-    struct digest id;                  /* of a first one, its VM's */
-    struct vm *vm;                     /* NULL: it is detached */
-    struct second_disk *second;        /* that it is part of; NULL: it is a first one */
-    char storage[NAME_LENGTH_MAX + 1]; /* the shared folder's name; "": it is local */
-    uint64_t node; /* id, of a local one; of any deleted VM's first, the node that had it last */
+    struct vm *vm; /* NULL: it is detached */
+    struct digest id;
+    bool is_data;
+    struct digest customer;            /* key id; with `name`, which follows, the key of a table */
+    struct core_name name;             /* empty for a boot disk */
+    struct digest second_key;          /* key id; zero: none */
+    uint32_t slot;                     /* in its VM; 0 for a boot disk or a detached one */
+    uint64_t size;                     /* bytes; 0: not known, of an ephemeral disk */
+    char storage[NAME_LENGTH_MAX + 1]; /* the shared directory's name; "": it is local */
+    uint64_t node; /* id, if it is local; of any deleted boot disk, the node that had it last */
     struct disk_state state; /* the remembered one */
     bool is_opening;         /* it was started or attached, and has no DISKS_OPENED yet */
     struct disk_state found; /* where it is closed: the last start was refused this one */
@@ -225,45 +235,34 @@ struct disk {
     unsigned leftover_count;
     struct disk_leftover leftovers[DISK_LEFTOVER_COUNT_MAX];
     /* The node of the leftover that was the disk until it moved, for as long as no store has opened
-     * it on its new node; 0: none. It is kept, and the `found` of the VM's first disk offers it to
+     * it on its new node; 0: none. It is kept, and the `found` of the VM's boot disk offers it to
      * the VM's owners. All disks of a VM have the same. */
     uint64_t spare;
     struct vm_snapshots snapshots;
-};
 
-/* A disk that outlives its VM (second_disks.h). */
-struct second_disk {
-    struct disk disk;
-    struct digest customer; /* key id; with the name, which follows, the key of a table */
-    struct core_name name;
-    struct digest second_key; /* key id; zero: none */
-    struct bytes deed;        /* its key, for its owners; empty: it was removed */
+    /* The rest is zero for a boot disk. */
+    struct bytes deed;   /* its key, for its owners; empty: it was removed */
     struct bytes origin; /* what it began as, under its key; empty: as nothing, or it was removed */
-    uint64_t size;       /* bytes */
-    uint64_t generation; /* raised by every decision on who has its files; its writers' */
-    struct digest vm;    /* id; these three while it is attached */
-    uint32_t slot;       /* in the machine, from 1 */
-    struct bytes key_box;  /* its key, under K_VM */
+    uint64_t generation; /* see disk_generation() */
+    struct digest vm_id; /* of `vm` */
+    struct bytes key_box;  /* its key, under K_VM, while it is attached */
     uint64_t held_until_s; /* a copy of its last VM that nobody sees may write it so long */
     uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
     bool shares_name;       /* it was found after a recovery, when another disk had its name */
     bool may_have_discards; /* Then only nodes that run GUEST_VERSION_DISCARD can open its files. */
 };
-bool second_disk_is_owned_by(const struct second_disk *second, const struct digest *key_id);
-bool second_disk_is_removed(const struct second_disk *second);
-/* Among its customer's disks. One from a backup does not: its guest knows it by the name that the
- * exported disk has, too. No VM has two disks of one name. */
-bool second_disk_reserves_name(const struct second_disk *second);
-
-uint64_t disk_size(const struct disk *disk); /* bytes */
+bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id);
 bool disk_is_local(const struct disk *disk);
-/* With its VM, or removed. */
+/* A boot disk is deleted with its VM, and a data disk when it is removed. */
 bool disk_is_deleted(const struct disk *disk);
-/* Its VM's for a first one. */
+/* Rises with every decision on who has the disk's files, and numbers its writers. */
 uint64_t disk_generation(const struct disk *disk);
 /* It was attached to a VM that ran, and is not opened yet. */
 bool disk_is_being_attached(const struct disk *disk);
+/* Does a data disk reserve its name among its customer's disks? One from a backup does not: its
+ * guest knows it by the name that the exported disk has, too. No VM has two disks of one name. */
+bool second_disk_reserves_name(const struct disk *disk);
 
 /* One property of a VM (health.h). */
 struct health_watch {
@@ -378,9 +377,11 @@ struct vm {
 
     uint32_t guest_version; /* GUEST_VERSION_FIRST to GUEST_VERSION_LATEST */
     struct vm_guest guest;
-    struct disk disk;
-    unsigned second_count;
-    struct second_disk *seconds[SECOND_DISK_COUNT_MAX]; /* by rising slot */
+    struct disk disk; /* the boot disk */
+    /* Its persistent disks by rising slot, so the boot disk comes first. An ephemeral VM has none.
+     */
+    unsigned disk_count;
+    struct disk *disks[DISK_SLOT_COUNT];
     struct vm_health health;
     unsigned action_count;
     struct vm_action *actions; /* the last one of each kind, the oldest first */
@@ -395,9 +396,8 @@ bool vm_was_cut_off(const struct vm *vm);
 /* What it writes outlives a stop; ... and lies on its node, not in a shared folder. */
 bool vm_disk_lasts(const struct vm *vm);
 bool vm_disk_is_local(const struct vm *vm);
-/* Its disks that last: the first, then the others by slot. Starts with *cursor = 0. */
-const struct disk *vm_disk_next(const struct vm *vm, size_t *cursor);
-/* The first for an id of zeroes, else a second one that is attached to it, or NULL. */
+unsigned vm_data_disk_count(const struct vm *vm);
+/* The boot disk for an id of zeroes, else a data disk that is attached to the VM, or NULL. */
 const struct disk *vm_disk_by_id(const struct vm *vm, const struct digest *id);
 
 #endif

@@ -134,9 +134,10 @@ struct registry *registry_new(void)
     TABLE_INIT(&registry->cards_by_address[FAMILY_IP6], struct vm_card, addresses[FAMILY_IP6]);
     TABLE_INIT(&registry->accounts, struct account, customer);
     TABLE_INIT(&registry->vm_names, struct name_use, key);
-    TABLE_INIT(&registry->second_disks, struct second_disk, disk.id);
+    TABLE_INIT(&registry->disks, struct disk, id);
+    TABLE_INIT(&registry->second_disks, struct disk, id);
     table_init(&registry->second_disks_by_name, sizeof(struct owned_name),
-               offsetof(struct second_disk, customer));
+               offsetof(struct disk, customer));
     return registry;
 }
 
@@ -190,6 +191,7 @@ void registry_free(struct registry *registry)
     table_free(&registry->cards_by_mac);
     table_free(&registry->cards_by_address[FAMILY_IP4]);
     table_free(&registry->cards_by_address[FAMILY_IP6]);
+    table_free(&registry->disks);
     table_free(&registry->second_disks_by_name);
     table_free_with(&registry->second_disks, free_second_disk);
     table_free_with(&registry->networks, free);

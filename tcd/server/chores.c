@@ -64,7 +64,7 @@ static void expire_manifest(struct chores *chores)
 
 static bool has_purgeable(const struct registry *registry, uint64_t horizon_s)
 {
-    const struct second_disk *second;
+    const struct disk *disk;
     const struct vm *vm;
     size_t vms = 0, disks = 0;
 
@@ -73,8 +73,8 @@ static bool has_purgeable(const struct registry *registry, uint64_t horizon_s)
             return true;
         }
     }
-    while ((second = registry_second_disk_next(registry, &disks))) {
-        if (registry_second_disk_is_purgeable(registry, second, horizon_s)) {
+    while ((disk = registry_second_disk_next(registry, &disks))) {
+        if (registry_second_disk_is_purgeable(registry, disk, horizon_s)) {
             return true;
         }
     }

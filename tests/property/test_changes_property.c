@@ -456,10 +456,10 @@ static void settle_nodes(struct run *run)
     }
     for (unsigned i = 0; i < VM_COUNT; i++) {
         const struct vm *vm = fixture_vm(&run->fixture, i);
-        const struct second_disk *data = fixture_second_disk(&run->fixture, i);
+        const struct disk *data = fixture_second_disk(&run->fixture, i);
 
         inherit(run, vm ? &vm->disk : NULL);
-        inherit(run, data ? &data->disk : NULL);
+        inherit(run, data);
     }
 }
 
@@ -484,11 +484,10 @@ static unsigned unreachable_disks(const struct run *run)
 
     for (unsigned i = 0; i < VM_COUNT; i++) {
         const struct vm *vm = fixture_vm(&run->fixture, i);
-        const struct second_disk *data = fixture_second_disk(&run->fixture, i);
+        const struct disk *data = fixture_second_disk(&run->fixture, i);
 
         bits |= (unsigned)!is_reachable(run->fixture.registry, &vm->disk) << i;
-        bits |= (unsigned)(data && !is_reachable(run->fixture.registry, &data->disk))
-                << (VM_COUNT + i);
+        bits |= (unsigned)(data && !is_reachable(run->fixture.registry, data)) << (VM_COUNT + i);
     }
     return bits;
 }

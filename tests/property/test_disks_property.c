@@ -64,7 +64,7 @@ static const struct vm *vm_of(const struct run *run)
 
 static const struct disk *disk_of(const struct run *run)
 {
-    return run->is_second ? &fixture_second_disk(&run->fixture, DATA)->disk : &vm_of(run)->disk;
+    return run->is_second ? fixture_second_disk(&run->fixture, DATA) : &vm_of(run)->disk;
 }
 
 static unsigned number_of(const struct run *run, uint64_t node_id)
@@ -232,7 +232,7 @@ static struct command any_of_vm(struct run *run, enum command_kind kind, unsigne
     command.vm.disk = any_state(run, kind != COMMAND_DISKS_OPENED);
     command.vm.found = kind == COMMAND_DISK_ACCEPTED && draw(run, 4) != 0 ? disk_of(run)->found
                                                                           : any_state(run, true);
-    command.vm.disk_size = disk_size(disk_of(run)) + draw(run, 4) * 512 - 512;
+    command.vm.disk_size = disk_of(run)->size + draw(run, 4) * 512 - 512;
     command.vm.node = draw(run, 3) == 0 ? 0 : fixture_node(&run->fixture, node)->id;
     if (run->is_second) {
         turn_to_second(run, &command);
@@ -518,7 +518,7 @@ static void step(struct run *run)
     struct disk_note note;
     const struct command command = any_command(run, &note);
     const struct vm before = *vm_of(run);
-    const uint64_t size = disk_size(disk_of(run));
+    const uint64_t size = disk_of(run)->size;
     struct disk disk;
 
     memcpy(&disk, disk_of(run), sizeof disk);
@@ -526,7 +526,7 @@ static void step(struct run *run)
         assert_memory_equal(&disk, disk_of(run), sizeof disk);
         return;
     }
-    assert_true(disk_size(disk_of(run)) >= size);
+    assert_true(disk_of(run)->size >= size);
     /* It leaves no VM that may still write it. */
     assert_true(!disk.vm || disk_of(run)->vm || before.state == VM_STOPPED ||
                 (disk.is_opening && !before.disk.is_opening));

@@ -99,7 +99,7 @@ static struct count count_anew(const struct run *run)
         used = count.used[customer_of(vm)];
         count.has_name[customer_of(vm)][vm->name.text[0] - 'a'] = true;
         used[BOUND_VMS]++;
-        used[BOUND_DISK] += vm->guest.traits.disk_size;
+        used[BOUND_DISK] += vm->disk.size;
         used[BOUND_MEMORY] += vm->state == VM_STOPPED ? 0 : vm->memory_size;
         used[BOUND_VCPUS] += vm->state == VM_STOPPED ? 0 : vm->vcpu_count;
         for (unsigned i = 0; i < vm->guest.card_count; i++) {

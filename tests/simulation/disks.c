@@ -46,12 +46,12 @@ unsigned disk_number(unsigned vm, unsigned part)
 unsigned disk_part_of(const struct disk *disk)
 {
     /* Its name ends with it. */
-    return disk->second ? (unsigned)(disk->second->name.text[strlen("disk-")] - '0') : 0;
+    return disk->is_data ? (unsigned)(disk->name.text[strlen("disk-")] - '0') : 0;
 }
 
 unsigned disk_number_of(const struct disk *disk)
 {
-    return disk_number(disk->second ? 0 : world_vm_number(&disk->id), disk_part_of(disk));
+    return disk_number(disk->is_data ? 0 : world_vm_number(&disk->id), disk_part_of(disk));
 }
 
 struct digest disk_id(unsigned number)

@@ -390,7 +390,7 @@ static void follow_disks(struct world *world, const struct registry *registry,
                          const struct command *command, const struct outcome *outcome)
 {
     const bool is_executed = outcome->verdict == REFUSAL_NONE && !outcome->repeated;
-    const struct second_disk *second;
+    const struct disk *second;
     const struct vm *vm;
     size_t vms = 0, seconds = 0;
 
@@ -400,7 +400,7 @@ static void follow_disks(struct world *world, const struct registry *registry,
         }
     }
     while ((second = registry_second_disk_next(registry, &seconds))) {
-        follow_disk(world, registry, command, is_executed, &second->disk);
+        follow_disk(world, registry, command, is_executed, second);
     }
 }
 
@@ -571,14 +571,14 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
 }
 
 /* NULL: each is written by its VM, or lies detached, or is erased. */
-static const struct second_disk *find_unsettled_disk(const struct world *world)
+static const struct disk *find_unsettled_disk(const struct world *world)
 {
     const struct registry *registry = oracle_registry(world);
-    const struct second_disk *second;
+    const struct disk *second;
     size_t cursor = 0;
 
     while ((second = registry_second_disk_next(registry, &cursor))) {
-        const struct disk *disk = &second->disk;
+        const struct disk *disk = second;
         const unsigned host =
             disk->vm ? world_host_number(registry, disk->vm->owner.node) : HOST_COUNT;
 

@@ -26,15 +26,15 @@ static void owner_proposes(struct world *world, struct replica *replica, const s
 
 static const struct disk *any_disk(struct world *world, const struct vm *vm)
 {
-    const uint32_t draw = world_draw(world, 1 + vm->second_count);
+    const uint32_t draw = world_draw(world, 1 + vm_data_disk_count(vm));
 
-    return draw == 0 ? &vm->disk : &vm->seconds[draw - 1]->disk;
+    return draw == 0 ? &vm->disk : vm->disks[draw];
 }
 
 static struct command about(const struct disk *disk, enum command_kind kind)
 {
     return (struct command){.kind = kind,
-                            .vm.disk_id = disk->second ? disk->id : (struct digest){{0}}};
+                            .vm.disk_id = disk->is_data ? disk->id : (struct digest){{0}}};
 }
 
 /* Whether that is possible now is for the state to say. */
@@ -52,7 +52,7 @@ static void owner_minds_snapshots(struct world *world, struct replica *replica, 
     } else if (draw < 6 && vm_has_ended(vm) && disk->snapshots.count > 0) {
         command.kind = COMMAND_SNAPSHOT_RESTORED;
         command.vm.snapshot = disk->snapshots.items[0].name;
-    } else if (draw == 7 && disk->second) {
+    } else if (draw == 7 && disk->is_data) {
         command.kind = COMMAND_SNAPSHOTS_REQUESTED;
         command.vm.disk_ids[command.vm.disk_count++] = disk->id;
     }
@@ -70,13 +70,13 @@ static void owner_minds_second_disks(struct world *world, struct replica *replic
                                      .disk_size = FIXTURE_DISK_SIZE,
                                      .deed = view_string("deed"),
                                      .key_box = VIEW_OF_ARRAY(key_box)}};
-    const struct second_disk *second = registry_second_disk(replica->registry, &command.vm.disk_id);
+    const struct disk *second = registry_second_disk(replica->registry, &command.vm.disk_id);
 
     (void)snprintf(command.vm.disk_name.text, sizeof command.vm.disk_name.text, "disk-%u", part);
-    if (second && (second_disk_is_removed(second) || (second->disk.vm && second->disk.vm != vm))) {
+    if (second && (disk_is_deleted(second) || (second->vm && second->vm != vm))) {
         return;
     }
-    if (second && second->disk.vm) {
+    if (second && second->vm) {
         command.kind = COMMAND_DISK_DETACHED;
     } else if (second) {
         command.kind = world_draw(world, 16) == 0 ? COMMAND_DISK_REMOVED : COMMAND_DISK_ATTACHED;
@@ -88,12 +88,11 @@ static void owner_minds_second_disks(struct world *world, struct replica *replic
 static const struct disk *owner_accepts(struct world *world, const struct replica *replica,
                                         const struct vm *vm, bool can_start)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
+    const struct disk *disk = NULL;
 
-    do {
-        disk = vm_disk_next(vm, &cursor);
-    } while (disk && !disk->found.closed);
+    for (unsigned i = 0; !disk && i < vm->disk_count; i++) {
+        disk = vm->disks[i]->found.closed ? vm->disks[i] : NULL;
+    }
     return disk && (disk->spare == 0 || (disk_spare_is_in_reach(replica->registry, vm) &&
                                          (!can_start || world_draw(world, 2) == 0)))
                ? disk
@@ -114,10 +113,10 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
     if (vm->state != VM_DELETED && world_chance(world, vm->state == VM_STOPPED ? 2 : 12)) {
         owner_minds_second_disks(world, replica, vm);
     }
-    if (vm->state == VM_RUNNING && world_chance(world, vm->second_count > 0 ? 50 : 100)) {
+    if (vm->state == VM_RUNNING && world_chance(world, vm_data_disk_count(vm) > 0 ? 50 : 100)) {
         command = about(disk, world_draw(world, 2) == 0 ? COMMAND_DISK_RESIZED
                                                         : COMMAND_VM_STOP_REQUESTED);
-        command.vm.disk_size = disk_size(disk) + DISK_SECTOR_SIZE;
+        command.vm.disk_size = disk->size + DISK_SECTOR_SIZE;
         owner_proposes(world, replica, vm, &command);
     }
     if ((vm->state != VM_STOPPED && vm->state != VM_LOST) ||

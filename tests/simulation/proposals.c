@@ -41,8 +41,6 @@ static void tell_about(struct world *world, const struct replica *replica, enum 
                        const struct vm *vm, const struct disk *about, const struct node *node)
 {
     struct message message = {.kind = kind, .from = replica->index};
-    const struct disk *disk;
-    size_t cursor = 0;
 
     message.to = world_host_number(replica->registry, node->id);
     message.registration = node->registration.id;
@@ -60,8 +58,8 @@ static void tell_about(struct world *world, const struct replica *replica, enum 
         message.parts[message.part] = disk_tell(about);
         message.number = snapshots_bound(about);
     }
-    while (vm && !about && (disk = vm_disk_next(vm, &cursor))) {
-        message.parts[disk_part_of(disk)] = disk_tell(disk);
+    for (unsigned i = 0; vm && !about && i < vm->disk_count; i++) {
+        message.parts[disk_part_of(vm->disks[i])] = disk_tell(vm->disks[i]);
     }
     if (message.to < HOST_COUNT) {
         network_send(world, &message);
@@ -131,14 +129,14 @@ static struct second_disk_states second_states_of(const struct message *message)
 
 static bool has_other_disks(const struct message *running, const struct vm *vm)
 {
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        const struct part *held = &running->parts[disk_part_of(&vm->seconds[i]->disk)];
+    for (unsigned i = 1; i < vm->disk_count; i++) {
+        const struct part *held = &running->parts[disk_part_of(vm->disks[i])];
 
         if (!held->is_there || held->is_opening) {
             return true;
         }
     }
-    return second_states_of(running).count != vm->second_count;
+    return second_states_of(running).count != vm_data_disk_count(vm);
 }
 
 static void receive_report(struct world *world, struct replica *replica,
@@ -487,7 +485,7 @@ static void do_pending(struct world *world, struct replica *replica, const struc
     case PENDING_ASSIGN:
         command.kind = COMMAND_SNAPSHOT_ASSIGNED;
         command.vm.snapshot_number = snapshot_wanted(pending->disk)->number;
-        if (pending->disk->second) {
+        if (pending->disk->is_data) {
             command.vm.disk_id = pending->disk->id;
         }
         replica_propose(replica, &command, NULL);
@@ -515,16 +513,16 @@ static void raise_level(const struct world *world, struct replica *replica)
 
 static void scan_detached(struct world *world, const struct replica *replica)
 {
-    const struct second_disk *second;
+    const struct disk *second;
     size_t cursor = 0;
 
     while ((second = registry_second_disk_next(replica->registry, &cursor))) {
         struct pending pending[PENDING_COUNT_MAX];
         const size_t count =
-            second->disk.vm ? 0 : pending_of_detached(replica->registry, &second->disk, pending);
+            second->vm ? 0 : pending_of_detached(replica->registry, second, pending);
 
         for (size_t i = 0; i < count; i++) {
-            tell_about(world, replica, MESSAGE_ERASE, NULL, &second->disk, pending[i].node);
+            tell_about(world, replica, MESSAGE_ERASE, NULL, second, pending[i].node);
         }
     }
 }

@@ -132,14 +132,14 @@ static void disk_doubt(struct registry *registry, struct disk *disk)
 /* Attached or not: any of them may have had writers that are forgotten. */
 static void second_disks_doubt(struct registry *registry)
 {
-    struct second_disk *second;
+    struct disk *disk;
     size_t cursor = 0;
 
-    while ((second = table_next(&registry->second_disks, &cursor))) {
-        if (!second_disk_is_removed(second)) {
-            disk_doubt(registry, &second->disk);
-            disk_decide(registry, &second->disk);
-            digest_touch_second_disk(registry, second);
+    while ((disk = table_next(&registry->second_disks, &cursor))) {
+        if (!disk_is_deleted(disk)) {
+            disk_doubt(registry, disk);
+            disk_decide(registry, disk);
+            digest_touch_second_disk(registry, disk);
         }
     }
 }

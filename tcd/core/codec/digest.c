@@ -71,14 +71,14 @@ void digest_touch_node(struct registry *registry, const struct node *node)
 void digest_touch_vm(struct registry *registry, const struct vm *vm)
 {
     touch(registry, TOUCHED_VM, record_of_vm(vm, false));
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        digest_touch_second_disk(registry, vm->seconds[i]);
+    for (unsigned i = 1; i < vm->disk_count; i++) {
+        digest_touch_second_disk(registry, vm->disks[i]);
     }
 }
 
-void digest_touch_second_disk(struct registry *registry, const struct second_disk *second)
+void digest_touch_second_disk(struct registry *registry, const struct disk *disk)
 {
-    touch(registry, TOUCHED_SECOND_DISK, record_of_second_disk(second));
+    touch(registry, TOUCHED_SECOND_DISK, record_of_second_disk(disk));
 }
 
 void digest_touch_reference(struct registry *registry, const struct reference_blob *reference)

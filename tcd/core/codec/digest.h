@@ -21,7 +21,7 @@ void digest_touch_user(struct registry *registry, const struct user *user);
 void digest_touch_node(struct registry *registry, const struct node *node);
 /* ... and the second disks that are attached to it. */
 void digest_touch_vm(struct registry *registry, const struct vm *vm);
-void digest_touch_second_disk(struct registry *registry, const struct second_disk *second);
+void digest_touch_second_disk(struct registry *registry, const struct disk *disk);
 void digest_touch_reference(struct registry *registry, const struct reference_blob *reference);
 void digest_touch_network(struct registry *registry, const struct network *network);
 void digest_touch_quota(struct registry *registry, const struct quota *quota);

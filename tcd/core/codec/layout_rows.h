@@ -74,6 +74,10 @@
 #define OPTIONAL_PART(f, m, name, left_out_if)                                                     \
     ROW(f, &*THEIRS(f), m, name##_object, FIELD_PART, .layout = name##_layout,                     \
         .is_empty = (left_out_if))
+/* A message within the message that holds other members of the same struct. */
+#define FLAT_PART(f, name)                                                                         \
+    {.in_message = IF_TYPE(*(object_type *)NULL, name##_object, offsetof(message_type, f)),        \
+     .kind = FIELD_PART, .layout = name##_layout, .min = 1}
 
 /* Repeated fields; `count` is the member that says how many there are. */
 #define PART_LIST(f, m, count, name, least, most)                                                  \

@@ -149,16 +149,19 @@ struct bytes record_of_vm(const struct vm *vm, bool with_request)
     if (!with_request) {
         message->request = (ProtobufCBinaryData){0};
     }
+    if (message->guest) {
+        message->guest->traits->disk_size = vm->disk.size;
+    }
     message->reported =
         (vm->reported[SIDE_SOURCE] ? 1U : 0U) | (vm->reported[SIDE_DESTINATION] ? 2U : 0U);
     return PACK(VM, vm, message);
 }
 
-struct bytes record_of_second_disk(const struct second_disk *second)
+struct bytes record_of_second_disk(const struct disk *disk)
 {
     OWN(draft) struct draft draft = {0};
 
-    return PACK(SECOND_DISK, second_disk, message_of(second_disk_record_layout(), second, &draft));
+    return PACK(SECOND_DISK, second_disk, message_of(second_disk_record_layout(), disk, &draft));
 }
 
 struct bytes record_of_reference(const struct reference_blob *reference)

@@ -17,7 +17,7 @@ struct bytes record_of_network(const struct network *network);
 struct bytes record_of_quota(const struct quota *quota);
 /* Without the request, which never changes and may be large, where only the digest is wanted. */
 struct bytes record_of_vm(const struct vm *vm, bool with_request);
-struct bytes record_of_second_disk(const struct second_disk *second);
+struct bytes record_of_second_disk(const struct disk *disk);
 /* Without the bytes: the digests stand for them. */
 struct bytes record_of_reference(const struct reference_blob *reference);
 struct bytes record_of_end(uint64_t record_count, const struct digest *digest);

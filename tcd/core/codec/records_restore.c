@@ -28,7 +28,7 @@ DEFINE_OWN_POINTER(user, free)
 DEFINE_OWN_POINTER(node, node_free)
 DEFINE_OWN_POINTER(session, session_free)
 DEFINE_OWN_POINTER(vm, vm_free)
-DEFINE_OWN_POINTER(second_disk, second_disk_free)
+DEFINE_OWN_POINTER(disk, second_disk_free)
 DEFINE_OWN_POINTER(network, free)
 DEFINE_OWN_POINTER(quota, free)
 
@@ -352,8 +352,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
     vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
     vm->guest_version =
         message->guest ? guest_version_of_field(vm->guest.traits.version) : GUEST_VERSION_FIRST;
-    vm->disk.id = vm->id;
-    vm->disk.vm = vm;
+    disk_init_boot(vm);
     /* It lies nowhere until it is put there below, so that the nodes count it. */
     owner = TAKE(vm->owner);
     peer = TAKE(vm->peer);
@@ -374,30 +373,28 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
     if (vm->state == VM_DELETED) {
         account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
     }
-    table_insert(&registry->vms, TAKE(vm));
+    vm_insert(registry, TAKE(vm));
     return STATUS_OK;
 }
 
 static enum status restore_second_disk(struct registry *registry,
                                        const Tccp__Log__SecondDiskRecord *message)
 {
-    OWN(second_disk) struct second_disk *second = calloc(1, sizeof *second);
-    struct disk *disk;
+    OWN(disk) struct disk *disk = calloc(1, sizeof *disk);
 
-    if (!second) {
+    if (!disk) {
         return STATUS_NO_MEMORY;
     }
-    TRY(layout_read(second_disk_record_layout(), &message->base, second));
-    disk = &second->disk;
-    disk->second = second;
-    disk->vm = digest_is_zero(&second->vm) ? NULL : table_find(&registry->vms, &second->vm);
-    if (!second_disk_is_consistent(registry, second) ||
+    TRY(layout_read(second_disk_record_layout(), &message->base, disk));
+    disk->is_data = true;
+    disk->vm = digest_is_zero(&disk->vm_id) ? NULL : table_find(&registry->vms, &disk->vm_id);
+    if (!second_disk_is_consistent(registry, disk) ||
         !disk_is_consistent(registry, disk, disk->vm ? disk->vm->owner.node : 0) ||
         !leftovers_are_consistent(registry, disk, disk->vm ? disk->vm->peer.node : 0) ||
         (message->snapshots && !snapshots_are_consistent(registry, disk))) {
         return STATUS_MALFORMED;
     }
-    second_disk_insert(registry, TAKE(second));
+    second_disk_insert(registry, TAKE(disk));
     return STATUS_OK;
 }
 

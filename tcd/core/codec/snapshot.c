@@ -108,7 +108,7 @@ static void add_records(struct sink *sink, const struct registry *registry,
     ADD_ALL(&registry->networks, network, record_of_network(record));
     ADD_ALL(&registry->quotas, quota, record_of_quota(record));
     ADD_ALL(&registry->vms, vm, record_of_vm(record, true));
-    ADD_ALL(&registry->second_disks, second_disk, record_of_second_disk(record));
+    ADD_ALL(&registry->second_disks, disk, record_of_second_disk(record));
     add_references(sink, &registry->references, snapshot);
     digest = sha256_final(&sink->hash);
     add_unhashed(sink, record_of_end(sink->count + 1, &digest));

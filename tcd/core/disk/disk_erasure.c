@@ -20,7 +20,7 @@ bool disk_is_in_reach(const struct disk *disk, const struct node *node)
     const enum storage_role role = disk_is_local(disk) ? STORAGE_LOCAL : STORAGE_SHARED;
 
     return may_ever_reach(disk, node) && node->standing == NODE_GOOD && node->registration.live &&
-           (node->host.unmarked & 1U << role) == 0 && (!disk->second || node->host.second_disks);
+           (node->host.unmarked & 1U << role) == 0 && (!disk->is_data || node->host.second_disks);
 }
 
 const struct node *disk_find_node(const struct registry *registry, const struct disk *disk,
@@ -92,13 +92,13 @@ enum refusal_code disk_erased(struct registry *registry, const struct command *c
 
 enum refusal_code second_disk_erased(struct registry *registry, const struct command *command)
 {
-    struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
+    struct disk *disk = table_find(&registry->second_disks, &command->vm.disk_id);
 
-    if (!second) {
+    if (!disk) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk");
     }
-    if (second->generation != command->vm.disk_generation) {
+    if (disk->generation != command->vm.disk_generation) {
         return state_refuse(registry, REFUSAL_GENERATION, "those were its files of before");
     }
-    return take_erasure(registry, &second->disk, command);
+    return take_erasure(registry, disk, command);
 }

@@ -45,11 +45,8 @@ static bool may_still_be_written(const struct registry *registry, const struct d
 /* The heir may hold another copy from a migration, and only an owner chooses between the two. */
 static bool heir_has_copy(const struct disk *disk, const struct node *heir)
 {
-    const struct disk *other;
-    size_t cursor = 0;
-
-    while (disk->vm && (other = vm_disk_next(disk->vm, &cursor))) {
-        if (leftover_on(other, heir->id)) {
+    for (unsigned i = 0; disk->vm && i < disk->vm->disk_count; i++) {
+        if (leftover_on(disk->vm->disks[i], heir->id)) {
             return true;
         }
     }
@@ -87,17 +84,16 @@ const struct node *disk_heir(const struct registry *registry, const struct disk 
 {
     const struct vm *vm = disk->vm;
     const struct node *heir;
-    size_t cursor = 0;
 
-    if (!disk_is_local(disk) || (vm && (disk->second || is_undecided(registry, vm)))) {
+    if (!disk_is_local(disk) || (vm && (disk->is_data || is_undecided(registry, vm)))) {
         return NULL;
     }
     heir = heir_of_files(registry, disk);
     if (!vm) {
         return heir ? heir : heir_of_leftovers(registry, disk);
     }
-    while (!heir && (disk = vm_disk_next(vm, &cursor))) {
-        heir = heir_of_leftovers(registry, disk);
+    for (unsigned i = 0; !heir && i < vm->disk_count; i++) {
+        heir = heir_of_leftovers(registry, vm->disks[i]);
     }
     return heir;
 }
@@ -142,9 +138,6 @@ static void inherit_vm(struct registry *registry, struct vm *vm, const struct no
 static void inherit_disks(struct registry *registry, struct vm *vm, const struct node *heir,
                           bool has_files)
 {
-    struct disk *disk;
-    size_t cursor = 0;
-
     if (has_files && vm->state != VM_DELETED) {
         inherit_vm(registry, vm, heir);
     }
@@ -154,8 +147,8 @@ static void inherit_disks(struct registry *registry, struct vm *vm, const struct
         vm->peer_complete = false;
         memset(vm->peer_pseudonym, 0, sizeof vm->peer_pseudonym);
     }
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        inherit_disk(registry, disk, heir, has_files);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        inherit_disk(registry, vm->disks[i], heir, has_files);
     }
 }
 

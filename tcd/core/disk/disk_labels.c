@@ -20,27 +20,25 @@ static void hardware_of(const struct vm *vm, struct vm_hardware *hardware)
     hardware->generation = vm->generation;
     hardware->vcpu_count = vm->vcpu_count;
     hardware->memory_size = vm->memory_size;
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        const struct second_disk *second = vm->seconds[i];
+    for (unsigned i = 1; i < vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i];
 
-        if (!second->disk.is_opening) {
+        if (!disk->is_opening) {
             struct disk_attachment *attachment = &hardware->disks[hardware->disk_count++];
 
-            attachment->id = second->disk.id;
-            attachment->slot = second->slot;
-            attachment->writer = second->disk.state.writer;
-            memcpy(attachment->key_box, second->key_box.data, sizeof attachment->key_box);
+            attachment->id = disk->id;
+            attachment->slot = disk->slot;
+            attachment->writer = disk->state.writer;
+            memcpy(attachment->key_box, disk->key_box.data, sizeof attachment->key_box);
         }
     }
 }
 
 void disk_label_of(const struct disk *disk, struct disk_label *ret_label)
 {
-    const struct second_disk *second = disk->second;
-
     *ret_label = (struct disk_label){.id = disk->id,
                                      .generation = disk_generation(disk),
-                                     .size = disk_size(disk),
+                                     .size = disk->size,
                                      .state = disk->state};
     memcpy(ret_label->storage, disk->storage, sizeof ret_label->storage);
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
@@ -51,15 +49,15 @@ void disk_label_of(const struct disk *disk, struct disk_label *ret_label)
                 item->name, item->number, item->state, item->size, item->time_s};
         }
     }
-    if (!second) {
+    if (!disk->is_data) {
         hardware_of(disk->vm, &ret_label->hardware);
         return;
     }
-    ret_label->name = second->name;
-    ret_label->customer = second->customer;
-    ret_label->second_key = second->second_key;
-    ret_label->deed = bytes_view(&second->deed);
-    ret_label->origin = bytes_view(&second->origin);
+    ret_label->name = disk->name;
+    ret_label->customer = disk->customer;
+    ret_label->second_key = disk->second_key;
+    ret_label->deed = bytes_view(&disk->deed);
+    ret_label->origin = bytes_view(&disk->origin);
 }
 
 /* --- what a label adds to the state --- */
@@ -101,7 +99,7 @@ static bool is_untouched(const struct registry *registry, const struct disk *dis
  * bounds its writers. */
 static bool has_later_writer(const struct disk *disk, const struct disk_label *label)
 {
-    return disk->second && label->state.writer > disk->state.writer;
+    return disk->is_data && label->state.writer > disk->state.writer;
 }
 
 bool disk_label_is_news(const struct registry *registry, const struct disk_label *label)
@@ -122,7 +120,7 @@ bool disk_label_is_news(const struct registry *registry, const struct disk_label
             return true;
         }
     }
-    return label->size > disk_size(disk) || has_later_writer(disk, label);
+    return label->size > disk->size || has_later_writer(disk, label);
 }
 
 enum refusal_code disk_found(struct registry *registry, const struct command *command)
@@ -140,7 +138,7 @@ enum refusal_code disk_found(struct registry *registry, const struct command *co
     if (!disk) {
         disk = second_disk_reappear(registry, label, node->id);
     }
-    if (label->size > disk_size(disk)) {
+    if (label->size > disk->size) {
         disk_set_size(registry, disk, label->size);
     }
     if (has_later_writer(disk, label)) {
@@ -153,18 +151,18 @@ enum refusal_code disk_found(struct registry *registry, const struct command *co
     }
     disk_note_aside(registry, disk);
     disk_audit_state(registry, &disk->state);
-    audit_number(registry, "disk-size", disk_size(disk));
+    audit_number(registry, "disk-size", disk->size);
     audit_number(registry, "snapshots", disk->snapshots.count);
     return REFUSAL_NONE;
 }
 
 /* --- the hardware of a copy that goes on --- */
 
-static bool hardware_has(const struct vm_hardware *hardware, const struct second_disk *second)
+static bool hardware_has(const struct vm_hardware *hardware, const struct disk *disk)
 {
     for (unsigned i = 0; i < hardware->disk_count; i++) {
-        if (digest_equal(&hardware->disks[i].id, &second->disk.id) &&
-            hardware->disks[i].slot == second->slot) {
+        if (digest_equal(&hardware->disks[i].id, &disk->id) &&
+            hardware->disks[i].slot == disk->slot) {
             return true;
         }
     }
@@ -173,14 +171,13 @@ static bool hardware_has(const struct vm_hardware *hardware, const struct second
 
 /* If a disk may not come, the node finds that the copy has other disks than the VM, and ends it. */
 static bool may_attach(const struct registry *registry, const struct vm *vm,
-                       const struct second_disk *second, const struct disk_attachment *attachment)
+                       const struct disk *disk, const struct disk_attachment *attachment)
 {
-    return second && is_untouched(registry, &second->disk) &&
-           attachment->writer >= second->disk.state.writer &&
-           digest_equal(&second->customer, &vm->customer) &&
-           strcmp(second->disk.storage, vm->disk.storage) == 0 &&
+    return disk && is_untouched(registry, disk) && attachment->writer >= disk->state.writer &&
+           digest_equal(&disk->customer, &vm->customer) &&
+           strcmp(disk->storage, vm->disk.storage) == 0 &&
            !second_disks_have_slot(vm, attachment->slot) &&
-           !second_disks_have_name(vm, second->name.text);
+           !second_disks_have_name(vm, disk->name.text);
 }
 
 void vm_hardware_adopt(struct registry *registry, struct vm *vm, const struct vm_hardware *hardware,
@@ -192,9 +189,9 @@ void vm_hardware_adopt(struct registry *registry, struct vm *vm, const struct vm
     }
     /* A VM is resized, or loses a disk, only while it is stopped, which takes a generation. */
     if (hardware->generation > known_generation) {
-        for (unsigned i = vm->second_count; i-- > 0;) {
-            if (!hardware_has(hardware, vm->seconds[i])) {
-                second_disk_detach_as_effect(registry, &vm->seconds[i]->disk,
+        for (unsigned i = vm->disk_count; i-- > 1;) {
+            if (!hardware_has(hardware, vm->disks[i])) {
+                second_disk_detach_as_effect(registry, vm->disks[i],
                                              "its VM ran without it when the coordinator was "
                                              "recovered");
             }
@@ -205,10 +202,10 @@ void vm_hardware_adopt(struct registry *registry, struct vm *vm, const struct vm
     }
     for (unsigned i = 0; i < hardware->disk_count; i++) {
         const struct disk_attachment *attachment = &hardware->disks[i];
-        struct second_disk *second = table_find(&registry->second_disks, &attachment->id);
+        struct disk *disk = table_find(&registry->second_disks, &attachment->id);
 
-        if (may_attach(registry, vm, second, attachment)) {
-            second_disk_reattach(registry, second, vm, attachment);
+        if (may_attach(registry, vm, disk, attachment)) {
+            second_disk_reattach(registry, disk, vm, attachment);
         }
     }
 }

@@ -131,11 +131,9 @@ static const struct disk_leftover *find_out_of_reach(const struct registry *regi
 
 enum refusal_code disk_move_check(struct registry *registry, const struct vm *vm)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX && !find_out_of_reach(registry, disk)) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        if (vm->disks[i]->leftover_count == DISK_LEFTOVER_COUNT_MAX &&
+            !find_out_of_reach(registry, vm->disks[i])) {
             return state_refuse(registry, REFUSAL_LIMIT,
                                 "%d nodes have yet to erase what they have of its disk",
                                 DISK_LEFTOVER_COUNT_MAX);
@@ -146,10 +144,9 @@ enum refusal_code disk_move_check(struct registry *registry, const struct vm *vm
 
 void disk_move_begin(struct registry *registry, struct vm *vm, const struct node *destination)
 {
-    struct disk *disk;
-    size_t cursor = 0;
+    for (unsigned i = 0; vm_disk_is_local(vm) && i < vm->disk_count; i++) {
+        struct disk *disk = vm->disks[i];
 
-    while (vm_disk_is_local(vm) && (disk = vm_disk_next_to_change(vm, &cursor))) {
         disk_uncount(registry, disk);
         if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX) {
             leftover_remove(disk, find_out_of_reach(registry, disk));
@@ -162,10 +159,8 @@ void disk_move_begin(struct registry *registry, struct vm *vm, const struct node
 
 void disk_move_to_owner(struct registry *registry, struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
-
-    while (vm_disk_is_local(vm) && (disk = vm_disk_next_to_change(vm, &cursor))) {
+    for (unsigned i = 0; vm_disk_is_local(vm) && i < vm->disk_count; i++) {
+        struct disk *disk = vm->disks[i];
         const struct disk_leftover *leftover = leftover_on(disk, vm->owner.node);
 
         ASSERT(leftover);
@@ -182,11 +177,8 @@ void disk_move_to_owner(struct registry *registry, struct vm *vm)
 
 void disk_move_settle(struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        disk->spare = 0;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        vm->disks[i]->spare = 0;
     }
 }
 
@@ -197,11 +189,11 @@ void disk_move_settle(struct vm *vm)
 void disk_offer_spare(struct vm *vm)
 {
     if (vm->disk.spare != 0) {
+        for (unsigned i = 0; i < vm->disk_count; i++) {
+            vm->disks[i]->found = (struct disk_state){0};
+        }
         vm->disk.found = vm->disk.state;
         vm->disk.found.closed = true;
-        for (unsigned i = 0; i < vm->second_count; i++) {
-            vm->seconds[i]->disk.found = (struct disk_state){0};
-        }
     }
 }
 
@@ -246,8 +238,8 @@ bool leftovers_are_consistent(const struct registry *registry, const struct disk
     const struct vm *vm = disk->vm;
     const bool has_two_copies = vm && (vm->state == VM_MIGRATING || vm->peer_complete);
 
-    /* A second disk may have moved with an earlier VM. */
-    if (!disk_is_local(disk) || (!disk->second && !vm->policy.may_migrate)) {
+    /* A data disk may have moved with an earlier VM. */
+    if (!disk_is_local(disk) || (!disk->is_data && !vm->policy.may_migrate)) {
         return disk->leftover_count == 0 && disk->spare == 0 &&
                !(disk_is_local(disk) && has_two_copies);
     }

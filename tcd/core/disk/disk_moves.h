@@ -1,5 +1,6 @@
 /*
- * Local disks that move with their VMs (docs/internals/protocol.md, "Migration of a local disk").
+ * Local disks that move with their VMs (docs/internals/disk-protocol.md, "Migration of a local
+ * disk").
  *
  * The disk is the files on the owner's node. Every other node that may have files of it has a
  * leftover: a destination from the authorisation on, a source from the decision on. A leftover

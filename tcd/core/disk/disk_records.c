@@ -1,6 +1,6 @@
 /*
- * The record of a disk, whether it is a first or a second one: finding it, counting it, naming it
- * in the audit log, and what has to hold of one that is restored. See disks.h.
+ * The record of a disk, whether it is a boot disk or a data disk: finding it, counting it, naming
+ * it in the audit log, and what has to hold of one that is restored. See disks.h.
  */
 #include "tcd/core/disk/disks.h"
 
@@ -10,9 +10,22 @@
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/disk/disk_snapshots.h"
-#include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/vm/vms.h"
+
+void disk_init_boot(struct vm *vm)
+{
+    struct disk *disk = &vm->disk;
+
+    disk->vm = vm;
+    disk->id = vm->id;
+    disk->customer = vm->customer;
+    disk->second_key = vm->guest.traits.second_key;
+    disk->size = TAKE(vm->guest.traits.disk_size);
+    if (vm_disk_lasts(vm)) {
+        vm->disks[vm->disk_count++] = disk;
+    }
+}
 
 bool vm_disk_lasts(const struct vm *vm)
 {
@@ -21,34 +34,40 @@ bool vm_disk_lasts(const struct vm *vm)
 
 bool vm_disk_is_local(const struct vm *vm)
 {
-    return vm_disk_lasts(vm) && vm->disk.storage[0] == '\0';
+    return disk_is_local(&vm->disk);
+}
+
+unsigned vm_data_disk_count(const struct vm *vm)
+{
+    return vm->disk_count > 0 ? vm->disk_count - 1 : 0;
 }
 
 bool disk_is_local(const struct disk *disk)
 {
-    return disk->second ? disk->storage[0] == '\0' : vm_disk_is_local(disk->vm);
+    return disk->storage[0] == '\0' && (!disk->vm || vm_disk_lasts(disk->vm));
 }
 
-uint64_t disk_size(const struct disk *disk)
+bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id)
 {
-    return disk->second ? disk->second->size : disk->vm->guest.traits.disk_size;
+    return !digest_is_zero(key_id) &&
+           (digest_equal(&disk->customer, key_id) || digest_equal(&disk->second_key, key_id));
 }
 
 uint64_t disk_generation(const struct disk *disk)
 {
-    return disk->second ? disk->second->generation : disk->vm->generation;
+    return disk->is_data ? disk->generation : disk->vm->generation;
 }
 
 void disk_decide(const struct registry *registry, struct disk *disk)
 {
-    if (disk->second) {
-        disk->second->generation = state_number_after(registry, disk->second->generation);
+    if (disk->is_data) {
+        disk->generation = state_number_after(registry, disk->generation);
     }
 }
 
 bool disk_is_deleted(const struct disk *disk)
 {
-    return disk->second ? second_disk_is_removed(disk->second) : disk->vm->state == VM_DELETED;
+    return disk->is_data ? disk->deed.size == 0 : disk->vm->state == VM_DELETED;
 }
 
 bool disk_is_being_attached(const struct disk *disk)
@@ -60,13 +79,12 @@ bool disk_is_being_attached(const struct disk *disk)
 
 struct disk *disk_find(const struct registry *registry, const struct digest *id)
 {
-    struct vm *vm = table_find(&registry->vms, id);
-    struct second_disk *second = vm ? NULL : table_find(&registry->second_disks, id);
+    return table_find(&registry->disks, id);
+}
 
-    if (vm) {
-        return &vm->disk;
-    }
-    return second ? &second->disk : NULL;
+const struct disk *registry_disk_next(const struct registry *registry, size_t *cursor)
+{
+    return table_next(&registry->disks, cursor);
 }
 
 const struct disk *registry_disk(const struct registry *registry, const struct digest *id)
@@ -83,56 +101,26 @@ static void collect_node(const struct registry *registry, uint64_t id, struct ta
     }
 }
 
-static void collect_nodes(const struct registry *registry, const struct disk *disk,
-                          struct table *nodes)
-{
-    if (disk_is_local(disk) && (disk->is_to_erase || !disk_is_deleted(disk))) {
-        collect_node(registry, disk->node, nodes);
-    }
-    for (unsigned i = 0; i < disk->leftover_count; i++) {
-        collect_node(registry, disk->leftovers[i].node, nodes);
-    }
-}
-
 void disks_collect_nodes(const struct registry *registry, struct table *nodes)
 {
-    const struct second_disk *second;
-    const struct vm *vm;
+    const struct disk *disk;
     size_t cursor = 0;
 
-    while ((vm = registry_vm_next(registry, &cursor))) {
-        collect_nodes(registry, &vm->disk, nodes);
+    while ((disk = registry_disk_next(registry, &cursor))) {
+        if (disk_is_local(disk) && (disk->is_to_erase || !disk_is_deleted(disk))) {
+            collect_node(registry, disk->node, nodes);
+        }
+        for (unsigned i = 0; i < disk->leftover_count; i++) {
+            collect_node(registry, disk->leftovers[i].node, nodes);
+        }
     }
-    cursor = 0;
-    while ((second = registry_second_disk_next(registry, &cursor))) {
-        collect_nodes(registry, &second->disk, nodes);
-    }
 }
 
-static struct disk *second_at(const struct vm *vm, size_t index)
+static struct disk *find_data_disk(const struct vm *vm, const struct digest *id)
 {
-    return index < vm->second_count ? &vm->seconds[index]->disk : NULL;
-}
-
-const struct disk *vm_disk_next(const struct vm *vm, size_t *cursor)
-{
-    const size_t at = (*cursor)++;
-
-    return at == 0 && vm_disk_lasts(vm) ? &vm->disk : second_at(vm, at - 1);
-}
-
-struct disk *vm_disk_next_to_change(struct vm *vm, size_t *cursor)
-{
-    const size_t at = (*cursor)++;
-
-    return at == 0 && vm_disk_lasts(vm) ? &vm->disk : second_at(vm, at - 1);
-}
-
-static struct disk *find_second(const struct vm *vm, const struct digest *id)
-{
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        if (digest_equal(&vm->seconds[i]->disk.id, id)) {
-            return &vm->seconds[i]->disk;
+    for (unsigned i = 1; i < vm->disk_count; i++) {
+        if (digest_equal(&vm->disks[i]->id, id)) {
+            return vm->disks[i];
         }
     }
     return NULL;
@@ -140,14 +128,15 @@ static struct disk *find_second(const struct vm *vm, const struct digest *id)
 
 const struct disk *vm_disk_by_id(const struct vm *vm, const struct digest *id)
 {
-    return digest_is_zero(id) ? &vm->disk : find_second(vm, id);
+    return digest_is_zero(id) ? &vm->disk : find_data_disk(vm, id);
 }
 
 struct disk *disk_of_command(const struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
 
-    return digest_is_zero(&command->vm.disk_id) ? &vm->disk : find_second(vm, &command->vm.disk_id);
+    return digest_is_zero(&command->vm.disk_id) ? &vm->disk
+                                                : find_data_disk(vm, &command->vm.disk_id);
 }
 
 /* --- counting --- */
@@ -176,32 +165,32 @@ void disk_count_files(const struct registry *registry, const struct disk *disk, 
 
 void disk_uncount(struct registry *registry, const struct disk *disk)
 {
-    if (!disk->second) {
+    if (!disk->is_data) {
         vm_uncount(registry, disk->vm);
     } else if (!disk_is_deleted(disk)) {
         disk_count_files(registry, disk, disk->node, REMOVED);
-        account_remove_disk(registry, disk->second);
+        account_remove_disk(registry, disk);
     } else {
-        account_remove_tombstone(registry, &disk->second->customer, TOMBSTONE_DISK);
+        account_remove_tombstone(registry, &disk->customer, TOMBSTONE_DISK);
     }
 }
 
-void disk_count(struct registry *registry, const struct disk *disk)
+void disk_count(struct registry *registry, struct disk *disk)
 {
-    if (!disk->second) {
+    if (!disk->is_data) {
         vm_count(registry, disk->vm);
     } else if (!disk_is_deleted(disk)) {
         disk_count_files(registry, disk, disk->node, ADDED);
-        account_add_disk(registry, disk->second);
+        account_add_disk(registry, disk);
     } else {
-        account_add_tombstone(registry, &disk->second->customer, TOMBSTONE_DISK);
+        account_add_tombstone(registry, &disk->customer, TOMBSTONE_DISK);
     }
 }
 
 void disk_set_size(struct registry *registry, struct disk *disk, uint64_t size)
 {
     disk_uncount(registry, disk);
-    *(disk->second ? &disk->second->size : &disk->vm->guest.traits.disk_size) = size;
+    disk->size = size;
     disk_count(registry, disk);
 }
 
@@ -209,7 +198,7 @@ void disk_set_size(struct registry *registry, struct disk *disk, uint64_t size)
 
 void disk_audit_id(struct registry *registry, const struct disk *disk)
 {
-    if (disk->second) {
+    if (disk->is_data) {
         audit_digest(registry, "disk", &disk->id);
     }
 }
@@ -220,7 +209,7 @@ void disk_note_aside(struct registry *registry, const struct disk *disk)
         vm_note_aside(registry, disk->vm);
     } else {
         audit_begin(registry);
-        digest_touch_second_disk(registry, disk->second);
+        digest_touch_second_disk(registry, disk);
     }
     disk_audit_id(registry, disk);
 }
@@ -234,19 +223,16 @@ void disk_audit_state(struct registry *registry, const struct disk_state *state)
 
 void disks_audit(struct registry *registry, const struct vm *vm)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        disk_audit_id(registry, disk);
-        disk_audit_state(registry, &disk->state);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        disk_audit_id(registry, vm->disks[i]);
+        disk_audit_state(registry, &vm->disks[i]->state);
     }
 }
 
 /* --- restoring --- */
 
-static bool first_place_is_consistent(const struct registry *registry, const struct disk *disk,
-                                      uint64_t owner)
+static bool boot_place_is_consistent(const struct registry *registry, const struct disk *disk,
+                                     uint64_t owner)
 {
     if (disk->storage[0] && !disk->vm->policy.may_migrate) {
         return false;
@@ -264,8 +250,8 @@ static bool fits_run(const struct registry *registry, const struct disk *disk)
     const bool may_be_closed = vm_has_ended(vm) || disk->is_opening || is_in_doubt ||
                                (vm->state == VM_MIGRATING && vm->reported[SIDE_SOURCE]);
     const bool may_be_opening =
-        disk->second ? vm->state != VM_STOPPED && vm->state != VM_MIGRATING
-                     : vm->state == VM_LAUNCHING || vm->state == VM_LOST || is_in_doubt;
+        disk->is_data ? vm->state != VM_STOPPED && vm->state != VM_MIGRATING
+                      : vm->state == VM_LAUNCHING || vm->state == VM_LOST || is_in_doubt;
 
     return (!disk->state.closed || may_be_closed) && (!disk->is_opening || may_be_opening) &&
            (!disk->found.closed || vm->state == VM_STOPPED || vm->state == VM_LOST);
@@ -275,8 +261,8 @@ bool disk_is_consistent(const struct registry *registry, const struct disk *disk
 {
     const uint64_t generation = disk_generation(disk);
 
-    return disk_size_is_good(disk_size(disk)) && field_is_storage(disk->storage) &&
-           (disk->second || first_place_is_consistent(registry, disk, owner)) &&
+    return disk_size_is_good(disk->size) && field_is_storage(disk->storage) &&
+           (disk->is_data || boot_place_is_consistent(registry, disk, owner)) &&
            (!disk->is_to_erase || disk_is_deleted(disk)) && disk_state_is_possible(&disk->state) &&
            disk_state_is_possible(&disk->found) && disk->state.writer <= generation &&
            disk->found.writer <= (disk->found.closed ? generation : 0) &&

@@ -66,7 +66,7 @@ const struct vm_snapshot *snapshot_to_restore(const struct disk *disk)
 
 uint64_t disk_footprint(const struct disk *disk)
 {
-    uint64_t size = disk_size(disk);
+    uint64_t size = disk->size;
 
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
         if (disk->snapshots.items[i].status != SNAPSHOT_FAILED) {
@@ -128,24 +128,18 @@ void snapshot_begin_anew(const struct registry *registry, struct disk *disk)
 
 void snapshots_begin_anew(const struct registry *registry, struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        snapshot_begin_anew(registry, disk);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        snapshot_begin_anew(registry, vm->disks[i]);
     }
 }
 
 void snapshots_grant(struct vm *vm)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        struct vm_snapshot *wanted = find_wanted(disk);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        struct vm_snapshot *wanted = find_wanted(vm->disks[i]);
 
         if (wanted) {
-            wanted->state = disk->state;
+            wanted->state = vm->disks[i]->state;
         }
     }
 }
@@ -278,7 +272,7 @@ static enum refusal_code check_request(struct registry *registry, const struct d
         return snapshot_refuse_meanwhile(registry, disk);
     }
     if (disk_is_being_attached(disk)) {
-        return second_disk_refuse_meanwhile(registry, disk->second);
+        return second_disk_refuse_meanwhile(registry, disk);
     }
     if (disk->snapshots.restore != 0) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -312,7 +306,7 @@ static enum refusal_code check_requests(struct registry *registry, struct disk *
                                 "the coordinator keeps %d snapshots in all",
                                 CORE_DISK_SNAPSHOT_COUNT_MAX);
         }
-        size += disk_size(disks[i]);
+        size += disks[i]->size;
     }
     return disk_check_space(registry, disks[0]->vm, size);
 }
@@ -327,7 +321,7 @@ static void request(struct registry *registry, struct disk *disk, const struct c
     }
     snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = *name,
                                                                   .status = SNAPSHOT_WANTED,
-                                                                  .size = disk_size(disk),
+                                                                  .size = disk->size,
                                                                   .time_s = registry->time_s});
     disk_count(registry, disk);
     attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
@@ -353,15 +347,15 @@ static enum refusal_code find_joint(struct registry *registry, const struct comm
 
     TRY_VERDICT(disks_check_owner(registry, vm, command));
     ret_disks[0] = &vm->disk;
-    for (unsigned i = 0; i < vm->second_count; i++) {
+    for (unsigned i = 1; i < vm->disk_count; i++) {
         bool is_named = false;
 
         for (unsigned k = 0; k < command->vm.disk_count; k++) {
-            is_named |= digest_equal(&command->vm.disk_ids[k], &vm->seconds[i]->disk.id);
+            is_named |= digest_equal(&command->vm.disk_ids[k], &vm->disks[i]->id);
         }
         if (is_named) {
-            ret_disks[count++] = &vm->seconds[i]->disk;
-            TRY_VERDICT(second_disk_check_owner(registry, vm->seconds[i], command));
+            ret_disks[count++] = vm->disks[i];
+            TRY_VERDICT(disk_check_owner(registry, vm->disks[i], command));
         }
     }
     if (count != 1 + command->vm.disk_count) {
@@ -397,12 +391,10 @@ static bool wants_as_first(const struct disk *disk)
 
 unsigned snapshot_joint_count(const struct disk *disk)
 {
-    const struct disk *other;
     unsigned count = 0;
-    size_t cursor = 0;
 
-    while ((other = vm_disk_next(disk->vm, &cursor))) {
-        count += wants_as_first(other);
+    for (unsigned i = 0; i < disk->vm->disk_count; i++) {
+        count += wants_as_first(disk->vm->disks[i]);
     }
     return wants_as_first(disk) && count > 1 ? count : 0;
 }
@@ -695,7 +687,7 @@ static bool item_is_consistent(const struct registry *registry, const struct dis
     return snapshot == find_named(disk, snapshot->name.text) &&
            (snapshot == disk->snapshots.items || snapshot[-1].number < snapshot->number) &&
            snapshot->number <= disk->snapshots.last_number && disk_size_is_good(snapshot->size) &&
-           snapshot->size <= disk_size(disk) && disk_state_is_possible(&snapshot->state) &&
+           snapshot->size <= disk->size && disk_state_is_possible(&snapshot->state) &&
            (snapshot->state.writer <= disk_generation(disk) ||
             era_of(snapshot->state.writer) < registry->perimeter.era) &&
            is_wanted == (snapshot == find_wanted(disk)) && is_wanted == (snapshot->taker != 0) &&
@@ -728,7 +720,7 @@ bool snapshots_are_consistent(const struct registry *registry, const struct disk
             return false;
         }
     }
-    return (disk->second || vm_disk_lasts(disk->vm)) && !disk_is_deleted(disk) &&
+    return (!disk->vm || vm_disk_lasts(disk->vm)) && !disk_is_deleted(disk) &&
            all->last_number != 0 && era_of(all->last_number) <= registry->perimeter.era &&
            all->untidy_below <= all->last_number + 1 && all->tidy_below <= snapshots_bound(disk) &&
            registry->disk_snapshot_count + all->count <= CORE_DISK_SNAPSHOT_COUNT_MAX &&

@@ -1,6 +1,6 @@
 /*
- * Snapshots of disks that last (docs/internals/protocol.md, "Snapshots"): each is a whole copy of
- * the disk's files under a number, and the state in which that copy opens.
+ * Snapshots of persistent disks (docs/internals/disk-protocol.md, "Snapshots"): each is a whole
+ * copy of the disk's files under a number, and the state in which that copy opens.
  *
  * A number stands for one attempt of one node at one generation, and is never given again. So
  * whoever is late writes to files that never count, and files below the number that is being taken

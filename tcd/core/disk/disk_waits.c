@@ -23,24 +23,23 @@ PRINTF_LIKE(1, 2) static struct disk_wait say(const char *format, ...)
 
 static const struct disk *find_refused(const struct vm *vm)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
-    do {
-        disk = vm_disk_next(vm, &cursor);
-    } while (disk && !disk->found.closed);
-    return disk;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        if (vm->disks[i]->found.closed) {
+            return vm->disks[i];
+        }
+    }
+    return NULL;
 }
 
 static struct disk_wait of_refused_disk(const struct disk *disk)
 {
-    const char *vm = disk->vm->name.text, *name = disk->second ? disk->second->name.text : "";
+    const char *vm = disk->vm->name.text, *name = disk->name.text;
 
     return say("its disk%s%s was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: "
                "have the right files put back and use `vm start %s`; only if there are none, take "
                "these as its owner with `vm disk accept %s%s%s`",
-               disk->second ? " " : "", name, disk->found.sequence, disk->state.sequence, vm, vm,
-               disk->second ? " --disk " : "", name);
+               *name ? " " : "", name, disk->found.sequence, disk->state.sequence, vm, vm,
+               *name ? " --disk " : "", name);
 }
 
 /* What follows once nothing is in the way. */

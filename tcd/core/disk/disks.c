@@ -17,7 +17,7 @@
 struct disk_order disk_order_of(const struct disk *disk)
 {
     const struct vm_snapshots *snapshots = &disk->snapshots;
-    struct disk_order order = {.state = disk->state, .size = disk_size(disk)};
+    struct disk_order order = {.state = disk->state, .size = disk->size};
 
     memcpy(order.storage, disk->storage, sizeof order.storage);
     for (unsigned i = 0; i < snapshots->count; i++) {
@@ -85,15 +85,14 @@ static bool is_last_state(const struct registry *registry, const struct disk *di
 static const struct disk_state *said_of(const struct disk *disk, const struct disk_state *first,
                                         const struct second_disk_states *seconds)
 {
-    return disk->second ? second_disk_state_of(seconds, &disk->id) : first;
+    return disk->is_data ? second_disk_state_of(seconds, &disk->id) : first;
 }
 
 /* --- a run, from its start to its end --- */
 
 void disk_launch(struct vm *vm, const struct node *node)
 {
-    vm->disk.id = vm->id;
-    vm->disk.vm = vm;
+    disk_init_boot(vm);
     if (!vm_disk_lasts(vm)) {
         return;
     }
@@ -107,28 +106,23 @@ void disk_launch(struct vm *vm, const struct node *node)
 
 void disk_restart(const struct registry *registry, struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        disk->is_opening = true;
-        disk_decide(registry, disk);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        vm->disks[i]->is_opening = true;
+        disk_decide(registry, vm->disks[i]);
     }
 }
 
 bool disks_may_open_as(const struct vm *vm, const struct command *command)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk_state *opened =
+            said_of(vm->disks[i], &command->vm.disk, &command->vm.seconds);
 
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        const struct disk_state *opened = said_of(disk, &command->vm.disk, &command->vm.seconds);
-
-        if (!opened || !disk_may_open_as(disk, opened)) {
+        if (!opened || !disk_may_open_as(vm->disks[i], opened)) {
             return false;
         }
     }
-    return command->vm.seconds.count == vm->second_count;
+    return command->vm.seconds.count == vm_data_disk_count(vm);
 }
 
 static void take_opening(struct disk *disk, const struct disk_state *opened)
@@ -144,8 +138,8 @@ static enum refusal_code check_opening(struct registry *registry, const struct d
 {
     const struct disk_state *opened = &command->vm.disk;
 
-    if (!disk || !(disk->second ? second_disk_awaits(disk, command->vm.disk_generation)
-                                : disk->is_opening)) {
+    if (!disk || !(disk->is_data ? second_disk_awaits(disk, command->vm.disk_generation)
+                                 : disk->is_opening)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no opening is waited for");
     }
     if (!disk_may_open_as(disk, opened)) {
@@ -153,7 +147,7 @@ static enum refusal_code check_opening(struct registry *registry, const struct d
                             "write %" PRIu64 " does not continue the remembered write %" PRIu64,
                             opened->sequence, disk->state.sequence);
     }
-    if (!disk->second && !disks_may_open_as(disk->vm, command)) {
+    if (!disk->is_data && !disks_may_open_as(disk->vm, command)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its second disks were not opened as they are remembered");
     }
@@ -165,18 +159,17 @@ enum refusal_code disk_opened(struct registry *registry, const struct command *c
 {
     struct vm *vm = vm_of_command(registry, command);
     struct disk *disk = disk_of_command(registry, command);
-    size_t cursor = 0;
 
     TRY_VERDICT(vm_check_owner(registry, vm, command));
     TRY_VERDICT(check_opening(registry, disk, command));
-    if (disk->second) {
+    if (disk->is_data) {
         take_opening(disk, &command->vm.disk);
         disk_note_aside(registry, disk);
         disk_audit_state(registry, &disk->state);
         return REFUSAL_NONE;
     }
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        take_opening(disk, said_of(disk, &command->vm.disk, &command->vm.seconds));
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        take_opening(vm->disks[i], said_of(vm->disks[i], &command->vm.disk, &command->vm.seconds));
     }
     disk_move_settle(vm);
     vm_note_aside(registry, vm);
@@ -194,11 +187,8 @@ void disk_grant(struct vm *vm)
 
 bool disk_readopt(const struct registry *registry, struct vm *vm)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        if (disk->state.closed && !disk->is_opening) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        if (vm->disks[i]->state.closed && !vm->disks[i]->is_opening) {
             disk_restart(registry, vm);
         }
     }
@@ -241,9 +231,8 @@ enum refusal_code disks_noted(struct registry *registry, const struct command *c
 
         registry->items[i] = disk_check_note(registry, note);
         if (registry->items[i] == REFUSAL_NONE) {
-            struct second_disk *second = table_find(&registry->second_disks, &note->disk);
-            struct vm *vm = second ? second->disk.vm : table_find(&registry->vms, &note->disk);
-            struct disk *disk = second ? &second->disk : &vm->disk;
+            struct disk *disk = disk_find(registry, &note->disk);
+            struct vm *vm = disk->vm;
 
             /* Only the end of a run and the report of a migration close a disk. */
             disk->state = note->state;
@@ -260,11 +249,11 @@ bool disk_stopped(const struct registry *registry, struct vm *vm, const struct n
                   const struct command *command)
 {
     const struct disk_state *found = &command->vm.found;
-    struct disk *refused = disk_of_command(registry, command), *disk;
+    struct disk *refused = disk_of_command(registry, command);
     bool has_closed = false;
-    size_t cursor = 0;
 
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        struct disk *disk = vm->disks[i];
         const struct disk_state *last = said_of(disk, &command->vm.disk, &command->vm.seconds);
 
         if (is_last_state(registry, disk, last)) {
@@ -290,10 +279,9 @@ bool disk_stopped(const struct registry *registry, struct vm *vm, const struct n
 
 void disk_locate(struct registry *registry, struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        struct disk *disk = vm->disks[i];
 
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
         if (disk_is_local(disk)) {
             disk_uncount(registry, disk);
             disk->node = vm->owner.node;
@@ -306,15 +294,12 @@ void disk_locate(struct registry *registry, struct vm *vm)
 
 void disk_follow_state(struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
         if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
-            disk->found = (struct disk_state){0};
+            vm->disks[i]->found = (struct disk_state){0};
         }
         if (vm->state == VM_STOPPED || vm->state == VM_DELETED) {
-            disk->is_opening = false;
+            vm->disks[i]->is_opening = false;
         }
     }
     if (vm->state == VM_RUNNING || vm->state == VM_DELETED) {
@@ -329,35 +314,33 @@ enum refusal_code disk_release(struct registry *registry, struct vm *vm,
 {
     const struct disk_state *first = &command->migration.disk;
     const struct second_disk_states *seconds = &command->migration.seconds;
-    struct disk *disk;
-    size_t cursor = 0;
 
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        struct disk *disk = vm->disks[i];
+
         if (!is_last_state(registry, disk, said_of(disk, first, seconds))) {
             return state_refuse(registry, REFUSAL_WRONG_STATE,
                                 "the source has not closed the disk at write %" PRIu64 " or later",
                                 disk->state.sequence);
         }
     }
-    if (seconds->count != vm->second_count) {
+    if (seconds->count != vm_data_disk_count(vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "the source has other second disks");
     }
-    cursor = 0;
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        const struct disk_state *released = said_of(disk, first, seconds);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk_state *released = said_of(vm->disks[i], first, seconds);
 
         ASSERT(released);
-        disk->state = *released;
+        vm->disks[i]->state = *released;
     }
     return REFUSAL_NONE;
 }
 
 void disk_hand_over(struct registry *registry, struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        struct disk *disk = vm->disks[i];
 
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
         disk_decide(registry, disk);
         disk->state.writer = disk_generation(disk);
         disk->state.closed = false;
@@ -369,11 +352,8 @@ void disk_hand_over(struct registry *registry, struct vm *vm)
 /* Without the source's report nobody knows which writes the destination's memory has seen. */
 void disk_migration_aborted(struct vm *vm)
 {
-    struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        disk->state.closed = false;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        vm->disks[i]->state.closed = false;
         vm->peer_complete &= vm->reported[SIDE_SOURCE];
     }
 }
@@ -391,6 +371,14 @@ enum refusal_code disks_check_owner(struct registry *registry, const struct vm *
                : state_refuse(registry, REFUSAL_WRONG_STATE, "its disk does not last");
 }
 
+enum refusal_code disk_check_owner(struct registry *registry, const struct disk *disk,
+                                   const struct command *command)
+{
+    return disk_is_owned_by(disk, &command->actor)
+               ? REFUSAL_NONE
+               : state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only its owners decide on a disk");
+}
+
 enum refusal_code disk_check_owners_word(struct registry *registry, const struct command *command)
 {
     const struct vm *vm = vm_of_command(registry, command);
@@ -400,7 +388,7 @@ enum refusal_code disk_check_owners_word(struct registry *registry, const struct
     if (!disk) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk is attached to it");
     }
-    return disk->second ? second_disk_check_owner(registry, disk->second, command) : REFUSAL_NONE;
+    return disk_check_owner(registry, disk, command);
 }
 
 enum refusal_code disk_accept(struct registry *registry, const struct command *command)
@@ -465,7 +453,7 @@ enum refusal_code disk_check_size(struct registry *registry, uint64_t size)
 static enum refusal_code check_resize(struct registry *registry, const struct disk *disk,
                                       uint64_t size)
 {
-    const uint64_t former = disk_size(disk);
+    const uint64_t former = disk->size;
 
     TRY_VERDICT(disk_check_size(registry, size));
     if (size < former) {
@@ -487,6 +475,6 @@ enum refusal_code disk_resize(struct registry *registry, const struct command *c
     TRY_VERDICT(check_resize(registry, disk, command->vm.disk_size));
     disk_set_size(registry, disk, command->vm.disk_size);
     disk_note_aside(registry, disk);
-    audit_number(registry, "disk-size", disk_size(disk));
+    audit_number(registry, "disk-size", disk->size);
     return REFUSAL_NONE;
 }

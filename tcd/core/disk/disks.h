@@ -1,7 +1,7 @@
 /*
- * Disks that last: what the state remembers of them, and when that may change
- * (docs/internals/protocol.md). The files are in anybody's hands; what is remembered here decides
- * which of them are the disk.
+ * Persistent disks: what the state remembers of them, and when that may change
+ * (docs/internals/disk-protocol.md). The files are in anybody's hands; what is remembered here
+ * decides which of them are the disk.
  *
  * It moves only forward, by what the node that holds the VM says; back only by an owner's
  * DISK_ACCEPTED or SNAPSHOT_RESTORED. For a VM whose disk does not last the commands are refused,
@@ -13,7 +13,8 @@
 #include "lib/base/table.h"
 #include "tcd/core/registry.h"
 
-/* A first or a second one, by its id. NULL: none. */
+/* Boot disks and data disks, including deleted ones that are not yet forgotten. */
+const struct disk *registry_disk_next(const struct registry *registry, size_t *cursor);
 const struct disk *registry_disk(const struct registry *registry, const struct digest *id);
 
 /* What a node is told of a disk that lasts. */
@@ -66,6 +67,9 @@ bool disk_state_is_possible(const struct disk_state *state);
 /* Could a store that was at `earlier` have closed its files so, then or later? */
 bool disk_state_ends(const struct registry *registry, const struct disk_state *said,
                      const struct disk_state *earlier);
+/* The command is from one of the disk's owners. */
+enum refusal_code disk_check_owner(struct registry *registry, const struct disk *disk,
+                                   const struct command *command);
 /* The command is from one of the VM's owners, and its disk lasts. */
 enum refusal_code disks_check_owner(struct registry *registry, const struct vm *vm,
                                     const struct command *command);
@@ -77,28 +81,28 @@ enum refusal_code disk_check_space(struct registry *registry, const struct vm *v
 
 /* --- disk_records.c --- */
 
+/* Sets up the boot disk of a VM that is being launched or restored. */
+void disk_init_boot(struct vm *vm);
 /* As registry_disk(). */
 struct disk *disk_find(const struct registry *registry, const struct digest *id);
 /* Adds each node that has files of any disk, deleted ones included, to a table of nodes by id. */
 void disks_collect_nodes(const struct registry *registry, struct table *nodes);
 /* That the command names, of its VM; NULL: no such one is attached. */
 struct disk *disk_of_command(const struct registry *registry, const struct command *command);
-/* As vm_disk_next(). */
-struct disk *vm_disk_next_to_change(struct vm *vm, size_t *cursor);
-/* Gives a second disk a new generation; a first one has its VM's. */
+/* Gives a data disk a new generation; a boot disk has its VM's. */
 void disk_decide(const struct registry *registry, struct disk *disk);
 /* Around any change of what nodes and its customer count for it. */
 void disk_uncount(struct registry *registry, const struct disk *disk);
-void disk_count(struct registry *registry, const struct disk *disk);
+void disk_count(struct registry *registry, struct disk *disk);
 void disk_set_size(struct registry *registry, struct disk *disk, uint64_t size);
 enum counting { ADDED, REMOVED };
 /* The nodes' part of that; a local one lies on this node. */
 void disk_count_files(const struct registry *registry, const struct disk *disk, uint64_t node,
                       enum counting change);
 
-/* As vm_note_aside(), with the id of a second disk. */
+/* As vm_note_aside(), with the id of a data disk. */
 void disk_note_aside(struct registry *registry, const struct disk *disk);
-/* Into the leaf that is open: the id of a second disk; a state; the remembered ones of a VM. */
+/* Into the leaf that is open: the id of a data disk; a state; the remembered ones of a VM. */
 void disk_audit_id(struct registry *registry, const struct disk *disk);
 void disk_audit_state(struct registry *registry, const struct disk_state *state);
 void disks_audit(struct registry *registry, const struct vm *vm);

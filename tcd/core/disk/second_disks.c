@@ -23,21 +23,11 @@ bool second_disk_awaits(const struct disk *disk, uint64_t generation)
            disk_generation(disk) == generation;
 }
 
-enum refusal_code second_disk_check_owner(struct registry *registry,
-                                          const struct second_disk *second,
-                                          const struct command *command)
-{
-    return second_disk_is_owned_by(second, &command->actor)
-               ? REFUSAL_NONE
-               : state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only its owners decide on a disk");
-}
-
-enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
-                                               const struct second_disk *second)
+enum refusal_code second_disk_refuse_meanwhile(struct registry *registry, const struct disk *disk)
 {
     return state_refuse(registry, REFUSAL_WRONG_STATE,
                         "the disk %s is being attached: wait for that, or detach it",
-                        second->name.text);
+                        disk->name.text);
 }
 
 /* --- attaching --- */
@@ -75,7 +65,7 @@ static enum refusal_code check_vm(struct registry *registry, const struct vm *vm
 {
     TRY_VERDICT(disks_check_owner(registry, vm, command));
     TRY_VERDICT(check_vm_state(registry, vm));
-    if (vm->second_count == SECOND_DISK_COUNT_MAX) {
+    if (vm->disk_count == DISK_SLOT_COUNT) {
         return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d second disks at most: detach one",
                             SECOND_DISK_COUNT_MAX);
     }
@@ -93,31 +83,30 @@ static void give_up_search(struct vm *vm)
     vm->missed_generation = 0;
 }
 
-static void attach_in_slot(struct registry *registry, struct second_disk *second, struct vm *vm,
+static void attach_in_slot(struct registry *registry, struct disk *disk, struct vm *vm,
                            uint32_t slot, struct view key_box)
 {
-    second->slot = slot;
-    second_disks_enlist(vm, second);
+    disk->slot = slot;
+    second_disks_enlist(vm, disk);
     give_up_search(vm);
-    second->vm = vm->id;
-    second->may_have_discards |= vm->guest_version >= GUEST_VERSION_DISCARD;
-    second->key_box = state_copy(key_box);
-    second->changed_at_s = registry->time_s;
-    state_text(second->detail, sizeof second->detail, "");
-    second->disk.vm = vm;
-    second->disk.is_opening = vm->state != VM_STOPPED;
-    disk_decide(registry, &second->disk);
+    disk->vm_id = vm->id;
+    disk->may_have_discards |= vm->guest_version >= GUEST_VERSION_DISCARD;
+    disk->key_box = state_copy(key_box);
+    disk->changed_at_s = registry->time_s;
+    state_text(disk->detail, sizeof disk->detail, "");
+    disk->vm = vm;
+    disk->is_opening = vm->state != VM_STOPPED;
+    disk_decide(registry, disk);
 }
 
-static void attach(struct registry *registry, struct second_disk *second, struct vm *vm,
-                   struct view key_box)
+static void attach(struct registry *registry, struct disk *disk, struct vm *vm, struct view key_box)
 {
     uint32_t slot = 1;
 
     while (second_disks_have_slot(vm, slot)) {
         slot++;
     }
-    attach_in_slot(registry, second, vm, slot, key_box);
+    attach_in_slot(registry, disk, vm, slot, key_box);
 }
 
 /* --- making --- */
@@ -141,30 +130,31 @@ static enum status check_record(const struct registry *registry, const struct di
     return account_check_tombstones(registry, customer, TOMBSTONE_DISK, ret_refusal);
 }
 
-static struct second_disk *make(struct registry *registry, struct vm *vm,
-                                const struct new_disk *disk)
+static struct disk *make(struct registry *registry, struct vm *vm, const struct new_disk *wanted)
 {
-    struct second_disk *second = state_alloc(1, sizeof *second);
+    struct disk *disk = state_alloc(1, sizeof *disk);
 
-    *second = (struct second_disk){
-        .disk = {.id = disk->id, .second = second, .node = vm->disk.node},
+    *disk = (struct disk){
+        .id = wanted->id,
+        .is_data = true,
         .customer = vm->customer,
-        .name = disk->name,
-        .second_key = vm->guest.traits.second_key,
-        .deed = state_copy(disk->deed),
-        .origin = state_copy(disk->origin),
-        .size = disk->size,
+        .name = wanted->name,
+        .second_key = vm->disk.second_key,
+        .size = wanted->size,
+        .node = vm->disk.node,
+        .deed = state_copy(wanted->deed),
+        .origin = state_copy(wanted->origin),
     };
-    memcpy(second->disk.storage, vm->disk.storage, sizeof second->disk.storage);
-    second_disk_insert(registry, second);
-    attach(registry, second, vm, disk->key_box);
-    return second;
+    memcpy(disk->storage, vm->disk.storage, sizeof disk->storage);
+    second_disk_insert(registry, disk);
+    attach(registry, disk, vm, wanted->key_box);
+    return disk;
 }
 
-static void audit_making(struct registry *registry, const struct second_disk *second)
+static void audit_making(struct registry *registry, const struct disk *disk)
 {
-    audit_digest(registry, "customer", &second->customer);
-    audit_number(registry, "disk-size", second->size);
+    audit_digest(registry, "customer", &disk->customer);
+    audit_number(registry, "disk-size", disk->size);
 }
 
 static enum refusal_code check_new(struct registry *registry, const struct vm *vm,
@@ -188,19 +178,19 @@ static enum refusal_code check_new(struct registry *registry, const struct vm *v
 
 enum refusal_code second_disk_add(struct registry *registry, const struct command *command)
 {
-    const struct new_disk disk = {.id = command->vm.disk_id,
-                                  .name = command->vm.disk_name,
-                                  .size = command->vm.disk_size,
-                                  .deed = command->vm.deed,
-                                  .key_box = command->vm.key_box};
+    const struct new_disk wanted = {.id = command->vm.disk_id,
+                                    .name = command->vm.disk_name,
+                                    .size = command->vm.disk_size,
+                                    .deed = command->vm.deed,
+                                    .key_box = command->vm.key_box};
     struct vm *vm = vm_of_command(registry, command);
-    const struct second_disk *second;
+    const struct disk *disk;
 
     TRY_VERDICT(check_vm(registry, vm, command));
-    TRY_VERDICT(check_new(registry, vm, &disk));
-    second = make(registry, vm, &disk);
-    disk_note_aside(registry, &second->disk);
-    audit_making(registry, second);
+    TRY_VERDICT(check_new(registry, vm, &wanted));
+    disk = make(registry, vm, &wanted);
+    disk_note_aside(registry, disk);
+    audit_making(registry, disk);
     return REFUSAL_NONE;
 }
 
@@ -239,60 +229,58 @@ enum status second_disks_check_launch(const struct registry *registry, const str
 void second_disks_launch(struct registry *registry, struct vm *vm, const struct command *launch)
 {
     for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
-        const struct second_disk *second = make(registry, vm, &launch->launch_authorized.disks[i]);
+        const struct disk *disk = make(registry, vm, &launch->launch_authorized.disks[i]);
 
         audit_begin_effect(registry, command_kind_name(COMMAND_DISK_ADDED));
         vm_audit(registry, vm);
-        disk_audit_id(registry, &second->disk);
-        audit_making(registry, second);
+        disk_audit_id(registry, disk);
+        audit_making(registry, disk);
     }
 }
 
 /* --- attaching one that was detached --- */
 
 /* An operator may remove what former customers have left, which would take its space for ever. */
-static enum refusal_code check_right(struct registry *registry, const struct second_disk *second,
+static enum refusal_code check_right(struct registry *registry, const struct disk *disk,
                                      const struct command *command)
 {
     struct refusal refusal;
 
     if (command->kind != COMMAND_DISK_REMOVED || digest_is_zero(&command->actor) ||
         registry_user_by_key(registry, &command->actor)->role != USER_OPERATOR) {
-        return second_disk_check_owner(registry, second, command);
+        return disk_check_owner(registry, disk, command);
     }
     if (registry_level(registry) < LEVEL_OWNER_RIGHTS) {
-        return registry_user_by_key(registry, &second->customer)
-                   ? second_disk_check_owner(registry, second, command)
+        return registry_user_by_key(registry, &disk->customer)
+                   ? disk_check_owner(registry, disk, command)
                    : REFUSAL_NONE;
     }
-    return ownership_check_deletion(registry, &command->actor, &second->customer,
-                                    &second->second_key, &refusal) == STATUS_OK
+    return ownership_check_deletion(registry, &command->actor, &disk->customer, &disk->second_key,
+                                    &refusal) == STATUS_OK
                ? REFUSAL_NONE
                : state_refuse_as(registry, &refusal);
 }
 
 /* The command names one that is there, is the actor's, and is detached. */
-static enum refusal_code check_detached(struct registry *registry, const struct second_disk *second,
+static enum refusal_code check_detached(struct registry *registry, const struct disk *disk,
                                         const struct command *command)
 {
-    if (!second || second_disk_is_removed(second)) {
+    if (!disk || disk_is_deleted(disk)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk");
     }
-    TRY_VERDICT(check_right(registry, second, command));
-    if (second->disk.vm) {
+    TRY_VERDICT(check_right(registry, disk, command));
+    if (disk->vm) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "the disk %s is attached to %s: detach it first", second->name.text,
-                            second->disk.vm->name.text);
+                            "the disk %s is attached to %s: detach it first", disk->name.text,
+                            disk->vm->name.text);
     }
     return REFUSAL_NONE;
 }
 
-static enum refusal_code check_fit(struct registry *registry, const struct second_disk *second,
+static enum refusal_code check_fit(struct registry *registry, const struct disk *disk,
                                    const struct vm *vm)
 {
-    const struct disk *disk = &second->disk;
-
-    if (!digest_equal(&second->customer, &vm->customer)) {
+    if (!digest_equal(&disk->customer, &vm->customer)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "the disk and the VM count for different customers");
     }
@@ -300,32 +288,32 @@ static enum refusal_code check_fit(struct registry *registry, const struct secon
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "the disk %s lies %s, and the VM's first disk %s: attach it to a VM "
                             "whose disk lies in the same place",
-                            second->name.text,
+                            disk->name.text,
                             disk_is_local(disk) ? "on a node" : "in a shared folder",
                             disk_is_local(disk) != vm_disk_is_local(vm) ? "does not"
                             : disk_is_local(disk)                       ? "on another"
                                                                         : "in another");
     }
-    if (second_disks_have_name(vm, second->name.text)) {
+    if (second_disks_have_name(vm, disk->name.text)) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS,
-                            "the VM has a disk named %s: detach that first", second->name.text);
+                            "the VM has a disk named %s: detach that first", disk->name.text);
     }
-    if (second->origin.size > 0 && is_bound_to_node(vm) &&
+    if (disk->origin.size > 0 && is_bound_to_node(vm) &&
         !node_find(registry, vm->owner.node)->host.disk_backups) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release without second disks in backups");
     }
-    if (second->may_have_discards && is_bound_to_node(vm) &&
+    if (disk->may_have_discards && is_bound_to_node(vm) &&
         node_find(registry, vm->owner.node)->host.guest_version < GUEST_VERSION_DISCARD) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "the disk was used by a VM of format 3, and this VM's node cannot read "
                             "it until the operator upgrades the node");
     }
-    if (registry->time_s < second->held_until_s) {
+    if (registry->time_s < disk->held_until_s) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "a copy of its last VM that nobody sees may still write the disk: try "
                             "again in %" PRIu64 " s",
-                            second->held_until_s - registry->time_s);
+                            disk->held_until_s - registry->time_s);
     }
     if (disk->snapshots.restore != 0 && vm->state != VM_STOPPED) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -338,41 +326,40 @@ static enum refusal_code check_fit(struct registry *registry, const struct secon
 enum refusal_code second_disk_attach(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
+    struct disk *disk = table_find(&registry->second_disks, &command->vm.disk_id);
 
-    TRY_VERDICT(check_detached(registry, second, command));
+    TRY_VERDICT(check_detached(registry, disk, command));
     TRY_VERDICT(check_vm(registry, vm, command));
-    ASSERT(second);
-    TRY_VERDICT(check_fit(registry, second, vm));
-    attach(registry, second, vm, command->vm.key_box);
-    disk_note_aside(registry, &second->disk);
+    ASSERT(disk);
+    TRY_VERDICT(check_fit(registry, disk, vm));
+    attach(registry, disk, vm, command->vm.key_box);
+    disk_note_aside(registry, disk);
     return REFUSAL_NONE;
 }
 
 /* --- detaching --- */
 
-static void detach(struct registry *registry, struct second_disk *second, const char *detail)
+static void detach(struct registry *registry, struct disk *disk, const char *detail)
 {
-    struct disk *disk = &second->disk;
     struct vm *vm = disk->vm;
 
     ASSERT(vm);
     snapshot_give_up(registry, disk, "the disk was detached");
-    if (vm_has_ended(vm) && vm->guest.cards_held_until_s > second->held_until_s) {
-        second->held_until_s = vm->guest.cards_held_until_s;
+    if (vm_has_ended(vm) && vm->guest.cards_held_until_s > disk->held_until_s) {
+        disk->held_until_s = vm->guest.cards_held_until_s;
     }
-    second_disks_delist(vm, second);
+    second_disks_delist(vm, disk);
     give_up_search(vm);
-    second->vm = (struct digest){{0}};
-    second->slot = 0;
-    bytes_free(&second->key_box);
-    second->changed_at_s = registry->time_s;
-    state_text(second->detail, sizeof second->detail, detail);
+    disk->vm_id = (struct digest){{0}};
+    disk->slot = 0;
+    bytes_free(&disk->key_box);
+    disk->changed_at_s = registry->time_s;
+    state_text(disk->detail, sizeof disk->detail, detail);
     disk->vm = NULL;
     disk->is_opening = false;
     disk->found = (struct disk_state){0};
     disk->spare = 0;
-    digest_touch_second_disk(registry, second);
+    digest_touch_second_disk(registry, disk);
 }
 
 /* As what the command is about. */
@@ -380,7 +367,7 @@ static void detach_and_note(struct registry *registry, struct disk *disk, const 
 {
     const struct vm *vm = disk->vm;
 
-    detach(registry, disk->second, detail);
+    detach(registry, disk, detail);
     vm_note_aside(registry, vm);
     disk_audit_id(registry, disk);
 }
@@ -390,7 +377,7 @@ void second_disk_detach_as_effect(struct registry *registry, struct disk *disk, 
 {
     const struct vm *vm = disk->vm;
 
-    detach(registry, disk->second, detail);
+    detach(registry, disk, detail);
     audit_begin_effect(registry, command_kind_name(COMMAND_DISK_DETACHED));
     vm_audit(registry, vm);
     disk_audit_id(registry, disk);
@@ -401,8 +388,8 @@ void second_disk_detach_as_effect(struct registry *registry, struct disk *disk, 
  * That is the owners' to decide, for as long as it is offered and the customer is a user. */
 enum refusal_code second_disks_check_parting(struct registry *registry, const struct vm *vm)
 {
-    if (vm->second_count > 0 && vm->disk.found.closed && disk_spare_is_in_reach(registry, vm) &&
-        registry_user_by_key(registry, &vm->customer)) {
+    if (vm_data_disk_count(vm) > 0 && vm->disk.found.closed &&
+        disk_spare_is_in_reach(registry, vm) && registry_user_by_key(registry, &vm->customer)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its second disks were not opened since they moved: start it first, or "
                             "go back to the copies that were left behind with `vm disk accept %s`",
@@ -413,7 +400,7 @@ enum refusal_code second_disks_check_parting(struct registry *registry, const st
 
 static enum refusal_code check_detach(struct registry *registry, const struct disk *disk)
 {
-    if (!disk->second) {
+    if (!disk->is_data) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "a VM's first disk stays with it");
     }
     /* Nothing was granted for it. */
@@ -457,16 +444,16 @@ void second_disks_outlive(struct registry *registry, struct vm *vm)
     char detail[CORE_DETAIL_LENGTH_MAX + 1];
 
     (void)snprintf(detail, sizeof detail, "its VM %s was deleted", vm->name.text);
-    while (vm->second_count > 0) {
-        second_disk_detach_as_effect(registry, &vm->seconds[0]->disk, detail);
+    while (vm_data_disk_count(vm) > 0) {
+        second_disk_detach_as_effect(registry, vm->disks[1], detail);
     }
 }
 
 void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, const char *detail)
 {
-    for (unsigned i = vm->second_count; i > 0; i--) {
-        if (disk_is_being_attached(&vm->seconds[i - 1]->disk)) {
-            second_disk_detach_as_effect(registry, &vm->seconds[i - 1]->disk, detail);
+    for (unsigned i = vm->disk_count; i-- > 0;) {
+        if (disk_is_being_attached(vm->disks[i])) {
+            second_disk_detach_as_effect(registry, vm->disks[i], detail);
         }
     }
 }
@@ -487,13 +474,13 @@ bool second_disk_may_reappear(const struct registry *registry, const struct disk
 struct disk *second_disk_reappear(struct registry *registry, const struct disk_label *label,
                                   uint64_t node)
 {
-    struct second_disk *second = state_alloc(1, sizeof *second);
+    struct disk *disk = state_alloc(1, sizeof *disk);
 
-    *second = (struct second_disk){
-        .disk = {.id = label->id,
-                 .second = second,
-                 .node = label->storage[0] ? 0 : node,
-                 .state = label->state},
+    *disk = (struct disk){
+        .id = label->id,
+        .is_data = true,
+        .node = label->storage[0] ? 0 : node,
+        .state = label->state,
         .customer = label->customer,
         .second_key = label->second_key,
         .deed = state_copy(label->deed),
@@ -503,64 +490,65 @@ struct disk *second_disk_reappear(struct registry *registry, const struct disk_l
         .shares_name =
             registry_second_disk_by_name(registry, &label->customer, label->name.text) != NULL,
     };
-    state_text(second->name.text, sizeof second->name.text, label->name.text);
-    state_text(second->disk.storage, sizeof second->disk.storage, label->storage);
-    state_text(second->detail, sizeof second->detail,
+    state_text(disk->name.text, sizeof disk->name.text, label->name.text);
+    state_text(disk->storage, sizeof disk->storage, label->storage);
+    state_text(disk->detail, sizeof disk->detail,
                "it was found after the coordinator's recovery: `vm disk attach` gives it to a VM");
-    disk_decide(registry, &second->disk);
-    second_disk_insert(registry, second);
-    return &second->disk;
+    disk_decide(registry, disk);
+    second_disk_insert(registry, disk);
+    return disk;
 }
 
-void second_disk_reattach(struct registry *registry, struct second_disk *second, struct vm *vm,
+void second_disk_reattach(struct registry *registry, struct disk *disk, struct vm *vm,
                           const struct disk_attachment *attachment)
 {
-    if (second->disk.vm) {
-        second_disk_detach_as_effect(registry, &second->disk, "another VM was found with it");
+    if (disk->vm) {
+        second_disk_detach_as_effect(registry, disk, "another VM was found with it");
     }
-    attach_in_slot(registry, second, vm, attachment->slot, VIEW_OF_ARRAY(attachment->key_box));
+    attach_in_slot(registry, disk, vm, attachment->slot, VIEW_OF_ARRAY(attachment->key_box));
     audit_begin_effect(registry, command_kind_name(COMMAND_DISK_ATTACHED));
     vm_audit(registry, vm);
-    disk_audit_id(registry, &second->disk);
+    disk_audit_id(registry, disk);
 }
 
 /* --- removing --- */
 
 enum refusal_code second_disk_remove(struct registry *registry, const struct command *command)
 {
-    struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
+    struct disk *disk = table_find(&registry->second_disks, &command->vm.disk_id);
 
-    TRY_VERDICT(check_detached(registry, second, command));
-    ASSERT(second);
-    disk_uncount(registry, &second->disk);
-    bytes_free(&second->deed);
-    bytes_free(&second->origin);
-    snapshots_forget(&second->disk);
-    disk_count(registry, &second->disk);
-    second->disk.is_to_erase = true;
-    second->changed_at_s = registry->time_s;
-    state_text(second->detail, sizeof second->detail, "");
-    disk_decide(registry, &second->disk);
-    disk_note_aside(registry, &second->disk);
+    TRY_VERDICT(check_detached(registry, disk, command));
+    ASSERT(disk);
+    disk_uncount(registry, disk);
+    bytes_free(&disk->deed);
+    bytes_free(&disk->origin);
+    snapshots_forget(disk);
+    disk_count(registry, disk);
+    disk->is_to_erase = true;
+    disk->changed_at_s = registry->time_s;
+    state_text(disk->detail, sizeof disk->detail, "");
+    disk_decide(registry, disk);
+    disk_note_aside(registry, disk);
     return REFUSAL_NONE;
 }
 
-bool registry_second_disk_is_purgeable(const struct registry *registry,
-                                       const struct second_disk *second, uint64_t horizon_s)
+bool registry_second_disk_is_purgeable(const struct registry *registry, const struct disk *disk,
+                                       uint64_t horizon_s)
 {
-    return second_disk_is_removed(second) && second->changed_at_s <= horizon_s &&
-           !disk_awaits_erasure(registry, &second->disk);
+    return disk_is_deleted(disk) && disk->changed_at_s <= horizon_s &&
+           !disk_awaits_erasure(registry, disk);
 }
 
 void second_disks_purge(struct registry *registry, uint64_t horizon_s)
 {
-    const struct second_disk *second;
+    const struct disk *disk;
     size_t cursor = 0;
 
-    while ((second = table_next(&registry->second_disks, &cursor))) {
-        if (registry_second_disk_is_purgeable(registry, second, horizon_s)) {
-            disk_uncount(registry, &second->disk);
-            second_disk_free(table_remove(&registry->second_disks, &second->disk.id));
+    while ((disk = table_next(&registry->second_disks, &cursor))) {
+        if (registry_second_disk_is_purgeable(registry, disk, horizon_s)) {
+            disk_uncount(registry, disk);
+            (void)table_remove(&registry->disks, &disk->id);
+            second_disk_free(table_remove(&registry->second_disks, &disk->id));
         }
     }
 }

@@ -1,7 +1,7 @@
 /*
- * Second disks (docs/internals/protocol.md, "Second disks"): how they are made, attached, detached
- * and removed. While one is attached, disks.h, disk_snapshots.h and disk_moves.h treat it as they
- * treat the VM's first.
+ * Data disks (docs/internals/disk-protocol.md, "Data disks (second disks)"): how they are made,
+ * attached, detached and removed. Every disk that a function here takes is a data disk. While one
+ * is attached, disks.h, disk_snapshots.h and disk_moves.h treat it as they treat the boot disk.
  *
  * It is attached to one VM at most, and leaves it only when no copy of that VM can write it any
  * more. So it is never open twice.
@@ -13,19 +13,16 @@
 #include "tcd/core/registry.h"
 
 /* With those that are removed and not yet forgotten. */
-const struct second_disk *registry_second_disk_next(const struct registry *registry,
-                                                    size_t *cursor);
-const struct second_disk *registry_second_disk(const struct registry *registry,
-                                               const struct digest *id);
+const struct disk *registry_second_disk_next(const struct registry *registry, size_t *cursor);
+const struct disk *registry_second_disk(const struct registry *registry, const struct digest *id);
 /* The one that reserves this name. */
-const struct second_disk *registry_second_disk_by_name(const struct registry *registry,
-                                                       const struct digest *customer,
-                                                       const char *name);
+const struct disk *registry_second_disk_by_name(const struct registry *registry,
+                                                const struct digest *customer, const char *name);
 /* One that is removed, and may be forgotten at this horizon. */
-bool registry_second_disk_is_purgeable(const struct registry *registry,
-                                       const struct second_disk *second, uint64_t horizon_s);
+bool registry_second_disk_is_purgeable(const struct registry *registry, const struct disk *disk,
+                                       uint64_t horizon_s);
 /* What a node is told of one that is attached; of all that are attached to this VM. */
-struct second_disk_order second_disk_order_of(const struct second_disk *second);
+struct second_disk_order second_disk_order_of(const struct disk *disk);
 struct second_disk_orders second_disk_orders_of(const struct vm *vm);
 /* Is the node of its VM, which runs, to open it now, under this generation of the disk? */
 bool second_disk_awaits(const struct disk *disk, uint64_t generation);
@@ -41,12 +38,8 @@ enum refusal_code second_disk_not_attached(struct registry *registry,
 enum refusal_code second_disk_detach(struct registry *registry, const struct command *command);
 enum refusal_code second_disk_remove(struct registry *registry, const struct command *command);
 
-enum refusal_code second_disk_check_owner(struct registry *registry,
-                                          const struct second_disk *second,
-                                          const struct command *command);
 /* For what has to wait until it is attached. */
-enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
-                                               const struct second_disk *second);
+enum refusal_code second_disk_refuse_meanwhile(struct registry *registry, const struct disk *disk);
 
 /* Each is the part of another command. May a launch make the second disks that it names? */
 WARN_UNUSED enum status second_disks_check_launch(const struct registry *registry,
@@ -69,23 +62,23 @@ bool second_disk_may_reappear(const struct registry *registry, const struct disk
 struct disk *second_disk_reappear(struct registry *registry, const struct disk_label *label,
                                   uint64_t node);
 /* Repeats an attachment that a recovery has forgotten, taking the disk from any other VM. */
-void second_disk_reattach(struct registry *registry, struct second_disk *second, struct vm *vm,
+void second_disk_reattach(struct registry *registry, struct disk *disk, struct vm *vm,
                           const struct disk_attachment *attachment);
 
 /* --- second_disk_records.c --- */
 
 /* Of a record that is being restored, after its VM's: what disk_is_consistent() does not know of.
  */
-bool second_disk_is_consistent(const struct registry *registry, const struct second_disk *second);
+bool second_disk_is_consistent(const struct registry *registry, const struct disk *disk);
 /* Takes such a record, or a new one. */
-void second_disk_insert(struct registry *registry, struct second_disk *second);
+void second_disk_insert(struct registry *registry, struct disk *disk);
 /* Its VM's list, by its `slot`. */
 bool second_disks_have_slot(const struct vm *vm, uint32_t slot);
 bool second_disks_have_name(const struct vm *vm, const char *name);
-void second_disks_enlist(struct vm *vm, struct second_disk *second);
-void second_disks_delist(struct vm *vm, const struct second_disk *second);
+void second_disks_enlist(struct vm *vm, struct disk *disk);
+void second_disks_delist(struct vm *vm, const struct disk *disk);
 /* On one node, or in one shared folder. */
 bool disks_lie_together(const struct disk *one, const struct disk *other);
-void second_disk_free(struct second_disk *second);
+void second_disk_free(struct disk *disk);
 
 #endif

@@ -96,34 +96,34 @@ void account_remove(struct registry *registry, const struct vm *vm)
     }
 }
 
-_Static_assert(offsetof(struct second_disk, name) - offsetof(struct second_disk, customer) ==
+_Static_assert(offsetof(struct disk, name) - offsetof(struct disk, customer) ==
                    offsetof(struct owned_name, name),
                "a second disk holds its key in the table by name");
 
-void account_add_disk(struct registry *registry, struct second_disk *second)
+void account_add_disk(struct registry *registry, struct disk *disk)
 {
-    struct account *account = account_open(registry, &second->customer);
+    struct account *account = account_open(registry, &disk->customer);
 
     account->second_disk_count++;
-    account->used[BOUND_DISK] += disk_footprint(&second->disk);
-    registry->disk_snapshot_count += second->disk.snapshots.count;
-    if (second_disk_reserves_name(second)) {
-        table_insert(&registry->second_disks_by_name, second);
+    account->used[BOUND_DISK] += disk_footprint(disk);
+    registry->disk_snapshot_count += disk->snapshots.count;
+    if (second_disk_reserves_name(disk)) {
+        table_insert(&registry->second_disks_by_name, disk);
     }
 }
 
-void account_remove_disk(struct registry *registry, const struct second_disk *second)
+void account_remove_disk(struct registry *registry, const struct disk *disk)
 {
-    struct account *account = table_find(&registry->accounts, &second->customer);
+    struct account *account = table_find(&registry->accounts, &disk->customer);
 
     ASSERT(account);
     account->second_disk_count--;
-    account->used[BOUND_DISK] -= disk_footprint(&second->disk);
-    registry->disk_snapshot_count -= second->disk.snapshots.count;
+    account->used[BOUND_DISK] -= disk_footprint(disk);
+    registry->disk_snapshot_count -= disk->snapshots.count;
     account_close_if_empty(registry, account);
-    if (second_disk_reserves_name(second)) {
+    if (second_disk_reserves_name(disk)) {
         (void)table_remove(&registry->second_disks_by_name,
-                           &(struct owned_name){second->customer, second->name});
+                           &(struct owned_name){disk->customer, disk->name});
     }
 }
 

@@ -38,8 +38,8 @@ struct name_use {
 /* Around every change of what is counted. */
 void account_add(struct registry *registry, const struct vm *vm);
 void account_remove(struct registry *registry, const struct vm *vm);
-void account_add_disk(struct registry *registry, struct second_disk *second);
-void account_remove_disk(struct registry *registry, const struct second_disk *second);
+void account_add_disk(struct registry *registry, struct disk *disk);
+void account_remove_disk(struct registry *registry, const struct disk *disk);
 void account_add_tombstone(struct registry *registry, const struct digest *customer,
                            enum tombstone_kind kind);
 void account_remove_tombstone(struct registry *registry, const struct digest *customer,

@@ -211,11 +211,8 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
 
 static bool has_work_on_snapshots(const struct vm *vm)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        if (snapshot_wanted(disk) || snapshots_are_untidy(disk)) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        if (snapshot_wanted(vm->disks[i]) || snapshots_are_untidy(vm->disks[i])) {
             return true;
         }
     }
@@ -276,9 +273,9 @@ static void of_erasure(const struct registry *registry, struct list *list)
 static void of_files(const struct registry *registry, struct list *list)
 {
     const struct node *node;
-    size_t cursor = 0;
 
-    while ((list->disk = vm_disk_next(list->vm, &cursor))) {
+    for (unsigned i = 0; i < list->vm->disk_count; i++) {
+        list->disk = list->vm->disks[i];
         of_erasure(registry, list);
         if ((node = snapshots_tidier(registry, list->disk))) {
             add(list, PENDING_TIDY, node);

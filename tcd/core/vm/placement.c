@@ -19,24 +19,22 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .guest_version = vm->guest_version,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
-                                      .has_second_disks = vm->second_count > 0,
+                                      .has_second_disks = vm_data_disk_count(vm) > 0,
                                       .is_of_backup = vm->guest.traits.image_has_disks};
-    const struct disk *disk;
-    size_t cursor = 0;
 
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = vm->guest.cards[i].network.text;
     }
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        demand.is_of_backup |= vm->seconds[i]->origin.size > 0;
-        if (vm->seconds[i]->may_have_discards && demand.guest_version < GUEST_VERSION_DISCARD) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        demand.is_of_backup |= vm->disks[i]->origin.size > 0;
+        if (vm->disks[i]->may_have_discards && demand.guest_version < GUEST_VERSION_DISCARD) {
             demand.guest_version = GUEST_VERSION_DISCARD;
         }
     }
     if (vm_disk_is_local(vm) && runs_on) {
         demand.moving = vm;
-        while ((disk = vm_disk_next(vm, &cursor))) {
-            demand.moving_size += disk_footprint(disk);
+        for (unsigned i = 0; i < vm->disk_count; i++) {
+            demand.moving_size += disk_footprint(vm->disks[i]);
         }
     } else if (vm_disk_is_local(vm)) {
         demand.disk_node = vm->disk.node;
@@ -224,11 +222,8 @@ static bool lacks_directory(const struct node *node, const struct placement_dema
 
 static bool has_leftover_on(const struct vm *vm, const struct node *node)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        if (leftover_on(disk, node->id)) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        if (leftover_on(vm->disks[i], node->id)) {
             return true;
         }
     }

@@ -90,7 +90,7 @@ static enum refusal_code check_launch(struct registry *registry, const struct no
             registry, former->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_ALREADY_EXISTS,
             "the VM is %s", vm_state_name(former->state));
     }
-    if (registry_second_disk(registry, &command->launch_authorized.vm)) {
+    if (registry_disk(registry, &command->launch_authorized.vm)) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "a disk has that id");
     }
     if (command->launch_authorized.ticket_expiry_s <= registry->tombstone_horizon_s) {
@@ -126,7 +126,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     guest_launch(registry, vm, &command->launch_authorized.guest);
     disk_launch(vm, node);
     ownership_note_action(registry, vm, ACTION_START);
-    table_insert(&registry->vms, vm);
+    vm_insert(registry, vm);
     vm_set_owner(registry, vm, place_of(node));
     vm_decide(registry, vm, VM_LAUNCHING);
     vm->start_generation = vm->generation;
@@ -507,6 +507,7 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
             cards_take_back(registry, &vm->guest);
             account_remove_tombstone(registry, &vm->customer, TOMBSTONE_VM);
             ASSERT(table_remove(&registry->vms, &vm->id) == vm);
+            (void)table_remove(&registry->disks, &vm->id);
             vm_free(vm);
         }
     }

@@ -152,7 +152,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     const unsigned later = registry_level(registry) >= 2 ? vm_moves_later[kind] : 0;
     const unsigned lasting =
         vm_disk_lasts(vm) && !recovery_seeks(registry, vm) ? vm_moves_lasting[kind] : 0;
-    const unsigned seconds = vm->second_count > 0 ? vm_moves_seconds[kind] : 0;
+    const unsigned seconds = vm_data_disk_count(vm) > 0 ? vm_moves_seconds[kind] : 0;
     const unsigned examined =
         registry_level(registry) >= LEVEL_EXAMINATION ? vm_moves_examined[kind] : 0;
 
@@ -355,6 +355,12 @@ void vm_decide_stopped(struct registry *registry, struct vm *vm)
     vm->peer_complete = false;
     vm->lost_with_node = false;
     vm_decide(registry, vm, VM_STOPPED);
+}
+
+void vm_insert(struct registry *registry, struct vm *vm)
+{
+    table_insert(&registry->vms, vm);
+    table_insert(&registry->disks, &vm->disk);
 }
 
 void vm_free(struct vm *vm)

@@ -68,6 +68,7 @@ void vm_note(struct registry *registry, struct vm *vm, enum vm_state state);
 /* A leaf and the digest, once the record is changed; the VM is in its state since when it was. */
 void vm_note_aside(struct registry *registry, const struct vm *vm);
 void vm_audit(struct registry *registry, const struct vm *vm);
+void vm_insert(struct registry *registry, struct vm *vm);
 void vm_free(struct vm *vm);
 
 #endif

@@ -52,7 +52,7 @@ void vm_disks_clear(struct vm_orders *orders)
 void vm_disks_propose(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                       struct command *command)
 {
-    if (disk->second) {
+    if (disk->is_data) {
         command->vm.disk_id = disk->id;
         command->vm.disk_generation = disk_generation(disk);
     }
@@ -129,8 +129,8 @@ void vm_disks_tell_export(struct vm_orders *orders, const struct disk *disk,
     if (action == TCCP__VM_ACTION__VM_ACTION_SNAPSHOT) {
         command.joint_count = snapshot_joint_count(disk);
     }
-    if (disk->second) {
-        command.seconds.at[command.seconds.count++] = second_disk_order_of(disk->second);
+    if (disk->is_data) {
+        command.seconds.at[command.seconds.count++] = second_disk_order_of(disk);
     } else {
         command.disk = disk;
     }
@@ -162,16 +162,15 @@ void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const str
 static void erase_detached(struct vm_orders *orders)
 {
     const struct registry *registry = vm_orders_registry(orders);
-    const struct second_disk *second;
+    const struct disk *disk;
     size_t cursor = 0;
 
-    while ((second = registry_second_disk_next(registry, &cursor))) {
+    while ((disk = registry_second_disk_next(registry, &cursor))) {
         struct pending pending[PENDING_COUNT_MAX];
-        const size_t count =
-            second->disk.vm ? 0 : pending_of_detached(registry, &second->disk, pending);
+        const size_t count = disk->vm ? 0 : pending_of_detached(registry, disk, pending);
 
         for (size_t i = 0; i < count; i++) {
-            vm_disks_erase(orders, &second->disk, pending[i].node);
+            vm_disks_erase(orders, disk, pending[i].node);
         }
     }
 }
@@ -194,19 +193,14 @@ static void inherit(struct vm_orders *orders, const struct disk *disk)
 static void inherit_all(struct vm_orders *orders)
 {
     const struct registry *registry = vm_orders_registry(orders);
-    const struct second_disk *second;
-    const struct vm *vm;
+    const struct disk *disk;
     size_t cursor = 0;
 
     if (!registry_has_former_nodes(registry)) {
         return;
     }
-    while ((vm = registry_vm_next(registry, &cursor))) {
-        inherit(orders, &vm->disk);
-    }
-    cursor = 0;
-    while ((second = registry_second_disk_next(registry, &cursor))) {
-        inherit(orders, &second->disk);
+    while ((disk = registry_disk_next(registry, &cursor))) {
+        inherit(orders, disk);
     }
 }
 
@@ -258,7 +252,7 @@ void vm_disks_opened(struct vm_orders *orders, const struct disk *disk, const st
     struct command opened = {.kind = COMMAND_DISKS_OPENED};
     const struct vm *vm = disk->vm;
 
-    if (!disk->second) {
+    if (!disk->is_data) {
         if (disk->is_opening && vm->state == VM_LAUNCHING &&
             vm->owner.registration == node->registration.id) {
             take_start(orders, vm, node, report);
@@ -296,7 +290,7 @@ void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const st
                               PROPOSE_AGAIN_MS)) {
         return;
     }
-    if (disk->second) {
+    if (disk->is_data) {
         registry_rest_on_node(node, &command.rests);
         consensus_propose(orders->config.consensus, &command, vm_orders_ignore_outcome, NULL);
     } else {
@@ -313,11 +307,11 @@ void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct
         return;
     }
     (void)disk_state_of_message(report->disk, &command->vm.disk);
-    if (vm->second_count > 0) {
+    if (vm_data_disk_count(vm) > 0) {
         (void)second_disk_states_of_message(report->second_disks, report->n_second_disks,
                                             &command->vm.seconds);
     }
-    if (refused && disk_state_of_message(report->found, &command->vm.found) && refused->second) {
+    if (refused && disk_state_of_message(report->found, &command->vm.found) && refused->is_data) {
         command->vm.disk_id = refused->id;
     }
 }

@@ -41,8 +41,8 @@ void vm_labels_send(struct vm_orders *orders, const struct vm *vm, const struct 
         return;
     }
     /* The boot disk's label names the data disks, so theirs are stored first. */
-    for (unsigned i = 0; i <= vm->second_count; i++) {
-        const struct disk *disk = i < vm->second_count ? &vm->seconds[i]->disk : &vm->disk;
+    for (unsigned i = 1; i <= vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i % vm->disk_count];
         const enum status status = disk->is_opening ? STATUS_OK : label_send(orders, disk, node);
 
         if (status != STATUS_OK) {

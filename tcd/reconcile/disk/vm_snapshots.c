@@ -126,7 +126,7 @@ static bool is_being_copied(const struct disk *disk, uint64_t *ret_number)
         is_being_restored(disk) ? snapshot_to_restore(disk) : snapshot_wanted(disk);
 
     *ret_number = snapshot ? snapshot->number : 0;
-    return snapshot || (disk->vm->state == VM_MIGRATING && disk_is_local(disk) && !disk->second);
+    return snapshot || (disk->vm->state == VM_MIGRATING && disk_is_local(disk) && !disk->is_data);
 }
 
 const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders,

@@ -38,7 +38,7 @@ static void sample_send(struct vm_orders *orders, const struct node *node, const
 {
     const struct registry *registry = vm_orders_registry(orders);
     struct sample sample = {orders, node, storage, 0};
-    const struct second_disk *second;
+    const struct disk *disk;
     const struct vm *vm;
     size_t cursor = 0;
 
@@ -52,8 +52,8 @@ static void sample_send(struct vm_orders *orders, const struct node *node, const
     }
     cursor = 0;
     while (sample.count < SAMPLE_COUNT_MAX &&
-           (second = registry_second_disk_next(registry, &cursor))) {
-        sample_disk(&sample, &second->disk);
+           (disk = registry_second_disk_next(registry, &cursor))) {
+        sample_disk(&sample, disk);
     }
 }
 

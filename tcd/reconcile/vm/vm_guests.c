@@ -42,18 +42,17 @@ static struct disk_in_guest disk_in_guest_of(const struct guest_news *news, cons
  * yet is told before its grant. */
 static bool are_disks_pending(const struct vm *vm, const struct guest_news *news)
 {
-    const struct disk *disk;
-    size_t cursor = 0;
-
     if (!vm_disk_lasts(vm) || vm->state != VM_RUNNING || vm->granted_generation != vm->generation) {
         return false;
     }
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        if (disk->is_opening || disk_in_guest_of(news, disk).size < disk_size(disk)) {
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i];
+
+        if (disk->is_opening || disk_in_guest_of(news, disk).size < disk->size) {
             return true;
         }
     }
-    return !news || news->disk_count != 1 + vm->second_count;
+    return !news || news->disk_count != vm->disk_count;
 }
 
 struct disk_in_guest vm_orders_disk(const struct vm_orders *orders, const struct disk *disk)
@@ -105,12 +104,12 @@ void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct 
 /* Another whenever a disk comes, goes, is opened or grows: its node then hears of that at once. */
 static uint64_t disks_fingerprint(const struct vm *vm)
 {
-    const struct disk *disk;
     uint64_t sum = 0;
-    size_t cursor = 0;
 
-    while ((disk = vm_disk_next(vm, &cursor))) {
-        sum += disk_size(disk) + 2 * disk_generation(disk) + disk->is_opening;
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i];
+
+        sum += disk->size + 2 * disk_generation(disk) + disk->is_opening;
     }
     return sum;
 }

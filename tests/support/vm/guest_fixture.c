@@ -137,7 +137,7 @@ struct digest fixture_disk_id(unsigned disk)
     return fixture_digest("disk", disk);
 }
 
-const struct second_disk *fixture_second_disk(const struct fixture *fixture, unsigned disk)
+const struct disk *fixture_second_disk(const struct fixture *fixture, unsigned disk)
 {
     const struct digest id = fixture_disk_id(disk);
 
@@ -148,7 +148,7 @@ struct command fixture_disk_command(const struct fixture *fixture, enum command_
                                     unsigned vm, unsigned node, unsigned disk)
 {
     static const uint8_t key_box[CORE_KEY_BOX_SIZE] = {1};
-    const struct second_disk *second = fixture_second_disk(fixture, disk);
+    const struct disk *second = fixture_second_disk(fixture, disk);
     struct command command = fixture_vm_command_at(fixture, kind, vm, node);
 
     if (command_kind_roles(kind) != 0) {
@@ -160,9 +160,9 @@ struct command fixture_disk_command(const struct fixture *fixture, enum command_
     command.vm.deed = view_string("deed");
     command.vm.key_box = VIEW_OF_ARRAY(key_box);
     if (second) {
-        command.vm.disk = second->disk.state;
+        command.vm.disk = second->state;
         command.vm.disk_generation = second->generation;
-        command.vm.snapshot_number = snapshots_bound(&second->disk);
+        command.vm.snapshot_number = snapshots_bound(second);
     }
     return command;
 }
@@ -185,11 +185,10 @@ struct new_disk *fixture_add_to_launch(struct command *launch, unsigned disk)
 
 struct second_disk_states fixture_second_states(const struct vm *vm, bool closed)
 {
-    struct second_disk_states states = {.count = vm->second_count};
+    struct second_disk_states states = {.count = vm_data_disk_count(vm)};
 
     for (unsigned i = 0; i < states.count; i++) {
-        states.at[i] =
-            (struct second_disk_state){vm->seconds[i]->disk.id, vm->seconds[i]->disk.state};
+        states.at[i] = (struct second_disk_state){vm->disks[1 + i]->id, vm->disks[1 + i]->state};
         states.at[i].state.closed = closed;
     }
     return states;

@@ -38,7 +38,7 @@ struct command fixture_snapshot_command(const struct fixture *fixture, enum comm
                                         unsigned vm, unsigned node, const char *name);
 
 struct digest fixture_disk_id(unsigned disk);
-const struct second_disk *fixture_second_disk(const struct fixture *fixture, unsigned disk);
+const struct disk *fixture_second_disk(const struct fixture *fixture, unsigned disk);
 /* Alice's about this second disk, which is named "disk-N" and has FIXTURE_DISK_SIZE; or that
  * node's, at the disk's generation. */
 struct command fixture_disk_command(const struct fixture *fixture, enum command_kind kind,

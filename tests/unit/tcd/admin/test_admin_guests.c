@@ -230,7 +230,7 @@ TEST(the_state_learns_what_the_customer_has_signed)
     vm = registry_vm_next(world.core.registry, &cursor);
     assert_true(vm->guest_version == GUEST_VERSION_SETUP && vm_is_owned_by(vm, &second));
     assert_int_equal(vm->guest.traits.platform.cpu, CPU_V3);
-    assert_int_equal(vm->guest.traits.disk_size, FIXTURE_DISK_SIZE);
+    assert_int_equal(vm->disk.size, FIXTURE_DISK_SIZE);
     assert_string_equal(vm->guest.allow, "tcp/443");
     assert_string_equal(vm->guest.cards[0].network.text, "lan");
     assert_false(vm_disk_lasts(vm));

@@ -70,19 +70,19 @@ static const char *add_by(const char *name, const struct private_key *maker,
                &(Tccp__AdminRequest){.vm_disk_add = &message});
 }
 
-static const struct second_disk *add(const char *name)
+static const struct disk *add(const char *name)
 {
     assert_string_equal(add_by(name, world.vm->cust_sign, world.vm->peer_public, sizeof box),
                         "none");
     return registry_second_disk_by_name(world.core.registry, &world.vm->customer, name);
 }
 
-static void detach(const struct second_disk *second)
+static void detach(const struct disk *second)
 {
     Tccp__VmDiskDetach message = TCCP__VM_DISK_DETACH__INIT;
 
     message.vm = protobuf_data(digest_view(&web()->id));
-    message.disk = protobuf_data(digest_view(&second->disk.id));
+    message.disk = protobuf_data(digest_view(&second->id));
     assert_string_equal(ask(world.vm->customer, admin_vm_disk_detach,
                             &(Tccp__AdminRequest){.vm_disk_detach = &message}),
                         "none");
@@ -119,8 +119,8 @@ TEST(a_disk_is_added_only_by_a_deed_of_the_caller_for_just_the_vms_owners)
     assert_string_equal(add_by("data", keys->cust_sign, NULL, sizeof box), "not-authorized");
     assert_string_equal(add_by("data", keys->cust_sign, keys->peer_public, sizeof box - 1),
                         "malformed");
-    assert_int_equal(web()->second_count, 0);
-    assert_ptr_equal(add("data")->disk.vm, web());
+    assert_int_equal(vm_data_disk_count(web()), 0);
+    assert_ptr_equal(add("data")->vm, web());
 }
 
 TEST(an_id_that_is_no_second_disks_never_means_the_first)
@@ -137,7 +137,7 @@ TEST(an_id_that_is_no_second_disks_never_means_the_first)
     assert_string_equal(ask(world.vm->customer, admin_vm_disk_resize, &request), "malformed");
     message.disk = protobuf_data(digest_view(&unknown));
     assert_string_equal(ask(world.vm->customer, admin_vm_disk_resize, &request), "not-found");
-    assert_int_equal(disk_size(&web()->disk), FIXTURE_DISK_SIZE);
+    assert_int_equal(web()->disk.size, FIXTURE_DISK_SIZE);
 }
 
 TEST(a_deed_is_shown_to_owners_only_and_a_place_to_no_customer)
@@ -181,12 +181,12 @@ TEST(a_removed_disk_is_listed_and_counted_until_it_is_erased)
     Tccp__DiskRemove message = TCCP__DISK_REMOVE__INIT;
     Tccp__AdminRequest request = {.disk_remove = &message};
     const struct digest operator_key = fixture_key_id(FIXTURE_OPERATOR);
-    const struct second_disk *second;
+    const struct disk *second;
 
     second = add("data");
     detach(second);
     assert_int_equal(counted(CALLER_OPERATOR, operator_key).second_disks_detached, 1);
-    message.disk = protobuf_data(digest_view(&second->disk.id));
+    message.disk = protobuf_data(digest_view(&second->id));
     assert_string_equal(ask(operator_key, admin_disk_remove, &request), "not-authorized");
     assert_string_equal(ask(world.vm->customer, admin_disk_remove, &request), "none");
     assert_string_equal(DISKS(world.vm->customer, "")->disks[0]->condition, "erasing");
@@ -233,14 +233,14 @@ TEST(a_client_that_knows_no_second_disks_exports_no_vm_that_has_some)
 
 TEST(snapshots_of_several_disks_need_their_level_and_whole_ids)
 {
-    const struct second_disk *data = add("data");
+    const struct disk *data = add("data");
     Tccp__VmSnapshotsCreate message = TCCP__VM_SNAPSHOTS_CREATE__INIT;
     Tccp__AdminRequest request = {.vm_snapshots_create = &message};
     ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX + 1];
 
     fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_STOPPED, 1));
     for (size_t i = 0; i < ARRAY_SIZE(ids); i++) {
-        ids[i] = protobuf_data(digest_view(&data->disk.id));
+        ids[i] = protobuf_data(digest_view(&data->id));
     }
     message.vm = protobuf_data(digest_view(&web()->id));
     message.name = protobuf_string("a");
@@ -255,7 +255,7 @@ TEST(snapshots_of_several_disks_need_their_level_and_whole_ids)
     assert_string_equal(ask(world.vm->customer, admin_vm_snapshots_create, &request), "level");
     world.core.registry->level = LEVEL_LATEST;
     assert_string_equal(ask(world.vm->customer, admin_vm_snapshots_create, &request), "none");
-    assert_true(snapshot_wanted(&web()->disk) && snapshot_wanted(&data->disk));
+    assert_true(snapshot_wanted(&web()->disk) && snapshot_wanted(data));
 }
 
 /* Of VM 2, whose image has the second disk "data". */

@@ -12,7 +12,7 @@ enum { DATA = 1, LOGS = 2 };
 
 static inline const struct disk *data(void)
 {
-    return &fixture_second_disk(&fixture, DATA)->disk;
+    return fixture_second_disk(&fixture, DATA);
 }
 
 static inline unsigned home_of(unsigned of_vm)

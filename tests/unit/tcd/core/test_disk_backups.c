@@ -8,7 +8,7 @@ enum { COPY = 11, OTHER_COPY = 12 }; /* second disks that come from a backup */
 
 static const struct disk *logs(void)
 {
-    return &fixture_second_disk(&fixture, LOGS)->disk;
+    return fixture_second_disk(&fixture, LOGS);
 }
 
 static void report_release_without_backups(unsigned node, const char *storage)
@@ -109,7 +109,7 @@ static struct command import_on(unsigned of_vm, unsigned node, unsigned disk)
     return launch;
 }
 
-static const struct second_disk *copy(void)
+static const struct disk *copy(void)
 {
     return fixture_second_disk(&fixture, COPY);
 }
@@ -160,14 +160,14 @@ TEST(an_imported_vm_does_not_run_before_its_disks_are_opened)
 
     assert_done(import_on(VM, ALONE, COPY));
     assert_int_equal(fixture.outcome.leaf_count, 2);
-    assert_true(copy()->disk.is_opening && disks_lie_together(&copy()->disk, &vm()->disk));
+    assert_true(copy()->is_opening && disks_lie_together(copy(), &vm()->disk));
     assert_int_equal(second_disk_orders_of(vm()).at[0].origin_size, copy()->origin.size);
     fixture_restore(&fixture);
     opened = fixture_vm_command(&fixture, COMMAND_DISKS_OPENED, VM);
     assert_refusal(opened, "wrong-state", "second disks were not opened");
     opened.vm.seconds = fixture_second_states(vm(), false);
     assert_done(opened);
-    assert_int_equal(copy()->disk.state.writer, copy()->generation);
+    assert_int_equal(copy()->state.writer, copy()->generation);
 }
 
 TEST(a_launch_makes_all_its_disks_or_nothing)
@@ -211,7 +211,7 @@ TEST(it_has_the_name_of_the_exported_disk_and_no_vm_has_two_of_one_name)
     assert_done(OF_DISK(COMMAND_DISK_REMOVED, COPY));
     assert_int_equal(copy()->origin.size, 0);
     assert_ptr_equal(registry_second_disk_by_name(fixture.registry, &vm()->customer, "disk-1"),
-                     data()->second);
+                     data());
 }
 
 TEST(a_disk_of_that_name_is_added_to_any_vm_but_its_own)

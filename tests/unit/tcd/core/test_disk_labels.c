@@ -116,7 +116,7 @@ TEST(a_running_vm_keeps_a_data_disk_whose_addition_was_forgotten)
     run_on(ALONE);
     survivor_falls_behind();
     add_data();
-    before = second_disk_order_of(data()->second);
+    before = second_disk_order_of(data());
     label(data());
     label(&vm()->disk);
     recover();
@@ -125,7 +125,7 @@ TEST(a_running_vm_keeps_a_data_disk_whose_addition_was_forgotten)
     assert_done(OF_VM(COMMAND_VM_READOPTED));
     assert_state("resuming");
     assert_ptr_equal(data()->vm, vm());
-    after = second_disk_order_of(data()->second);
+    after = second_disk_order_of(data());
     assert_int_equal(after.slot, before.slot);
     assert_int_equal(after.opening, 0);
     assert_memory_equal(after.key_box, before.key_box, sizeof after.key_box);
@@ -144,7 +144,7 @@ TEST(without_a_running_vm_it_comes_back_detached_and_is_not_taken_for_older_file
     assert_string_equal(found_on(ALONE, 0), "none");
     assert_null(data()->vm);
     assert_int_equal(data()->node, fixture_node(&fixture, ALONE)->id);
-    assert_says(data()->second->detail, "`vm disk attach`");
+    assert_says(data()->detail, "`vm disk attach`");
     assert_false(disk_may_open_as(data(), &(struct disk_state){0}));
     assert_int_equal(data()->state.sequence, WRITTEN);
 }
@@ -158,16 +158,16 @@ TEST(it_comes_back_beside_a_forgotten_removed_disk_of_the_same_name)
     detach_data();
     assert_done(OF_DISK(COMMAND_DISK_REMOVED, DATA));
     add = OF_DISK(COMMAND_DISK_ADDED, LOGS);
-    add.vm.disk_name = data()->second->name;
+    add.vm.disk_name = data()->name;
     assert_done(add);
     start_again(ALONE);
-    label(&vm()->seconds[0]->disk);
+    label(vm()->disks[1]);
     label(&vm()->disk);
     recover();
     assert_string_equal(found_on(ALONE, 0), "none");
     locate(VM, ALONE, 1);
     assert_null(data()->vm);
-    assert_ptr_equal(fixture_second_disk(&fixture, LOGS)->disk.vm, vm());
+    assert_ptr_equal(fixture_second_disk(&fixture, LOGS)->vm, vm());
 }
 
 TEST(a_disk_follows_the_vm_to_which_a_forgotten_attachment_gave_it)
@@ -182,7 +182,7 @@ TEST(a_disk_follows_the_vm_to_which_a_forgotten_attachment_gave_it)
     recover();
     locate(OTHER_VM, ALSO_SHARING, 0);
     assert_ptr_equal(data()->vm, fixture_vm(&fixture, OTHER_VM));
-    assert_int_equal(vm()->second_count, 0);
+    assert_int_equal(vm_data_disk_count(vm()), 0);
 }
 
 TEST(a_copy_does_not_get_a_disk_that_a_later_writer_has_had)
@@ -232,7 +232,7 @@ TEST(an_old_label_undoes_neither_a_detachment_nor_an_addition)
         recover();
         locate(VM, ALONE, which);
         assert_null(data()->vm);
-        assert_int_equal(vm()->second_count, 1);
+        assert_int_equal(vm_data_disk_count(vm()), 1);
     }
 }
 
@@ -255,7 +255,7 @@ TEST(sizes_of_disk_and_vm_are_those_of_the_copy_that_goes_on)
     assert_string_equal(found_on(ALONE, 1), "none");
     assert_string_equal(found_on(ALONE, 0), "wrong-state");
     locate(VM, ALONE, 1);
-    assert_int_equal(disk_size(&vm()->disk), 2 * FIXTURE_DISK_SIZE);
+    assert_int_equal(vm()->disk.size, 2 * FIXTURE_DISK_SIZE);
     assert_int_equal(vm()->vcpu_count, 3);
     assert_int_equal(fixture_node(&fixture, ALONE)->memory_taken, UINT64_C(256) << 20);
 }

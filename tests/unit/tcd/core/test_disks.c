@@ -831,7 +831,7 @@ static void contradict(struct vm *record, unsigned way)
         *disk = (struct disk){0};
         break;
     case 2:
-        record->guest.traits.disk_size++;
+        record->disk.size++;
         break;
     case 3:
         disk->node++;

@@ -216,7 +216,7 @@ TEST(no_id_names_two_folders_and_no_name_two_disks)
     launch.launch_authorized.vm = data()->id;
     assert_refusal(launch, "already-exists", "that id");
     command.vm.disk_id = fixture_disk_id(LOGS);
-    command.vm.disk_name = data()->second->name;
+    command.vm.disk_name = data()->name;
     assert_refusal(command, "already-exists", "named disk-1");
     detach_data();
     assert_done(OF_DISK(COMMAND_DISK_REMOVED, DATA));
@@ -238,9 +238,8 @@ TEST(a_vm_has_seven_at_most_and_a_slot_stays_while_it_is_attached)
     assert_verdict(OF_DISK(COMMAND_DISK_ATTACHED, 3), "limit");
     fixture_restore(&fixture);
     for (unsigned slot = 1; slot <= SECOND_DISK_COUNT_MAX; slot++) {
-        assert_ptr_equal(vm()->seconds[slot - 1],
-                         fixture_second_disk(&fixture, slot == 3 ? 8 : slot));
-        assert_int_equal(vm()->seconds[slot - 1]->slot, slot);
+        assert_ptr_equal(vm()->disks[slot], fixture_second_disk(&fixture, slot == 3 ? 8 : slot));
+        assert_int_equal(vm()->disks[slot]->slot, slot);
     }
 }
 
@@ -412,8 +411,8 @@ TEST(it_outlives_its_vm_with_its_snapshots_and_the_log_says_so)
     assert_done(OF_VM_AT(COMMAND_DISK_ERASED, SHARING));
     assert_false(purge_forgets_data());
     assert_null(vm());
-    assert_true(!data()->vm && !data()->is_to_erase && data()->second->key_box.size == 0);
-    assert_says(data()->second->detail, "was deleted");
+    assert_true(!data()->vm && !data()->is_to_erase && data()->key_box.size == 0);
+    assert_says(data()->detail, "was deleted");
     assert_int_equal(disk_order_of(data()).snapshot_count, 1);
 }
 
@@ -430,7 +429,7 @@ TEST(a_removed_disk_loses_its_deed_at_once_and_is_forgotten_when_it_is_erased)
     assert_verdict(late, "wrong-state");
     assert_int_equal(pending_of_detached(fixture.registry, data(), pending), 0);
     assert_done(OF_DISK(COMMAND_DISK_REMOVED, DATA));
-    assert_int_equal(data()->second->deed.size, 0);
+    assert_int_equal(data()->deed.size, 0);
     assert_verdict(OF_DISK(COMMAND_DISK_ATTACHED, DATA), "not-found");
     assert_int_equal(pending_of_detached(fixture.registry, data(), pending), 1);
     assert_ptr_equal(pending[0].node, fixture_node(&fixture, ALONE));
@@ -454,9 +453,9 @@ TEST(one_on_a_revoked_node_is_removed_and_forgotten_without_it)
 
 /* --- records --- */
 
-static void contradict(struct second_disk *second, unsigned way)
+static void contradict(struct disk *second, unsigned way)
 {
-    const struct second_disk *other = fixture_second_disk(&fixture, LOGS);
+    const struct disk *other = fixture_second_disk(&fixture, LOGS);
 
     switch (way) {
     case 0:
@@ -469,19 +468,19 @@ static void contradict(struct second_disk *second, unsigned way)
         second->name = other->name;
         break;
     case 3:
-        second->disk.id = vm()->id;
+        second->id = vm()->id;
         break;
     case 4:
-        second->vm = fixture_digest("vm", 99);
+        second->vm_id = fixture_digest("vm", 99);
         break;
     case 5:
         second->customer = fixture_key_id(FIXTURE_BOB);
         break;
     case 6:
-        second->disk.storage[0] = 'x';
+        second->storage[0] = 'x';
         break;
     case 7:
-        second->disk.node = 1;
+        second->node = 1;
         break;
     case 8:
         second->deed.size = 0;
@@ -490,13 +489,13 @@ static void contradict(struct second_disk *second, unsigned way)
         second->key_box.size--;
         break;
     case 10:
-        second->disk.state.writer = second->generation + 1;
+        second->state.writer = second->generation + 1;
         break;
     case 11:
-        second->disk.state.closed = true;
+        second->state.closed = true;
         break;
     case 12:
-        second->disk.is_to_erase = true;
+        second->is_to_erase = true;
         break;
     case 13:
         second->size++;
@@ -514,8 +513,8 @@ TEST(a_record_that_contradicts_itself_or_its_vm_is_not_restored)
     run_with_data_on(SHARING);
     assert_done(OF_DISK(COMMAND_DISK_ADDED, LOGS));
     for (unsigned way = 0; way < 16; way++) {
-        struct second_disk *second = data()->second;
-        const struct second_disk good = *second;
+        struct disk *second = vm()->disks[1];
+        const struct disk good = *second;
         OWN(bytes) struct bytes bytes = {0};
         OWN(registry) struct registry *restored = NULL;
 

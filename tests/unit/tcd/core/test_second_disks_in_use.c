@@ -73,7 +73,7 @@ TEST(a_node_gives_back_only_a_disk_that_it_was_not_granted)
     strcpy(command.vm.detail, "no room");
     assert_done(command);
     assert_string_equal(fixture_second_disk(&fixture, LOGS)->detail, "no room");
-    assert_int_equal(vm()->second_count, 1);
+    assert_int_equal(vm_data_disk_count(vm()), 1);
 }
 
 TEST(a_readoption_goes_on_with_an_attachment_and_opens_all_anew_where_one_was_closed)
@@ -144,7 +144,7 @@ TEST(it_grows_by_itself)
     assert_verdict(command, "no-placement");
     command.vm.disk_size = 2 * FIXTURE_DISK_SIZE;
     assert_done(command);
-    assert_int_equal(disk_size(&vm()->disk), FIXTURE_DISK_SIZE);
+    assert_int_equal(vm()->disk.size, FIXTURE_DISK_SIZE);
     assert_int_equal(disk_used(), 3 * FIXTURE_DISK_SIZE);
 }
 
@@ -223,7 +223,7 @@ TEST(an_owners_migration_waits_for_an_attachment_and_a_flight_gives_it_up)
     assert_done(OF_DISK(COMMAND_DISK_ADDED, LOGS));
     assert_verdict_as(FIXTURE_ALICE, fixture_migration(&fixture, VM, ALSO_SHARING), "wrong-state");
     assert_done(fixture_migration(&fixture, VM, ALSO_SHARING));
-    assert_int_equal(vm()->second_count, 1);
+    assert_int_equal(vm_data_disk_count(vm()), 1);
     assert_says(fixture_second_disk(&fixture, LOGS)->detail, "had to leave");
 }
 

@@ -7,7 +7,7 @@ enum { DATA = 1 };
 
 static const struct disk *data(void)
 {
-    return &fixture_second_disk(&world.core, DATA)->disk;
+    return fixture_second_disk(&world.core, DATA);
 }
 
 static void do_to_data(enum command_kind kind)
@@ -114,7 +114,7 @@ TEST(one_that_is_refused_or_another_is_detached_and_its_node_is_told_until_it_ha
     bring_up();
     do_to_data(COMMAND_DISK_ADDED);
     (void)report_of_data(0, EVENT(ATTACH_FAILED), 1, (struct disk_state){0});
-    assert_string_equal(data()->second->detail, "why");
+    assert_string_equal(data()->detail, "why");
     do_to_data(COMMAND_DISK_ATTACHED);
     say_status_of_data(0, 1);
     (void)report_of_data(0, EVENT(DISK_OPENED), 2, fixture_disk_state(1, 1, false));
