@@ -196,7 +196,7 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id)
         admin_has_level(call, LEVEL_HEALTH, "reports on health") ? admin_find_vm(call, id) : NULL;
     struct refusal refusal;
 
-    if (vm && vm->guest_version < GUEST_VERSION_SETUP) {
+    if (vm && !vm_has_setup(vm)) {
         refusal = refusal_make(REFUSAL_WRONG_STATE,
                                "it was launched by or on an earlier release: launch it anew");
         admin_refuse(call, &refusal);

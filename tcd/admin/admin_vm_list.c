@@ -293,7 +293,7 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);
         }
-        if (vm->guest_version >= GUEST_VERSION_SETUP) {
+        if (vm_has_setup(vm)) {
             fill_guest(call, &survey, item, vm, parts->cards.pointers + parts->card_count);
         }
         if (vm_disk_lasts(vm)) {

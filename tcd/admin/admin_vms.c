@@ -143,7 +143,7 @@ void admin_vm_stop(struct admin_call *call)
 
     if (vm && grace_is_possible(call, request->grace_ms)) {
         /* Others have no button, and the level in use may have no such field. */
-        command.vm.grace_ms = vm->guest_version >= GUEST_VERSION_SETUP ? request->grace_ms : 0;
+        command.vm.grace_ms = vm_has_setup(vm) ? request->grace_ms : 0;
         admin_change_vm(call, vm, &command);
     }
 }

@@ -161,7 +161,7 @@ struct vm_card {
     struct ip_address addresses[FAMILY_COUNT]; /* none where the network has no such range */
 };
 
-/* All zeroes for a VM of guest version 1. */
+/* All zeroes unless vm_has_setup(). */
 struct vm_guest {
     struct guest_traits traits; /* with a disk_size of 0: the boot disk has the size */
     unsigned card_count;
@@ -389,6 +389,9 @@ struct vm {
 
 /* Is this the key of its customer, or its second key? */
 bool vm_is_owned_by(const struct vm *vm, const struct digest *key_id);
+/* Was it launched with a GuestSetup, as every VM is from format 2 on? One that was not has no NICs,
+ * console, power button, persistent disk or health checks, and its `guest` is all zeroes. */
+bool vm_has_setup(const struct vm *vm);
 /* Nothing of it is in its node's memory any more. */
 bool vm_has_ended(const struct vm *vm);
 /* It is lost, or stopped without its store having closed the disk: writes may be missing. */

@@ -37,7 +37,7 @@ static enum status route(void *argument, const struct digest *key_id, const stru
         vm->state == VM_DELETED) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no such VM");
     }
-    if (vm->guest_version < GUEST_VERSION_SETUP) {
+    if (!vm_has_setup(vm)) {
         return refuse(ret_refusal, REFUSAL_NO_CONSOLE,
                       "it was launched without one: launch its image anew with this release");
     }

@@ -476,12 +476,7 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
         }
         break;
     case PENDING_STOP:
-        if (vm->guest_version >= GUEST_VERSION_SETUP) {
-            vm_guests_stop(orders, vm, node);
-        } else if (vm_orders_is_due(orders, &state->told_ms, REPEAT_MS)) {
-            vm_orders_command(orders, &vm->id, vm->generation, node,
-                              TCCP__VM_ACTION__VM_ACTION_STOP);
-        }
+        vm_guests_stop(orders, vm, node);
         break;
     case PENDING_DESTROY:
         if (vm_orders_is_due(orders, &state->told_ms, REPEAT_MS)) {

@@ -330,7 +330,7 @@ static bool guest_is_consistent(const struct vm *vm)
 {
     const struct vm_guest *guest = &vm->guest;
 
-    if (vm->guest_version == GUEST_VERSION_FIRST) {
+    if (!vm_has_setup(vm)) {
         return vm->request.size <= LAUNCH_REQUEST_SIZE_MAX;
     }
     return guest_platform_is_valid(&guest->traits.platform) &&

@@ -196,7 +196,7 @@ void health_forget(struct vm *vm)
 
 static enum refusal_code check_guest(struct registry *registry, const struct vm *vm)
 {
-    return vm->guest_version >= GUEST_VERSION_SETUP
+    return vm_has_setup(vm)
                ? REFUSAL_NONE
                : state_refuse(registry, REFUSAL_WRONG_STATE,
                               "it was launched by or on an earlier release: launch it anew");

@@ -13,7 +13,7 @@
 /* On top of a grant's longest life: for clocks that differ, and for the launcher to act. */
 enum { UNSEEN_MARGIN_S = 600 };
 
-static bool has_guest(const struct vm *vm)
+bool vm_has_setup(const struct vm *vm)
 {
     return vm->guest_version >= GUEST_VERSION_SETUP;
 }
@@ -28,7 +28,7 @@ static void set_allow(struct vm_guest *guest, const struct firewall_text *allow)
 void guest_launch(struct registry *registry, struct vm *vm, const struct guest_launch *launch)
 {
     vm->guest_version = guest_launch_version(launch);
-    if (has_guest(vm)) {
+    if (vm_has_setup(vm)) {
         vm->guest.traits = launch->traits;
         set_allow(&vm->guest, &launch->allow);
         cards_give_out(registry, launch, &vm->guest);
@@ -56,7 +56,7 @@ void guest_audit(struct registry *registry, const struct vm *vm)
 
 void guest_request_stop(struct vm *vm, uint64_t grace_ms)
 {
-    if (has_guest(vm) && (!vm->stop_requested || grace_ms < vm->guest.stop_grace_ms)) {
+    if (vm_has_setup(vm) && (!vm->stop_requested || grace_ms < vm->guest.stop_grace_ms)) {
         vm->guest.stop_grace_ms = grace_ms;
     }
     vm->guest.reboot_requested = false;
@@ -78,7 +78,7 @@ void guest_stopped(struct registry *registry, struct vm *vm, const struct node *
 {
     const struct view words = command->vm.last_words;
 
-    if (!has_guest(vm)) {
+    if (!vm_has_setup(vm)) {
         return;
     }
     /* An agent that never held it has given it up: it came back without its launcher, which may
@@ -97,7 +97,7 @@ void guest_stopped(struct registry *registry, struct vm *vm, const struct node *
 
 void guest_doubt(const struct registry *registry, struct vm *vm)
 {
-    if (has_guest(vm)) {
+    if (vm_has_setup(vm)) {
         vm->guest.allow_number = state_number_after(registry, vm->guest.allow_number);
         vm->guest.reboot_requested = false;
     }
@@ -116,7 +116,7 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
 {
     struct vm *vm = vm_of_command(registry, command);
 
-    if (!has_guest(vm)) {
+    if (!vm_has_setup(vm)) {
         return refuse_first_version(registry, "a reboot would end it");
     }
     if (vm->stop_requested) {
@@ -148,7 +148,7 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
 {
     struct vm *vm = vm_of_command(registry, command);
 
-    if (!has_guest(vm)) {
+    if (!vm_has_setup(vm)) {
         return refuse_first_version(registry, "has no network card");
     }
     set_allow(&vm->guest, &command->vm.allow);
@@ -166,7 +166,7 @@ enum refusal_code guest_resize(struct registry *registry, const struct command *
     const uint64_t memory_size =
         command->vm.memory_size ? command->vm.memory_size : vm->memory_size;
 
-    if (!has_guest(vm)) {
+    if (!vm_has_setup(vm)) {
         return refuse_first_version(registry, "keeps the CPUs and memory of its image");
     }
     if (!guest_size_is_served(vcpu_count, memory_size)) {

@@ -66,8 +66,7 @@ struct disk_in_guest vm_orders_disk(const struct vm_orders *orders, const struct
 
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm)
 {
-    const bool has_news = vm->guest_version >= GUEST_VERSION_SETUP && vm->state != VM_DELETED;
-    const struct guest_news *news = has_news ? news_of(orders, vm) : NULL;
+    const struct guest_news *news = vm->state != VM_DELETED ? news_of(orders, vm) : NULL;
 
     return (struct guest_condition){
         .is_allow_pending = is_allow_pending(vm, news),
@@ -234,7 +233,7 @@ static const struct vm *subject_of(const struct vm_orders *orders, const struct 
         digest_of_view(protobuf_view(message->vm), &id) == STATUS_OK) {
         vm = registry_vm(vm_orders_registry(orders), &id);
     }
-    return vm && vm->guest_version >= GUEST_VERSION_SETUP && !vm_has_ended(vm) &&
+    return vm && vm_has_setup(vm) && !vm_has_ended(vm) &&
                    vm->owner.registration == node->registration.id &&
                    message->generation >= vm->start_generation &&
                    message->generation <= vm->generation

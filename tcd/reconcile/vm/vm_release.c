@@ -74,7 +74,7 @@ static enum status make_order(const struct release *release, const struct vm *vm
         .policy = bytes_view(&ticket->policy_bytes),
         .image_manifest = bytes_view(&release->request.manifest_bytes),
         .image_location = release->request.image_location,
-        .guest = vm->guest_version >= GUEST_VERSION_SETUP ? &guest : NULL,
+        .guest = vm_has_setup(vm) ? &guest : NULL,
     };
     uint8_t entropy[HPKE_ENTROPY_SIZE];
     enum status status;

@@ -183,8 +183,7 @@ static void take_end(struct vm_orders *orders, const struct vm *vm, const struct
 
     command.vm.cause = report->event == TCCP__VM_EVENT__VM_EVENT_ENDED ? STOP_ENDED : STOP_FAILED;
     take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
-    if (vm->guest_version >= GUEST_VERSION_SETUP &&
-        report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
+    if (vm_has_setup(vm) && report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
         command.vm.last_words = protobuf_view(report->last_words);
     }
     vm_disks_take_end(vm, report, &command);
