@@ -21,6 +21,25 @@ enum {
     EVIDENCE_BUDGET_SIZE = 128 << 20,
 };
 
+static enum status identify(struct node_session *session,
+                            const struct evidence_announcement *announcement, const char **ret_name)
+{
+    TRY(verifier_announced(session->task->verifier, announcement, &session->refusal));
+    *ret_name = verifier_sight(session->task->verifier).name;
+    return STATUS_OK;
+}
+
+static const struct node_transfer_calls transfer_calls = {
+    .now_ms = time_boot_ms,
+    .address = node_session_address,
+    .send = node_session_send,
+    .refuse = node_session_refuse,
+    .abort = connection_abort,
+    .identify = identify,
+    .take_registration = node_registration_evidence,
+    .take_renewal = node_renewal_evidence,
+};
+
 enum status node_server_new(const struct node_server_config *config,
                             struct node_server **ret_server)
 {
@@ -30,6 +49,7 @@ enum status node_server_new(const struct node_server_config *config,
         return STATUS_NO_MEMORY;
     }
     server->config = *config;
+    server->transfer_calls = &transfer_calls;
     evidence_budget_init(&server->evidence_budget, EVIDENCE_BUDGET_SIZE);
     registration_places_init(&server->registration_places);
     TABLE_INIT(&server->by_registration, struct node_session, registration_id);

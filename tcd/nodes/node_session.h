@@ -108,8 +108,24 @@ struct renewal_batch {
     struct node_session **sessions; /* of the items */
 };
 
+/* What node_transfer.c needs from the rest of the server, which calls it in turn. */
+struct node_transfer_calls {
+    uint64_t (*now_ms)(void);
+    const char *(*address)(const struct node_session *session);
+    void (*send)(struct node_session *session, Tccp__NodeMessageKind kind, struct view payload);
+    void (*refuse)(struct node_session *session, const struct refusal *refusal);
+    void (*abort)(struct connection *connection, enum status reason, const char *detail);
+    /* Authenticates the announcement of a host that registers, or fills in session->refusal. */
+    enum status (*identify)(struct node_session *session,
+                            const struct evidence_announcement *announcement,
+                            const char **ret_name);
+    void (*take_registration)(struct node_session *session, struct bytes *evidence);
+    void (*take_renewal)(struct node_session *session, struct bytes *evidence);
+};
+
 struct node_server {
     struct node_server_config config;
+    const struct node_transfer_calls *transfer_calls;
     struct node_vm_callbacks vms;
     struct console_relay *console_relay;
     struct node_session *sessions;

@@ -1,7 +1,6 @@
 /* Evidence: in one message; or, if it is larger than that, announced, waited for and received in
  * parts, and what came whole is taken as if it had come in one. */
 #include "lib/base/log.h"
-#include "lib/transport/timer.h"
 #include "tcd/nodes/node_session.h"
 
 #include <string.h>
@@ -15,6 +14,11 @@ enum {
 static struct node_session *session_of(struct evidence_place *place)
 {
     return ((struct node_transfer *)place)->session;
+}
+
+static const struct node_transfer_calls *calls_of(const struct node_session *session)
+{
+    return session->server->transfer_calls;
 }
 
 static bool is_registration(const struct node_session *session)
@@ -32,14 +36,14 @@ static void grant(struct node_server *server)
     while ((place = evidence_budget_grant(&server->evidence_budget)) != NULL) {
         struct node_session *session = session_of(place);
         struct node_transfer *transfer = &session->task->transfer;
-        uint64_t now_ms = time_boot_ms();
+        uint64_t now_ms = calls_of(session)->now_ms();
 
         if (session->state != NODE_SESSION_ANNOUNCED ||
             evidence_receiver_open(&transfer->receiver, place->size) != STATUS_OK) {
             evidence_budget_release(&server->evidence_budget, place);
             if (session->state == NODE_SESSION_ANNOUNCED) {
                 session->refusal = refusal_make(REFUSAL_RATE, "no memory for evidence");
-                node_session_refuse(session, &session->refusal);
+                calls_of(session)->refuse(session, &session->refusal);
             }
             continue;
         }
@@ -48,7 +52,7 @@ static void grant(struct node_server *server)
         transfer->until_ms = now_ms + TRANSFER_TIMEOUT_MS;
         /* How long it waited was up to the others. */
         session->register_until_ms = transfer->until_ms;
-        node_session_send(session, TCCP__NODE_MESSAGE_KIND__EVIDENCE_GO, (struct view){0});
+        calls_of(session)->send(session, TCCP__NODE_MESSAGE_KIND__EVIDENCE_GO, (struct view){0});
     }
 }
 
@@ -93,8 +97,7 @@ static enum status check_announcement(struct node_session *session,
     if (!is_registration(session)) {
         return STATUS_OK; /* Its connection says who it is. */
     }
-    TRY(verifier_announced(session->task->verifier, announcement, &session->refusal));
-    name = verifier_sight(session->task->verifier).name;
+    TRY(calls_of(session)->identify(session, announcement, &name));
     if (has_place(&budget->waiting, name) || has_place(&budget->granted, name)) {
         return refuse(&session->refusal, REFUSAL_RATE,
                       "another connection of this host sends evidence already");
@@ -117,7 +120,7 @@ void node_transfer_announce(struct node_session *session, struct bytes *payload)
         status = check_announcement(session, &announcement);
     }
     if (status != STATUS_OK) {
-        node_session_refuse(session, &session->refusal);
+        calls_of(session)->refuse(session, &session->refusal);
         return;
     }
     session->state = NODE_SESSION_ANNOUNCED;
@@ -132,9 +135,9 @@ void node_transfer_announce(struct node_session *session, struct bytes *payload)
 static void take(struct node_session *session, struct bytes *evidence)
 {
     if (is_registration(session)) {
-        node_registration_evidence(session, evidence);
+        calls_of(session)->take_registration(session, evidence);
     } else {
-        node_renewal_evidence(session, evidence);
+        calls_of(session)->take_renewal(session, evidence);
     }
 }
 
@@ -146,7 +149,7 @@ void node_transfer_direct(struct node_session *session, struct bytes *payload)
         session->refusal = refusal_make(REFUSAL_TOO_LARGE,
                                         "evidence of %zu bytes that was not announced, at most %d",
                                         payload->size, EVIDENCE_DIRECT_SIZE_MAX);
-        node_session_refuse(session, &session->refusal);
+        calls_of(session)->refuse(session, &session->refusal);
     }
 }
 
@@ -158,17 +161,17 @@ void node_transfer_part(struct node_session *session, struct bytes *payload)
     if (evidence_receiver_take(&transfer->receiver, bytes_view(payload), &session->refusal) !=
         STATUS_OK) {
         node_transfer_drop(session);
-        node_session_refuse(session, &session->refusal);
+        calls_of(session)->refuse(session, &session->refusal);
         return;
     }
-    transfer->part_until_ms = time_boot_ms() + PART_TIMEOUT_MS;
+    transfer->part_until_ms = calls_of(session)->now_ms() + PART_TIMEOUT_MS;
     if (!evidence_receiver_is_whole(&transfer->receiver)) {
         return;
     }
     /* Its room stays taken until it was appraised. */
     evidence = evidence_receiver_finish(&transfer->receiver);
     if (is_registration(session)) {
-        session->register_until_ms = time_boot_ms() + REGISTRATION_TIMEOUT_MS;
+        session->register_until_ms = calls_of(session)->now_ms() + REGISTRATION_TIMEOUT_MS;
     }
     take(session, &evidence);
     bytes_free(&evidence);
@@ -187,9 +190,11 @@ void node_transfer_expire(struct node_server *server, uint64_t now_ms)
         if (session->connection && session->state == NODE_SESSION_RECEIVING &&
             (now_ms >= transfer->part_until_ms || now_ms >= transfer->until_ms)) {
             log_event(LOG_NOTICE, "evidence-too-slow", "peer=%s received=%zu size=%zu",
-                      node_session_address(session), transfer->receiver.received, place->size);
+                      calls_of(session)->address(session), transfer->receiver.received,
+                      place->size);
             session->state = NODE_SESSION_ENDING;
-            connection_abort(session->connection, STATUS_TIMEOUT, "evidence came too slowly");
+            calls_of(session)->abort(session->connection, STATUS_TIMEOUT,
+                                     "evidence came too slowly");
         }
     }
 }

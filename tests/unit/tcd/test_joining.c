@@ -1,57 +1,66 @@
-/* A former member that nobody admits. Who registers it is the test's. */
+/* A former member that nobody admits. It runs in a child process, because a halt ends the process.
+ */
 #include "tcd/server/joining.h"
 
-#include "lib/attester/registrar.h"
+#include "lib/base/log.h"
 #include "lib/transport/timer.h"
-#include "tcd/server/lifecycle.h"
 
 #include "tests/support/base/test.h"
 
-#include <setjmp.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
 
-static struct {
-    struct registrar_callbacks callbacks;
-    jmp_buf halted;
-} world;
+enum { PATIENCE_S = 30, EXIT_NO_ATTEMPT = 70 };
 
-enum status registrar_open(const struct registrar_config *config, struct registrar **ret_registrar)
+static bool has_failed;
+
+static void on_log(enum log_level level, const char *line)
 {
-    world.callbacks = config->callbacks;
-    *ret_registrar = NULL;
-    return STATUS_OK;
+    (void)level;
+    has_failed |= strstr(line, "not-joined") != NULL;
 }
 
-void registrar_close(struct registrar *registrar)
+/* Exits with status 0 if the member is still running after its first attempt has failed. */
+static _Noreturn void attempt(struct tcd *tcd)
 {
-    (void)registrar;
+    uv_loop_t loop;
+
+    log_set_sink(on_log, LOG_INFO);
+    tcd->loop = &loop;
+    (void)alarm(PATIENCE_S);
+    if (uv_loop_init(&loop) == 0 &&
+        joining_start(tcd, &(struct perimeter_memory){0}) == STATUS_OK) {
+        while (!has_failed && uv_run(&loop, UV_RUN_ONCE) != 0) {
+        }
+    }
+    _exit(has_failed ? EXIT_SUCCESS : EXIT_NO_ATTEMPT);
 }
 
-enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t raft_id, bool first,
-                          struct refusal *ret_refusal)
+/* The other member's port: it is ours, and refuses connections because we do not listen on it. */
+static int reserve_port(char *ret_address, size_t size)
 {
-    (void)tcd, (void)in_force, (void)raft_id, (void)first, (void)ret_refusal;
-    return STATUS_IO;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    assert_true(fd >= 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, length), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &length), 0);
+    (void)snprintf(ret_address, size, "127.0.0.1:%u", ntohs(address.sin_port));
+    return fd;
 }
 
-enum status lifecycle_keep_member(const struct tcd *tcd, const struct in_force *in_force,
-                                  uint64_t raft_id)
+/* The exit status after an attempt that failed so long after the member's start. */
+static int status_after(enum tcd_phase phase, uint64_t since_ms)
 {
-    (void)tcd, (void)in_force, (void)raft_id;
-    return STATUS_IO;
-}
-
-_Noreturn void lifecycle_halt(const struct tcd *tcd, const char *reason, const char *detail)
-{
-    (void)tcd, (void)detail;
-    assert_string_equal(reason, "join"); /* After which its unit starts it again. */
-    longjmp(world.halted, 1);
-}
-
-/* Whether the process ended over an attempt that failed so long after its start. */
-static bool ends_after(enum tcd_phase phase, uint64_t since_ms)
-{
-    struct manifest_member members[2] = {{.name = "tc-1"}, {.name = "tc-2"}};
+    char address[32];
+    const int fd = reserve_port(address, sizeof address);
+    struct manifest_member members[2] = {{.name = "tc-1"}, {.name = "tc-2", .address = address}};
     struct manifest manifest = {.members = members, .member_count = 2};
     struct bundle bundle = {.manifest = &manifest};
     struct in_force founding = {.bundle = &bundle};
@@ -61,20 +70,25 @@ static bool ends_after(enum tcd_phase phase, uint64_t since_ms)
         .phase = phase,
         .started_boot_ms = time_boot_ms() - since_ms,
     };
+    const pid_t child = fork();
+    int status;
 
-    assert_ok(joining_start(&tcd, &(struct perimeter_memory){0}));
-    if (setjmp(world.halted) != 0) {
-        return true;
+    if (child == 0) {
+        attempt(&tcd);
     }
-    world.callbacks.on_failure(world.callbacks.argument, NULL, false, "nobody leads");
-    return false;
+    assert_true(child > 0);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(close(fd), 0);
+    assert_true(WIFEXITED(status));
+    return WEXITSTATUS(status);
 }
 
 TEST(a_former_member_that_nobody_admits_looks_at_its_state_again)
 {
     enum { MINUTE_MS = 60 * 1000 };
 
-    assert_false(ends_after(PHASE_JOINING_AGAIN, MINUTE_MS));
-    assert_true(ends_after(PHASE_JOINING_AGAIN, 6 * MINUTE_MS));
-    assert_false(ends_after(PHASE_EMPTY, 6 * MINUTE_MS));
+    assert_int_equal(status_after(PHASE_JOINING_AGAIN, MINUTE_MS), EXIT_SUCCESS);
+    /* Its unit starts it again after this status, but not after a permanent halt. */
+    assert_int_equal(status_after(PHASE_JOINING_AGAIN, 6 * MINUTE_MS), EXIT_FAILURE);
+    assert_int_equal(status_after(PHASE_EMPTY, 6 * MINUTE_MS), EXIT_SUCCESS);
 }

@@ -1,6 +1,5 @@
 /* Large evidence at the coordinator: who gets room, what becomes of it at every step, and who is
  * too slow. The session around it, the verifier and the clock are the test's. */
-#include "lib/transport/timer.h"
 #include "tcd/nodes/node_session.h"
 
 #include "tests/support/base/test.h"
@@ -24,19 +23,18 @@ static struct world *world;
 
 /* --- what it leans on --- */
 
-uint64_t time_boot_ms(void)
+static uint64_t now_ms(void)
 {
     return world->now_ms;
 }
 
-const char *node_session_address(const struct node_session *session)
+static const char *address(const struct node_session *session)
 {
     (void)session;
     return "test";
 }
 
-void node_session_send(struct node_session *session, Tccp__NodeMessageKind kind,
-                       struct view payload)
+static void on_send(struct node_session *session, Tccp__NodeMessageKind kind, struct view payload)
 {
     assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__EVIDENCE_GO);
     assert_int_equal(payload.size, 0);
@@ -44,14 +42,14 @@ void node_session_send(struct node_session *session, Tccp__NodeMessageKind kind,
     world->went = session;
 }
 
-void node_session_refuse(struct node_session *session, const struct refusal *refusal)
+static void on_refuse(struct node_session *session, const struct refusal *refusal)
 {
     assert_true(refusal->code != REFUSAL_NONE);
     session->state = NODE_SESSION_ENDING;
     world->refusals++;
 }
 
-void connection_abort(struct connection *connection, enum status reason, const char *detail)
+static void on_abort(struct connection *connection, enum status reason, const char *detail)
 {
     assert_non_null(connection);
     assert_int_equal(reason, STATUS_TIMEOUT);
@@ -59,20 +57,16 @@ void connection_abort(struct connection *connection, enum status reason, const c
     world->aborts++;
 }
 
-struct verifier_sight verifier_sight(const struct verifier *verifier)
+static enum status identify(struct node_session *session,
+                            const struct evidence_announcement *announcement, const char **ret_name)
 {
-    return (struct verifier_sight){.name = (const char *)verifier};
+    (void)announcement;
+    *ret_name = (const char *)session->task->verifier;
+    return world->announced_badly ? refuse(&session->refusal, REFUSAL_CREDENTIAL, "MAC")
+                                  : STATUS_OK;
 }
 
-enum status verifier_announced(struct verifier *verifier,
-                               const struct evidence_announcement *announcement,
-                               struct refusal *ret_refusal)
-{
-    (void)verifier, (void)announcement;
-    return world->announced_badly ? refuse(ret_refusal, REFUSAL_CREDENTIAL, "MAC") : STATUS_OK;
-}
-
-void node_registration_evidence(struct node_session *session, struct bytes *payload)
+static void take_registration(struct node_session *session, struct bytes *payload)
 {
     session->state = NODE_SESSION_BUSY;
     world->registrations++;
@@ -80,13 +74,24 @@ void node_registration_evidence(struct node_session *session, struct bytes *payl
     session->task->input = TAKE(*payload);
 }
 
-void node_renewal_evidence(struct node_session *session, struct bytes *payload)
+static void take_renewal(struct node_session *session, struct bytes *payload)
 {
     session->state = NODE_SESSION_BUSY;
     world->renewals++;
     world->taken_size = payload->size;
     session->task->input = TAKE(*payload);
 }
+
+static const struct node_transfer_calls calls = {
+    .now_ms = now_ms,
+    .address = address,
+    .send = on_send,
+    .refuse = on_refuse,
+    .abort = on_abort,
+    .identify = identify,
+    .take_registration = take_registration,
+    .take_renewal = take_renewal,
+};
 
 /* --- the world --- */
 
@@ -97,6 +102,7 @@ static int setup(void **state)
     (void)state;
     world = calloc(1, sizeof *world);
     world->now_ms = 1000000;
+    world->server.transfer_calls = &calls;
     evidence_budget_init(&world->server.evidence_budget, TOTAL);
     for (size_t i = 0; i < HOST_COUNT; i++) {
         struct node_session *session = &world->sessions[i];
