@@ -4,6 +4,7 @@
 #include "tests/support/cluster/leader_fixture.h"
 #include "tests/support/vm/guest_fixture.h"
 
+#include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
@@ -53,10 +54,19 @@ static void on_propose(struct command *command, proposal_done done, void *argume
     done(argument, STATUS_OK, &world.core.outcome);
 }
 
+/* The fixture's launch requests do not parse, so any attempt to use a ticket is logged. */
+static void forbid_tickets(enum log_level level, const char *line)
+{
+    (void)level;
+    assert_null(strstr(line, "key-not-released"));
+    assert_null(strstr(line, "vm-not-restarted"));
+}
+
 static int start(void **state)
 {
     (void)state;
     memset(&world, 0, sizeof world);
+    log_set_sink(forbid_tickets, LOG_DEBUG);
     world.now_ms = time_boot_ms();
     fixture_start_guests(&world.core, 2);
     fixture_must(&world.core, fixture_guest_launch(&world.core, GUEST, 0));

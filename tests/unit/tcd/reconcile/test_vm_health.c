@@ -4,6 +4,7 @@
 #include "tests/support/health/health_fixture.h"
 #include "tests/support/vm/vm.h"
 
+#include "lib/base/log.h"
 #include "tcd/core/health/health.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
@@ -36,11 +37,19 @@ static const struct vm *vm(void)
     return fixture_vm(&world.core, VM);
 }
 
+/* The fixture's launch requests do not parse, so any attempt to restart the VM is logged. */
+static void forbid_restarts(enum log_level level, const char *line)
+{
+    (void)level;
+    assert_null(strstr(line, "vm-not-restarted"));
+}
+
 /* Two nodes, with keys that sign. The policy suspends for a bad kernel, and looks seldom. */
 static int start(void **state)
 {
     (void)state;
     memset(&world, 0, sizeof world);
+    log_set_sink(forbid_restarts, LOG_DEBUG);
     fixture_start_health(&world.core, 2, VM,
                          (struct health_policy){.rule_count = 1,
                                                 .rules = {{PROPERTY_RUNTIME, HEALTH_SUSPEND, 1}},
