@@ -51,8 +51,6 @@ enum {
     CORE_KEM_KEY_SIZE = 65,        /* uncompressed P-256 point */
     CORE_ROOT_SIZE_MAX = 4096,
     CORE_DOCUMENT_SIZE_MAX = 968 * 1024, /* a signed document with its signatures */
-    CORE_SIGNATURE_COUNT_MAX = 32,
-    CORE_SIGNATURE_SIZE_MAX = 512,
     AUDIT_NOTE_LENGTH_MAX = 1024,
     LAUNCH_REQUEST_SIZE_MAX = 16 * 1024,
     CORE_GUEST_REQUEST_SIZE_MAX = 40 * 1024, /* one with a GuestSetup */

@@ -65,13 +65,6 @@ bool registry_has_level_of(const struct registry *registry, const struct command
 uint64_t registry_revision(const struct registry *registry);
 /* A chain over all commands, their verdicts, and the records that they touched. */
 struct digest registry_digest(const struct registry *registry);
-enum { REGISTRY_HISTORY_COUNT = 1024 };
-/*
- * The digest at one of the last REGISTRY_HISTORY_COUNT revisions, for comparing members.
- * STATUS_NOT_FOUND when it is too old, before a snapshot that was restored, or in the future.
- */
-WARN_UNUSED enum status registry_digest_at(const struct registry *registry, uint64_t revision,
-                                           struct digest *ret_digest);
 /* The greatest time that a command carried, seconds. For records; decides nothing. */
 uint64_t registry_time_s(const struct registry *registry);
 /* Tickets that expired before are refused: the tombstones of their VMs are gone. */
@@ -127,8 +120,6 @@ const struct node *registry_node_by_registration(const struct registry *registry
 enum refusal_code registry_node_admits(const struct registry *registry, const struct node *node);
 /* The same for the key of a VM that the node already runs: an expired manifest is no obstacle. */
 enum refusal_code registry_node_keeps_vms(const struct registry *registry, const struct node *node);
-/* Was the nonce or trusted key used (among the last SEEN_COUNT_MAX)? */
-bool registry_was_seen(const struct registry *registry, const struct digest *digest);
 
 const struct user *registry_user_next(const struct registry *registry, size_t *cursor);
 const struct user *registry_user(const struct registry *registry, const char *name);

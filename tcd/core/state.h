@@ -50,10 +50,6 @@ struct registry {
         struct digest prefix;
     } restoring;
 
-    /* digests at the last revisions; not part of the state */
-    struct digest history[REGISTRY_HISTORY_COUNT];
-    uint64_t history_from; /* first revision that it holds */
-
     /* of the command that is being applied, and of its outcome until the next */
     const struct command *command;
     struct sha256 chain;

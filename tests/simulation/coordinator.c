@@ -35,10 +35,9 @@ static void note_leases(struct world *world, struct replica *replica, const stru
 static void apply_entry(struct world *world, struct replica *replica,
                         const struct entry_header *header, struct reader *commands, bool ours)
 {
-    struct digest digest;
-
-    if (registry_digest_at(replica->registry, header->revision, &digest) == STATUS_OK &&
-        !digest_equal(&digest, &header->digest)) {
+    /* The oracle has checked that every replica had this digest at that revision. */
+    if (header->revision > 0 && header->revision <= world->oracle.history_count &&
+        !digest_equal(&world->oracle.history[header->revision], &header->digest)) {
         world_fail(world, "replica %u differs from the proposer at revision %llu", replica->index,
                    (unsigned long long)header->revision);
     }

@@ -378,8 +378,3 @@ enum refusal_code registry_node_admits(const struct registry *registry, const st
     return registry->perimeter.expired ? REFUSAL_MANIFEST_EXPIRED
                                        : node_check_trust(registry, node);
 }
-
-bool registry_was_seen(const struct registry *registry, const struct digest *digest)
-{
-    return seen(registry, digest);
-}

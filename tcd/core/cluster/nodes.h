@@ -41,6 +41,7 @@ void node_release(const struct registry *registry, struct node *node);
 struct seen_entry {
     struct digest digest;
 };
+/* Was the nonce or trusted key used (among the last SEEN_COUNT_MAX)? */
 bool seen(const struct registry *registry, const struct digest *digest);
 void seen_note(struct registry *registry, const struct digest *digest);
 

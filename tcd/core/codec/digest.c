@@ -100,16 +100,4 @@ void digest_end(struct registry *registry)
 {
     registry->digest = sha256_final(&registry->chain);
     registry->revision++;
-    registry->history[registry->revision % REGISTRY_HISTORY_COUNT] = registry->digest;
-}
-
-enum status registry_digest_at(const struct registry *registry, uint64_t revision,
-                               struct digest *ret_digest)
-{
-    if (revision > registry->revision || revision < registry->history_from ||
-        registry->revision - revision >= REGISTRY_HISTORY_COUNT) {
-        return STATUS_NOT_FOUND;
-    }
-    *ret_digest = registry->history[revision % REGISTRY_HISTORY_COUNT];
-    return STATUS_OK;
 }

@@ -25,7 +25,7 @@ void digest_touch_second_disk(struct registry *registry, const struct disk *disk
 void digest_touch_reference(struct registry *registry, const struct reference_blob *reference);
 void digest_touch_network(struct registry *registry, const struct network *network);
 void digest_touch_quota(struct registry *registry, const struct quota *quota);
-/* Counts the revision and notes the digest in the history. */
+/* Sets the digest and counts the revision. */
 void digest_end(struct registry *registry);
 
 #endif

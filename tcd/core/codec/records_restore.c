@@ -53,8 +53,6 @@ static enum status restore_header(struct registry *registry,
     if (message->level > 0) {
         registry->level = message->level;
     }
-    registry->history_from = registry->revision;
-    registry->history[registry->revision % REGISTRY_HISTORY_COUNT] = registry->digest;
     return STATUS_OK;
 }
 

@@ -36,7 +36,6 @@ enum pending_kind {
     PENDING_TIDY,     /* have `node` remove the files that no snapshot needs, then DISK_TIDIED */
     PENDING_KIND_COUNT
 };
-const char *pending_kind_name(enum pending_kind kind);
 
 struct pending {
     enum pending_kind kind;

@@ -630,3 +630,32 @@ struct command fixture_recovery(struct fixture *fixture)
     command.recovered.manifest_version = perimeter->manifest_version;
     return command;
 }
+
+const char *pending_kind_name(enum pending_kind kind)
+{
+    static const char *const names[PENDING_KIND_COUNT] = {
+        [PENDING_LAUNCH] = "launch",
+        [PENDING_GRANT] = "grant",
+        [PENDING_RESUME] = "resume",
+        [PENDING_READOPT] = "readopt",
+        [PENDING_FENCE] = "fence",
+        [PENDING_STOP] = "stop",
+        [PENDING_TICKET_SOURCE] = "ticket-source",
+        [PENDING_TICKET_DESTINATION] = "ticket-destination",
+        [PENDING_DONE] = "done",
+        [PENDING_ABORT] = "abort",
+        [PENDING_REVERT] = "revert",
+        [PENDING_DESTROY] = "destroy",
+        [PENDING_EVACUATE] = "evacuate",
+        [PENDING_WITHDRAW] = "withdraw",
+        [PENDING_PAUSE] = "pause",
+        [PENDING_RESTART] = "restart",
+        [PENDING_ERASE] = "erase",
+        [PENDING_SNAPSHOT] = "snapshot",
+        [PENDING_ASSIGN] = "assign",
+        [PENDING_TIDY] = "tidy",
+    };
+
+    ASSERT(kind < PENDING_KIND_COUNT);
+    return names[kind];
+}

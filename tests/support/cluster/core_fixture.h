@@ -7,6 +7,7 @@
 #define TCCP_TESTS_SUPPORT_CORE_FIXTURE_H
 
 #include "tcd/core/registry.h"
+#include "tcd/core/vm/pending.h"
 
 enum {
     FIXTURE_NODE_MAX = 16,
@@ -103,5 +104,7 @@ void fixture_expire(struct fixture *fixture, unsigned node);
 void fixture_run(struct fixture *fixture, unsigned vm, unsigned node); /* launched and running */
 void fixture_grant(struct fixture *fixture, unsigned vm);
 void fixture_migrate(struct fixture *fixture, unsigned vm, unsigned node); /* both reported */
+
+const char *pending_kind_name(enum pending_kind kind);
 
 #endif

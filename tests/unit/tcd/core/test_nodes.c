@@ -2,6 +2,8 @@
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/core_fixture.h"
 
+#include "tcd/core/cluster/nodes.h"
+
 #include <string.h>
 
 #define assert_verdict(call, expected)                                                             \
@@ -61,13 +63,13 @@ TEST(no_more_than_the_last_nonces_and_keys_are_remembered)
     command = fixture_registration(&fixture, 0);
     first = command.node_registered.nonce;
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
-    assert_true(registry_was_seen(fixture.registry, &first));
+    assert_true(seen(fixture.registry, &first));
     for (unsigned i = 0; i < SEEN_COUNT_MAX / OF_EACH_REGISTRATION; i++) {
         command = fixture_registration(&fixture, 0);
         assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     }
-    assert_true(registry_was_seen(fixture.registry, &command.node_registered.nonce));
-    assert_false(registry_was_seen(fixture.registry, &first));
+    assert_true(seen(fixture.registry, &command.node_registered.nonce));
+    assert_false(seen(fixture.registry, &first));
     fixture_stop(&fixture);
 }
 

@@ -581,10 +581,6 @@ TEST(the_digest_covers_verdicts_and_commands)
     digest = registry_digest(left.registry);
     other = registry_digest(right.registry);
     assert_memory_not_equal(&digest, &other, sizeof digest);
-    assert_ok(registry_digest_at(left.registry, registry_revision(left.registry), &digest));
-    assert_ok(registry_digest_at(left.registry, registry_revision(left.registry) - 1, &digest));
-    assert_status(registry_digest_at(left.registry, registry_revision(left.registry) + 1, &digest),
-                  STATUS_NOT_FOUND);
     fixture_stop(&left);
     fixture_stop(&right);
 }

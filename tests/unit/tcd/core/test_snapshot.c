@@ -125,8 +125,6 @@ TEST(what_follows_a_restore_is_the_same)
     left = registry_digest(fixture.registry);
     right = registry_digest(twin.registry);
     assert_memory_equal(&left, &right, sizeof left);
-    assert_status(registry_digest_at(twin.registry, registry_revision(twin.registry) - 4, &left),
-                  STATUS_NOT_FOUND);
     fixture_stop(&fixture);
     fixture_stop(&twin);
 }
