@@ -43,7 +43,7 @@ static const struct argp_option options[] = {
     {"config", 'c', "FILE", 0, "Configuration (default " CONFIG_PATH ")", 0},
     {"show-identity", 'i', NULL, 0,
      "Print this machine's TPM identity as an entry of a manifest, and exit", 0},
-    {"save-evidence", 's', "FOLDER", 0,
+    {"save-evidence", 's', "DIR", 0,
      "Save what this machine has measured, for `tccpctl policy learn', and exit", 0},
     {"tcti", 't', "TCTI", 0, "The TPM, with these two (default: the configuration's)", 0},
     {"ek-certificate", 'e', "FILE", 0,

@@ -16,7 +16,7 @@ static void refuse_malformed(struct admin_call *call, const char *what)
 
 static bool has_second_disks(struct admin_call *call)
 {
-    return admin_has_level(call, LEVEL_SECOND_DISKS, "second disks");
+    return admin_has_level(call, LEVEL_SECOND_DISKS, "data disks");
 }
 
 /* False: the call was answered. */
@@ -76,7 +76,7 @@ static bool size_take(struct admin_call *call, uint64_t size, struct command *co
 static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData vm_id,
                                 ProtobufCBinaryData disk_id, struct command *command)
 {
-    return admin_has_guests(call, "disks that last") &&
+    return admin_has_guests(call, "persistent disks") &&
                    admin_disk_id(call, disk_id, &command->vm.disk_id)
                ? admin_find_vm(call, vm_id)
                : NULL;
@@ -112,7 +112,7 @@ void admin_vm_disk_accept(struct admin_call *call)
 static bool box_take(struct admin_call *call, ProtobufCBinaryData box, struct command *command)
 {
     if (box.len != DISK_KEY_BOX_SIZE) {
-        refuse_malformed(call, "the box of the disk's key");
+        refuse_malformed(call, "the disk's wrapped key");
         return false;
     }
     command->vm.key_box = protobuf_view(box);
@@ -137,7 +137,7 @@ static enum status deed_check(const struct admin_session *session, const struct 
     }
     if (!digest_equal(&owners[0], &session->key_id) || !digest_equal(&owners[1], other)) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
-                      "the disk's deed is not made by the caller for the VM's owners");
+                      "the caller did not sign the disk's key grant for the VM's owners");
     }
     memcpy(ret_name->text, deed.name, strlen(deed.name) + 1);
     return STATUS_OK;
@@ -162,12 +162,12 @@ static enum status launch_disk_take(const struct admin_session *session,
                       disk.name.text);
     }
     if (!traits->disk_lasts) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "a VM whose first disk does not last has no second ones");
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "an ephemeral VM cannot have data disks");
     }
     if (disk.key_box.size != DISK_KEY_BOX_SIZE || disk.origin.size == 0 ||
         disk.origin.size > DISK_ORIGIN_SIZE_MAX) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the boxes of the disk %s", disk.name.text);
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the wrapped keys of the disk %s",
+                      disk.name.text);
     }
     disk.size = named->size;
     launch->launch_authorized.disks[launch->launch_authorized.disk_count++] = disk;
@@ -185,12 +185,12 @@ enum status admin_launch_disks(const struct admin_call *call, const struct image
     guest->traits.image_has_disks = manifest->second_disk_count > 0;
     if (guest->traits.image_has_disks && level < LEVEL_DISK_BACKUPS) {
         return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "second disks in backups need command level %d, and the perimeter is at %u",
+                      "data disks in backups need command level %d, and the perimeter is at %u",
                       LEVEL_DISK_BACKUPS, level);
     }
     if (guest->traits.image_has_disks && !guest_launch_is_present(guest)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "the image has second disks, and the request is of guest version 1");
+                      "the image has data disks, and the request is for VM format 1");
     }
     for (size_t i = 0; i < request->n_second_disks; i++) {
         TRY(launch_disk_take(call->session, manifest, request->second_disks[i], launch,

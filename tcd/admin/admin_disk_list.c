@@ -61,7 +61,7 @@ void admin_disks_list(struct admin_call *call)
     if (!list_go_on(admin_registry(call->session->admin),
                     protobuf_view(call->request->disks_list->after), &cursor)) {
         refusal =
-            refusal_make(REFUSAL_STALE_VERSION, "disks were forgotten meanwhile: list them anew");
+            refusal_make(REFUSAL_STALE_VERSION, "disks were forgotten meanwhile: list them again");
         admin_refuse(call, &refusal);
         return;
     }

@@ -66,7 +66,7 @@ void admin_vm_export(struct admin_call *call)
         release(call, disk, request->number);
     } else if (vm_data_disk_count(disk->vm) > 0 && !request->knows_second_disks) {
         refusal = refusal_make(REFUSAL_VERSION,
-                               "this tccpctl would leave out the VM's second disks without a word");
+                               "this tccpctl would silently leave out the VM's data disks");
         admin_refuse(call, &refusal);
     } else {
         ask(call, disk, request->number);

@@ -198,7 +198,7 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id)
 
     if (vm && !vm_has_setup(vm)) {
         refusal = refusal_make(REFUSAL_WRONG_STATE,
-                               "it was launched by or on an earlier release: launch it anew");
+                               "it was launched by or on an earlier release: launch it again");
         admin_refuse(call, &refusal);
         return NULL;
     }
@@ -242,7 +242,7 @@ static enum status attest_read(const struct admin_call *call, struct health_ques
 static struct refusal refusal_to_look(const struct vm *vm)
 {
     return refusal_make(REFUSAL_WRONG_STATE,
-                        "the VM is %s: only one that runs is looked at; `tccpctl vm health` shows "
+                        "the VM is %s: only a running VM can be checked; `tccpctl vm health` shows "
                         "the last verdicts",
                         health_holds(vm) ? "held for its health" : vm_state_name(vm->state));
 }
@@ -285,7 +285,7 @@ void admin_vm_attest(struct admin_call *call)
         if (!health_is_measurable(vm)) {
             refusal = refusal_to_look(vm);
         } else if (vm_orders_attest(call->session->admin->vm_orders, vm, &question) != STATUS_OK) {
-            refusal = refusal_make(REFUSAL_RATE, "too many requests wait for a look at this VM");
+            refusal = refusal_make(REFUSAL_RATE, "too many requests wait for a check of this VM");
         }
     }
     if (refusal.code != REFUSAL_NONE) {

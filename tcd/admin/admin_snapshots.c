@@ -115,13 +115,13 @@ void admin_vm_snapshots_create(struct admin_call *call)
     struct command command = {.kind = COMMAND_SNAPSHOTS_REQUESTED};
     struct refusal refusal;
 
-    if (!admin_has_level(call, LEVEL_DISK_BACKUPS, "second disks in backups")) {
+    if (!admin_has_level(call, LEVEL_DISK_BACKUPS, "data disks in backups")) {
         return;
     }
     for (unsigned i = 0; i < request->n_second_disks; i++) {
         if (i == SECOND_DISK_COUNT_MAX || digest_of_view(protobuf_view(request->second_disks[i]),
                                                          &command.vm.disk_ids[i]) != STATUS_OK) {
-            refusal = refusal_make(REFUSAL_MALFORMED, "the ids of the second disks");
+            refusal = refusal_make(REFUSAL_MALFORMED, "the ids of the data disks");
             admin_refuse(call, &refusal);
             return;
         }

@@ -322,7 +322,7 @@ void admin_vms_list(struct admin_call *call)
     } else if (!list_go_on(admin_registry(session->admin), protobuf_view(request->after),
                            &cursor)) {
         refusal =
-            refusal_make(REFUSAL_STALE_VERSION, "VMs were forgotten meanwhile: list them anew");
+            refusal_make(REFUSAL_STALE_VERSION, "VMs were forgotten meanwhile: list them again");
     }
     if (refusal.code != REFUSAL_NONE) {
         admin_refuse(call, &refusal);

@@ -444,8 +444,9 @@ static void start_tried(void *argument, enum status status)
     struct refusal refusal = {0};
 
     if (status != STATUS_OK || !vm) {
-        refusal = refusal_make(REFUSAL_TICKET, "it was sealed to the keys of another epoch: launch "
-                                               "the VM anew from its image");
+        refusal = refusal_make(
+            REFUSAL_TICKET,
+            "it was sealed to the keys of another epoch: launch the VM again from its image");
     } else {
         demand = placement_demand_of(vm, NULL);
         destination =
@@ -469,7 +470,7 @@ void admin_vm_start(struct admin_call *call)
     struct refusal refusal;
 
     if (registry_level(admin_registry(admin)) < 2 && consensus_leads(admin->consensus)) {
-        refusal = refusal_make(REFUSAL_LEVEL, "a VM is started anew from level 2 on");
+        refusal = refusal_make(REFUSAL_LEVEL, "starting a VM again needs command level 2");
         admin_refuse(call, &refusal);
         return;
     }

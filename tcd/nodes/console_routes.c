@@ -39,7 +39,7 @@ static enum status route(void *argument, const struct digest *key_id, const stru
     }
     if (!vm_has_setup(vm)) {
         return refuse(ret_refusal, REFUSAL_NO_CONSOLE,
-                      "it was launched without one: launch its image anew with this release");
+                      "it was launched without one: launch its image again with this release");
     }
     node = registry_node(registry, vm->owner.node);
     *ret_route = (struct console_route){

@@ -147,7 +147,7 @@ static void on_join_failure(void *argument, const struct refusal *refusal, bool 
               by_coordinator ? "coordinator" : "us", detail);
     if (tcd->phase == PHASE_JOINING_AGAIN &&
         time_boot_ms() - tcd->started_boot_ms >= LOOK_AGAIN_MS) {
-        lifecycle_halt(tcd, "join", "nobody admitted it: the next start looks at its state anew");
+        lifecycle_halt(tcd, "join", "no member admitted it: the next start checks its state again");
     }
 }
 

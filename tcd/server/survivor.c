@@ -299,7 +299,7 @@ enum status survivor_check_peer(struct tcd *tcd, uint64_t raft_id, struct refusa
     if (era > own_era && !tcd->is_superseded) {
         tcd->is_superseded = true;
         if (lifecycle_start_again(tcd, tcd->consensus.raft_id) != STATUS_OK) {
-            lifecycle_halt(tcd, "disk", "cannot note that the coordinator went on without it");
+            lifecycle_halt(tcd, "disk", "cannot record that the coordinator continued without it");
         }
     }
     return era == own_era

@@ -90,10 +90,9 @@ static struct disk_wait of_local_disk(const struct registry *registry, const str
 static struct disk_wait of_moved_disk(const struct vm *vm)
 {
     return say(
-        "it was not heard to run where its disk has moved to: `vm start %s` starts it there "
-        "once that node is back or replaced; only if its drives are lost, `vm disk accept %s` by "
-        "its owner goes back to the copy that was left behind, and gives up whatever was written "
-        "since",
+        "it has not been seen running where its disk moved to: `vm start %s` starts it there once "
+        "that node is back or replaced; only if its drives are lost, `vm disk accept %s` by its "
+        "owner goes back to the copy that was left behind, and gives up whatever was written since",
         vm->name.text, vm->name.text);
 }
 
