@@ -18,7 +18,9 @@ SIMULATION = tests/simulation/cluster_3 tests/simulation/cluster_5
 check_PROGRAMS += $(SIMULATION)
 TESTS += $(SIMULATION)
 
-SIMULATION_LDADD = tests/support/libcorefixture.a tcd/libreplica.a $(LINK_CORE) $(RAFT_LIBS) $(LIBUV_LIBS)
+# The simulation runs libraft's fixture without a replica, so it links libraft without our wrappers.
+SIMULATION_LDADD = tests/support/libcorefixture.a tcd/libreplica.a $(LINK_CORE) \
+	$(RAFT_LIBS:-Wl,--wrap%=) $(LIBUV_LIBS)
 tests_simulation_cluster_3_SOURCES = $(SIMULATION_SOURCES)
 tests_simulation_cluster_3_CPPFLAGS = $(AM_CPPFLAGS) $(RAFT_CFLAGS) -DCHECK_REPLICAS=3 -DCHECK_FIRST=1 -DCHECK_LAST=600
 tests_simulation_cluster_3_LDADD = $(SIMULATION_LDADD)
