@@ -40,8 +40,19 @@ static struct view name_read(struct reader *names)
     return reader_sized16(names, UINT16_MAX);
 }
 
+/* QEMU opens its modules by name, so they are not among the libraries that it is linked with. */
+static void qemu_modules_write(struct writer *names, struct view qemu)
+{
+    for (size_t i = 0; i < node_file_count; i++) {
+        if (node_file_is_module_of(&node_files[i], qemu)) {
+            writer_sized16(names, view_string(node_files[i].name));
+        }
+    }
+}
+
 enum status library_index_add(struct library_index *index, struct view path, struct view content)
 {
+    const struct node_file *known = node_file_of_path(path);
     OWN(writer) struct writer names = writer_new(NAMES_SIZE_MAX);
     struct elf_links links;
     struct indexed_file *file;
@@ -64,8 +75,11 @@ enum status library_index_add(struct library_index *index, struct view path, str
     for (size_t i = 0; i < links.needed_count; i++) {
         writer_sized16(&names, last_component(links.needed[i]));
     }
+    if (known && known->kind == NODE_FILE_QEMU) {
+        qemu_modules_write(&names, content);
+    }
     file = &index->files[index->count];
-    *file = (struct indexed_file){.is_needed = node_file_of_path(path) != NULL};
+    *file = (struct indexed_file){.is_needed = known != NULL};
     TRY(writer_take(&names, &file->names));
     index->count++;
     return STATUS_OK;
@@ -98,10 +112,28 @@ static struct indexed_file *next_to_check(const struct library_index *index)
     return NULL;
 }
 
+static void missing_report(struct view name, const char *user,
+                           void (*report)(void *context, const char *text), void *context)
+{
+    const struct node_file *module = node_file_of_path(name);
+    char shown[NAME_SHOWN_SIZE], text[SENTENCE_SIZE];
+
+    path_show(name, shown, sizeof shown);
+    if (module) {
+        (void)snprintf(text, sizeof text, NODE_FILE_MISSING_FORMAT, shown, module->when);
+    } else {
+        (void)snprintf(
+            text, sizeof text,
+            "%s, which %s needs, is not listed. A node would be quarantined when it loads it.",
+            shown, user);
+    }
+    report(context, text);
+}
+
 void library_index_check(struct library_index *index,
                          void (*report)(void *context, const char *text), void *context)
 {
-    char user[NAME_SHOWN_SIZE], library[NAME_SHOWN_SIZE], text[SENTENCE_SIZE];
+    char user[NAME_SHOWN_SIZE];
 
     for (struct indexed_file *file; (file = next_to_check(index));) {
         struct reader names = reader_of(bytes_view(&file->names));
@@ -113,12 +145,7 @@ void library_index_check(struct library_index *index,
             const struct view name = name_read(&names);
 
             if (!library_need(index, name)) {
-                path_show(name, library, sizeof library);
-                (void)snprintf(text, sizeof text,
-                               "%s, which %s needs, is not listed. A node would be quarantined "
-                               "when it loads it.",
-                               library, user);
-                report(context, text);
+                missing_report(name, user, report, context);
             }
         }
     }

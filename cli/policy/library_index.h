@@ -17,8 +17,8 @@ DEFINE_OWN_VALUE(library_index, library_index_free)
 WARN_UNUSED enum status library_index_add(struct library_index *index, struct view path,
                                           struct view content);
 
-/* Reports each library that is not in the index, though a node's program needs it directly or
- * through another library. `text` is a printable sentence. Call it once. */
+/* Reports each library or QEMU module that is not in the index, though a node's program needs it
+ * directly or through another library. `text` is a printable sentence. Call it once. */
 void library_index_check(struct library_index *index,
                          void (*report)(void *context, const char *text), void *context);
 

@@ -17,8 +17,7 @@ const struct node_file node_files[] = {
     {NODE_FILE_PROGRAM, "tccp-disk", "when the first VM with a persistent disk starts"},
     {NODE_FILE_PROGRAM, "tccp-monitor", "when a customer first checks a VM's health"},
     {NODE_FILE_QEMU, "qemu-system-x86_64", FIRST_VM},
-    {NODE_FILE_QEMU_MODULE, "accel-tcg-x86_64.so",
-     "when a VM starts without KVM, if its QEMU has this module (QEMU 10 does not)"},
+    {NODE_FILE_QEMU_MODULE, "accel-tcg-x86_64.so", "when a VM starts without KVM"},
     {NODE_FILE_FIRMWARE, "bios-256k.bin", FIRST_VM},
     {NODE_FILE_FIRMWARE, "kvmvapic.bin", FIRST_VM},
     {NODE_FILE_FIRMWARE, "linuxboot_dma.bin", FIRST_VM},
@@ -41,6 +40,13 @@ const struct node_file *node_file_of_path(struct view path)
         }
     }
     return NULL;
+}
+
+/* QEMU has a table of the modules that it was built with, which names them without ".so". */
+bool node_file_is_module_of(const struct node_file *file, struct view qemu)
+{
+    return file->kind == NODE_FILE_QEMU_MODULE &&
+           memmem(qemu.data, qemu.size, file->name, strcspn(file->name, "."));
 }
 
 const char *const *node_file_directories(enum node_file_kind kind)
@@ -81,9 +87,10 @@ bool node_files_check(const struct node_file_check *check)
         return false;
     }
     for (size_t i = 0; i < node_file_count; i++) {
-        if (!is_allowed_somewhere(check, &node_files[i])) {
-            (void)snprintf(text, sizeof text, "%s is not listed. A node would be quarantined %s.",
-                           node_files[i].name, node_files[i].when);
+        if (node_files[i].kind != NODE_FILE_QEMU_MODULE &&
+            !is_allowed_somewhere(check, &node_files[i])) {
+            (void)snprintf(text, sizeof text, NODE_FILE_MISSING_FORMAT, node_files[i].name,
+                           node_files[i].when);
             check->report(check->context, text);
         }
     }

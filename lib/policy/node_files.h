@@ -24,11 +24,17 @@ struct node_file {
     const char *name;
     const char *when; /* it is first used */
 };
+/* Takes a file's name and its `when`. */
+#define NODE_FILE_MISSING_FORMAT "%s is not listed. A node would be quarantined %s."
 extern const struct node_file node_files[];
 extern const size_t node_file_count;
 
 /* The row for the last component of this path; NULL if there is none. */
 const struct node_file *node_file_of_path(struct view path);
+
+/* Whether `file` is a module that this QEMU program loads. QEMU 7.2 loads TCG as a module, for
+ * example, and QEMU 10 has it built in. */
+bool node_file_is_module_of(const struct node_file *file, struct view qemu);
 
 /* Where such a file can be, below an installation's prefix such as /usr. Ends with NULL. */
 const char *const *node_file_directories(enum node_file_kind kind);
@@ -40,7 +46,8 @@ struct node_file_check {
     void (*report)(void *context, const char *text);
 };
 /* Reports each file that a policy lacks, if it allows an agent or a launcher below /usr or
- * /usr/local. Returns false for any other policy, which is not recognized as one for nodes. */
+ * /usr/local. Returns false for any other policy, which is not recognized as one for nodes.
+ * QEMU's modules are not reported, because a policy does not show which ones its QEMU needs. */
 bool node_files_check(const struct node_file_check *check);
 
 #endif

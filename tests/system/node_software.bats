@@ -118,6 +118,22 @@ missing() {
     [[ $output == *"/libcurl.so"* && $output == *"/libseccomp.so"* && $output != *libcrypto* ]]
 }
 
+@test "lint asks for QEMU's TCG module only if the node has one" {
+    local module=/usr/lib/x86_64-linux-gnu/qemu/accel-tcg-x86_64.so
+
+    # QEMU 10 has TCG built in, and QEMU 7.2 has the module.
+    cp -r boot qemu-10
+    cp -r boot qemu-7
+    sed -i /accel-tcg/d qemu-10/software.policy
+    sed "s|files = listed|&\nfile $(printf 'a%.0s' {1..64}) = $module|" qemu-10/software.policy >qemu-7/software.policy
+    run -0 tccpctl policy learn --from qemu-10 --out qemu-10.policy
+    [[ $output != *accel-tcg* ]]
+    run -0 missing qemu-10.policy --evidence qemu-10
+    [[ $output != *accel-tcg* ]]
+    run -0 missing qemu-10.policy --evidence qemu-7
+    [[ $output == *"$module is not listed"* ]]
+}
+
 @test "a list of software that is absent or damaged is an error" {
     run -1 tccpctl policy lint whole.policy --evidence "$TOP_SRCDIR/tests/vectors/boots/baseline"
     [[ $output == *"has no list of a node's software"* ]]

@@ -4,6 +4,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_disk_key \
 	tests/unit/cli/test_file_measurements \
 	tests/unit/cli/test_last_lines \
+	tests/unit/cli/test_library_index \
 	tests/unit/cli/test_node_drain \
 	tests/unit/cli/test_node_explain \
 	tests/unit/cli/test_policy_ends \
@@ -53,6 +54,7 @@ tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_LDADD = tests/support/libperimetertest.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_last_lines_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_library_index_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_hints_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)
