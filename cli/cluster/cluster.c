@@ -4,6 +4,7 @@
 #include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/session.h"
+#include "cli/common/wire.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
 #include "cli/perimeter/perimeter.h"
@@ -271,8 +272,7 @@ static enum exit_code cluster_members(struct cli *cli)
         struct value *object = answer_value(&member->base, member_rules);
 
         value_set(object, "answers",
-                  *member->contact ? value_bool(strcmp(member->contact, "answers") == 0)
-                                   : value_null());
+                  *member->contact ? value_bool(wire_member_answers(member)) : value_null());
         value_add(list, object);
     }
     return output_list(cli, list, columns);

@@ -215,24 +215,19 @@ static void on_open(struct client *client, void *argument, const struct connecti
     stream_open(session);
 }
 
-static bool is_reason(const Tccp__Failure *failure, const char *reason)
-{
-    return strcmp(failure->reason, reason) == 0;
-}
-
 /* True when the question goes on to another member, or to the same one later. */
 static bool goes_on(struct cli_session *session, const Tccp__Failure *failure)
 {
+    const enum wire_failure reason = wire_failure_of(failure->reason);
     const struct connection_peer *peer = connection_peer(client_connection(session->client));
 
-    if (!is_reason(failure, "not-leader") && !is_reason(failure, "no-quorum") &&
-        !is_reason(failure, "outcome-unknown")) {
+    if (reason == WIRE_FAILURE_OTHER) {
         return false;
     }
     session->saw_no_leader = true;
     /* A local socket leads to one member only. */
     if (peer->is_local ||
-        (session->kind == SESSION_ONCE && is_reason(failure, "outcome-unknown"))) {
+        (session->kind == SESSION_ONCE && reason == WIRE_FAILURE_OUTCOME_UNKNOWN)) {
         return false;
     }
     (void)client_redirect(session->client, failure->leader_address);
@@ -243,6 +238,7 @@ static void answer_failure(struct cli_session *session, const Tccp__Failure *fai
 {
     const struct refusal refusal = wire_refusal_of(failure, session->asked);
     const enum refusal_code code = refusal.code;
+    const enum wire_failure reason = wire_failure_of(failure->reason);
 
     (void)snprintf(session->detail, sizeof session->detail, "%s", failure->detail);
     if (goes_on(session, failure)) {
@@ -261,7 +257,7 @@ static void answer_failure(struct cli_session *session, const Tccp__Failure *fai
                                 (session->waiting && code == REFUSAL_NOT_READY)
                             ? exit_code_of(code)
                             : report_refusal(session->cli, session->what, &refusal));
-    } else if (is_reason(failure, "not-leader") || is_reason(failure, "no-quorum")) {
+    } else if (reason == WIRE_FAILURE_NOT_LEADER || reason == WIRE_FAILURE_NO_QUORUM) {
         finish(session,
                report(session->cli, EXIT_NOT_READY, "give --addr with the members' addresses",
                       "this member is not the leader%s%s", *failure->leader_address ? "; ask " : "",

@@ -82,6 +82,61 @@ enum wire_node_state wire_node_state_of(const char *name)
     return name_index(names, ARRAY_SIZE(names), name);
 }
 
+enum health_verdict wire_verdict_of(const char *name)
+{
+    enum health_verdict verdict = VERDICT_COUNT - 1;
+
+    while (verdict != VERDICT_NONE && strcmp(name, health_verdict_name(verdict)) != 0) {
+        verdict--;
+    }
+    return verdict;
+}
+
+enum health_response wire_health_response_of(const char *name)
+{
+    enum health_response response = HEALTH_RESPONSE_COUNT - 1;
+
+    while (response != HEALTH_IGNORE && strcmp(name, health_response_name(response)) != 0) {
+        response--;
+    }
+    return response;
+}
+
+enum health_property wire_property_of(const char *name)
+{
+    enum health_property property;
+
+    return health_property_by_name(name, &property) ? property : PROPERTY_COUNT;
+}
+
+enum certificate_role wire_user_role_of(const char *name)
+{
+    static const enum certificate_role roles[] = {ROLE_CUSTOMER, ROLE_OPERATOR, ROLE_AUDITOR};
+
+    for (size_t i = 0; i < ARRAY_SIZE(roles); i++) {
+        if (strcmp(name, certificate_role_name(roles[i])) == 0) {
+            return roles[i];
+        }
+    }
+    return ROLE_NONE;
+}
+
+bool wire_member_answers(const Tccp__MemberStatus *member)
+{
+    return strcmp(member->contact, "answers") == 0;
+}
+
+enum wire_failure wire_failure_of(const char *reason)
+{
+    static const char *const names[] = {
+        [WIRE_FAILURE_NOT_LEADER] = "not-leader",
+        [WIRE_FAILURE_NO_QUORUM] = "no-quorum",
+        [WIRE_FAILURE_OUTCOME_UNKNOWN] = "outcome-unknown",
+    };
+
+    return name_index(names, ARRAY_SIZE(names), reason);
+}
+
 enum wire_cause wire_cause_of(const struct refusal *refusal)
 {
     const char *detail = refusal->detail;
@@ -102,6 +157,19 @@ enum wire_cause wire_cause_of(const struct refusal *refusal)
         return WIRE_CAUSE_POLICY_UNKNOWN;
     }
     return WIRE_CAUSE_OTHER;
+}
+
+const char *wire_disk_refusal_words(const char *detail, const char *condition)
+{
+    /* A disk's name cannot contain a colon. */
+    const char *at = detail + strcspn(detail, ":");
+
+    at += strspn(at, ": ");
+    if (!view_begins_with(view_string(at), condition)) {
+        return detail;
+    }
+    at += strlen(condition);
+    return at + strspn(at, ": ");
 }
 
 bool wire_lacks_joint_snapshots(const Tccp__SnapshotStatus *snapshot)

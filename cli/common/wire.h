@@ -2,14 +2,16 @@
  * Converts the names and sentences in the coordinator's responses (proto/admin.proto) to enums, so
  * that the rest of tccpctl makes no decision by comparing text. Pure.
  *
- * Invariant: text that is not known here converts to the ..._OTHER value and is never an error,
- * because a newer member may send it. Each enum lists only the values that tccpctl acts on. To
- * show a state, print the original text.
+ * Invariant: text that is not known here converts to a value such as ..._OTHER or ..._NONE, and is
+ * never an error, because a newer member may send it. Each enum of this file lists only the values
+ * that tccpctl acts on. To show a state, print the original text.
  */
 #ifndef TCCP_CLI_WIRE_H
 #define TCCP_CLI_WIRE_H
 
 #include "lib/base/refusal.h"
+#include "lib/crypto/x509.h"
+#include "lib/health/verdict.h"
 
 #include "proto/admin.pb-c.h"
 
@@ -72,6 +74,28 @@ enum wire_node_state {
 };
 enum wire_node_state wire_node_state_of(const char *name);
 
+/* VmStatus.health and VmStatus.health_response. */
+enum health_verdict wire_verdict_of(const char *name);
+enum health_response wire_health_response_of(const char *name);
+
+/* The name of a health property. An unknown one is PROPERTY_COUNT. */
+enum health_property wire_property_of(const char *name);
+
+/* UserStatus.role: ROLE_CUSTOMER, ROLE_OPERATOR or ROLE_AUDITOR. */
+enum certificate_role wire_user_role_of(const char *name);
+
+/* Whether MemberStatus.contact says that the member answers the leader. */
+bool wire_member_answers(const Tccp__MemberStatus *member);
+
+/* The values of Failure.reason that are about the leadership, and are not names of refusals. */
+enum wire_failure {
+    WIRE_FAILURE_OTHER,
+    WIRE_FAILURE_NOT_LEADER,
+    WIRE_FAILURE_NO_QUORUM,
+    WIRE_FAILURE_OUTCOME_UNKNOWN,
+};
+enum wire_failure wire_failure_of(const char *reason);
+
 /*
  * A few causes have no code of their own. Released members and nodes tell them apart only by the
  * wording of a detail, so that wording is part of the protocol.
@@ -84,6 +108,12 @@ enum wire_cause {
     WIRE_CAUSE_POLICY_UNKNOWN,      /* the member does not know a field of the VM's policy */
 };
 enum wire_cause wire_cause_of(const struct refusal *refusal);
+
+/*
+ * The node's own words in a VM's detail of the form "its disk NAME: CONDITION: WORDS". Returns the
+ * whole detail if it has another form.
+ */
+const char *wire_disk_refusal_words(const char *detail, const char *condition);
 
 /* Whether a snapshot failed because its node is too old to snapshot several disks at once. */
 bool wire_lacks_joint_snapshots(const Tccp__SnapshotStatus *snapshot);

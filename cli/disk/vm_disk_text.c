@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 PRINTF_LIKE(1, 2) static struct disk_text text_make(const char *format, ...)
 {
@@ -33,22 +32,10 @@ static bool state_is(const struct listed_disk *disk, enum wire_vm_state state)
 
 /* --- a disk that was refused --- */
 
-/* What follows the refusal's name in the VM's detail; all of it where that is not there. */
-static const char *words_of_node(const struct listed_disk *disk)
-{
-    const char *detail = disk->vm ? disk->vm->detail : "", *at = strstr(detail, disk->condition);
-
-    if (!at) {
-        return detail;
-    }
-    at += strlen(disk->condition);
-    return at + strspn(at, ": ");
-}
-
 bool disk_refusal(const struct listed_disk *disk, struct refusal *ret_refusal)
 {
     const enum refusal_code code = refusal_of_name(disk->condition);
-    const char *words = words_of_node(disk);
+    const char *words = wire_disk_refusal_words(disk->vm ? disk->vm->detail : "", disk->condition);
 
     if (code != REFUSAL_DISK_OLDER && code != REFUSAL_DISK_NEWER && code != REFUSAL_DISK_CHANGED &&
         code != REFUSAL_DISK_MISSING) {

@@ -1,6 +1,7 @@
 #include "cli/health/health_show.h"
 
 #include "cli/common/output.h"
+#include "cli/common/wire.h"
 #include "cli/health/health_text.h"
 
 #include "lib/base/protobuf.h"
@@ -139,7 +140,7 @@ static struct value *property_value(const char *property, const struct health_re
                                     const Tccp__PropertyStatus *status)
 {
     const bool has_report = report->verdict != VERDICT_NONE;
-    const bool has_cpu = strcmp(property, health_property_name(PROPERTY_CPU)) == 0 && has_report &&
+    const bool has_cpu = wire_property_of(property) == PROPERTY_CPU && has_report &&
                          report->verdict != VERDICT_UNKNOWN;
     const uint32_t period_s = status ? status->period_s : report->period_s;
     struct value *object = value_object();

@@ -52,8 +52,7 @@ struct health_text health_remark(const Tccp__VmStatus *vm)
                        "%s by its policy, for its %s: see `tccpctl vm health`%s",
                        vm->health_response, vm->health_property,
                        vm_is_suspended(vm) ? ", then `tccpctl vm resume`" : "");
-    } else if (strcmp(vm->health, health_verdict_name(VERDICT_UNHEALTHY)) == 0 &&
-               !vm->health_stale) {
+    } else if (wire_verdict_of(vm->health) == VERDICT_UNHEALTHY && !vm->health_stale) {
         (void)snprintf(remark.text, sizeof remark.text,
                        "its %s is unhealthy: see `tccpctl vm health`", vm->health_property);
     }

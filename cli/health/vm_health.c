@@ -110,7 +110,7 @@ static enum exit_code subscribe(const struct cli *cli, struct cli_session *sessi
 static void add_what_goes_along(struct question *question)
 {
     for (unsigned i = 0; i < question->property_count; i++) {
-        if (strcmp(question->properties[i], health_property_name(PROPERTY_RUNTIME)) == 0) {
+        if (wire_property_of(question->properties[i]) == PROPERTY_RUNTIME) {
             property_add(question, PROPERTY_STARTUP);
         }
     }
@@ -318,7 +318,7 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
     const struct cli *cli = argument;
 
     *ret_is_over = vm_is_in(vm, WIRE_VM_RUNNING) || vm_is_in(vm, WIRE_VM_MIGRATING);
-    return strcmp(vm->health_response, health_response_name(HEALTH_SUSPEND)) == 0
+    return wire_health_response_of(vm->health_response) == HEALTH_SUSPEND
                ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, argument_at(cli, 0)).text,
                         "%s was resumed, and then suspended again for its %s", vm->name,
                         vm->health_property)

@@ -24,7 +24,7 @@ void node_evidence_free(struct node_evidence *evidence)
 
 bool node_evidence_is_accepted(const struct node_evidence *evidence)
 {
-    return strcmp(evidence->reason, refusal_name(REFUSAL_NONE)) == 0;
+    return refusal_of_name(evidence->reason) == REFUSAL_NONE;
 }
 
 struct token {

@@ -102,7 +102,7 @@ static enum exit_code texts_compare(struct comparison *comparison)
 
 /* --- the hosts --- */
 
-enum verdict { VERDICT_ACCEPTED, VERDICT_REFUSED, VERDICT_UNKNOWN };
+enum verdict { EVIDENCE_ACCEPTED, EVIDENCE_REFUSED, EVIDENCE_UNKNOWN };
 static const char *const verdict_names[] = {"accepted", "refused", "unknown"};
 
 static enum verdict judge(const struct evidence_folder *evidence, const struct reference_set *set,
@@ -113,20 +113,20 @@ static enum verdict judge(const struct evidence_folder *evidence, const struct r
     *refusal = (struct refusal){.code = REFUSAL_NONE};
     status = evidence_folder_appraise(evidence, set, NULL, NULL, refusal);
     if (status == STATUS_OK || status == STATUS_REFUSED) {
-        return status == STATUS_OK ? VERDICT_ACCEPTED : VERDICT_REFUSED;
+        return status == STATUS_OK ? EVIDENCE_ACCEPTED : EVIDENCE_REFUSED;
     }
     if (status != STATUS_NOT_FOUND) {
         (void)snprintf(refusal->detail, sizeof refusal->detail, "%s", status_text(status));
     }
-    return VERDICT_UNKNOWN;
+    return EVIDENCE_UNKNOWN;
 }
 
 static const char *change_of(enum verdict old, enum verdict new)
 {
-    if (old == VERDICT_UNKNOWN || new == VERDICT_UNKNOWN) {
+    if (old == EVIDENCE_UNKNOWN || new == EVIDENCE_UNKNOWN) {
         return "unknown";
     }
-    return old == new ? "unchanged" : new == VERDICT_ACCEPTED ? "newly-accepted" : "newly-refused";
+    return old == new ? "unchanged" : new == EVIDENCE_ACCEPTED ? "newly-accepted" : "newly-refused";
 }
 
 static void set_text(struct value *object, const char *key, const char *text)
@@ -139,7 +139,7 @@ static void host_add(struct comparison *comparison, const char *name,
                      const struct evidence_folder *evidence)
 {
     struct value *object = value_object();
-    enum verdict verdicts[2] = {VERDICT_UNKNOWN, VERDICT_UNKNOWN};
+    enum verdict verdicts[2] = {EVIDENCE_UNKNOWN, EVIDENCE_UNKNOWN};
     struct refusal refusals[2] = {{.detail = "it sent no evidence"},
                                   {.detail = "it sent no evidence"}};
     const struct refusal *said;
@@ -148,7 +148,7 @@ static void host_add(struct comparison *comparison, const char *name,
         verdicts[i] = judge(evidence, comparison->sets[i], &refusals[i]);
     }
     /* What NEW says counts; where it accepts, what OLD had against it, or could not see. */
-    said = &refusals[verdicts[1] == VERDICT_ACCEPTED ? 0 : 1];
+    said = &refusals[verdicts[1] == EVIDENCE_ACCEPTED ? 0 : 1];
     value_set_string(object, "evidence", name);
     value_set_string(object, "change", change_of(verdicts[0], verdicts[1]));
     value_set_string(object, "old", verdict_names[verdicts[0]]);

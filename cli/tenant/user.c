@@ -6,6 +6,7 @@
 #include "cli/common/passphrase.h"
 #include "cli/common/session.h"
 #include "cli/common/settings.h"
+#include "cli/common/wire.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/tenant/user_remove.h"
 
@@ -75,13 +76,6 @@ enum exit_code user_enroll(struct cli *cli)
 
 /* --- user add, list, remove --- */
 
-static bool role_exists(const char *name)
-{
-    return strcmp(name, certificate_role_name(ROLE_CUSTOMER)) == 0 ||
-           strcmp(name, certificate_role_name(ROLE_OPERATOR)) == 0 ||
-           strcmp(name, certificate_role_name(ROLE_AUDITOR)) == 0;
-}
-
 static enum exit_code user_add(struct cli *cli)
 {
     Tccp__UserAdd add;
@@ -91,7 +85,7 @@ static enum exit_code user_add(struct cli *cli)
     if (!role || !path) {
         return report_usage(cli, "--role and --public-key are needed");
     }
-    if (!role_exists(role)) {
+    if (wire_user_role_of(role) == ROLE_NONE) {
         return report_usage(cli, "--role takes customer, operator or auditor, not %s", role);
     }
     CLI_TRY(public_key_load(cli, path, &key));

@@ -32,7 +32,7 @@ static const char *customer_name(const Tccp__UsersReply *users, ProtobufCBinaryD
 {
     for (size_t i = 0; i < users->n_users; i++) {
         if (is_same(users->users[i]->key_id, key_id) &&
-            strcmp(users->users[i]->role, "customer") == 0) {
+            wire_user_role_of(users->users[i]->role) == ROLE_CUSTOMER) {
             return users->users[i]->name;
         }
     }

@@ -42,8 +42,8 @@ PRINTF_LIKE(1, 2) static struct vm_hint hint_make(const char *format, ...)
 
 bool vm_is_suspended(const Tccp__VmStatus *vm)
 {
-    return strcmp(vm->health_response, health_response_name(HEALTH_SUSPEND)) == 0 &&
-           !vm_has_ended(vm) && !vm->stop_pending;
+    return wire_health_response_of(vm->health_response) == HEALTH_SUSPEND && !vm_has_ended(vm) &&
+           !vm->stop_pending;
 }
 
 /* Its files were refused, or no node reaches them. */

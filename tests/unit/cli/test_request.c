@@ -47,6 +47,25 @@ TEST(a_name_from_a_newer_member_is_none_of_the_known_ones)
     assert_int_equal(wire_disk_condition_of("node-gone"), WIRE_DISK_NODE_GONE);
     assert_int_equal(wire_disk_condition_of("disk-older"), WIRE_DISK_REFUSED);
     assert_int_equal(wire_disk_condition_of("shrinking"), WIRE_DISK_OTHER);
+    assert_int_equal(wire_verdict_of("unhealthy"), VERDICT_UNHEALTHY);
+    assert_int_equal(wire_verdict_of("doubtful"), VERDICT_NONE);
+    assert_int_equal(wire_health_response_of("suspend"), HEALTH_SUSPEND);
+    assert_int_equal(wire_health_response_of("isolate"), HEALTH_IGNORE);
+    assert_int_equal(wire_user_role_of("auditor"), ROLE_AUDITOR);
+    assert_int_equal(wire_user_role_of("member"), ROLE_NONE);
+    assert_int_equal(wire_failure_of("not-leader"), WIRE_FAILURE_NOT_LEADER);
+    assert_int_equal(wire_failure_of("quota"), WIRE_FAILURE_OTHER);
+}
+
+TEST(the_words_of_a_node_are_found_even_if_the_disk_is_named_like_a_refusal)
+{
+    assert_string_equal(wire_disk_refusal_words("its disk: disk-older: at 4", "disk-older"),
+                        "at 4");
+    assert_string_equal(
+        wire_disk_refusal_words("its disk disk-older: disk-older: at 4", "disk-older"), "at 4");
+    assert_string_equal(wire_disk_refusal_words("its disk: disk-older", "disk-older"), "");
+    assert_string_equal(wire_disk_refusal_words("lost: no lease", "disk-older"), "lost: no lease");
+    assert_string_equal(wire_disk_refusal_words("", "disk-older"), "");
 }
 
 static enum refusal_code code_of(enum refusal_code sent, const char *detail,
