@@ -97,9 +97,10 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
                                    const struct owned_vm *vm, struct backup_sources *sources)
 {
     const Tccp__VmStatus *listed = vm->status;
-    const enum status status = listed->n_second_disks <= SECOND_DISK_COUNT_MAX
-                                   ? first_open(vm, source_add(sources, listed_disk_first(listed)))
-                                   : STATUS_MALFORMED;
+    const enum status status =
+        listed->n_second_disks <= SECOND_DISK_COUNT_MAX
+            ? first_open(vm, source_add(sources, listed_disk_at(listed, LISTED_BOOT_DISK)))
+            : STATUS_MALFORMED;
     struct listed_disk disk;
     const char *name, *snapshot = option_value(cli, "snapshot");
 
@@ -110,8 +111,8 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
     for (size_t i = 0; (name = option_value_at(cli, "leave-out", i)); i++) {
         CLI_TRY(vm_disk_named(cli, listed, name, &disk));
     }
-    for (size_t i = 0; i < listed->n_second_disks; i++) {
-        disk = listed_disk_second(listed, listed->second_disks[i]);
+    for (size_t i = LISTED_BOOT_DISK + 1; i < listed_disk_count(listed); i++) {
+        disk = listed_disk_at(listed, i);
         if (disk_is_left_out(cli, disk.name)) {
             continue;
         }

@@ -67,29 +67,20 @@ static enum exit_code snapshots_drop(struct cli_session *session,
     return EXIT_DONE;
 }
 
-/* A first disk alone is asked for as members of all releases know it. */
-static enum exit_code snapshots_create(struct cli_session *session, struct export_copies *copies)
+static enum exit_code own_snapshots_create(const struct cli *cli, struct cli_session *session,
+                                           struct export_copies *copies)
 {
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
-    Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
-    ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
+    struct snapshot_set set = {.count = copies->count};
     uint8_t entropy[NAME_ENTROPY_SIZE];
     enum exit_code exit_code;
 
     entropy_fill(entropy, sizeof entropy);
     (void)snprintf(copies->snapshot, sizeof copies->snapshot, EXPORT_SNAPSHOT_PREFIX "%s",
                    hex_short(VIEW_OF_ARRAY(entropy)).text);
-    one.vm = all.vm = copies->at[0].disk->vm->vm;
-    one.name = all.name = copies->snapshot;
-    all.second_disks = ids;
-    for (unsigned i = 1; i < copies->count; i++) {
-        ids[all.n_second_disks++] = copies->at[i].disk->status->id;
+    for (unsigned i = 0; i < copies->count; i++) {
+        set.disks[i] = *copies->at[i].disk;
     }
-    exit_code = session_ask(session, SESSION_CHANGE, what,
-                            copies->count == 1 ? ADMIN_REQUEST(vm_snapshot_create, &one)
-                                               : ADMIN_REQUEST(vm_snapshots_create, &all),
-                            &response);
+    exit_code = snapshots_create(cli, session, what, &set, copies->snapshot);
     copies->owns_snapshots = session_refusal(session) == REFUSAL_NONE;
     return exit_code;
 }
@@ -128,10 +119,10 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
         seconds_give_up(cli, copies, copies->why_first_alone);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = snapshots_create(session, copies);
+        exit_code = own_snapshots_create(cli, session, copies);
         if (copies->count > 1 && may_be_for_seconds(session_refusal(session))) {
             seconds_give_up(cli, copies, session_refusal_said(session)->detail);
-            exit_code = snapshots_create(session, copies);
+            exit_code = own_snapshots_create(cli, session, copies);
         }
     }
     session_keep_refusals(session, false);

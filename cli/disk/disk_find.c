@@ -59,7 +59,7 @@ enum exit_code vm_disk_choose(const struct cli *cli, const char *what, const Tcc
 {
     const char *name = option_value(cli, "disk");
 
-    *ret_disk = listed_disk_first(vm);
+    *ret_disk = listed_disk_at(vm, LISTED_BOOT_DISK);
     return name ? vm_disk_named(cli, vm, name, ret_disk) : vm_lasting_check(cli, what, vm);
 }
 

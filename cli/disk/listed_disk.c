@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-struct listed_disk listed_disk_second(const Tccp__VmStatus *vm, const Tccp__LastingDisk *status)
+static struct listed_disk disk_of(const Tccp__VmStatus *vm, const Tccp__LastingDisk *status)
 {
     return (struct listed_disk){
         .vm = vm,
@@ -19,11 +19,12 @@ struct listed_disk listed_disk_second(const Tccp__VmStatus *vm, const Tccp__Last
     };
 }
 
-struct listed_disk listed_disk_first(const Tccp__VmStatus *vm)
+static struct listed_disk boot_disk_of(const Tccp__VmStatus *vm)
 {
     static const Tccp__LastingDisk none = TCCP__LASTING_DISK__INIT;
-    struct listed_disk disk = listed_disk_second(vm, vm->disk ? vm->disk : &none);
+    struct listed_disk disk = disk_of(vm, vm->disk ? vm->disk : &none);
 
+    disk.name = "";
     /* Members before command level 5 say these only of the VM. */
     disk.size = vm->disk_size;
     if (*vm->disk_name == '\0') {
@@ -37,15 +38,29 @@ struct listed_disk listed_disk_first(const Tccp__VmStatus *vm)
     return disk;
 }
 
+size_t listed_disk_count(const Tccp__VmStatus *vm)
+{
+    return 1 + vm->n_second_disks;
+}
+
+struct listed_disk listed_disk_at(const Tccp__VmStatus *vm, size_t index)
+{
+    ASSERT(index < listed_disk_count(vm));
+    return index == LISTED_BOOT_DISK ? boot_disk_of(vm) : disk_of(vm, vm->second_disks[index - 1]);
+}
+
+struct listed_disk listed_disk_alone(const Tccp__LastingDisk *status)
+{
+    return disk_of(NULL, status);
+}
+
 bool listed_disk_named(const Tccp__VmStatus *vm, const char *name, struct listed_disk *ret_disk)
 {
-    if (*name == '\0') {
-        *ret_disk = listed_disk_first(vm);
-        return true;
-    }
-    for (size_t i = 0; i < vm->n_second_disks; i++) {
-        if (strcmp(vm->second_disks[i]->name, name) == 0) {
-            *ret_disk = listed_disk_second(vm, vm->second_disks[i]);
+    for (size_t i = 0; i < listed_disk_count(vm); i++) {
+        const struct listed_disk disk = listed_disk_at(vm, i);
+
+        if (strcmp(disk.name, name) == 0) {
+            *ret_disk = disk;
             return true;
         }
     }
@@ -61,7 +76,7 @@ bool listed_disk_again(const struct listed_disk *disk, const Tccp__VmStatus *vm,
 
 struct listed_disk listed_disk_remarked(const Tccp__VmStatus *vm)
 {
-    struct listed_disk disk = listed_disk_first(vm);
+    struct listed_disk disk = boot_disk_of(vm);
 
     (void)listed_disk_named(vm, vm->disk_name, &disk);
     disk.condition = vm->disk_condition;

@@ -1,4 +1,6 @@
-/* One disk, first or second, out of what the coordinator lists. It points into that answer. Pure.
+/*
+ * A boot disk or a data disk as the coordinator lists it. The response describes the two kinds in
+ * different fields, and this file gives both one form. It points into the response. Pure.
  */
 #ifndef TCCP_CLI_LISTED_DISK_H
 #define TCCP_CLI_LISTED_DISK_H
@@ -11,15 +13,18 @@
 struct listed_disk {
     const Tccp__VmStatus *vm;        /* NULL: it was listed without its VM */
     const Tccp__LastingDisk *status; /* never NULL; empty where the answer has none */
-    const char *name;                /* "": it is the first */
+    const char *name;                /* "": it is the boot disk */
     const char *condition, *problem;
     uint64_t size, copied_size, copy_size; /* bytes */
 };
 
-struct listed_disk listed_disk_first(const Tccp__VmStatus *vm);
-/* vm may be NULL. */
-struct listed_disk listed_disk_second(const Tccp__VmStatus *vm, const Tccp__LastingDisk *status);
-/* name: "" for the first. False: the VM has no such disk. */
+/* A VM's disks are numbered from 0, which is its boot disk. */
+enum { LISTED_BOOT_DISK = 0 };
+size_t listed_disk_count(const Tccp__VmStatus *vm);
+struct listed_disk listed_disk_at(const Tccp__VmStatus *vm, size_t index);
+/* A data disk that was listed without its VM. */
+struct listed_disk listed_disk_alone(const Tccp__LastingDisk *status);
+/* name: "" for the boot disk. False: the VM has no such disk. */
 bool listed_disk_named(const Tccp__VmStatus *vm, const char *name, struct listed_disk *ret_disk);
 /* The same disk in a later answer. False: the VM has it no more. */
 bool listed_disk_again(const struct listed_disk *disk, const Tccp__VmStatus *vm,
@@ -38,7 +43,7 @@ struct disk_phrase listed_disk_holder(const struct listed_disk *disk);
 /* For a command that is to follow: "", " --disk data". */
 struct disk_phrase listed_disk_option(const struct listed_disk *disk);
 
-/* "data, logs"; "" where the VM has no second disk. */
+/* "data, logs"; "" where the VM has no data disk. */
 struct name_list second_disk_names_of(const Tccp__VmStatus *vm);
 /* The same as a list, which is the caller's. */
 struct value *second_disks_value(const Tccp__VmStatus *vm);

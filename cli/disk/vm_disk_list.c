@@ -104,9 +104,8 @@ static enum exit_code list_of_vm(const struct cli *cli)
     if (!vm->disk_lasts) {
         note(cli, "%s has no persistent disk: each start begins from its image", vm->name);
     }
-    for (size_t i = 0; i <= vm->n_second_disks; i++) {
-        const struct listed_disk disk =
-            i == 0 ? listed_disk_first(vm) : listed_disk_second(vm, vm->second_disks[i - 1]);
+    for (size_t i = 0; i < listed_disk_count(vm); i++) {
+        const struct listed_disk disk = listed_disk_at(vm, i);
 
         value_add(list, disk_value(&disk));
     }
@@ -132,7 +131,7 @@ static enum exit_code list_of_all(const struct cli *cli)
     CLI_TRY(disks_ask(cli, session, "", &response));
     CLI_TRY(name_scope_read(cli, session, &scope));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
-        const struct listed_disk disk = listed_disk_second(NULL, response->disks->disks[i]);
+        const struct listed_disk disk = listed_disk_alone(response->disks->disks[i]);
 
         if ((!disk.status->removed || option_is_set(cli, "all")) &&
             name_scope_lists(&scope, disk_listed_owner(disk.status))) {

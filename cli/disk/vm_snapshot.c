@@ -4,6 +4,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/vm_disk_text.h"
+#include "cli/vm/vm_hints.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -59,8 +60,8 @@ static enum exit_code disks_choose(const struct cli *cli, const char *what,
         return report_usage(cli, "--disk and --all-disks exclude each other");
     }
     ret_set->count = 1;
-    for (size_t i = 0; is_all && i < vm->n_second_disks && i < SECOND_DISK_COUNT_MAX; i++) {
-        ret_set->disks[ret_set->count++] = listed_disk_second(vm, vm->second_disks[i]);
+    for (size_t i = 1; is_all && i < listed_disk_count(vm) && i < ARRAY_SIZE(ret_set->disks); i++) {
+        ret_set->disks[ret_set->count++] = listed_disk_at(vm, i);
     }
     return vm_disk_choose(cli, what, vm, &ret_set->disks[0]);
 }
@@ -140,7 +141,7 @@ static enum exit_code vm_snapshot_list(struct cli *cli)
     struct listed_disk disk;
 
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
-    disk = listed_disk_first(vm);
+    disk = listed_disk_at(vm, LISTED_BOOT_DISK);
     if (option_is_set(cli, "disk")) {
         CLI_TRY(vm_disk_named(cli, vm, option_value(cli, "disk"), &disk));
     } else if (!vm->disk_lasts) {
@@ -248,25 +249,26 @@ static enum exit_code takings_await(struct cli *cli, struct cli_session *session
     return output_object(cli, result, columns);
 }
 
-static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *session,
-                                    const char *what, const struct snapshot_set *set,
-                                    struct vm_subject *ret_subject)
+enum exit_code snapshots_create(const struct cli *cli, struct cli_session *session,
+                                const char *what, const struct snapshot_set *set, const char *name)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
     Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
     ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
 
-    one.name = all.name = protobuf_string(argument_at(cli, 1));
+    one.vm = all.vm = set->disks[0].vm->vm;
+    one.name = all.name = protobuf_string(name);
     one.disk = set->disks[0].status->id;
     all.second_disks = ids;
     for (size_t i = 1; i < set->count; i++) {
         ids[all.n_second_disks++] = set->disks[i].status->id;
     }
-    return vm_change_listed(cli, session, what, set->disks[0].vm,
-                            set->count == 1 ? ADMIN_REQUEST(vm_snapshot_create, &one)
-                                            : ADMIN_REQUEST(vm_snapshots_create, &all),
-                            set->count == 1 ? &one.vm : &all.vm, ret_subject, &response);
+    /* A single disk is requested in the form that members of all releases know. */
+    return vm_ask(cli, session, SESSION_CHANGE, what, set->disks[0].vm,
+                  set->count == 1 ? ADMIN_REQUEST(vm_snapshot_create, &one)
+                                  : ADMIN_REQUEST(vm_snapshots_create, &all),
+                  &response);
 }
 
 static enum exit_code vm_snapshot_create(struct cli *cli)
@@ -282,7 +284,8 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
     CLI_TRY(disks_choose(cli, what, vm, &set));
-    CLI_TRY(snapshots_ask(cli, session, what, &set, &subject));
+    CLI_TRY(vm_subject_of(cli, what, vm, &subject));
+    CLI_TRY(snapshots_create(cli, session, what, &set, argument_at(cli, 1)));
     if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
         note(cli,
              "the snapshot covers the boot disk only; use --all-disks for all disks, or --disk for "

@@ -27,6 +27,11 @@ struct snapshot_set {
     const Tccp__SnapshotStatus *snapshots[1 + SECOND_DISK_COUNT_MAX];
 };
 
+/* Requests a snapshot of each disk of the set, all at the same instant, and does not wait for them.
+ * If there are several disks, the first is the boot disk. */
+enum exit_code snapshots_create(const struct cli *cli, struct cli_session *session,
+                                const char *what, const struct snapshot_set *set, const char *name);
+
 /* What the two arguments and --disk or --all-disks name, as vm_look_up_once() finds it. A disk that
  * lacks the snapshot is left out, or with `needs_all` reported. *ret_set points into *ret_response.
  */

@@ -353,7 +353,7 @@ static enum exit_code delete_confirm(const struct cli *cli)
                        ", and its disk of %s is erased with all that it ever wrote%s%s",
                        size_show(vm->disk_size).text,
                        vm->disk && vm->disk->n_snapshots ? ", and with its snapshots: " : "",
-                       snapshot_names_of(listed_disk_first(vm).status).text);
+                       snapshot_names_of(listed_disk_at(vm, LISTED_BOOT_DISK).status).text);
     }
     if (vm && vm->n_second_disks) {
         note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
