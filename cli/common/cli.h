@@ -89,6 +89,9 @@ const char *option_value(const struct cli *cli, const char *name);
 const char *option_value_at(const struct cli *cli, const char *name, size_t index);
 bool option_is_set(const struct cli *cli, const char *name);
 
+/* Writes a space and then `word`, in quotes if a shell needs them. It is for suggested commands. */
+void shell_word_write(struct writer *writer, const char *word);
+
 /* These report what is wrong as an error of usage. `what`: "--name", "the note". */
 enum exit_code typed_check(const struct cli *cli, const char *what, enum typed_kind kind,
                            const char *text);

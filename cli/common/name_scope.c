@@ -115,6 +115,21 @@ struct owner_text listed_owner_text(struct listed_owner owner)
     return shown;
 }
 
+struct scoped_name scoped_name_of(const struct cli *cli, const char *name)
+{
+    const char *owner = option_value(cli, "owner");
+    OWN(writer) struct writer option = writer_new(SIZE_MAX);
+    struct scoped_name scoped;
+
+    if (owner) {
+        writer_format(&option, " --owner");
+        shell_word_write(&option, owner);
+    }
+    (void)snprintf(scoped.text, sizeof scoped.text, "%s%.*s", name, (int)option.size,
+                   option.size ? (const char *)option.data : "");
+    return scoped;
+}
+
 void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
                      struct listed_owner owner, struct value *row)
 {

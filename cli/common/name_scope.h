@@ -50,6 +50,15 @@ struct owner_text {
 };
 struct owner_text listed_owner_text(struct listed_owner owner);
 
+/*
+ * How a suggested command has to name a VM or a data disk: "web", or "web --owner carol" if this
+ * command was given --owner. Without that option, the name would mean something else. Pure.
+ */
+struct scoped_name {
+    char text[384];
+};
+struct scoped_name scoped_name_of(const struct cli *cli, const char *name);
+
 /* In a customer's table, adds the first owner to the "name" of a row that is somebody else's. */
 void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
                      struct listed_owner owner, struct value *row);

@@ -2,6 +2,8 @@
 
 #include "cli/common/size_text.h"
 
+#include "lib/base/text.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -108,4 +110,24 @@ enum exit_code command_line_check(const struct cli *cli)
         }
     }
     return EXIT_DONE;
+}
+
+void shell_word_write(struct writer *writer, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:,=@+";
+
+    if (*word && word[strspn(word, plain)] == '\0') {
+        writer_format(writer, " %s", word);
+        return;
+    }
+    writer_format(writer, " '");
+    for (const char *at = word; *at; at++) {
+        if (*at == '\'') {
+            writer_format(writer, "'\\''");
+        } else {
+            writer_format(writer, "%c", *at);
+        }
+    }
+    writer_format(writer, "'");
 }

@@ -172,7 +172,7 @@ static enum exit_code watch_run(struct watch *watch)
     }
     if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, WIRE_VM_PAUSED)) {
         note(watch->cli, "%s is paused and does not respond; %s", watch->vm.name,
-             vm_hint_to_run(watch->vm.status, argument_at(watch->cli, 0)).text);
+             vm_hint_to_run(watch->vm.status, vm_argument(watch->cli).text).text);
     }
     if (exit_code == EXIT_DONE) {
         watch->screen = screen_of(watch->cli, watch->vm.name);

@@ -78,7 +78,7 @@ static enum exit_code report_nothing_found(const struct cli *cli, const char *wh
                                            const struct listed_disk *disk)
 {
     const struct listed_disk other = listed_disk_remarked(disk->vm);
-    char hint[3 * sizeof(struct disk_phrase)];
+    char hint[3 * sizeof(struct disk_phrase) + sizeof(struct scoped_name)];
     struct refusal refusal;
 
     if (disk_refusal(disk, &refusal)) {
@@ -92,7 +92,8 @@ static enum exit_code report_nothing_found(const struct cli *cli, const char *wh
             vm_has_ended(disk->vm) ? "`tccpctl vm start` makes the node check the files" : "");
     }
     (void)snprintf(hint, sizeof hint, "%s was refused: `tccpctl vm disk accept %s%s`",
-                   listed_disk_title(&other).text, disk->vm->name, listed_disk_option(&other).text);
+                   listed_disk_title(&other).text, vm_argument(cli).text,
+                   listed_disk_option(&other).text);
     return report_refusal_with(cli, what, &refusal, hint);
 }
 
@@ -142,7 +143,7 @@ static enum exit_code vm_disk_accept(struct cli *cli)
     accept.disk = disk.status->id;
     accept.found = disk.status->found;
     CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_disk_accept, &accept), &response));
-    note(cli, "accepted: `tccpctl vm start %s` continues from this state", argument_at(cli, 0));
+    note(cli, "accepted: `tccpctl vm start %s` continues from this state", vm_argument(cli).text);
     return done_show(cli, response->done);
 }
 

@@ -221,7 +221,7 @@ enum exit_code vm_disk_detach(struct cli *cli)
     note(cli,
          "%s keeps its contents, and counts against the quota until it is removed: `tccpctl vm "
          "disk attach VM %s` attaches it to a VM",
-         disk.name, disk.name);
+         disk.name, scoped_name_of(cli, disk.name).text);
     return done_show(cli, response->done);
 }
 
@@ -240,7 +240,7 @@ static enum exit_code look_up_once(const struct cli *cli, Tccp__AdminResponse **
 static enum exit_code remove_confirm(const struct cli *cli, const char *what,
                                      const Tccp__LastingDisk *disk)
 {
-    char text[sizeof(struct name_list) + 256];
+    char text[sizeof(struct name_list) + sizeof(struct scoped_name) + 256];
     struct refusal refusal;
 
     if (disk->vm.len > 0) {
@@ -249,7 +249,7 @@ static enum exit_code remove_confirm(const struct cli *cli, const char *what,
         (void)snprintf(text, sizeof text,
                        "only its owners can detach it: they stop that VM, then run `tccpctl vm "
                        "disk detach %s %s`",
-                       disk->vm_name, disk->name);
+                       disk->vm_name, scoped_name_of(cli, disk->name).text);
         return report_refusal_with(cli, what, &refusal, text);
     }
     (void)snprintf(text, sizeof text,

@@ -200,13 +200,13 @@ static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
                                    const struct vm_subject *subject, struct taking *taking)
 {
     char until[NAME_LENGTH_MAX + 32],
-        hint[HEX_SIZE(SHA256_SIZE) + sizeof(struct disk_phrase) + 128];
+        hint[sizeof(struct scoped_name) + sizeof(struct disk_phrase) + 128];
 
     (void)snprintf(until, sizeof until, "has the snapshot %s", taking->name);
     (void)snprintf(
         hint, sizeof hint,
         "the node is still taking the snapshot: `tccpctl vm snapshot list %s%s` shows its progress",
-        argument_at(cli, 0), listed_disk_option(taking->disk).text);
+        vm_argument(cli).text, listed_disk_option(taking->disk).text);
     vm_wait_patiently(cli, session);
     return vm_wait(cli, session,
                    &(struct vm_wait){
@@ -348,7 +348,7 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
     note(cli,
          "`tccpctl vm start %s` continues from the disk as it was, unless a start has already "
          "replaced its files",
-         argument_at(cli, 0));
+         vm_argument(cli).text);
     return done_show(cli, response->done);
 }
 

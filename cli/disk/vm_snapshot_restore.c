@@ -90,7 +90,7 @@ static enum exit_code restore_confirm(const struct restore *restore)
          time_show(restore->snapshot->created_at_s).text);
     if (!telling.assume_yes) {
         note(&telling, "To keep it, first run `tccpctl vm snapshot create %s NAME%s`.",
-             argument_at(&telling, 0),
+             vm_argument(&telling).text,
              restore->set.count > 1 ? " --all-disks" : listed_disk_option(&restore->disk).text);
     }
     if (restore->set.count > 1) {
@@ -158,7 +158,7 @@ static enum exit_code start_again(struct restore *restore, struct cli_session *s
                          ADMIN_REQUEST(vm_start, &start), &start.vm, &restore->subject, &response);
     if (exit_code != EXIT_DONE) {
         note(restore->cli, "%s is stopped, and will be restored to %s by `tccpctl vm start %s`",
-             restore->disk.vm->name, restore->snapshot->name, argument_at(restore->cli, 0));
+             restore->disk.vm->name, restore->snapshot->name, vm_argument(restore->cli).text);
         return exit_code;
     }
     return vm_wait_for_start(
@@ -183,7 +183,7 @@ static enum exit_code restore_run(struct restore *restore)
     exit_code = restore_ask(restore, session, &response);
     if (exit_code != EXIT_DONE && restore->stops) {
         note(cli, "%s was stopped: `tccpctl vm start %s` starts it", restore->disk.vm->name,
-             argument_at(cli, 0));
+             vm_argument(cli).text);
     }
     if (exit_code == EXIT_DONE && restore->starts) {
         exit_code = start_again(restore, session);

@@ -96,7 +96,7 @@ static enum exit_code subscribe(const struct cli *cli, struct cli_session *sessi
                    owned->status, ADMIN_REQUEST(vm_health_watch, &watch), ret_response));
     if (question->period_s > 0) {
         note(cli, "%s is checked every %s while it runs: `tccpctl vm health %s` shows the verdicts",
-             owned->name, duration_show(question->period_s).text, argument_at(cli, 0));
+             owned->name, duration_show(question->period_s).text, vm_argument(cli).text);
     } else {
         note(cli,
              "the periodic checks have ended; the properties that the policy of %s responds to are "
@@ -159,8 +159,9 @@ static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
 
     if (path && reports->file.count == 0) {
         return report(cli, EXIT_NOT_FOUND,
-                      vm_is_in(vm, WIRE_VM_RUNNING) ? "`tccpctl vm attest --wait` creates reports"
-                                                    : vm_hint_to_run(vm, argument_at(cli, 0)).text,
+                      vm_is_in(vm, WIRE_VM_RUNNING)
+                          ? "`tccpctl vm attest --wait` creates reports"
+                          : vm_hint_to_run(vm, vm_argument(cli).text).text,
                       "cannot write %s: there are no reports yet", path);
     }
     return path ? health_reports_store(cli, path, reports) : EXIT_DONE;
@@ -242,7 +243,7 @@ static enum exit_code vm_attest(struct cli *cli)
         value_set_string(object, "name", owned.name);
         value_set_hex(object, "vm", digest_view(&owned.id));
         note(cli, "%s is being checked: `tccpctl vm health %s` shows the verdicts", owned.name,
-             argument_at(cli, 0));
+             vm_argument(cli).text);
         return output_object(cli, object, columns);
     }
     return answer_show(cli, session, &owned, &question, looked->vm_health);
@@ -319,7 +320,7 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
 
     *ret_is_over = vm_is_in(vm, WIRE_VM_RUNNING) || vm_is_in(vm, WIRE_VM_MIGRATING);
     return wire_health_response_of(vm->health_response) == HEALTH_SUSPEND
-               ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, argument_at(cli, 0)).text,
+               ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, vm_argument(cli).text).text,
                         "%s was resumed, and then suspended again for its %s", vm->name,
                         vm->health_property)
                : EXIT_DONE;
@@ -363,7 +364,7 @@ static enum exit_code vm_resume(struct cli *cli)
         note(cli,
              "the health policy of %s does not respond for %s; `tccpctl vm resume %s` ends "
              "that early",
-             subject.name, duration_show(grace_s).text, argument_at(cli, 0));
+             subject.name, duration_show(grace_s).text, vm_argument(cli).text);
     }
     if (option_is_set(cli, "wait")) {
         vm_wait_patiently(cli, session);

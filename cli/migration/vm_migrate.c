@@ -21,6 +21,7 @@ enum { NODE_NAME_SIZE = 256, DETAIL_SIZE = 256 };
 
 struct vm_migrate {
     struct vm_subject subject;
+    struct scoped_name argument;
     uint64_t migration;
     enum outcome outcome;
     uint64_t generation;
@@ -45,7 +46,7 @@ static bool is_over(struct vm_migrate *migrate, const Tccp__VmStatus *vm)
     migrate->generation = vm->generation;
     (void)snprintf(migrate->detail, sizeof migrate->detail, "%s", vm->detail);
     if (vm_is_suspended(vm) || vm_is_in(vm, WIRE_VM_PAUSED) || vm->stop_pending) {
-        migrate->hint = vm_hint_to_run(vm, migrate->subject.name);
+        migrate->hint = vm_hint_to_run(vm, migrate->argument.text);
     }
     if (*vm->node && migrate->outcome == OUTCOME_MOVED) {
         (void)snprintf(migrate->node, sizeof migrate->node, "%s", vm->node);
@@ -97,7 +98,7 @@ static enum exit_code migrate_show(const struct cli *cli, const struct vm_migrat
 static enum exit_code outcome_report(const struct cli *cli, const struct vm_migrate *migrate)
 {
     const char *name = migrate->subject.name;
-    char hint[REQUEST_NAME_LENGTH_MAX + 160];
+    char hint[sizeof(struct scoped_name) + 160];
 
     switch (migrate->outcome) {
     case OUTCOME_MOVED:
@@ -106,7 +107,7 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
         (void)snprintf(hint, sizeof hint,
                        "it stays on its node (see `tccpctl vm get %s`); try again, or choose "
                        "another node with --node",
-                       name);
+                       migrate->argument.text);
         return report(cli, EXIT_FAILED, *migrate->hint.text ? migrate->hint.text : hint,
                       "%s was not moved: migration %" PRIu64 " failed%s%s", name,
                       migrate->migration, *migrate->detail ? ": " : "", migrate->detail);
@@ -114,7 +115,7 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
     case OUTCOME_OVERTAKEN:
         break;
     }
-    (void)snprintf(hint, sizeof hint, "see `tccpctl vm get %s`", name);
+    (void)snprintf(hint, sizeof hint, "see `tccpctl vm get %s`", migrate->argument.text);
     return report(cli, EXIT_FAILED, hint,
                   "the outcome of migration %" PRIu64
                   " is no longer known, because %s has had another migration since",
@@ -124,11 +125,11 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
 static enum exit_code await(const struct cli *cli, struct cli_session *session,
                             struct vm_migrate *migrate)
 {
-    char hint[REQUEST_NAME_LENGTH_MAX + 80];
+    char hint[sizeof(struct scoped_name) + 80];
     enum exit_code exit_code;
 
     (void)snprintf(hint, sizeof hint, "the migration continues: see `tccpctl vm get %s -o wide`",
-                   migrate->subject.name);
+                   migrate->argument.text);
     exit_code = vm_wait(cli, session,
                         &(struct vm_wait){
                             .subject = &migrate->subject,
@@ -148,6 +149,7 @@ static enum exit_code begin(const struct cli *cli, struct cli_session *session,
     const char *node = option_value(cli, "node");
 
     message.node = protobuf_string(node ? node : "");
+    migrate->argument = vm_argument(cli);
     migrate->begun_ms = time_boot_ms();
     CLI_TRY(vm_change(cli, session, "migrate the VM", ADMIN_REQUEST(vm_migrate, &message),
                       &message.vm, &migrate->subject, ret_response));
@@ -174,6 +176,6 @@ enum exit_code vm_migrate(struct cli *cli)
     }
     note(cli,
          "migration %" PRIu64 " of %s has started: `tccpctl vm get %s -o wide` shows its progress",
-         migrate.migration, migrate.subject.name, migrate.subject.name);
+         migrate.migration, migrate.subject.name, migrate.argument.text);
     return migrate_show(cli, &migrate);
 }

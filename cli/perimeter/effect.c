@@ -121,33 +121,13 @@ static enum exit_code show(const struct cli *cli, const Tccp__Done *done,
 
 /* --- refusing it --- */
 
-static void word_write(struct writer *writer, const char *word)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:,=@+";
-
-    if (*word && word[strspn(word, plain)] == '\0') {
-        writer_format(writer, " %s", word);
-        return;
-    }
-    writer_format(writer, " '");
-    for (const char *at = word; *at; at++) {
-        if (*at == '\'') {
-            writer_format(writer, "'\\''");
-        } else {
-            writer_format(writer, "%c", *at);
-        }
-    }
-    writer_format(writer, "'");
-}
-
 /* The command line of this run, for a shell, with all consequences accepted. */
 static void command_write(struct writer *writer, const struct cli *cli,
                           const struct accepted *accepted, const Tccp__ChangeEffect *effect)
 {
     writer_format(writer, "tccpctl %s %s", cli->command->noun, cli->command->verb);
     for (size_t i = 0; i < cli->argument_count; i++) {
-        word_write(writer, cli->arguments[i]);
+        shell_word_write(writer, cli->arguments[i]);
     }
     for (size_t i = 0; i < cli->option_count; i++) {
         if (strcmp(cli->options[i].spec->name, "dry-run") == 0) {
@@ -155,13 +135,13 @@ static void command_write(struct writer *writer, const struct cli *cli,
         }
         writer_format(writer, " --%s", cli->options[i].spec->name);
         if (cli->options[i].value) {
-            word_write(writer, cli->options[i].value);
+            shell_word_write(writer, cli->options[i].value);
         }
     }
     for (size_t i = 0; i < effect->n_consequences; i++) {
         if (!is_accepted(accepted, effect->consequences[i])) {
             writer_format(writer, " --accept");
-            word_write(writer, effect->consequences[i]->name);
+            shell_word_write(writer, effect->consequences[i]->name);
         }
     }
 }

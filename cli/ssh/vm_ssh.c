@@ -159,7 +159,8 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
             "%s has no NIC", owned.name);
     }
     if (vm_has_ended(owned.status) || vm_is_in(owned.status, WIRE_VM_PAUSED)) {
-        return report(cli, EXIT_FAILED, vm_hint_to_run(owned.status, word + user.size).text,
+        return report(cli, EXIT_FAILED,
+                      vm_hint_to_run(owned.status, scoped_name_of(cli, word + user.size).text).text,
                       "%s is %s", owned.name, owned.status->state);
     }
     status = target_fill(cli, &owned, user, target);

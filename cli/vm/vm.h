@@ -66,6 +66,12 @@ enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_
  * are never asked what they do not know. */
 enum exit_code vm_lasting_check(const struct cli *cli, const char *what, const Tccp__VmStatus *vm);
 
+/* The VM of the first argument, as a suggested command has to name it. */
+static inline struct scoped_name vm_argument(const struct cli *cli)
+{
+    return scoped_name_of(cli, argument_at(cli, 0));
+}
+
 /* Which VM it is about, for the coordinator and for people. */
 struct vm_subject {
     struct digest vm;

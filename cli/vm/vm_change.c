@@ -181,7 +181,7 @@ enum exit_code vm_stop(struct cli *cli)
     CLI_TRY(change(cli, "stop the VM", ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &wait, &subject));
     if (subject.disk_lasts) {
         note(cli, "%s keeps its disk: `tccpctl vm start %s` continues from it", subject.name,
-             argument_at(cli, 0));
+             vm_argument(cli).text);
     } else if (!asks) {
         note(cli, "%s is ephemeral: all that it wrote since its start is lost",
              argument_at(cli, 0));
@@ -213,7 +213,7 @@ static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
          *restore         ? "from the snapshot "
          : vm->disk_lasts ? "from its disk"
                           : "afresh from its image",
-         restore, word);
+         restore, vm_argument(cli).text);
 }
 
 static enum exit_code started_show(struct cli *cli, struct cli_session *session,
@@ -323,14 +323,14 @@ enum exit_code vm_resize(struct cli *cli)
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
     if (!vm_is_in(vm, WIRE_VM_STOPPED)) {
         return report(cli, exit_code_of(REFUSAL_WRONG_STATE),
-                      vm_hint_to_stop(vm, argument_at(cli, 0)).text, "cannot %s: it is %s", what,
+                      vm_hint_to_stop(vm, vm_argument(cli).text).text, "cannot %s: it is %s", what,
                       vm->state);
     }
     CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_resize, &resize), &resize.vm,
                              &subject, &response));
     note(cli, "%s has %s and %u vCPU from its next start: `tccpctl vm start %s`", vm->name,
          size_show(resize.memory_size ? resize.memory_size : vm->memory_size).text,
-         resize.vcpu_count ? resize.vcpu_count : vm->vcpu_count, argument_at(cli, 0));
+         resize.vcpu_count ? resize.vcpu_count : vm->vcpu_count, vm_argument(cli).text);
     return done_show(cli, response->done);
 }
 

@@ -124,7 +124,7 @@ static enum exit_code report_not_found(const struct cli *cli, const Tccp__VmsRep
     return EXIT_NOT_FOUND;
 }
 
-/* Hints name a VM by its name alone, which for this caller means another VM or none. */
+/* For this caller, the VM's name alone means another VM or none. */
 static void note_second_owner(const struct cli *cli, const struct cli_session *session,
                               const Tccp__VmStatus *vm)
 {

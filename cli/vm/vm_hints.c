@@ -173,5 +173,5 @@ enum exit_code vm_ask(const struct cli *cli, struct cli_session *session, enum s
     }
     return report_refusal_with(
         cli, what, refusal,
-        vm_hint_of_refusal(vm, argument_at(cli, 0), request->kind_case, refusal).text);
+        vm_hint_of_refusal(vm, vm_argument(cli).text, request->kind_case, refusal).text);
 }

@@ -10,13 +10,13 @@
 
 /* Empty where there is nothing useful to say. */
 struct vm_hint {
-    char text[512];
+    char text[2 * sizeof(struct scoped_name) + 256];
 };
 
 /* By its health policy. Only an owner ends that. */
 bool vm_is_suspended(const Tccp__VmStatus *vm);
 
-/* All three are pure. word: how the user has named the VM. */
+/* All three are pure. `word` names the VM in the suggested commands: see vm_argument(). */
 struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word);
 struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word);
 struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,

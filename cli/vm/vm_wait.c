@@ -100,7 +100,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     /* Nothing but its owner ends a suspension, and that is who waits here. */
     if (!*ret_is_over && vm_is_suspended(vm) && !wait->takes_suspension) {
         progress_hide(&sight->progress);
-        return report(cli, EXIT_FAILED, vm_hint_to_run(vm, name).text,
+        return report(cli, EXIT_FAILED, vm_hint_to_run(vm, scoped_name_of(cli, name).text).text,
                       "cannot wait until %s %s: it is suspended", name, wait->until);
     }
     return EXIT_DONE;

@@ -133,6 +133,20 @@ exits() {
     [[ $output == *"--owner"* ]]
 }
 
+@test "a command that is suggested for a VM that was named with --owner repeats that option, and works" {
+    local suggested
+
+    cp carol.key.pub "carol's key.pub"
+    exits 0 as dave vm resize web --vcpu 1 --owner "carol's key.pub"
+    suggested=$(sed -n 's/.*`tccpctl \(vm start .*\)`$/\1/p' <<<"$output")
+    [[ $suggested == "vm start web --owner "* ]]
+    eval "as dave $suggested --wait"
+    exits 1 as dave vm delete web --yes --owner carol
+    [[ $output == *"tccpctl vm stop web --owner carol --wait"* ]]
+    exits 0 as dave vm stop web --owner carol --force --wait
+    [[ $output == *"tccpctl vm start web --owner carol"* ]]
+}
+
 @test "a stranger's VM does not take the name of a customer's deleted one" {
     as dave vm launch image-dave --name db --wait
     as mallory vm launch image-mallory --name db --network lan --second-key dave.key.pub --wait
