@@ -329,7 +329,8 @@ static enum exit_code look_for_files(const struct cli *cli, struct cli_session *
     }
     CLI_TRY(exit_code);
     if (!status_take(response->vm_export, copy)) {
-        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
+        return report(cli, EXIT_FAILED, "",
+                      "cannot %s: the coordinator sent an unexpected response", what);
     }
     status = response->vm_export;
     if (*status->waits_for &&

@@ -151,7 +151,7 @@ static enum exit_code backup_make(struct cli *cli, struct vm_backup *backup, con
 static enum exit_code vm_export(struct cli *cli)
 {
     static const struct column columns[] = {
-        {"FOLDER", "folder", 0},
+        {"DIRECTORY", "folder", 0},
         {"IMAGE", "image", 0},
         {"NAME", "name", 0},
         {"VM", "vm", COLUMN_WIDE},
@@ -159,7 +159,7 @@ static enum exit_code vm_export(struct cli *cli)
         {"TAKEN", "taken_at", 0},
         {"FILE SIZE", "file_size", COLUMN_BYTES},
         {"KEY", "key_file", 0},
-        {"SECOND DISKS", "second_disks", 0},
+        {"DATA DISKS", "second_disks", 0},
         {"LEFT OUT", "left_out", 0},
         {NULL, NULL, 0},
     };

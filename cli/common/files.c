@@ -205,7 +205,7 @@ enum exit_code file_store_message(const struct cli *cli, const char *path,
         older = protobuf_unpack_strict(kind, bytes_view(&present), present.size);
         if (!older) {
             return report(cli, EXIT_FAILED, "name another file, or remove this one",
-                          "cannot write %s: it exists already, and holds something of another kind",
+                          "cannot write %s: it exists already, and is a different kind of file",
                           path);
         }
         protobuf_c_message_free_unpacked(older, NULL);

@@ -565,8 +565,8 @@ enum exit_code session_ask(struct cli_session *session, enum session_kind kind, 
         CLI_TRY(remember(session->cli, &session->trust.root.id, &session->trust.seen));
     }
     if ((*ret_response)->kind_case != admin_request_response_kind(request)) {
-        return report(session->cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind",
-                      what);
+        return report(session->cli, EXIT_FAILED, "",
+                      "cannot %s: the coordinator sent an unexpected response", what);
     }
     return EXIT_DONE;
 }

@@ -314,7 +314,7 @@ static void on_answer(void *argument, const Tccp__AdminResponse *answer)
 
     if (answer->kind_case != TCCP__ADMIN_RESPONSE__KIND_CONSOLE ||
         console_frame_read(answer->console, &frame) != STATUS_OK) {
-        fail(stream, EXIT_FAILED, "the coordinator's answer is of another kind");
+        fail(stream, EXIT_FAILED, "the coordinator sent an unexpected response");
         return;
     }
     if (stream->config.follows) {

@@ -93,8 +93,8 @@ static struct value *disk_value(const struct listed_disk *disk)
 static enum exit_code list_of_vm(const struct cli *cli)
 {
     static const struct column columns[] = {
-        {"NAME", "name", 0},   {"DISK", "disk", 0}, {"SIZE", "size", COLUMN_BYTES},
-        {"LASTS", "lasts", 0}, DISK_COLUMNS,        {NULL, NULL, 0},
+        {"NAME", "name", 0},        {"DISK", "disk", 0}, {"SIZE", "size", COLUMN_BYTES},
+        {"PERSISTENT", "lasts", 0}, DISK_COLUMNS,        {NULL, NULL, 0},
     };
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();

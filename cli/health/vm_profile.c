@@ -170,7 +170,7 @@ static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
     CLI_TRY(commit(cli, session, owned, &digest));
     if (option_is_set(cli, "image") && !place.directory) {
         note(cli,
-             "its node looks for that file at %s: until it is there, runtime-integrity is unknown",
+             "its node expects that file at %s: until it is there, runtime-integrity is unknown",
              owned->request.image_location);
     }
     value_set_string(object, "name", owned->name);

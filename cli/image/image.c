@@ -23,7 +23,7 @@ static const struct column columns[] = {
     {"IMAGE", "image", 0},
     {"DISK", "disk", 0},
     {"DISK SIZE", "disk_size", COLUMN_WIDE | COLUMN_BYTES},
-    {"SECOND DISKS", "second_disks", 0},
+    {"DATA DISKS", "second_disks", 0},
     {"KERNEL", "kernel", 0},
     {"INITRD", "initrd", 0},
     {"COMMAND LINE", "command_line", 0},

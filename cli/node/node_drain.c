@@ -217,7 +217,7 @@ static void tell(struct drain *drain, bool is_first)
     char names[NAMES_SIZE];
 
     if (is_first) {
-        note(drain->cli, "%s gets no more VMs; %zu to be moved", drain->node, drain->count);
+        note(drain->cli, "%s is cordoned; VMs to move: %zu", drain->node, drain->count);
     } else if (gone != drain->told) {
         progress_hide(&drain->progress);
         note(drain->cli, "%zu of %zu moved", gone, drain->count);
@@ -226,7 +226,7 @@ static void tell(struct drain *drain, bool is_first)
     drain->told = gone;
     names_of(drain, sizeof names, names);
     (void)snprintf(drain->waiting, sizeof drain->waiting, "%s still has %s after %u s", drain->node,
-                   *names ? names : "leftovers of VMs that now run elsewhere",
+                   *names ? names : "stale copies of VMs that now run elsewhere",
                    drain->cli->timeout_s);
 }
 

@@ -45,7 +45,7 @@ static enum exit_code ask_for(const struct cli *cli, struct cli_session *session
                         ADMIN_REQUEST(evidence_get, &get), &response));
     token = protobuf_view(response->evidence_tap->token);
     if (token.size == 0 || token.size > TOKEN_SIZE_MAX) {
-        return report(cli, EXIT_FAILED, "", "the coordinator's answer is of another kind");
+        return report(cli, EXIT_FAILED, "", "the coordinator sent an unexpected response");
     }
     ret_token->size = token.size;
     memcpy(ret_token->bytes, token.data, token.size);
@@ -67,7 +67,7 @@ static enum exit_code piece_get(const struct cli *cli, struct cli_session *sessi
                         ADMIN_REQUEST(evidence_part, &part), &response));
     piece = response->evidence_piece;
     if (piece->size > EVIDENCE_SIZE_MAX || (piece->size == 0) != (piece->data.len == 0)) {
-        return report(cli, EXIT_FAILED, "", "the coordinator's answer is of another kind");
+        return report(cli, EXIT_FAILED, "", "the coordinator sent an unexpected response");
     }
     writer_view(content, protobuf_view(piece->data));
     *ret_size = piece->size;

@@ -29,7 +29,7 @@ static const char *check_of(enum refusal_code code)
         {REFUSAL_CREDENTIAL, "4, credential activation"},
         {REFUSAL_QUOTE_SCHEME, "5, the quote's signature"},
         {REFUSAL_QUOTE_SIGNATURE, "5, the quote's signature"},
-        {REFUSAL_QUOTE_NOT_A_QUOTE, "6, it is a quote of a TPM"},
+        {REFUSAL_QUOTE_NOT_A_QUOTE, "6, the signed structure is a TPM quote"},
         {REFUSAL_QUOTE_BANK, "7, the PCRs that the policy needs"},
         {REFUSAL_QUOTE_SELECTION, "7, the PCRs that the policy needs"},
         {REFUSAL_RESET, "8, the boot that was registered"},
@@ -37,7 +37,7 @@ static const char *check_of(enum refusal_code code)
         {REFUSAL_FIRMWARE, "8, the TPM's firmware"},
         {REFUSAL_EVENT_LOG, "9, the event log"},
         {REFUSAL_TOO_LARGE, "9 and 14, the logs are within their limits"},
-        {REFUSAL_QUOTE_DIGEST, "10, the logs lead to the quoted values"},
+        {REFUSAL_QUOTE_DIGEST, "10, the logs replay to the quoted values"},
         {REFUSAL_EVENT_UNEXPECTED, "11, the events are those expected, in order"},
         {REFUSAL_EVENT_MISSING, "11, the events are those expected, in order"},
         {REFUSAL_POLICY_MISSING, "11, the policy"},
@@ -82,15 +82,15 @@ static void change_fill(struct node_explanation *explanation, enum refusal_code 
 {
     static const char in_set[] = "add the line to POLICY, the reference set's text\n";
     static const char event_in_set[] =
-        "add the line to POLICY, the reference set's text: `or` after the expected event, `event` "
-        "before it\n";
+        "add the line to POLICY, the reference set's text: an `or` line goes after the expected "
+        "event, and an `event` line before it\n";
     static const char missing_in_set[] =
-        "in POLICY, the reference set's text, call the event `optional`, or take it out\n";
+        "in POLICY, the reference set's text, mark the event as `optional`, or remove it\n";
     /* The manifest's values are checked besides any set. */
     static const char in_manifest_or_set[] =
-        "where the manifest's text lists the PCR: add the line there, and what else `tccpctl "
-        "policy learn --values --this-machine --from DIR` shows; sign, apply\n"
-        "where POLICY, the text of a reference set, lists it: add the line there\n";
+        "if the manifest's text lists the PCR, add the line there, with any others that `tccpctl "
+        "policy learn --values --this-machine --from DIR` shows; then sign and apply the manifest\n"
+        "if POLICY, the text of a reference set, lists the PCR, add the line there\n";
     const char *where = code == REFUSAL_PCR_NOT_ALLOWED    ? in_manifest_or_set
                         : code == REFUSAL_EVENT_UNEXPECTED ? event_in_set
                         : code == REFUSAL_EVENT_MISSING    ? missing_in_set
@@ -98,12 +98,13 @@ static void change_fill(struct node_explanation *explanation, enum refusal_code 
 
     (void)snprintf(
         explanation->next, sizeof explanation->next,
-        "if the change is not wanted: put the host right and reboot it; it registers by itself\n"
-        "if it is: keep what the host shows: `tccpctl node get %s --save-evidence DIR`\n"
-        "%s"
-        "add what `tccpctl policy try POLICY DIR` still names, until that ends with 0\n"
-        "only then: `tccpctl policy enable %s POLICY --manifest FILE`, which says how to have it "
-        "signed and applied",
+        "if the change is not intended, fix the host and reboot it; it then registers "
+        "automatically\n"
+        "if the change is intended, save the host's evidence: `tccpctl node get %s --save-evidence "
+        "DIR`\n"
+        "%sadd the lines that `tccpctl policy try POLICY DIR` shows, until it exits with status 0\n"
+        "then run `tccpctl policy enable %s POLICY --manifest FILE`, which explains how to sign "
+        "and apply the manifest",
         node->name, where, node->policy);
 }
 
@@ -115,32 +116,35 @@ static void next_fill(struct node_explanation *explanation, enum refusal_code co
 
     if (explanation->is_good ? node->ek_needs_decision : code == REFUSAL_CERTIFICATE_EXPIRED) {
         (void)snprintf(next, size, "%s\n%s", EK_EXPIRED_REMEDY,
-                       "or, where its manufacturer has a newer certificate: name that by "
-                       "`ek-certificate` in nodeagent.conf");
+                       "or, if the manufacturer has a newer certificate, set `ek-certificate` in "
+                       "nodeagent.conf to that file");
     } else if (explanation->is_good) {
         (void)snprintf(next, size, "%s",
                        explanation->reason
-                           ? "nothing: it has a lease; the refusal is of another attempt"
+                           ? "nothing: it has a lease; the refusal concerns another attempt"
                            : "nothing: it has a lease");
     } else if (wire_node_state_of(node->verdict) == WIRE_NODE_REVOKED) {
-        (void)snprintf(next, size,
-                       "it stays out. To take it back: apply a manifest without it, then one with "
-                       "it; new hardware: `tccpctl node replace %s --ek EK --manifest FILE`",
-                       node->name);
+        (void)snprintf(
+            next, size,
+            "the node stays revoked. To admit it again, apply a manifest without it, and then one "
+            "with it. For new hardware, run `tccpctl node replace %s --ek EK --manifest FILE`",
+            node->name);
     } else if (explanation->accept[0] || code == REFUSAL_EVENT_MISSING) {
         change_fill(explanation, code, node);
     } else if (code == REFUSAL_RESET || code == REFUSAL_CLOCK) {
         (void)snprintf(next, size,
-                       "nothing in the policy: its agent registers again by itself. If it does "
-                       "not, restart the agent");
+                       "the policy needs no change, and the agent registers again automatically. "
+                       "If it does not, restart the agent");
     } else if (!explanation->reason) {
         (void)snprintf(next, size,
-                       "start its agent, and see whether it reaches the coordinator: nobody there "
-                       "has refused it");
+                       "the coordinator has not refused the node: start its agent, and check that "
+                       "it can reach the coordinator");
     } else {
-        (void)snprintf(next, size, "%s",
-                       refusal_hint(code)[0] ? refusal_hint(code)
-                                             : "look at the host; it registers by itself");
+        (void)snprintf(
+            next, size, "%s",
+            refusal_hint(code)[0]
+                ? refusal_hint(code)
+                : "inspect the host; it registers automatically once the cause is fixed");
     }
 }
 
@@ -221,7 +225,7 @@ static const struct column columns[] = {
     {"VERDICT", "verdict", 0},
     {"SINCE", "since", 0},
     {"REASON", "reason", 0},
-    {"WHICH MEANS", "sentence", 0},
+    {"MEANING", "sentence", 0},
     {"ABOUT", "subject", 0},
     {"EXPECTED", "expected", 0},
     {"SEEN", "seen", 0},
@@ -233,7 +237,7 @@ static const struct column columns[] = {
     {"ATTEMPTS", "attempts", 0},
     {"FROM", "address", 0},
     {"CAUTION", "caution", 0},
-    {"EK ENDS", "ek_not_after", 0},
+    {"EK EXPIRES", "ek_not_after", 0},
     {"ATTENTION", "attention", 0},
     {"NEXT", "next", 0},
     {NULL, NULL, 0},

@@ -115,8 +115,8 @@ uint32_t judgeable_pcrs(const struct cli *cli, const char *path,
 
     if (mask & OF_ONE_MACHINE && !option_is_set(cli, "this-machine")) {
         note(cli,
-             "%s: PCRs 1 and 5 (boot options, network cards, disks) are those of one machine, and "
-             "are not judged without --this-machine",
+             "%s: PCRs 1 and 5 (boot options, NICs, disks) differ between machines, and are not "
+             "judged without --this-machine",
              path);
         mask &= ~(uint32_t)OF_ONE_MACHINE;
     }

@@ -46,8 +46,8 @@ static const struct column columns[] = {
     {"HEALTH AT", "health_at", COLUMN_WIDE},
     {"SECOND KEY", "second_key", COLUMN_WIDE},
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
-    {"DISK LASTS", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
-    {"SECOND DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
+    {"PERSISTENT", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
+    {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
 };
 

@@ -212,7 +212,7 @@ static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
     note(cli, "%s starts %s%s: `tccpctl vm get %s` shows its progress", word,
          *restore         ? "from the snapshot "
          : vm->disk_lasts ? "from its disk"
-                          : "afresh from its image",
+                          : "again from its image",
          restore, vm_argument(cli).text);
 }
 

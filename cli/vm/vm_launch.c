@@ -450,7 +450,7 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
         {"VM", "vm", 0},
         {"IMAGE", "image", COLUMN_WIDE},
         {"STATE", "state", 0},
-        {"DISK LASTS", "disk_lasts", 0},
+        {"PERSISTENT", "disk_lasts", 0},
         {"AUDIT LEAF", "audit_leaf", 0},
         {"REVISION", "revision", COLUMN_WIDE},
         {"RECORD", "record", COLUMN_WIDE},

@@ -19,7 +19,7 @@ static const struct column columns[] = {
     {"PSEUDONYM", "pseudonym", 0},
     {"GENERATION", "generation", 0},
     {"IMAGE", "image", 0},
-    {"DISK LASTS", "disk_lasts", 0},
+    {"PERSISTENT", "disk_lasts", 0},
     {"HOST PROFILE", "host_profile", 0},
     {"DEVELOPMENT", "development", 0},
     {"AUDIT LEAF", "audit_leaf", 0},
@@ -148,7 +148,8 @@ static enum exit_code fetch(const struct cli *cli, struct cli_session *session,
     CLI_TRY(session_ask(session, SESSION_READ, "get the proof", ADMIN_REQUEST(vm_proof_get, &get),
                         &response));
     if (response->vm_proof->proof.len > LAUNCH_PROOF_SIZE_MAX) {
-        return report(cli, EXIT_FAILED, "", "cannot get the proof: the answer is of another kind");
+        return report(cli, EXIT_FAILED, "",
+                      "cannot get the proof: the coordinator sent an unexpected response");
     }
     return bytes_copy(protobuf_view(response->vm_proof->proof), ret_proof) == STATUS_OK
                ? EXIT_DONE

@@ -84,7 +84,7 @@ static enum status identity_require_same(struct job *job)
     if (!view_equal(bytes_view(&ak_name), bytes_view(&host->identity.ak_name))) {
         (void)snprintf(job->failure, sizeof job->failure, "it is another TPM now, with the AK %s",
                        hex_short(bytes_view(&ak_name)).text);
-        job->hint = "put the old one back, or restart this program to go on as that host";
+        job->hint = "put the old one back, or restart this program to continue as that host";
         return STATUS_CONFLICT;
     }
     return STATUS_OK;
@@ -355,7 +355,7 @@ static void on_retry(void *argument)
 static void on_silence(void *argument)
 {
     host_ill(argument, "it does not answer",
-             "see whether it hangs; this program goes on when it answers");
+             "check whether it hangs; this program continues when it answers");
 }
 
 static void on_deadline(void *argument)

@@ -118,9 +118,9 @@ static enum status convert(struct view saved, uint8_t *text, size_t *ret_size,
             character = return_ends ? '\n' : return_read(&reader, encoding);
         }
         if (reader.bad) {
-            *ret_error = (struct text_error){
-                line, column,
-                "the text begins as UTF-16 or UTF-32, and does not go on so: save it as UTF-8"};
+            *ret_error = (struct text_error){line, column,
+                                             "the text begins as UTF-16 or UTF-32, but continues "
+                                             "in another encoding: save it as UTF-8"};
             return STATUS_MALFORMED;
         }
         /* Files that were joined have a mark where each began. */

@@ -49,8 +49,8 @@ enum refusal_cause {
     X(UNKNOWN_SIGNER, "unknown-signer", UNTRUSTED, ASKER,                                          \
       "the signing key is not a key of this perimeter", "")                                        \
     X(UNDECLARED_REPLACEMENT, "undeclared-replacement", FAILED, ASKER,                             \
-      "a host has another TPM than in the manifest in force, and `replaces` does not declare "     \
-      "that",                                                                                      \
+      "a host's TPM differs from the one in the current manifest, and `replaces` does not "        \
+      "declare the change",                                                                        \
       "`tccpctl node replace` writes it into the manifest, where its signers see it")              \
     X(OLD_VERSION, "old-version", UNTRUSTED, ASKER,                                                \
       "the manifest is not newer than the one in force",                                           \
@@ -162,8 +162,8 @@ enum refusal_cause {
       "if the change is wanted, add the value where the PCR is listed: in the manifest's text, "   \
       "or in a reference set's")                                                                   \
     X(POLICY_MISSING, "policy-missing", FAILED, ASKER,                                             \
-      "there is no policy for this, or no host fits it",                                           \
-      "no host fits such a policy: `tccpctl policy lint` says what it lacks")                      \
+      "there is no policy for this, or no host matches it",                                        \
+      "no host matches such a policy: `tccpctl policy lint` says what it lacks")                   \
     X(NOT_PREDICTABLE, "not-predictable", FAILED, ASKER,                                           \
       "the boot measurements of this image cannot be predicted", "")                               \
     X(UNREADABLE, "unreadable", FAILED, ASKER, "a file cannot be read", "")                        \
@@ -171,7 +171,7 @@ enum refusal_cause {
       "the coordinator does not have a reference set that the manifest names",                     \
       "upload it: `tccpctl policy upload`, or `tccpctl perimeter apply --with FILE`")              \
     X(REFERENCE_ENDED, "reference-ended", FAILED, ASKER,                                           \
-      "every reference set that the policy enforces has ended",                                    \
+      "every reference set that the policy enforces has expired",                                  \
       "`tccpctl policy enable POLICY SET --manifest FILE` names one; have the manifest signed, "   \
       "and apply it")                                                                              \
     X(REFERENCE_DIGEST, "reference-digest", UNTRUSTED, ASKER,                                      \
@@ -185,7 +185,7 @@ enum refusal_cause {
     X(UNKNOWN_REQUEST, "unknown-request", FAILED, ASKER,                                           \
       "the outcome of this request is not known any more",                                         \
       "check the state, then decide whether to repeat the request")                                \
-    X(NOT_FOUND, "not-found", NOT_FOUND, ASKER, "there is no such thing", "")                      \
+    X(NOT_FOUND, "not-found", NOT_FOUND, ASKER, "it was not found", "")                            \
     X(ALREADY_EXISTS, "already-exists", FAILED, ASKER, "it exists already", "")                    \
     X(NO_LEASE, "no-lease", FAILED, ASKER, "the node has no live lease", "")                       \
     X(NODE_REVOKED, "node-revoked", FAILED, ASKER, "the node was revoked", "")                     \
@@ -234,11 +234,11 @@ enum refusal_cause {
       "drop or replace them one by one, each with a manifest of its own; `tccpctl cluster "        \
       "members` shows when the next may follow")                                                   \
     X(MEMBER_UNFIT, "member-unfit", FAILED, ASKER,                                                 \
-      "the leader does not fit the manifest's new policy for members: no node would trust it",     \
+      "the leader does not match the manifest's new policy for members: no node would trust it",   \
       "allow its values too; or boot the members into what is allowed, one by one, and then "      \
       "`tccpctl cluster step-down`")                                                               \
-    X(NO_OPERATOR, "no-operator", FAILED, ASKER, "nobody could apply a manifest any more",         \
-      "name an operator in the manifest, or let one in: `tccpctl user add`")                       \
+    X(NO_OPERATOR, "no-operator", FAILED, ASKER, "no operator would be left to apply a manifest",  \
+      "name an operator in the manifest, or add one with `tccpctl user add`")                      \
     /* networks, quotas, guests */                                                                 \
     X(NODES_TOO_OLD, "nodes-too-old", FAILED, ASKER,                                               \
       "the nodes that could run the VM have a release without networks, consoles and boot data",   \
@@ -258,11 +258,11 @@ enum refusal_cause {
     X(IMAGE_SOURCE, "image-source", FAILED, ASKER,                                                 \
       "the image cannot be fetched from its location", "")                                         \
     X(DISK_OLDER, "disk-older", UNTRUSTED, ASKER,                                                  \
-      "the disk is older than the coordinator remembers it",                                       \
+      "the disk is older than the state that the coordinator recorded",                            \
       "have the operator restore its latest files; only if they are gone, continue from this "     \
       "state with `tccpctl vm disk accept`")                                                       \
     X(DISK_NEWER, "disk-newer", UNTRUSTED, ASKER,                                                  \
-      "the disk has writes that the coordinator does not remember",                                \
+      "the disk has writes that the coordinator has no record of",                                 \
       "if the coordinator was recovered, continue from this state with `tccpctl vm disk accept`")  \
     X(DISK_CHANGED, "disk-changed", UNTRUSTED, ASKER,                                              \
       "the disk's files were changed, damaged or mixed",                                           \

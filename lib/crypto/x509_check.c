@@ -159,7 +159,7 @@ static enum status check_kind(const struct parsed *parsed, const struct kind *ki
         !view_equal(parsed->usage, kind->usage) ||
         (parsed->identity.data != NULL) != kind->has_identity ||
         (parsed->bundle.data != NULL) != kind->has_bundle) {
-        return refuse(refusal, REFUSAL_CERTIFICATE_CHAIN, "a certificate of another kind");
+        return refuse(refusal, REFUSAL_CERTIFICATE_CHAIN, "a certificate of the wrong kind");
     }
     return STATUS_OK;
 }
@@ -292,7 +292,7 @@ static enum status check_self_signed(const struct parsed *parsed, uint64_t now_s
     }
     TRY(check_signature(parsed, key, refusal));
     if (!view_equal(parsed->subject, parsed->issuer)) {
-        return refuse(refusal, REFUSAL_CERTIFICATE_CHAIN, "a certificate of another kind");
+        return refuse(refusal, REFUSAL_CERTIFICATE_CHAIN, "a certificate of the wrong kind");
     }
     *ret_algorithm = public_key_algorithm(key);
     return check_dates(parsed, now_s, refusal);

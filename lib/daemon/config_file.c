@@ -215,7 +215,7 @@ static enum status text_prepare(const char *path, char *text, char *ret_error)
                 memset(at, ' ', size);
             } else if (character_is_typographic(character)) {
                 return stumble(path, text, at, character_name(character).text,
-                               "outside of straight quotes (\"): type that part anew", ret_error);
+                               "outside of straight quotes (\"): type that part again", ret_error);
             }
             begins_token = strchr(" \n={},()+", *at) != NULL;
             at += size;

@@ -45,7 +45,7 @@ enum finding_weight {
     X(NO_PROFILE, "no-profile", UNKNOWN, "its image has no profile of a kernel")                   \
     X(KERNEL_NOT_IN_PROFILE, "kernel-not-in-profile", UNKNOWN, "it runs another kernel")           \
     X(BOOTING, "booting", UNKNOWN, "its kernel has not finished booting")                          \
-    X(NO_TYPES, "no-types", UNKNOWN, "its kernel's file does not tell enough to check all")        \
+    X(NO_TYPES, "no-types", UNKNOWN, "its kernel's file lacks information that some checks need")  \
     X(UNPROTECTED, "unprotected", UNKNOWN, "its kernel was booted so that code cannot be checked") \
     X(STRUCTURE_BROKEN, "structure-broken", UNKNOWN, "its kernel's lists or tables do not end")    \
     X(UNSETTLED, "unsettled", UNKNOWN, "a change that its kernel has begun does not end")          \
@@ -56,7 +56,7 @@ enum finding_weight {
     X(ENTRY_HOOKED, "entry-hooked", BAD, "a CPU enters system calls at other code")                \
     X(INTERRUPT_HOOKED, "interrupt-hooked", BAD, "an interrupt leads to other code")               \
     X(PROTECTION_OFF, "protection-off", BAD, "a CPU's protection of the kernel is off")            \
-    X(UNOWNED_CODE, "unowned-code", BAD, "there is code in its kernel that is nobody's")           \
+    X(UNOWNED_CODE, "unowned-code", BAD, "its kernel has code of unknown origin")                  \
     X(WRITABLE_CODE, "writable-code", BAD, "code in its kernel can be written to")                 \
     X(HIDDEN_MODULE, "hidden-module", BAD, "a module is missing in its kernel's lists")            \
     X(HIDDEN_TASK, "hidden-task", BAD, "a task is missing in its kernel's lists")                  \

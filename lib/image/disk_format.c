@@ -55,7 +55,8 @@ static const struct {
     {"7z\xbc\xaf", 4, 0, "an archive: unpack it first (7z x)"},
     {"ustar", 5, 257, "an archive: unpack it first (tar -xf)"},
     {"# Disk DescriptorFile", 21, 0,
-     "only the description of a VMDK that lies in other files: join them first (qemu-img convert)"},
+     "only the description of a VMDK whose data is in other files: merge them first (qemu-img "
+     "convert)"},
     {"COWD", 4, 0, "an old VMDK: convert it first (qemu-img convert)"},
     {"WithoutFreeSpace", 16, 0, "an old Parallels image: convert it first (qemu-img convert)"},
     {"Rar!\x1a", 5, 0, "an archive: unpack it first (unrar x)"},
@@ -164,7 +165,7 @@ bool disk_vhd_has_exact_size(struct view head, struct view tail)
 static enum status refuse_resting(struct refusal *ret_refusal)
 {
     return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
-                  "rests on another file: join them first (qemu-img convert)");
+                  "dependent on another file: merge them first (qemu-img convert)");
 }
 
 /* QEMU's docs/interop/qcow2.txt. */
@@ -195,7 +196,7 @@ static enum status qcow2_check(struct view head, struct refusal *ret_refusal)
     }
     if (incompatible & CORRUPT) {
         return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
-                      "damaged, as it says itself: look at it first (qemu-img check)");
+                      "marked as damaged in its header: check it first (qemu-img check)");
     }
     return backing_offset || backing_size || (incompatible & EXTERNAL_DATA)
                ? refuse_resting(ret_refusal)

@@ -74,9 +74,9 @@ enum status disk_image_to_raw(int source_fd, const struct disk_image *image, int
         *ret_refusal = refusal;
         return status;
     }
-    return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
-                  "a %s that is damaged or cut short%s (qemu-img says%s%.120s)",
-                  disk_format_name(format),
-                  format == DISK_VHDX || format == DISK_VDI ? ", or rests on another file" : "",
-                  reason ? "" : ": ", reason ?: refusal.detail);
+    return refuse(
+        ret_refusal, REFUSAL_NO_DISK_IMAGE,
+        "a %s that is damaged or cut short%s (qemu-img says%s%.120s)", disk_format_name(format),
+        format == DISK_VHDX || format == DISK_VDI ? ", or is dependent on another file" : "",
+        reason ? "" : ": ", reason ?: refusal.detail);
 }

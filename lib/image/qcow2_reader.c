@@ -40,7 +40,7 @@ enum status qcow2_header_parse(struct view bytes, struct qcow2_header *ret_heade
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not a qcow2 image of version 3");
     }
     if (backing_offset || backing_size) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image rests on another file");
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image is dependent on another file");
     }
     if (incompatible & ~(uint64_t)QCOW2_INCOMPATIBLE_DIRTY) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,

@@ -252,7 +252,7 @@ static enum status role_read(const struct parser *parser, const struct word *wor
         }
     }
     return parser_fail(parser, word->column,
-                       "what is said of an event is kernel, load-options, initrd or optional");
+                       "an event can be marked as kernel, load-options, initrd or optional");
 }
 
 static enum status event_type_read(const struct parser *parser, const struct word *word,

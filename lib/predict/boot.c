@@ -73,7 +73,7 @@ static enum status learn(struct view view, struct learned *learned, struct refus
     }
     return learned->has_state ? STATUS_OK
                               : refuse(refusal, REFUSAL_SECURE_BOOT,
-                                       "the log does not tell the Secure Boot state");
+                                       "the log does not show the Secure Boot state");
 }
 
 /* UEFI_VARIABLE_DATA of one entry of db: its GUID and name (of two characters), then the entry. */

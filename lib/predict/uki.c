@@ -291,7 +291,7 @@ static enum status add_initrd(struct prediction *prediction, const struct uki *u
         /* The kernel then loads the files that its command line names, and measures none of them.
          */
         return view_contains(command_line, "initrd=")
-                   ? not_predictable(refusal, ".cmdline names an initrd that nobody measures")
+                   ? not_predictable(refusal, ".cmdline names an initrd that is not measured")
                    : STATUS_OK;
     }
     TRY(status);

@@ -294,7 +294,7 @@ struct look_name look_name_of(const struct look *look, uint64_t address)
                        owner->kind == OWNER_MODULE ? "module " : "", owner->name);
     } else {
         (void)snprintf(name.text, sizeof name.text, "%s",
-                       look->knows_owners ? "code that is nobody's" : "outside of the kernel");
+                       look->knows_owners ? "code of unknown origin" : "outside of the kernel");
     }
     return name;
 }

@@ -127,10 +127,10 @@ seal() {
     done
     qemu-img create -q -f qcow2 -b raw -F raw over.qcow2
     t image seal over.qcow2 --out image --vcpu 1 --memory 64M
-    complains 1 "rests on another file"
+    complains 1 "dependent on another file"
     qemu-img create -q -f qed -b raw -F raw over.qed
     t image seal over.qed --out image --vcpu 1 --memory 64M
-    complains 1 "rests on another file"
+    complains 1 "dependent on another file"
     seq 1000 | head -c 1024 >text
     t image seal text --out image --vcpu 1 --memory 64M
     complains 1 "a text, not a disk"

@@ -44,17 +44,17 @@ poke() {
     tar -cf child.ova child.vmdk
     for disk in backed.qcow2 external.qcow2 child.vmdk child.vhd child.vhdx backed.qcow2.xz child.ova; do
         seal "$disk"
-        refuses "rests on another file"
+        refuses "dependent on another file"
     done
     for kind in monolithicFlat twoGbMaxExtentSparse; do
         qemu-img convert -O vmdk -o "subformat=$kind" raw "$kind.vmdk"
         seal "$kind.vmdk"
-        refuses "lies in other files"
+        refuses "data is in other files"
         seal "$kind.vmdk" --format vmdk
-        refuses "lies in other files"
+        refuses "data is in other files"
     done
     seal twoGbMaxExtentSparse-s001.vmdk
-    refuses "rests on another file"
+    refuses "dependent on another file"
 }
 
 @test "a raw disk on which a guest wrote another format's header is not taken for that" {

@@ -166,7 +166,7 @@ results() {
     tccpctl ete sign manifest --key ete/key-1.pem --yes
     bundle=(perimeter bundle --manifest manifest.signed --root ete/perimeter.root)
     for file in manifest manifest.signed alice.key ete/perimeter.root; do
-        says 1 "of another kind" "${bundle[@]}" $file
+        says 1 "a different kind of file" "${bundle[@]}" $file
     done
     mkfifo pipe
     says 1 "a pipe" "${bundle[@]}" pipe

@@ -618,7 +618,7 @@ BOOTS
 
     t policy learn --from "$boots/baseline" --out any.policy
     expect 0
-    contains "$errors" "PCRs 1 and 5 (boot options, network cards, disks) are those of one machine"
+    contains "$errors" "PCRs 1 and 5 (boot options, NICs, disks) differ between machines"
     grep -q 'events = 0,2-4,6,9,11$' any.policy
     t policy learn --this-machine --from "$boots/baseline" --out one.policy
     expect 0

@@ -75,7 +75,7 @@ applies() {
     explains n1 .expected "$perimeter_pcr_zero"
     explains n1 .trusted false
     [[ $(perimeter_json .accept node explain n1) == "pcr 7 = "$(perimeter_json .seen node explain n1) ]]
-    [[ $(perimeter_json '.next[]' node explain n1) == *"where the manifest's text lists the PCR: add the line there"* ]]
+    [[ $(perimeter_json '.next[]' node explain n1) == *"if the manifest's text lists the PCR, add the line there"* ]]
     perimeter_ctl node explain n1 -o json 2>/dev/null | jq -e '.check and .policy == "any"'
     # The answer has one form, whatever there is to say.
     explains n2 'keys | join(" ")' "$(perimeter_json 'keys | join(" ")' node explain n1)"

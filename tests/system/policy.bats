@@ -209,7 +209,7 @@ follower_says_what_it_does_not_know() {
     : >"$run/n1.log"
     perimeter_start n1
     eventually 20 n1 tc1 tc2 tc3 -- refused n1 reference-ended
-    grep -q 'has ended' "$run/n1.log"
+    grep -q 'enforces has expired' "$run/n1.log"
     needs_attention "$(digest "$perimeter/good.set")" 'ended at 2026-01-01T00:00:00Z: nodes .* are refused'
     run -3 perimeter_ctl node explain n1
 }

@@ -63,7 +63,7 @@ has_problem() {
     crash tc1 tc2
     asks tc3 early
     run -1 perimeter_local tc3 cluster recover --out operator.key
-    [[ $output == *"something of another kind"* ]]
+    [[ $output == *"a different kind of file"* ]]
     signs early 1
     signs early 2
     perimeter_start tc1

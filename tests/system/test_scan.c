@@ -106,7 +106,7 @@ TEST(a_guest_that_boots_is_not_accused)
     X(banner, "table-patched: linux_banner; ")                                                     \
     X(sealed, "table-patched: ptmx_fops -> module tamper; ")                                       \
     X(copy, "code-patched: kernel_halt -> module tamper; kernel-remapped: from *; ")               \
-    X(unowned, "unowned-code: at 0x*; writable-code: code that is nobody's, at 0x*; ")             \
+    X(unowned, "unowned-code: at 0x*; writable-code: code of unknown origin, at 0x*; ")            \
     X(gate, "interrupt-hooked: vector 4 -> module tamper; ")                                       \
     X(gates, "interrupt-hooked: CPU 1 has a table of its own; ")                                   \
     X(lstar, "entry-hooked: MSR_LSTAR of CPU 1 -> module tamper; ")                                \

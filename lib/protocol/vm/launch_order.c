@@ -182,16 +182,16 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
     TRY(launch_request_parse(protobuf_view(message->request), &guest->request, refusal));
     setup = guest->request.guest;
     if (!setup || message->n_cards != setup->network_count) {
-        return refuse(refusal, REFUSAL_ORDER, "the cards are not those of the request");
+        return refuse(refusal, REFUSAL_ORDER, "the NICs are not those of the request");
     }
     for (; guest->card_count < setup->network_count; guest->card_count++) {
         struct guest_card *card = &guest->cards[guest->card_count];
 
         if (guest_card_parse(protobuf_view(message->cards[guest->card_count]), card) != STATUS_OK) {
-            return refuse(refusal, REFUSAL_MALFORMED, "launch order: a card");
+            return refuse(refusal, REFUSAL_MALFORMED, "launch order: a NIC");
         }
         if (strcmp(card->network, setup->networks[guest->card_count]) != 0) {
-            return refuse(refusal, REFUSAL_ORDER, "the cards are not those of the request");
+            return refuse(refusal, REFUSAL_ORDER, "the NICs are not those of the request");
         }
     }
     if ((message->disk != NULL) != setup->disk_lasts) {
@@ -203,12 +203,12 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
     if ((message->n_second_disks > 0 && !message->disk) ||
         !second_disk_orders_of_message(message->second_disks, message->n_second_disks,
                                        &guest->second_disks)) {
-        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the second disks");
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the data disks");
     }
     guest->version = guest_version_of_field(message->guest_version);
     if (guest->version > GUEST_VERSION_LATEST ||
         message->guest_version != guest_version_to_field(guest->version)) {
-        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the guest version");
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the VM format");
     }
     guest->allow_number = message->allow_number;
     return firewall_parse(message->allow, &guest->firewall, refusal);

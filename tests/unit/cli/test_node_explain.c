@@ -180,7 +180,7 @@ TEST(after_a_reset_nothing_is_to_be_changed)
     quarantine(&subject, "reset", "", "");
     explanation = node_explain_detail(&subject.detail);
     assert_string_equal(explanation.accept, "");
-    assert_non_null(strstr(explanation.next, "registers again by itself"));
+    assert_non_null(strstr(explanation.next, "registers again automatically"));
 }
 
 TEST(what_it_was_refused_for_since_comes_before_what_it_is_in_quarantine_for)
@@ -237,7 +237,7 @@ TEST(a_revoked_node_stays_out_whatever_it_was_refused_for)
     refuse_since(&subject, 2000, true);
     explanation = node_explain_detail(&subject.detail);
     assert_string_equal(explanation.reason, "node-revoked");
-    assert_non_null(strstr(explanation.next, "stays out"));
+    assert_non_null(strstr(explanation.next, "stays revoked"));
     assert_non_null(strstr(explanation.next, "node replace n1 --ek EK --manifest FILE"));
 }
 

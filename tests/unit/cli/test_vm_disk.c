@@ -211,7 +211,7 @@ TEST(a_start_whose_disk_is_refused_ends_with_that_refusal)
     } cases[] = {
         {{"lost", "disk-older", .detail = OLDER},
          EXIT_UNTRUSTED,
-         "remembers it (disk-older: it ends at write 40)"},
+         "recorded (disk-older: it ends at write 40)"},
         {{"lost", "disk-newer", .detail = ""}, EXIT_UNTRUSTED, "tccpctl vm disk accept"},
         {{"lost", .condition = "disk-missing"}, EXIT_FAILED, "\"code\": \"disk-missing\""},
         /* No other refusal is taken for one of a disk. */

@@ -108,28 +108,28 @@ TEST(an_image_that_rests_on_another_file_is_refused)
     qcow2_make(file);
     file->head[15] = 200; /* a name of 5 characters there */
     file->head[19] = 5;
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     file->head[15] = file->head[19] = 0;
     file->head[79] = 1 << 2; /* data in a file of its own */
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     vmdk_make(file, "parentCID=12345678\ncreateType=\"monolithicSparse\"\n");
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     vmdk_make(file,
               "parentCID=ffffffff\ncreateType=\"monolithicSparse\"\nparentFileNameHint=\"x\"\n");
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     vmdk_make(file, "parentCID=ffffffff\ncreateType=\"twoGbMaxExtentSparse\"\n");
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     vmdk_make(file, "parentCID=ffffffff\ncreateType=\"monolithicSparse\"\n");
     file->head[13] = 0; /* no sectors of its own: QEMU would follow the description */
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     memset(file, 0, sizeof *file);
     put(file->tail, "conectix", 8);
     file->tail[63] = 4;
     file->claim.name = "disk.vhd";
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     memcpy(file->head, file->tail, sizeof file->tail);
     file->tail[63] = 3; /* QEMU reads the copy in front */
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
 }
 
 TEST(a_parent_is_found_where_qemu_looks_for_it_and_not_only_where_the_header_points)
@@ -140,7 +140,7 @@ TEST(a_parent_is_found_where_qemu_looks_for_it_and_not_only_where_the_header_poi
     vmdk_make(file, "parentFileNameHint=\"x\"\n");
     file->head[28] = 40;
     put(&file->head[(size_t)40 * DISK_FORMAT_SECTOR_SIZE], harmless, sizeof harmless);
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
 }
 
 TEST(bytes_that_something_speaks_against_decide_nothing)
@@ -176,7 +176,7 @@ TEST(what_is_stated_settles_it)
     file->claim = (struct disk_claim){"disk.raw", true, true, DISK_QCOW2, 0};
     assert_format(file, DISK_QCOW2);
     file->head[15] = 200;
-    assert_no_disk(file, "rests on another file");
+    assert_no_disk(file, "dependent on another file");
     file->claim = (struct disk_claim){"disk.qcow2", false, true, DISK_RAW, 0};
     assert_format(file, DISK_RAW);
 }

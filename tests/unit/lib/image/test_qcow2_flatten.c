@@ -151,7 +151,7 @@ TEST(an_image_that_names_another_file_or_points_outside_its_own_is_refused)
         uint64_t offset, number;
         const char *words;
     } changes[] = {
-        {8, 512, "rests on another file"},
+        {8, 512, "dependent on another file"},
         {72, 4, "external data file"},
         {16, 21, "not of 64 KiB"},
         {24, UINT64_C(1) << 60, "too large"},

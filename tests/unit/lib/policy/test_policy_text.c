@@ -186,7 +186,7 @@ TEST(events_that_say_too_little_are_refused)
         {"events = 4\nevent 4 NO_SUCH_TYPE = " A64, 3, 9, "an unknown type of event"},
         {"events = 4\nevent 4 0x123 = " A64, 3, 9, "an unknown type of event"},
         {"events = 4\nevent 4 0xzzzzzzzz = " A64, 3, 9, "an unknown type of event"},
-        {"events = 4\nevent 4 IPL linux = " A64, 3, 13, "what is said of an event"},
+        {"events = 4\nevent 4 IPL linux = " A64, 3, 13, "an event can be marked as"},
         {"events = 4\nevent 4 IPL = 12", 3, 15, "64 are expected"},
         {"or = " A64, 2, 1, "`or` follows an event"},
         {"events = 4\nor = " A64, 3, 1, "`or` follows an event"},

@@ -212,7 +212,7 @@ TEST(refuses_an_initrd_that_is_loaded_and_not_measured)
     static const struct uki_part named = {".cmdline", 0x30000, TEXT("quiet initrd=\\evil.img")};
     static const struct uki_part none = {".cmdline", 0x30000, TEXT("quiet noinitrd")};
 
-    parts_refused(fixture, &named, 1, REFUSAL_NOT_PREDICTABLE, "nobody measures");
+    parts_refused(fixture, &named, 1, REFUSAL_NOT_PREDICTABLE, "an initrd that is not measured");
     parts_refused(fixture, (struct uki_part[]){none, initrd}, 2, REFUSAL_NOT_PREDICTABLE,
                   "noinitrd");
 }

@@ -351,7 +351,7 @@ TEST(a_static_call_is_judged_by_who_owns_its_target)
     toy_map(&toy, toy.top, STRAY, toy_page(&toy), TOY_EXECUTE);
     toy_branch(&toy, TOY_STATIC_CALL, 0xe8, STRAY);
     assert_finds(
-        "code-patched: helper -> code that is nobody's; unowned-code: at 0xffffffffc0010000; ");
+        "code-patched: helper -> code of unknown origin; unowned-code: at 0xffffffffc0010000; ");
 }
 
 TEST(a_function_may_call_bpf_but_no_module_that_ftrace_does_not_know)
