@@ -77,7 +77,7 @@ static void settled(void *argument, struct host_report *report)
     if (status != STATUS_OK) {
         log_event(LOG_ERROR, "join-failed", "reason=\"%s\" detail=\"%s\"", status_text(status),
                   refusal.detail);
-        lifecycle_halt(tcd, "join", refusal.detail);
+        lifecycle_halt(tcd, HALT_TRANSIENT, "join", refusal.detail);
     }
 }
 
@@ -132,7 +132,7 @@ static void on_registered(void *argument, struct registration_attempt *attempt,
     }
     joining_stop(tcd);
     if (status != STATUS_OK) {
-        lifecycle_halt(tcd, "join", status_text(status));
+        lifecycle_halt(tcd, HALT_TRANSIENT, "join", status_text(status));
     }
 }
 
@@ -147,7 +147,8 @@ static void on_join_failure(void *argument, const struct refusal *refusal, bool 
               by_coordinator ? "coordinator" : "us", detail);
     if (tcd->phase == PHASE_JOINING_AGAIN &&
         time_boot_ms() - tcd->started_boot_ms >= LOOK_AGAIN_MS) {
-        lifecycle_halt(tcd, "join", "no member admitted it: the next start checks its state again");
+        lifecycle_halt(tcd, HALT_TRANSIENT, "join",
+                       "no member admitted it: the next start checks its state again");
     }
 }
 

@@ -331,22 +331,25 @@ static void on_leadership(void *argument, bool is_leader, uint64_t term)
 
 /* Nothing may be done any more on a state that is in doubt: not even a clean end, which would
  * write. */
-void lifecycle_halt(const struct tcd *tcd, const char *reason, const char *detail)
+void lifecycle_halt(const struct tcd *tcd, enum halt_kind kind, const char *reason,
+                    const char *detail)
 {
-    static const char *const may_pass[] = {"disk", "log", "join"};
-    int status = LIFECYCLE_EXIT_HALTED;
-
-    for (size_t i = 0; i < ARRAY_SIZE(may_pass); i++) {
-        status = strcmp(reason, may_pass[i]) == 0 ? EXIT_FAILURE : status;
-    }
     log_event(LOG_ERROR, "halted", "member=%s reason=%s detail=\"%s\"", tcd->config.member, reason,
               detail);
-    _Exit(status);
+    _Exit((int)kind);
 }
 
-static void on_fatal(void *argument, const char *reason, const char *detail)
+static void on_machine_fatal(void *argument, const char *reason, const char *detail)
 {
-    lifecycle_halt(argument, reason, detail);
+    lifecycle_halt(argument, HALT_PERMANENT, reason, detail);
+}
+
+static void on_replica_fatal(void *argument, enum replica_fault fault, const char *detail)
+{
+    const bool may_pass = fault == REPLICA_FAULT_DISK || fault == REPLICA_FAULT_LOG;
+
+    lifecycle_halt(argument, may_pass ? HALT_TRANSIENT : HALT_PERMANENT, replica_fault_name(fault),
+                   detail);
 }
 
 static enum status identify_member(void *argument, struct view certificate, uint64_t *ret_raft_id,
@@ -390,7 +393,7 @@ static void on_in_force(void *argument, struct in_force *in_force)
     if (in_force->bundle->manifest->version >= tcd->manifest_version &&
         manifest_memory_check(in_force->bundle->manifest, tcd->memory_is_locked, &refusal) !=
             STATUS_OK) {
-        lifecycle_halt(tcd, refusal_name(refusal.code), refusal.detail);
+        lifecycle_halt(tcd, HALT_PERMANENT, refusal_name(refusal.code), refusal.detail);
     }
     tcd->ek_not_after_s = ek_ends_own_s(tcd->host, tcd->config.member, in_force);
     staged_verdicts_follow(tcd->staged_verdicts, in_force->bundle->manifest);
@@ -451,7 +454,9 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
             .identify = identify_member,
             .identify_argument = tcd,
             .machine = machine_interface(tcd->consensus.machine),
-            .callbacks = {.on_leadership = on_leadership, .on_fatal = on_fatal, .argument = tcd},
+            .callbacks = {.on_leadership = on_leadership,
+                          .on_fatal = on_replica_fatal,
+                          .argument = tcd},
             .memory = {.matters = matters, .keep = keep, .argument = tcd},
             .talk = leadership_talk(&tcd->leadership),
         },
@@ -583,7 +588,7 @@ static enum status make_state(struct tcd *tcd)
         .on_applied = on_applied,
         .on_restored = on_restored,
         .on_in_force = on_in_force,
-        .on_fatal = on_fatal,
+        .on_fatal = on_machine_fatal,
         .argument = tcd,
     };
     const struct reference_sets_config references = {

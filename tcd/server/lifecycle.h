@@ -40,12 +40,15 @@ WARN_UNUSED enum status lifecycle_with_endorsement(struct tcd *tcd,
 WARN_UNUSED enum status lifecycle_keep_member(const struct tcd *tcd,
                                               const struct in_force *in_force, uint64_t raft_id);
 
-/* What the process ends with that would halt again: its unit does not start it then. */
-enum { LIFECYCLE_EXIT_HALTED = 2 };
+/* The exit statuses of a halt. */
+enum halt_kind {
+    HALT_TRANSIENT = 1, /* The next start may succeed, so the unit starts the process again. */
+    HALT_PERMANENT = 2, /* It would halt again, so the unit does not. */
+};
 /* Ends the process at once, after a log line: nothing may be done any more on a state that is in
- * doubt, not even a clean end, which would write. EXIT_FAILURE where it may be otherwise after the
- * next start: "disk", "log" and "join"; else LIFECYCLE_EXIT_HALTED. */
-_Noreturn void lifecycle_halt(const struct tcd *tcd, const char *reason, const char *detail);
+ * doubt, not even a clean end, which would write. `reason` is a stable name for the log. */
+_Noreturn void lifecycle_halt(const struct tcd *tcd, enum halt_kind kind, const char *reason,
+                              const char *detail);
 /* Ends everything in order: the loop runs out. */
 void lifecycle_stop(struct tcd *tcd);
 /* Writes down this raft id and whether it is superseded, and stops in a moment; main() then starts

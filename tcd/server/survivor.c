@@ -263,7 +263,7 @@ static void committed(void *argument, enum status status, const struct outcome *
     /* STALE_VERSION: it was proposed again before the first one was applied. */
     if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE &&
         outcome->verdict != REFUSAL_STALE_VERSION) {
-        lifecycle_halt(tcd, "recovery", outcome->detail);
+        lifecycle_halt(tcd, HALT_PERMANENT, "recovery", outcome->detail);
     }
 }
 
@@ -277,7 +277,8 @@ void survivor_tick(struct tcd *tcd)
         return;
     }
     if (order_read(tcd, &order, &command.recovered.order) != STATUS_OK) {
-        lifecycle_halt(tcd, "recovery", "the order in its state directory cannot be read");
+        lifecycle_halt(tcd, HALT_PERMANENT, "recovery",
+                       "the order in its state directory cannot be read");
     }
     command.recovered.era = order.era;
     command.recovered.manifest_version = order.manifest_version;
@@ -299,7 +300,8 @@ enum status survivor_check_peer(struct tcd *tcd, uint64_t raft_id, struct refusa
     if (era > own_era && !tcd->is_superseded) {
         tcd->is_superseded = true;
         if (lifecycle_start_again(tcd, tcd->consensus.raft_id) != STATUS_OK) {
-            lifecycle_halt(tcd, "disk", "cannot record that the coordinator continued without it");
+            lifecycle_halt(tcd, HALT_TRANSIENT, "disk",
+                           "cannot record that the coordinator continued without it");
         }
     }
     return era == own_era

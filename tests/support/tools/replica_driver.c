@@ -134,10 +134,10 @@ static void on_leadership(void *argument, bool is_leader, uint64_t term)
     say("%s %" PRIu64, is_leader ? "leads" : "follows", term);
 }
 
-static void on_fatal(void *argument, const char *reason, const char *detail)
+static void on_fatal(void *argument, enum replica_fault fault, const char *detail)
 {
     (void)argument;
-    say("fatal %s %s", reason, detail);
+    say("fatal %s %s", replica_fault_name(fault), detail);
     _exit(EXIT_FATAL);
 }
 
