@@ -82,10 +82,23 @@ enum status status_of_raft(int error)
     }
 }
 
-_Noreturn void replica_fatal(struct replica *replica, const char *reason, const char *detail)
+const char *replica_fault_name(enum replica_fault fault)
 {
-    replica->config.callbacks.on_fatal(replica->config.callbacks.argument, reason, detail);
-    assertion_failed(reason, __FILE__, __LINE__);
+    static const char *const names[] = {
+        [REPLICA_FAULT_DISK] = "disk",
+        [REPLICA_FAULT_LOG] = "log",
+        [REPLICA_FAULT_DIVERGED] = "state-diverged",
+        [REPLICA_FAULT_ENTRY] = "entry-format",
+        [REPLICA_FAULT_SNAPSHOT] = "snapshot",
+    };
+
+    return names[fault];
+}
+
+_Noreturn void replica_fatal(struct replica *replica, enum replica_fault fault, const char *detail)
+{
+    replica->config.callbacks.on_fatal(replica->config.callbacks.argument, fault, detail);
+    assertion_failed(replica_fault_name(fault), __FILE__, __LINE__);
 }
 
 static void wake(struct replica *replica);
@@ -172,7 +185,7 @@ static void round_refused(struct replica *replica, int error)
 
     /* Only these are surely from before raft had taken anything. */
     if (error != RAFT_NOTLEADER && error != RAFT_NOSPACE) {
-        replica_fatal(replica, "log", raft_errmsg(&replica->raft));
+        replica_fatal(replica, REPLICA_FAULT_LOG, raft_errmsg(&replica->raft));
     }
     round_end(round, &proposals, &reads);
     proposals_finish(&proposals, status);
@@ -231,7 +244,7 @@ static void batch_start(struct replica *replica)
     buffer.len = entry_size(header.count, size);
     buffer.base = raft_malloc(buffer.len);
     if (!buffer.base) {
-        replica_fatal(replica, "log", "out of memory");
+        replica_fatal(replica, REPLICA_FAULT_LOG, "out of memory");
     }
     at = entry_write_header(buffer.base, &header);
     for (const struct proposal *each = round->proposals.first; each; each = each->next) {

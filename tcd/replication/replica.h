@@ -75,15 +75,22 @@ struct replica_talk {
     void *argument;
 };
 
+/* Why a member must not go on. */
+enum replica_fault {
+    REPLICA_FAULT_DISK,
+    REPLICA_FAULT_LOG,
+    REPLICA_FAULT_DIVERGED,
+    REPLICA_FAULT_ENTRY,
+    REPLICA_FAULT_SNAPSHOT,
+};
+const char *replica_fault_name(enum replica_fault fault);
+
 struct replica_callbacks {
     /* This member leads from now on, everything that was committed before is applied, and reads and
      * proposals are taken; or it leads no longer. */
     void (*on_leadership)(void *argument, bool is_leader, uint64_t term);
-    /*
-     * The member must not go on: "state-diverged", "disk", "log", "entry-format", "snapshot". The
-     * function ends the process (after a log line); if it returns, the replica aborts.
-     */
-    void (*on_fatal)(void *argument, const char *reason, const char *detail);
+    /* The function ends the process (after a log line); if it returns, the replica aborts. */
+    void (*on_fatal)(void *argument, enum replica_fault fault, const char *detail);
     void *argument;
 };
 

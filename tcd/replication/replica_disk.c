@@ -74,7 +74,7 @@ void replica_release_append(struct replica *replica)
 
     replica->holds_append = false;
     if (append && append_begin(append) != 0) {
-        replica_fatal(replica, "log", replica->io.errmsg);
+        replica_fatal(replica, REPLICA_FAULT_LOG, replica->io.errmsg);
     }
 }
 
@@ -84,7 +84,7 @@ static void space_check(struct replica *replica)
     struct statvfs about;
 
     if (statvfs(replica->config.directory, &about) != 0) {
-        replica_fatal(replica, "disk", "cannot ask for free space");
+        replica_fatal(replica, REPLICA_FAULT_DISK, "cannot ask for free space");
     }
     replica->disk_free = (uint64_t)about.f_bavail * about.f_frsize;
     /* Half as much again ends it, or each file that is made would begin it anew. */
@@ -114,10 +114,10 @@ void replica_check_disk(struct replica *replica)
 {
     space_check(replica);
     if (append_is_stuck(replica)) {
-        replica_fatal(replica, "disk", "a write to the log does not come to an end");
+        replica_fatal(replica, REPLICA_FAULT_DISK, "a write to the log does not come to an end");
     }
     if (replica->raft.state == RAFT_UNAVAILABLE) {
-        replica_fatal(replica, "log", raft_errmsg(&replica->raft));
+        replica_fatal(replica, REPLICA_FAULT_LOG, raft_errmsg(&replica->raft));
     }
 }
 

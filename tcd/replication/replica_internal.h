@@ -137,7 +137,7 @@ int replica_send(struct replica *replica, struct raft_io_send *request,
 /* What an error of libraft means to a caller. */
 enum status status_of_raft(int error);
 /* Ends the process. */
-_Noreturn void replica_fatal(struct replica *replica, const char *reason, const char *detail);
+_Noreturn void replica_fatal(struct replica *replica, enum replica_fault fault, const char *detail);
 /*
  * A process that slept (SIGSTOP, a suspended machine) finds the events of before its sleep waiting
  * for it. What they tell is true of the log, but others may lead since: it must not act on them.

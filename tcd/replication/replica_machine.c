@@ -38,7 +38,7 @@ static void position_check(struct replica *replica, uint64_t revision, const str
     (void)snprintf(detail, sizeof detail, "revision %llu digest %s, the proposer's %llu %s",
                    (unsigned long long)own_revision, hex_short(digest_view(&own_digest)).text,
                    (unsigned long long)revision, hex_short(digest_view(digest)).text);
-    replica_fatal(replica, "state-diverged", detail);
+    replica_fatal(replica, REPLICA_FAULT_DIVERGED, detail);
 }
 
 static void snapshot_when_due(struct replica *replica, size_t entry_bytes)
@@ -60,7 +60,7 @@ static void entry_apply(struct replica *replica, struct view entry)
     enum status status = entry_read(entry, &header, &commands);
 
     if (status != STATUS_OK) {
-        replica_fatal(replica, "entry-format", status_text(status));
+        replica_fatal(replica, REPLICA_FAULT_ENTRY, status_text(status));
     }
     position_check(replica, header.revision, &header.digest);
     if (entry_is_ours(replica, &header)) {
@@ -229,7 +229,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer)
 
     replica_apply_postponed(replica);
     if (reader_u32(&reader) != SNAPSHOT_FORMAT) {
-        replica_fatal(replica, "snapshot", "of another format");
+        replica_fatal(replica, REPLICA_FAULT_SNAPSHOT, "of another format");
     }
     revision = reader_u64(&reader);
     reader_copy(&reader, digest.bytes, SHA256_SIZE);
@@ -238,7 +238,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer)
     state = reader_view(&reader, reader.bad ? 0 : (size_t)size);
     reader_require(&reader, reader.left < ENTRY_ALIGNMENT && view_is_zero(reader_rest(&reader)));
     if (!reader_done(&reader) || machine->restore(machine->context, state) != STATUS_OK) {
-        replica_fatal(replica, "snapshot", "malformed");
+        replica_fatal(replica, REPLICA_FAULT_SNAPSHOT, "malformed");
     }
     position_check(replica, revision, &digest);
     raft_free(buffer->base);

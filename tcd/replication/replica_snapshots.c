@@ -59,7 +59,7 @@ static void on_loaded(struct raft_io_snapshot_get *request, struct raft_snapshot
         raft_free(snapshot);
         delivery->is_under_way = false;
         if (error != RAFT_NOMEM) {
-            replica_fatal(replica, "disk", "the last snapshot cannot be read");
+            replica_fatal(replica, REPLICA_FAULT_DISK, "the last snapshot cannot be read");
         }
         return;
     }

@@ -17,7 +17,7 @@ static void witness_save(struct replica *replica, bool durably)
     if ((pwrite(replica->witness_file, bytes, sizeof bytes, 0) != sizeof bytes ||
          (durably && fdatasync(replica->witness_file) != 0)) &&
         durably) {
-        replica_fatal(replica, "disk", "cannot write what is known of the log");
+        replica_fatal(replica, REPLICA_FAULT_DISK, "cannot write what is known of the log");
     }
 }
 
@@ -42,7 +42,7 @@ static int metadata_written(struct replica *replica, int error)
 {
     if (error != 0 ||
         replica_read_metadata(replica->config.directory, &replica->witness.metadata) != STATUS_OK) {
-        replica_fatal(replica, "disk", "cannot write term and vote");
+        replica_fatal(replica, REPLICA_FAULT_DISK, "cannot write term and vote");
     }
     witness_save(replica, false);
     return 0;

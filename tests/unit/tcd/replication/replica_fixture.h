@@ -135,10 +135,10 @@ static inline void on_leadership(void *argument, bool is_leader, uint64_t term)
     fixture->leadership_calls++;
 }
 
-static inline void on_fatal(void *argument, const char *reason, const char *detail)
+static inline void on_fatal(void *argument, enum replica_fault fault, const char *detail)
 {
     (void)argument;
-    (void)fprintf(stderr, "%s: %s\n", reason, detail);
+    (void)fprintf(stderr, "%s: %s\n", replica_fault_name(fault), detail);
 }
 
 static inline enum status identify(void *argument, struct view certificate, uint64_t *ret_raft_id,
