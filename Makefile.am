@@ -48,7 +48,8 @@ LINK_ATTEST = lib/attest/libattest.a $(LINK_PROTO) $(LINK_CRYPTO)
 LINK_PREDICT = lib/predict/libpredict.a $(LINK_ATTEST)
 LINK_POLICY = lib/policy/libpolicy.a $(LINK_ATTEST)
 LINK_PERIMETER = lib/perimeter/libperimeter.a $(LINK_ATTEST)
-LINK_PROTOCOL = lib/protocol/libprotocol.a lib/health/libhealth.a $(LINK_PERIMETER)
+LINK_APPLIANCE = lib/appliance/libappliance.a $(LINK_PERIMETER)
+LINK_PROTOCOL = lib/protocol/libprotocol.a lib/health/libhealth.a $(LINK_APPLIANCE)
 LINK_TPM = lib/tpm/libtpm.a $(LINK_ATTEST) $(TSS2_LIBS)
 LINK_NET = lib/transport/libtransport.a $(LINK_CRYPTO) $(SSL_LIBS) $(LIBUV_LIBS)
 LINK_DAEMON = lib/daemon/libdaemon.a $(LINK_BASE) $(CONFUSE_LIBS) $(LIBUV_LIBS)
@@ -63,6 +64,7 @@ include lib/attest/local.mk
 include lib/predict/local.mk
 include lib/policy/local.mk
 include lib/perimeter/local.mk
+include lib/appliance/local.mk
 include lib/profile/local.mk
 include lib/scan/local.mk
 include lib/protocol/local.mk
@@ -76,10 +78,17 @@ include lib/attester/local.mk
 include tcd/local.mk
 include nodeagent/local.mk
 include cli/local.mk
+include appliance/local.mk
 include tests/local.mk
 include fuzz/local.mk
 include packaging/local.mk
 include bench/local.mk
+include build-aux/parts/store.mk
+include build-aux/parts/tidy.mk
+include build-aux/parts/image.mk
+include build-aux/parts/host.mk
+include build-aux/parts/proof.mk
+include build-aux/parts/members.mk
 
 # The tarball has every source, whether a list names it or not. No list may name `check`: make would run the tests.
 dist-hook:
@@ -116,7 +125,7 @@ check-unit:
 	+@bash -o pipefail -c '"$$@" | grep -v "^PASS: "' $@ $(call unit_make,2) TESTS='$(UNIT_QUICK)' check-TESTS
 
 # Prints our C sources and headers, relative to the top of the source tree.
-find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli tests fuzz bench -type f -name '*.[ch]'
+find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli appliance tests fuzz bench -type f -name '*.[ch]'
 
 format:
 	$(find_c_files) | xargs -n 100 -P $(CORES) clang-format -i
@@ -131,5 +140,5 @@ compile_commands.json: $(BUILT_SOURCES)
 coverage:
 	@$(if $(filter --coverage,$(AM_CFLAGS)),,echo 'Configure this directory with --enable-coverage first.' >&2; exit 1)
 	$(MKDIR_P) coverage
-	gcovr -j $(CORES) --root '$(abs_top_srcdir)' --filter '$(realpath $(top_srcdir))/(lib|tcd|nodeagent|cli)/' \
-		--txt coverage/files.txt --html-details coverage/index.html --print-summary lib tcd nodeagent cli
+	gcovr -j $(CORES) --root '$(abs_top_srcdir)' --filter '$(realpath $(top_srcdir))/(lib|tcd|nodeagent|appliance|cli)/' \
+		--txt coverage/files.txt --html-details coverage/index.html --print-summary lib tcd nodeagent cli appliance

@@ -47,6 +47,14 @@ bool view_is_zero(struct view view)
     return any == 0;
 }
 
+enum status bytes_new(size_t size, struct bytes *ret_bytes)
+{
+    uint8_t *data = calloc(1, size ? size : 1);
+
+    *ret_bytes = (struct bytes){data, data ? size : 0};
+    return data ? STATUS_OK : STATUS_NO_MEMORY;
+}
+
 enum status bytes_copy(struct view source, struct bytes *ret_bytes)
 {
     uint8_t *data = malloc(source.size ? source.size : 1);

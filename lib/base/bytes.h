@@ -42,6 +42,8 @@ static inline struct view bytes_view(const struct bytes *bytes)
 {
     return (struct view){bytes->data, bytes->size};
 }
+/* Allocates zeroed bytes. */
+WARN_UNUSED enum status bytes_new(size_t size, struct bytes *ret_bytes);
 WARN_UNUSED enum status bytes_copy(struct view source, struct bytes *ret_bytes);
 /* Frees and empties. Not for secrets: those are struct secret. */
 void bytes_free(struct bytes *bytes);

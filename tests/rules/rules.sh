@@ -10,7 +10,7 @@ nodeagent/launcher nodeagent/registration nodeagent/qmp nodeagent/qemu nodeagent
 nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.
 HELPERS=nodeagent/helpers
-PROGRAMS="tcd nodeagent cli"
+PROGRAMS="tcd nodeagent cli appliance"
 
 # One door per library: header (a prefix), files or folders that may include it.
 DOORS='
@@ -21,7 +21,7 @@ jansson.h     nodeagent/qmp/ tests/
 confuse.h     lib/daemon/
 archive.h     cli/ tests/
 archive_entry.h cli/ tests/
-seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/helpers/ tests/
+seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/helpers/ appliance/ tests/
 lz4.h         lib/profile/ tests/
 lzma.h        lib/profile/ tests/
 zlib.h        lib/profile/ cli/vm/user_data.c tests/
@@ -29,10 +29,10 @@ zstd.h        lib/profile/ tests/
 libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
 curl/         lib/objects/ nodeagent/helpers/fetch/
-uv.h          lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ tests/ bench/
+uv.h          lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ appliance/host/ tests/ bench/
 openssl/ssl.h lib/transport/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/transport/ tests/ fuzz/ bench/
-argp.h        tcd/main.c nodeagent/ cli/ bench/ tests/
+argp.h        tcd/main.c nodeagent/ cli/ appliance/ bench/ tests/
 '
 
 # Pure libraries may import nothing but what is named here, or defined by themselves, those before them, the schemas
@@ -96,7 +96,7 @@ GLOBAL_EXCEPTIONS='libbase.a:log.o libcrypto.a:p256.o'
 sources()
 {
     find "$top" \( -path "$top/build*" -o -path '*/.*' -o -path "$top/tccp-dev" \) -prune -o \
-        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|cli|tests|fuzz|bench)/" |
+        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|appliance|cli|tests|fuzz|bench)/" |
         LC_ALL=C sort
 }
 
@@ -271,8 +271,8 @@ rule_sans_io_libraries_have_no_io()
 symbols()
 {
     {
-        sources | grep -E '^(lib|tcd|nodeagent|cli)/' | sed 's/^/SOURCE /'
-        (cd "$built" && find lib tcd nodeagent cli -name '*.o' -exec nm -A -g {} + 2>/dev/null)
+        sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/' | sed 's/^/SOURCE /'
+        (cd "$built" && find lib tcd nodeagent cli appliance -name '*.o' -exec nm -A -g {} + 2>/dev/null)
     } | awk '
         $1 == "SOURCE" { exists[$2] = 1; next }
         { source = $1; sub(/\.o:.*/, ".c", source); sub(/[^\/]*-/, "", source) }
@@ -341,7 +341,7 @@ rule_no_function_is_defined_twice()
 # Types that a header defines, or declares for a source of its folder to define.
 rule_no_type_is_defined_twice()
 {
-    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|cli)/' | xargs -r -d '\n' awk '
+    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/' | xargs -r -d '\n' awk '
         FNR == 1 { folder = FILENAME; sub(/[^\/]*$/, "", folder); is_header = FILENAME ~ /\.h$/ }
         /^(struct|union|enum) [a-z0-9_]+ \{/ { if (is_header) print $2, FILENAME; else hidden[$2 " " FILENAME] = folder $2 ";" }
         is_header && /^(struct|union) [a-z0-9_]+;/ { declared[folder $2] = 1 }
@@ -425,7 +425,7 @@ rule_every_fuzz_target_is_built_and_has_a_corpus()
 # The names of functions that read bytes from outside end in _parse, _parse_..., _decode or _unpack.
 rule_every_parser_is_fuzzed()
 {
-    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent)/.*\.h$' | xargs -r -d '\n' awk '
+    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance)/.*\.h$' | xargs -r -d '\n' awk '
         /^[a-zA-Z]/ && match($0, /[a-z0-9_]+_(parse|decode|unpack)(_[a-z0-9_]+)?\(/) {
             print FILENAME, substr($0, RSTART, RLENGTH - 1) }') | while read -r file function; do
         grep -qsE "\b$function\b" "$top"/fuzz/*.c || printf '%s: %s is reached by no fuzz target\n' "$file" "$function"
@@ -437,7 +437,7 @@ rule_every_parser_is_fuzzed()
 # function, and makers and enders of a type need no words.
 rule_headers_document_their_functions()
 {
-    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|cli)/.*\.h$' | while read -r header; do
+    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/.*\.h$' | while read -r header; do
         awk '
             FNR == 1 && !/^\/[*\/]/ { print FILENAME ":1: does not say first what it is for" }
             FILENAME !~ /^lib\// { next }
@@ -459,7 +459,7 @@ rule_headers_document_their_functions()
 
 rule_headers_compile_alone()
 {
-    (cd "$built" && sources | grep -E '^(lib|tcd|nodeagent|cli)/.*\.h$' | while read -r header; do
+    (cd "$built" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/.*\.h$' | while read -r header; do
         # shellcheck disable=SC2086  # a list of flags
         ${TCCP_CC:-gcc} -std=gnu11 $TCCP_CPPFLAGS -fsyntax-only -x c "$top/$header" >/dev/null 2>&1 ||
             printf '%s: does not compile on its own\n' "$header"
@@ -485,7 +485,7 @@ rule_every_test_runs()
 rule_documents_name_what_exists()
 {
     (cd "$top" && texts | grep -E '\.md$' | while read -r document; do
-        grep -noE '(^|[^A-Za-z0-9_./-])(docs|lib|tcd|nodeagent|cli|proto|tests|fuzz|bench|build-aux|packaging|ansible)/[A-Za-z0-9_./*-]*[A-Za-z0-9_*]' "$document" |
+        grep -noE '(^|[^A-Za-z0-9_./-])(docs|lib|tcd|nodeagent|appliance|cli|proto|tests|fuzz|bench|build-aux|packaging|ansible)/[A-Za-z0-9_./*-]*[A-Za-z0-9_*]' "$document" |
             sed -E 's|^([0-9]+):[^a-z]?|\1 |' | grep -v NAME | while read -r line path; do
             compgen -G "$path" >/dev/null || compgen -G "$path.*" >/dev/null ||
                 printf '%s:%s: names %s, which is not there\n' "$document" "$line" "$path"

@@ -1,0 +1,1 @@
+# The programs that exist only in the images of closed hosts.

@@ -1,0 +1,1 @@
+# Build rules that have not moved to their directories yet.

@@ -1,0 +1,30 @@
+/*
+ * Turns a closed host's unmeasured configuration into the files that its programs read. Pure.
+ *
+ * Invariant: the configuration is the operator's, and may be hostile. No value in it chooses a
+ * program, user, path, TPM or `development`. The perimeter and the lowest epoch come from the
+ * image.
+ */
+#ifndef TCCP_APPLIANCE_HOST_FILES_H
+#define TCCP_APPLIANCE_HOST_FILES_H
+
+#include "lib/appliance/image_identity.h"
+
+/* init starts a program only if its file was rendered. */
+#define HOST_FILE_NETWORK "network" /* Lines for `ip -batch`. */
+#define HOST_FILE_LAUNCHER "launcher.conf"
+#define HOST_FILE_AGENT "nodeagent.conf"
+#define HOST_FILE_TCD "tcd.conf"
+#define HOST_FILE_CHRONY "chrony.conf"
+
+/* Receives a file for HOST_ETC_DIRECTORY. The name has at most one directory. A private file is
+ * readable only by the service's user. */
+typedef enum status (*host_file_sink)(void *argument, const char *name, struct view content,
+                                      bool is_private);
+
+/* `config` is the content of DRIVE_RECORD_CONFIG. If it is malformed, the sink is never called, and
+ * ret_sentence (INIT_SENTENCE_SIZE characters) says why. */
+WARN_UNUSED enum status host_files_render(struct view config, const struct image_identity *image,
+                                          host_file_sink sink, void *argument, char *ret_sentence);
+
+#endif

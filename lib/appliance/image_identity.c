@@ -1,0 +1,83 @@
+#include "lib/appliance/image_identity.h"
+
+#include "lib/perimeter/root.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { VALUE_SIZE = 80, NUMBER_DIGITS_MAX = 18 };
+
+#define DIGITS "0123456789"
+#define VALUE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ._+~-" DIGITS
+
+/* Finds the only word that begins with `key`, and copies the rest of it. */
+static bool value_find(struct view text, const char *key, char *ret_value, size_t size)
+{
+    const size_t key_size = strlen(key);
+    unsigned count = 0;
+
+    for (size_t start = 0, end = 0; start < text.size; start = ++end) {
+        while (end < text.size && text.data[end] > ' ') {
+            end++;
+        }
+        if (!view_begins_with((struct view){text.data + start, end - start}, key)) {
+            continue;
+        }
+        if (count++ > 0 || end - start - key_size >= size) {
+            return false;
+        }
+        memset(ret_value, 0, size);
+        memcpy(ret_value, text.data + start + key_size, end - start - key_size);
+    }
+    return count == 1 && ret_value[0] && !ret_value[strspn(ret_value, VALUE_CHARACTERS)];
+}
+
+static bool value_is(struct view text, const char *key, const char *wanted)
+{
+    char value[VALUE_SIZE];
+
+    return value_find(text, key, value, sizeof value) && strcmp(value, wanted) == 0;
+}
+
+static bool number_find(struct view text, const char *key, uint64_t *ret_number)
+{
+    char value[NUMBER_DIGITS_MAX + 1];
+
+    if (!value_find(text, key, value, sizeof value) || value[strspn(value, DIGITS)]) {
+        return false;
+    }
+    *ret_number = strtoull(value, NULL, 10);
+    return true;
+}
+
+static bool closes_kernel(struct view command_line)
+{
+    return value_is(command_line, "lockdown=", "confidentiality") &&
+           value_is(command_line, "module.sig_enforce=", "1") &&
+           value_is(command_line, "ima_appraise=", "enforce") &&
+           !view_contains(command_line, "init=");
+}
+
+enum status image_identity_parse(struct view os_release, struct view command_line,
+                                 struct image_identity *ret_identity)
+{
+    struct image_identity image = {.role = IMAGE_NODE};
+    char perimeter[PERIMETER_ID_TEXT_SIZE];
+
+    if (value_is(os_release, "ID=", "tccp-member")) {
+        image.role = IMAGE_MEMBER;
+    } else if (!value_is(os_release, "ID=", "tccp-node")) {
+        return STATUS_NOT_FOUND;
+    }
+    if (!value_find(os_release, "VARIANT_ID=", image.variant, sizeof image.variant) ||
+        !value_find(os_release, "VERSION_ID=", image.version, sizeof image.version) ||
+        !number_find(os_release, "TCCP_TIME=", &image.time_s) ||
+        !number_find(command_line, "tccp.epoch=", &image.epoch_min) ||
+        !value_find(command_line, "tccp.perimeter=", perimeter, sizeof perimeter) ||
+        perimeter_id_parse(perimeter, &image.perimeter_id) != STATUS_OK ||
+        !closes_kernel(command_line)) {
+        return STATUS_MALFORMED;
+    }
+    *ret_identity = image;
+    return STATUS_OK;
+}

@@ -1,0 +1,34 @@
+/*
+ * What a closed host's image says about itself in its measured sections. This is only a label: key
+ * holders learn what an image does by building it themselves and comparing digests.
+ *
+ *     .osrel     ID=tccp-node or tccp-member, VARIANT_ID, VERSION_ID, TCCP_TIME (Unix time);
+ * unquoted .cmdline   the words of appliance/cmdline, then tccp.perimeter=ID and tccp.epoch=N
+ */
+#ifndef TCCP_APPLIANCE_IMAGE_IDENTITY_H
+#define TCCP_APPLIANCE_IMAGE_IDENTITY_H
+
+#include "lib/base/sha256.h"
+
+enum image_role { IMAGE_NODE, IMAGE_MEMBER };
+
+struct image_identity {
+    enum image_role role;
+    char variant[16];
+    char version[64];
+    uint64_t time_s; /* The time of its sources. A host's clock cannot be older. */
+    struct digest perimeter_id;
+    uint64_t epoch_min;
+};
+
+/* Returns STATUS_NOT_FOUND for an image that does not claim to be ours. Returns STATUS_MALFORMED if
+ * it does, but a value is missing or repeated, or its command line leaves the kernel open. */
+WARN_UNUSED enum status image_identity_parse(struct view os_release, struct view command_line,
+                                             struct image_identity *ret_identity);
+
+static inline const char *image_role_name(enum image_role role)
+{
+    return role == IMAGE_NODE ? "node" : "member";
+}
+
+#endif

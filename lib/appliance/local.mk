@@ -1,0 +1,8 @@
+# What the programs of a closed host share with each other and with tccpctl.
+noinst_LIBRARIES += lib/appliance/libappliance.a
+lib_appliance_libappliance_a_SOURCES = \
+	%D%/drive.c %D%/drive.h \
+	%D%/host_files.h \
+	%D%/image_identity.c %D%/image_identity.h \
+	%D%/init_link.c %D%/init_link.h \
+	%D%/volume.c %D%/volume.h
