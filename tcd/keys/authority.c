@@ -1,5 +1,6 @@
 #include "tcd/keys/authority.h"
 
+#include "lib/appliance/volume.h"
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
 #include "lib/protocol/wire/sealing.h"
@@ -29,19 +30,37 @@ void authority_free(struct authority *authority)
     free(authority);
 }
 
+/* Consumes `purpose`. */
+static enum status material_derive(const struct authority *authority, struct canonical *purpose,
+                                   size_t size, struct secret *ret_material)
+{
+    struct canonical salt_input = canonical_begin("tccp-cluster-seed", &authority->scope);
+    struct digest salt = canonical_hash(&salt_input);
+    OWN(bytes) struct bytes info = {0};
+
+    TRY(canonical_take(purpose, &info));
+    return hkdf_secret(secret_view(&authority->seed), digest_view(&salt), bytes_view(&info), size,
+                       ret_material);
+}
+
 static enum status key_derive(const struct authority *authority, const char *tag,
                               struct private_key **ret_key)
 {
-    struct canonical salt_input = canonical_begin("tccp-cluster-seed", &authority->scope);
-    struct canonical info_input = canonical_begin(tag, &authority->scope);
-    struct digest salt = canonical_hash(&salt_input);
+    struct canonical purpose = canonical_begin(tag, &authority->scope);
     OWN(secret) struct secret material = {0};
-    OWN(bytes) struct bytes info = {0};
 
-    TRY(canonical_take(&info_input, &info));
-    TRY(hkdf_secret(secret_view(&authority->seed), digest_view(&salt), bytes_view(&info),
-                    KEYING_MATERIAL_SIZE, &material));
+    TRY(material_derive(authority, &purpose, KEYING_MATERIAL_SIZE, &material));
     return private_key_derive_p256(secret_view(&material), ret_key);
+}
+
+enum status authority_volume_key(const struct authority *authority, enum image_role role,
+                                 const struct digest *ek, struct secret *ret_key)
+{
+    struct canonical purpose = canonical_begin("tccp-volume-key", &authority->scope);
+
+    canonical_field(&purpose, view_string(image_role_name(role)));
+    canonical_digest(&purpose, ek);
+    return material_derive(authority, &purpose, VOLUME_WRAPPING_KEY_SIZE, ret_key);
 }
 
 /* Every way to an authority ends here. */

@@ -17,6 +17,7 @@
 #ifndef TCCP_TCD_AUTHORITY_H
 #define TCCP_TCD_AUTHORITY_H
 
+#include "lib/appliance/image_identity.h"
 #include "lib/base/canonical.h"
 #include "lib/crypto/hpke.h"
 #include "lib/crypto/x509.h"
@@ -94,6 +95,12 @@ WARN_UNUSED enum status authority_issue_certificate(const struct authority *auth
 WARN_UNUSED enum status authority_make_ca_certificate(const struct authority *authority,
                                                       struct view extension, uint64_t not_before_s,
                                                       uint64_t not_after_s, struct bytes *ret_der);
+
+/* The key that wraps the volume key of the closed host with this role and EK. It has
+ * VOLUME_WRAPPING_KEY_SIZE bytes (lib/appliance/volume.h). */
+WARN_UNUSED enum status authority_volume_key(const struct authority *authority,
+                                             enum image_role role, const struct digest *ek,
+                                             struct secret *ret_key);
 
 /* Seals the seed to a member's tk_kem (a point). Only for a member whose registration is committed;
  * aad: a canonical input that names that registration. entropy: fresh, HPKE_ENTROPY_SIZE bytes. */

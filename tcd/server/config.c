@@ -9,6 +9,7 @@
 static const struct config_key keys[] = {
     {.name = "member", .type = CONFIG_STRING, .is_required = true},
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
+    {.name = "epoch-min", .type = CONFIG_NUMBER},
     {.name = "bundle", .type = CONFIG_STRING, .is_required = true},
     {.name = "state-directory", .type = CONFIG_STRING, .default_string = "/var/lib/tccp/tcd"},
     {.name = "listen", .type = CONFIG_STRING},
@@ -74,6 +75,7 @@ enum status config_read(const char *path, struct config *ret_config, char *ret_e
     TRY(config_file_read(path, keys, ARRAY_SIZE(keys), &config.file, ret_error));
     file = config.file;
     config.member = config_string(file, "member");
+    config.epoch_min = config_number(file, "epoch-min");
     config.bundle_path = config_string(file, "bundle");
     config.state_directory = config_string(file, "state-directory");
     config.listen = config_string(file, "listen");

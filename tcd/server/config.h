@@ -11,6 +11,7 @@ struct config {
     struct config_file *file; /* owns the strings */
     const char *member;       /* its name in the manifest */
     struct digest perimeter_id;
+    uint64_t epoch_min;
     const char *bundle_path; /* root and signed manifest; read once, before the member has a state
                                 of its own */
     const char *state_directory;

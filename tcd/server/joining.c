@@ -156,8 +156,11 @@ enum status joining_start(struct tcd *tcd, const struct perimeter_memory *seen)
 {
     const struct manifest *manifest = tcd->founding->bundle->manifest;
     const char *addresses[MANIFEST_MEMBER_COUNT_MAX];
+    struct perimeter_memory memory = *seen;
     size_t count = 0;
 
+    (void)perimeter_memory_raise(&memory,
+                                 &(struct perimeter_memory){.epoch = tcd->config.epoch_min});
     for (size_t i = 0; i < manifest->member_count; i++) {
         if (strcmp(manifest->members[i].name, tcd->config.member) != 0) {
             addresses[count++] = manifest->members[i].address;
@@ -174,7 +177,7 @@ enum status joining_start(struct tcd *tcd, const struct perimeter_memory *seen)
             .perimeter_id = tcd->config.perimeter_id,
             .addresses = addresses,
             .address_count = count,
-            .memory = *seen,
+            .memory = memory,
             .host = tcd->host,
             .memory_is_locked = tcd->memory_is_locked,
             .callbacks = {.on_registered = on_registered,

@@ -9,6 +9,7 @@
 #include "tcd/state/member_state.h"
 #include "tcd/state/state_number.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,6 +31,19 @@ static enum status memory_check(const struct tcd *tcd, const struct manifest *ma
                         refusal_sentence(REFUSAL_DEVELOPMENT), refusal_hint(REFUSAL_DEVELOPMENT));
 }
 
+static enum status epoch_check(const struct tcd *tcd, const struct in_force *documents,
+                               const char *source, struct refusal *ret_refusal)
+{
+    const uint64_t epoch = bundle_scope(documents->bundle).epoch;
+
+    return epoch >= tcd->config.epoch_min
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_OLD_EPOCH,
+                        "%s belongs to epoch %" PRIu64 ", but `epoch-min` is %" PRIu64
+                        ": give this member the current bundle",
+                        source, epoch, tcd->config.epoch_min);
+}
+
 /* The documents of the member's own file. A member that has outlived its epoch takes those of the
  * configured one, has no seed for it, and so joins it. */
 static enum status kept_load(struct tcd *tcd, const struct member_state *state,
@@ -40,12 +54,13 @@ static enum status kept_load(struct tcd *tcd, const struct member_state *state,
     TRY(in_force_of_bundle(bytes_view(&state->bundle), &tcd->config.perimeter_id, time_wall_s(),
                            &tcd->consensus.kept, ret_refusal));
     kept = tcd->consensus.kept->bundle;
-    if (!kept->endorsed && configured->endorsed && configured->seen.epoch > kept->seen.epoch &&
+    if ((!kept->endorsed || kept->seen.epoch < tcd->config.epoch_min) && configured->endorsed &&
+        configured->seen.epoch > kept->seen.epoch &&
         perimeter_memory_check(&kept->seen, &configured->seen, NULL) == STATUS_OK) {
         in_force_release(tcd->consensus.kept);
         tcd->consensus.kept = in_force_hold(tcd->founding);
     }
-    return STATUS_OK;
+    return epoch_check(tcd, tcd->consensus.kept, tcd->config.state_directory, ret_refusal);
 }
 
 /*
@@ -247,6 +262,7 @@ enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
     struct scope scope;
     enum status status;
 
+    TRY(epoch_check(tcd, tcd->founding, tcd->config.bundle_path, ret_refusal));
     status = levels_load(&tcd->levels);
     if (status != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_UNREADABLE,
