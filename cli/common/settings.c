@@ -234,6 +234,20 @@ enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret
     return EXIT_DONE;
 }
 
+bool setting_hosts_directory(const struct cli *cli, size_t size, char *ret_path)
+{
+    const char *directory = environment("TCCP_HOSTS");
+    const char *context =
+        option_is_set(cli, "context") ? option_value(cli, "context") : environment("TCCP_CONTEXT");
+    char name[NAME_MAX + 1];
+
+    if (directory) {
+        return (size_t)snprintf(ret_path, size, "%s", directory) < size;
+    }
+    (void)snprintf(name, sizeof name, "%s%shosts", context ? context : "", context ? "." : "");
+    return path_of_config(name, size, ret_path);
+}
+
 static enum exit_code timeout_read(struct cli *cli)
 {
     uint64_t timeout_s = TIMEOUT_DEFAULT_S;

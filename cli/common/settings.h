@@ -38,5 +38,7 @@ enum exit_code setting_perimeter_id(const struct cli *cli, struct digest *ret_id
  * there is no home. */
 bool path_of_config(const char *name, size_t size, char *ret_path);
 bool path_of_state(const char *name, size_t size, char *ret_path);
+/* The directory of the known closed hosts: TCCP_HOSTS, or one for each context. */
+bool setting_hosts_directory(const struct cli *cli, size_t size, char *ret_path);
 
 #endif

@@ -16,6 +16,8 @@
 #define HOST_FILE_AGENT "nodeagent.conf"
 #define HOST_FILE_TCD "tcd.conf"
 #define HOST_FILE_CHRONY "chrony.conf"
+/* For --ek-certificate. It is rendered whenever it is configured, even without a service. */
+#define HOST_FILE_EK_CERTIFICATE "ek-certificate"
 
 /* Receives a file for HOST_ETC_DIRECTORY. The name has at most one directory. A private file is
  * readable only by the service's user. */

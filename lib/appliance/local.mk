@@ -2,7 +2,9 @@
 noinst_LIBRARIES += lib/appliance/libappliance.a
 lib_appliance_libappliance_a_SOURCES = \
 	%D%/drive.c %D%/drive.h \
-	%D%/host_files.h \
+	%D%/host_access.c %D%/host_access.h \
+	%D%/host_files.c %D%/host_files.h \
+	%D%/host_settings.c %D%/host_settings.h \
 	%D%/image_identity.c %D%/image_identity.h \
 	%D%/init_link.c %D%/init_link.h \
 	%D%/volume.c %D%/volume.h

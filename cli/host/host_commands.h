@@ -1,0 +1,11 @@
+/* The verbs of `tccpctl host`. The table in host_commands.c says what each of them does. */
+#ifndef TCCP_CLI_HOST_COMMANDS_H
+#define TCCP_CLI_HOST_COMMANDS_H
+
+#include "cli/common/cli.h"
+
+enum exit_code host_image_run(struct cli *cli);
+enum exit_code host_trust_run(struct cli *cli);
+enum exit_code host_list_run(struct cli *cli);
+
+#endif

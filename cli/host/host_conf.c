@@ -1,0 +1,252 @@
+#include "cli/host/host_conf.h"
+
+#include "cli/common/files.h"
+#include "cli/common/passphrase.h"
+
+#include "lib/attest/certificate_list.h"
+#include "lib/base/text.h"
+#include "lib/daemon/config_file.h"
+#include "lib/perimeter/cluster_trust.h"
+
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HINT "see host.conf(5)"
+
+enum { PEM_LINE_BYTES = 48 };
+
+struct packing {
+    const struct cli *cli;
+    const char *path;
+    const struct image_identity *image;
+    const struct config_file *file;
+    struct writer *record;
+};
+
+void host_conf_free(struct host_conf *conf)
+{
+    bytes_free(&conf->record);
+}
+
+static enum exit_code report_key(const struct packing *packing, enum host_setting setting,
+                                 const char *subject, const char *text)
+{
+    char error[CONFIG_ERROR_SIZE];
+
+    (void)!config_error(packing->file, setting_rule_of(setting)->name, error, "%s%s%s", subject,
+                        *subject ? " " : "", text);
+    return report(packing->cli, EXIT_FAILED, HINT, "%s", error);
+}
+
+static enum exit_code operator_pack(const struct packing *packing, const char *path)
+{
+    OWN(public_key) struct public_key *key = NULL;
+    struct digest id;
+
+    CLI_TRY(public_key_load(packing->cli, path, &key));
+    id = public_key_id(key);
+    host_settings_write(packing->record, SETTING_OPERATORS, digest_view(&id));
+    return EXIT_DONE;
+}
+
+static enum exit_code bundle_pack(const struct packing *packing, const char *path)
+{
+    OWN(bytes) struct bytes content = {0};
+    Tccp__PerimeterBundle *bundle = NULL;
+    struct perimeter_root root;
+    struct refusal refusal = {0};
+    enum status status;
+
+    CLI_TRY(file_load(packing->cli, path, BUNDLE_SIZE_MAX, &content));
+    if (bundle_read(bytes_view(&content), &bundle, &refusal) != STATUS_OK) {
+        return report_key(packing, SETTING_BUNDLE, path,
+                          "was not written by `tccpctl perimeter bundle`");
+    }
+    status = bundle_root_check(bundle, &packing->image->perimeter_id, &root, &refusal);
+    tccp__perimeter_bundle__free_unpacked(bundle, NULL);
+    if (status != STATUS_OK) {
+        return report_key(packing, SETTING_BUNDLE, path,
+                          "is not a bundle of the perimeter for which the image was built");
+    }
+    host_settings_write(packing->record, SETTING_BUNDLE, bytes_view(&content));
+    return EXIT_DONE;
+}
+
+static void certificate_write(struct view der, struct writer *pem)
+{
+    struct reader reader = reader_of(der);
+    char line[BASE64_SIZE(PEM_LINE_BYTES)];
+
+    writer_format(pem, "-----BEGIN CERTIFICATE-----\n");
+    while (reader.left > 0) {
+        base64_encode(
+            reader_view(&reader, reader.left < PEM_LINE_BYTES ? reader.left : PEM_LINE_BYTES),
+            line);
+        writer_format(pem, "%s\n", line);
+    }
+    writer_format(pem, "-----END CERTIFICATE-----\n");
+}
+
+/* Only the certificates are copied, so a private key in the same file stays here. */
+static enum exit_code certificates_pack(const struct packing *packing, enum host_setting setting,
+                                        const char *path)
+{
+    OWN(bytes) struct bytes content = {0};
+    OWN(certificate_list) struct certificate_list list = {0};
+    OWN(writer) struct writer pem = writer_new(HOST_SETTINGS_SIZE_MAX);
+    enum status status;
+
+    CLI_TRY(file_load(packing->cli, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
+    status = certificate_list_parse(&list, bytes_view(&content));
+    if (status != STATUS_OK) {
+        return report_key(packing, setting, path, certificate_list_error(status));
+    }
+    for (size_t i = 0; i < list.count; i++) {
+        certificate_write(list.items[i], &pem);
+    }
+    host_settings_write(packing->record, setting, (struct view){pem.data, pem.size});
+    return pem.status == STATUS_OK
+               ? EXIT_DONE
+               : report_status(packing->cli, "copy the certificates", pem.status);
+}
+
+static enum exit_code login_pack(const struct packing *packing, const char *directory,
+                                 const char *name)
+{
+    OWN(bytes) struct bytes login = {0};
+    OWN(writer) struct writer entry = writer_new(HOST_SETTINGS_SIZE_MAX);
+    char path[PATH_MAX + NAME_MAX + 2];
+
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    CLI_TRY(file_load_text(packing->cli, path, SECRET_SIZE_MAX, &login));
+    while (login.size > 0 && login.data[login.size - 1] <= ' ') {
+        login.size--;
+    }
+    writer_format(&entry, "%s=", name);
+    writer_view(&entry, bytes_view(&login));
+    host_settings_write(packing->record, SETTING_IMAGE_STORE_LOGINS,
+                        (struct view){entry.data, entry.size});
+    return EXIT_DONE;
+}
+
+static enum exit_code logins_pack(const struct packing *packing, const char *directory)
+{
+    struct dirent **names;
+    const int count = scandir(directory, &names, NULL, alphasort);
+    enum exit_code exit_code = EXIT_DONE;
+
+    if (count < 0) {
+        return report_errno(packing->cli, "read the directory", directory);
+    }
+    for (int i = 0; i < count; i++) {
+        if (exit_code == EXIT_DONE && names[i]->d_name[0] != '.') {
+            exit_code = login_pack(packing, directory, names[i]->d_name);
+        }
+        free(names[i]);
+    }
+    free(names);
+    return exit_code;
+}
+
+static enum exit_code value_pack(const struct packing *packing, enum host_setting setting,
+                                 const char *value)
+{
+    char beside[PATH_MAX];
+    const char *path = *value == '/' ? value : beside;
+
+    path_beside(packing->path, value, sizeof beside, beside);
+    switch (setting_rule_of(setting)->form) {
+    case SETTING_IS_KEY:
+        return operator_pack(packing, path);
+    case SETTING_IS_FILE:
+        return setting == SETTING_BUNDLE ? bundle_pack(packing, path)
+                                         : certificates_pack(packing, setting, path);
+    case SETTING_IS_LOGIN:
+        return logins_pack(packing, path);
+    case SETTING_IS_WORD:
+    case SETTING_IS_NUMBER:
+        break;
+    }
+    host_settings_write(packing->record, setting, view_string(value));
+    return EXIT_DONE;
+}
+
+static bool is_list(const struct setting_rule *rule)
+{
+    return rule->count_max > 1 && rule->form != SETTING_IS_LOGIN;
+}
+
+static enum exit_code setting_pack(const struct packing *packing, enum host_setting setting)
+{
+    const struct setting_rule *rule = setting_rule_of(setting);
+    const struct config_file *file = packing->file;
+
+    if (!is_list(rule)) {
+        const char *value = config_string(file, rule->name);
+
+        return *value ? value_pack(packing, setting, value) : EXIT_DONE;
+    }
+    /* The record cannot tell an empty list from the default, which here is "public". */
+    if (setting == SETTING_IMAGE_NETWORKS && config_has_list(file, rule->name) &&
+        config_list_size(file, rule->name) == 0) {
+        return report_key(packing, setting, "",
+                          "a closed node downloads all its images, so it needs a network");
+    }
+    for (size_t i = 0; i < config_list_size(file, rule->name); i++) {
+        CLI_TRY(value_pack(packing, setting, config_list_item(file, rule->name, i)));
+    }
+    return EXIT_DONE;
+}
+
+static size_t keys_list(struct config_key ret_keys[SETTING_COUNT])
+{
+    size_t count = 0;
+
+    for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
+        const struct setting_rule *rule = setting_rule_of(setting);
+
+        if (setting != SETTING_HOST_KEY) {
+            ret_keys[count++] =
+                (struct config_key){.name = rule->name,
+                                    .type = is_list(rule) ? CONFIG_STRINGS : CONFIG_STRING,
+                                    .is_required = rule->flags & SETTING_REQUIRED};
+        }
+    }
+    return count;
+}
+
+enum exit_code host_conf_load(const struct cli *cli, const char *path,
+                              const struct image_identity *image, struct host_conf *ret_conf)
+{
+    struct config_key keys[SETTING_COUNT];
+    OWN(config_file) struct config_file *file = NULL;
+    /* The host's key is added later. */
+    OWN(writer) struct writer record = writer_new(HOST_SETTINGS_SIZE_MAX - HOST_WORD_SIZE);
+    struct packing packing = {.cli = cli, .path = path, .image = image, .record = &record};
+    struct setting_fault fault;
+    char error[CONFIG_ERROR_SIZE];
+    enum status status = config_file_read(path, keys, keys_list(keys), &file, error);
+
+    if (status != STATUS_OK) {
+        return report(cli, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED, HINT, "%s",
+                      error);
+    }
+    packing.file = file;
+    for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
+        if (setting != SETTING_HOST_KEY) {
+            CLI_TRY(setting_pack(&packing, setting));
+        }
+    }
+    status = writer_take(&record, &ret_conf->record);
+    if (status != STATUS_OK) {
+        return report_status(cli, "pack the configuration and its files", status);
+    }
+    if (host_settings_parse(bytes_view(&ret_conf->record), image->role, &ret_conf->settings,
+                            &fault) != STATUS_OK) {
+        return report_key(&packing, fault.setting, "", fault.text);
+    }
+    return EXIT_DONE;
+}

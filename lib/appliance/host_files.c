@@ -1,0 +1,304 @@
+#include "lib/appliance/host_files.h"
+
+#include "lib/appliance/host_settings.h"
+#include "lib/appliance/init_link.h"
+#include "lib/base/ip.h"
+#include "lib/base/text.h"
+#include "lib/perimeter/root.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LOGINS_DIRECTORY "store-logins"
+
+enum { TEXT_SIZE_MAX = 256 << 10 };
+
+struct rendering {
+    struct host_settings settings;
+    const struct image_identity *image;
+    host_file_sink sink;
+    void *argument;
+};
+
+/* --- the network --- */
+
+static bool has_address(const struct host_settings *settings, const char *interface)
+{
+    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
+        if (strcmp(host_settings_address(settings, i).left, interface) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_raised(const struct writer *text, const char *interface)
+{
+    char line[HOST_WORD_SIZE + 32];
+
+    (void)snprintf(line, sizeof line, "link set dev %s up\n", interface);
+    return view_contains((struct view){text->data, text->size}, line);
+}
+
+static void interface_raise(const struct host_settings *settings, const char *name,
+                            struct writer *text)
+{
+    if (is_raised(text, name)) {
+        return;
+    }
+    /* Guests could otherwise reach the host at a link-local IPv6 address. */
+    if (!has_address(settings, name)) {
+        writer_format(text, "link set dev %s addrgenmode none\n", name);
+    }
+    if (settings->counts[SETTING_MTU] > 0) {
+        writer_format(text, "link set dev %s mtu %s\n", name,
+                      host_settings_word(settings, SETTING_MTU, 0).text);
+    }
+    writer_format(text, "link set dev %s up\n", name);
+}
+
+/* A VLAN exists because its name is used: eth0.7 is VLAN 7 on eth0. */
+static void interface_create(const struct host_settings *settings, const char *name,
+                             struct writer *text)
+{
+    const char *dot = strchr(name, '.');
+    char parent[HOST_WORD_SIZE];
+
+    if (dot && !is_raised(text, name)) {
+        (void)snprintf(parent, sizeof parent, "%.*s", (int)(dot - name), name);
+        interface_raise(settings, parent, text);
+        writer_format(text, "link add link %s name %s type vlan id %s\n", parent, name, dot + 1);
+    }
+    interface_raise(settings, name, text);
+}
+
+static void bridges_write(const struct host_settings *settings, bool with_address,
+                          struct writer *text)
+{
+    for (unsigned i = 0; i < settings->counts[SETTING_BRIDGES]; i++) {
+        const struct setting_word bridge = host_settings_word(settings, SETTING_BRIDGES, i);
+
+        if (has_address(settings, bridge.left) != with_address) {
+            continue;
+        }
+        writer_format(text, "link add name %s type bridge forward_delay 0\n", bridge.left);
+        if (*bridge.right) {
+            interface_create(settings, bridge.right, text);
+            writer_format(text, "link set dev %s master %s\n", bridge.right, bridge.left);
+        }
+        interface_raise(settings, bridge.left, text);
+    }
+}
+
+static void gateway_write(const struct host_settings *settings, enum host_setting setting,
+                          struct writer *text)
+{
+    struct ip_address gateway;
+
+    if (!ip_address_parse(host_settings_value(settings, setting, 0), &gateway)) {
+        return;
+    }
+    writer_format(text, "route add default via %s", ip_address_show(&gateway).text);
+    if (view_begins_with(view_string(ip_address_show(&gateway).text), "fe80:")) {
+        writer_format(text, " dev %s", host_settings_address(settings, 0).left);
+    }
+    writer_u8(text, '\n');
+}
+
+/* The guests' bridges come last, so that a mistake in them leaves the host reachable. */
+static void network_write(const struct rendering *rendering, struct writer *text)
+{
+    const struct host_settings *settings = &rendering->settings;
+
+    writer_format(text, "link set dev lo up\n");
+    bridges_write(settings, true, text);
+    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
+        const struct setting_word address = host_settings_address(settings, i);
+
+        interface_create(settings, address.left, text);
+        /* The services cannot bind an IPv6 address while it is checked for duplicates. */
+        writer_format(text, "address replace %s dev %s%s\n", address.right, address.left,
+                      strchr(address.right, ':') ? " nodad" : "");
+    }
+    gateway_write(settings, SETTING_GATEWAY, text);
+    gateway_write(settings, SETTING_GATEWAY6, text);
+    bridges_write(settings, false, text);
+}
+
+/* --- names and time --- */
+
+static void resolver_write(const struct rendering *rendering, struct writer *text)
+{
+    writer_format(text, "options timeout:2\n");
+    for (unsigned i = 0; i < rendering->settings.counts[SETTING_NAME_SERVERS]; i++) {
+        writer_format(text, "nameserver %s\n",
+                      host_settings_word(&rendering->settings, SETTING_NAME_SERVERS, i).text);
+    }
+}
+
+static void hosts_write(const struct rendering *rendering, struct writer *text)
+{
+    writer_format(text, "127.0.0.1 localhost\n::1 localhost\n");
+    for (unsigned i = 0; i < rendering->settings.counts[SETTING_HOSTS]; i++) {
+        const struct setting_word entry =
+            host_settings_word(&rendering->settings, SETTING_HOSTS, i);
+
+        writer_format(text, "%s %s\n", entry.right, entry.left);
+    }
+}
+
+/* chronyd is only a client, and takes no commands. */
+static void chrony_write(const struct rendering *rendering, struct writer *text)
+{
+    writer_format(text, "port 0\ncmdport 0\nbindcmdaddress /\npidfile /run/chrony/chronyd.pid\n"
+                        "makestep 1 3\nrtcsync\n");
+    for (unsigned i = 0; i < rendering->settings.counts[SETTING_TIME_SERVERS]; i++) {
+        writer_format(text, "server %s iburst\n",
+                      host_settings_word(&rendering->settings, SETTING_TIME_SERVERS, i).text);
+    }
+}
+
+/* --- the services --- */
+
+static void key_write(const struct host_settings *settings, enum host_setting setting,
+                      struct writer *text)
+{
+    const struct setting_rule *rule = setting_rule_of(setting);
+    const char *quote = rule->form == SETTING_IS_NUMBER ? "" : "\"";
+
+    if (rule->form == SETTING_IS_FILE) {
+        writer_format(text, "%s = \"" HOST_ETC_DIRECTORY "/%s\"\n", rule->name, rule->name);
+        return;
+    }
+    writer_format(text, "%s = %s", rule->name, rule->count_max > 1 ? "{" : "");
+    for (unsigned i = 0; i < settings->counts[setting]; i++) {
+        writer_format(text, "%s%s%s%s", i > 0 ? ", " : "", quote,
+                      host_settings_word(settings, setting, i).text, quote);
+    }
+    writer_format(text, "%s\n", rule->count_max > 1 ? "}" : "");
+}
+
+static void service_write(const struct rendering *rendering, unsigned service, struct writer *text)
+{
+    char perimeter[PERIMETER_ID_TEXT_SIZE];
+
+    perimeter_id_print(&rendering->image->perimeter_id, perimeter);
+    writer_format(text, "perimeter = \"%s\"\n", perimeter);
+    for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
+        if ((setting_rule_of(setting)->flags & service) &&
+            rendering->settings.counts[setting] > 0) {
+            key_write(&rendering->settings, setting, text);
+        }
+    }
+}
+
+static void launcher_write(const struct rendering *rendering, struct writer *text)
+{
+    service_write(rendering, SETTING_FOR_LAUNCHER, text);
+    writer_format(
+        text, "agent = {\"/usr/sbin/nodeagent\"}\nagent-user = \"tccp\"\nqemu-messages = false\n"
+              "agent-config = \"" HOST_ETC_DIRECTORY "/" HOST_FILE_AGENT "\"\n");
+    /* The launcher lowers this to what the machine can spare. */
+    if (rendering->settings.counts[SETTING_MEMORY_MIB_MAX] == 0) {
+        writer_format(text, "memory-mib-max = %" PRIu32 "\n", UINT32_MAX);
+    }
+}
+
+static void agent_write(const struct rendering *rendering, struct writer *text)
+{
+    service_write(rendering, SETTING_FOR_AGENT, text);
+    writer_format(text, "epoch-min = %" PRIu64 "\n", rendering->image->epoch_min);
+}
+
+static void tcd_write(const struct rendering *rendering, struct writer *text)
+{
+    service_write(rendering, SETTING_FOR_TCD, text);
+    writer_format(text, "epoch-min = %" PRIu64 "\n", rendering->image->epoch_min);
+    writer_format(text, "member = \"%s\"\n",
+                  host_settings_word(&rendering->settings, SETTING_NAME, 0).text);
+    writer_format(text, "image-store-logins = \"" HOST_ETC_DIRECTORY "/" LOGINS_DIRECTORY "\"\n");
+}
+
+/* --- all files --- */
+
+static enum status copies_render(const struct rendering *rendering)
+{
+    const struct host_settings *settings = &rendering->settings;
+    char path[sizeof LOGINS_DIRECTORY + HOST_WORD_SIZE];
+
+    for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
+        const struct setting_rule *rule = setting_rule_of(setting);
+
+        if (rule->form == SETTING_IS_FILE && settings->counts[setting] > 0) {
+            TRY(rendering->sink(rendering->argument, rule->name,
+                                host_settings_value(settings, setting, 0), false));
+        }
+    }
+    for (unsigned i = 0; i < settings->counts[SETTING_IMAGE_STORE_LOGINS]; i++) {
+        const struct setting_word name =
+            host_settings_word(settings, SETTING_IMAGE_STORE_LOGINS, i);
+        struct reader login =
+            reader_of(host_settings_value(settings, SETTING_IMAGE_STORE_LOGINS, i));
+
+        (void)reader_view(&login, strlen(name.left) + 1);
+        (void)snprintf(path, sizeof path, LOGINS_DIRECTORY "/%s", name.left);
+        TRY(rendering->sink(rendering->argument, path, reader_rest(&login), true));
+    }
+    return STATUS_OK;
+}
+
+static enum status texts_render(const struct rendering *rendering)
+{
+    static const struct {
+        const char *name;
+        enum host_setting needs;
+        void (*write)(const struct rendering *rendering, struct writer *text);
+    } files[] = {
+        {HOST_FILE_NETWORK, SETTING_ADDRESSES, network_write},
+        {"resolv.conf", SETTING_ADDRESSES, resolver_write},
+        {"hosts", SETTING_ADDRESSES, hosts_write},
+        {HOST_FILE_CHRONY, SETTING_TIME_SERVERS, chrony_write},
+        {HOST_FILE_AGENT, SETTING_COORDINATORS, agent_write},
+        {HOST_FILE_LAUNCHER, SETTING_COORDINATORS, launcher_write},
+        {HOST_FILE_TCD, SETTING_BUNDLE, tcd_write},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+        OWN(writer) struct writer text = writer_new(TEXT_SIZE_MAX);
+
+        if (rendering->settings.counts[files[i].needs] > 0) {
+            files[i].write(rendering, &text);
+            TRY(text.status);
+            TRY(rendering->sink(rendering->argument, files[i].name,
+                                (struct view){text.data, text.size}, false));
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status host_files_render(struct view config, const struct image_identity *image,
+                              host_file_sink sink, void *argument, char *ret_sentence)
+{
+    struct rendering rendering = {.image = image, .sink = sink, .argument = argument};
+    struct setting_fault fault;
+    enum status status = host_settings_parse(config, image->role, &rendering.settings, &fault);
+
+    if (status != STATUS_OK) {
+        const bool has_key = fault.setting != SETTING_COUNT;
+
+        (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE, "the configuration is invalid%s%s: %s",
+                       has_key ? " at " : "", has_key ? setting_rule_of(fault.setting)->name : "",
+                       fault.text);
+        return status;
+    }
+    status = copies_render(&rendering);
+    if (status == STATUS_OK) {
+        status = texts_render(&rendering);
+    }
+    if (status != STATUS_OK) {
+        (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
+                       "the configuration's files cannot be written: %s", status_text(status));
+    }
+    return status;
+}
