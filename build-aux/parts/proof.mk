@@ -1,1 +1,2 @@
 # Build rules that have not moved to their directories yet.
+cli_libcli_a_SOURCES += cli/policy/closed_image.c cli/policy/closed_image.h

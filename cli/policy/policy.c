@@ -4,6 +4,7 @@
 #include "cli/common/output.h"
 #include "cli/policy/policy_file.h"
 
+#include "lib/attest/host_profile.h"
 #include "lib/policy/policy_lint.h"
 
 #include <limits.h>
@@ -32,6 +33,7 @@ static void describe(struct value *object, const struct reference_set *set)
     value_set_string(object, "pcrs", pcrs);
     value_set_number(object, "events", set->events.step_count);
     value_set_bool(object, "secure_boot", set->has_secure_boot);
+    value_set_bool(object, "host_profile", host_profile_holds(set));
     value_set_number(object, "files", set->files.files.count);
     value_set_number(object, "signers", set->files.signer_count);
     value_set_number(object, "firmware", set->firmware_count);
@@ -146,7 +148,8 @@ OPTIONS(policy_learn_options) = {
     OPTIONS_END,
 };
 OPTIONS(policy_predict_options) = {
-    {"image", 0, "FILE", "the unified kernel image that the hosts will boot"},
+    {"image", 0, "FILE",
+     "the unified kernel image that the hosts will boot; repeatable with --values"},
     {"like", 0, "EVIDENCE",
      "the evidence of a good boot of the same kind of machine, with any kernel, or a node to fetch "
      "it from"},
@@ -208,6 +211,8 @@ const struct cli_command policy_commands[] = {
      "from --package.\n"
      "The command warns if none of these contains a program, library or firmware file that a "
      "node needs.\n"
+     "For a closed node image, the policy claims the host profile. Make one policy for each image. "
+     "For the members' policy, use --values and repeat --image for each image that they may boot.\n"
      "Example:\n"
      "  tccpctl policy predict --image linux.efi --like n1.boot --root rootfs",
      policy_predict_options, policy_predict_run},

@@ -1,6 +1,7 @@
 /* `policy predict`: what a host will measure, from the image that it is going to boot, offline. */
 #include "cli/commands.h"
 #include "cli/common/files.h"
+#include "cli/policy/closed_image.h"
 #include "cli/policy/file_measurements.h"
 #include "cli/policy/library_index.h"
 #include "cli/policy/policy_file.h"
@@ -175,19 +176,90 @@ static enum exit_code files_add(const struct cli *cli, struct view image, struct
     return EXIT_DONE;
 }
 
+/* --- closed hosts --- */
+
+/* Keeps the claim only if the key holders' check would accept it. */
+static enum status profile_claim(struct policy *policy, const struct closed_image *image,
+                                 struct refusal *refusal)
+{
+    OWN(reference_set) struct reference_set *set = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+
+    TRY(policy_compile(policy, &bytes));
+    TRY(reference_set_open(bytes_view(&bytes), &set, refusal));
+    set->host_profile = image->identity.perimeter_id;
+    TRY(closed_images_check_set(image, 1, set, refusal));
+    policy->host_profile = set->host_profile;
+    return STATUS_OK;
+}
+
+static enum exit_code profile_add(const struct cli *cli, const char *path, struct view file,
+                                  struct policy *policy)
+{
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct closed_image image;
+    enum status status = closed_image_open(file, &image, &refusal);
+
+    if (status == STATUS_NOT_FOUND || (status == STATUS_OK && image.identity.role != IMAGE_NODE)) {
+        return EXIT_DONE;
+    }
+    if (status == STATUS_OK) {
+        status = profile_claim(policy, &image, &refusal);
+    }
+    if (status == STATUS_REFUSED) {
+        open_note(cli, "warning", policy, "nodes will not have the host profile: %s",
+                  refusal.detail);
+    } else if (status != STATUS_OK) {
+        return report_about(cli, "read", path, status, &refusal);
+    } else if (!option_value(cli, "root")) {
+        note(cli, "warning: without --root, the policy lacks the programs of %s", path);
+    }
+    return EXIT_DONE;
+}
+
 /* --- the command --- */
+
+static enum exit_code image_add(const struct cli *cli, const char *path,
+                                const struct evidence_folder *good, uint32_t judgeable,
+                                struct policy *policy)
+{
+    const struct view log = bytes_view(&good->event_log);
+    const bool says_values = option_is_set(cli, "values");
+    OWN(prediction) struct prediction prediction = {0};
+    OWN(bytes) struct bytes image = {0};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum status status;
+
+    CLI_TRY(file_load(cli, path, PE_IMAGE_SIZE_MAX, &image));
+    status = boot_predict(log, bytes_view(&image), &prediction, &refusal);
+    if (status == STATUS_OK) {
+        status =
+            (says_values ? values_add : events_add)(&prediction, log, judgeable, policy, &refusal);
+    }
+    if (status == STATUS_OK && option_is_set(cli, "firmware")) {
+        status = policy_add_firmware(policy, good->firmware);
+    }
+    if (status != STATUS_OK) {
+        return report_about(cli, "predict a boot of", path, status, &refusal);
+    }
+    if (says_values) {
+        return EXIT_DONE;
+    }
+    boot_notes(cli, option_value(cli, "like"), policy, log);
+    CLI_TRY(files_add(cli, bytes_view(&image), policy));
+    return profile_add(cli, path, bytes_view(&image), policy);
+}
 
 enum exit_code policy_predict_run(struct cli *cli)
 {
     const char *image_path = option_value(cli, "image"), *like = option_value(cli, "like");
     OWN(evidence_folder) struct evidence_folder good = {0};
     OWN(policy) struct policy *policy = NULL;
-    OWN(prediction) struct prediction prediction = {0};
-    OWN(bytes) struct bytes image = {0};
     bool says_values = option_is_set(cli, "values");
     bool names_files = option_value(cli, "root") || option_value(cli, "package");
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct appraisal appraisal;
+    uint32_t judgeable;
     enum status status;
 
     if (!image_path || !like) {
@@ -202,29 +274,19 @@ enum exit_code policy_predict_run(struct cli *cli)
     if (option_is_set(cli, "no-files") && names_files) {
         return report_usage(cli, "--no-files cannot be combined with --root or --package");
     }
+    if (!says_values && option_value_at(cli, "image", 1)) {
+        return report_usage(cli, "only --values takes several images; for nodes, predict one "
+                                 "policy for each image and enable them all");
+    }
     CLI_TRY(policy_begin(cli, "predicted", &policy));
     CLI_TRY(good_evidence_load(cli, like, &good, &appraisal));
-    CLI_TRY(file_load(cli, image_path, PE_IMAGE_SIZE_MAX, &image));
     status = good_log_check(cli, &good, &appraisal, &refusal);
     if (status != STATUS_OK) {
         return report_about(cli, "learn from", like, status, &refusal);
     }
-    status = boot_predict(bytes_view(&good.event_log), bytes_view(&image), &prediction, &refusal);
-    if (status == STATUS_OK) {
-        status = (says_values ? values_add : events_add)(
-            &prediction, bytes_view(&good.event_log),
-            judgeable_pcrs(cli, like, &good, &appraisal, policy), policy, &refusal);
+    judgeable = judgeable_pcrs(cli, like, &good, &appraisal, policy);
+    for (size_t i = 0; (image_path = option_value_at(cli, "image", i)); i++) {
+        CLI_TRY(image_add(cli, image_path, &good, judgeable, policy));
     }
-    if (status == STATUS_OK && option_is_set(cli, "firmware")) {
-        status = policy_add_firmware(policy, good.firmware);
-    }
-    if (status != STATUS_OK) {
-        return report_about(cli, "predict a boot of", image_path, status, &refusal);
-    }
-    if (says_values) {
-        return policy_write(cli, policy);
-    }
-    boot_notes(cli, like, policy, bytes_view(&good.event_log));
-    CLI_TRY(files_add(cli, bytes_view(&image), policy));
     return policy_write(cli, policy);
 }

@@ -1,6 +1,7 @@
 #include "lib/attest/appraisal.h"
 
 #include "lib/attest/ek_certificate.h"
+#include "lib/attest/host_profile.h"
 #include "lib/attest/quote.h"
 #include "lib/base/text.h"
 
@@ -165,7 +166,10 @@ static enum status files_appraise(const struct evidence_view *evidence,
     struct refusal objection;
     enum status status;
 
-    if (by_sets) {
+    if (host_profile_holds(accepted_by)) {
+        /* A closed host is never upgraded while it runs, so no other set may excuse a file. */
+        judges[0].references = (struct reference_list){1, {accepted_by}};
+    } else if (by_sets) {
         judges[0].references = reference_list_of_files(&references->enforced);
     }
     for (size_t i = 0; i < references->staged.count; i++) {
@@ -288,6 +292,9 @@ static enum status quote_appraise(const struct evidence_view *evidence,
     }
     TRY(status);
     appraisal->has_secure_boot = !keeps_verdict && accepted_by && accepted_by->has_secure_boot;
+    if (!keeps_verdict && accepted_by && host_profile_holds(accepted_by)) {
+        appraisal->host_profile = accepted_by->host_profile;
+    }
     boot->references = keeps_verdict
                            ? inputs->previous->references
                            : reference_list_digest(&inputs->references.enforced, accepted_by);

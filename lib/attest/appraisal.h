@@ -107,7 +107,8 @@ struct appraisal {
     struct tpm_name ek_name; /* empty with AK_TRUST_BY_NAME */
     uint64_t ek_not_after_s; /* ek_certificate_check(); 0 with AK_TRUST_BY_NAME */
     struct tpm_name ak_name;
-    bool has_secure_boot; /* the set that has accepted the boot checks it */
+    bool has_secure_boot;       /* the set that has accepted the boot checks it */
+    struct digest host_profile; /* the perimeter in which that set gives the profile, or zero */
     struct boot_state boot;
     struct digest pcr_digest; /* quoted */
     struct pcr_bank pcrs;     /* quoted values */

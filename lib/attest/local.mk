@@ -16,6 +16,7 @@ lib_attest_libattest_a_SOURCES = \
 	%D%/event_role.c %D%/event_role.h \
 	%D%/event_sequence.c %D%/event_sequence.h \
 	%D%/file_set.c %D%/file_set.h \
+	%D%/host_profile.c %D%/host_profile.h \
 	%D%/ima.c %D%/ima.h \
 	%D%/ima_policy.c %D%/ima_policy.h \
 	%D%/ima_signature.c %D%/ima_signature.h \

@@ -18,7 +18,7 @@ struct pcr_policy {
     } allowed[PCR_COUNT];
     bool needs_event_log; /* the firmware's log must replay to the quoted values */
     bool needs_ima_log;   /* likewise IMA's, for PCR 10 */
-    bool host_profile;    /* the measured image is of the hardened host profile */
+    bool host_profile;    /* the manifest's old word, which has no effect (ADR 73) */
 };
 
 /* Start from all zeroes. */

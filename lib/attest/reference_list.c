@@ -1,6 +1,7 @@
 #include "lib/attest/reference_list.h"
 
 #include "lib/attest/event_log.h"
+#include "lib/attest/host_profile.h"
 
 uint32_t reference_list_mask(const struct reference_list *list)
 {
@@ -104,17 +105,23 @@ static enum status set_check_boot(const struct reference_set *set, uint64_t firm
     return set->pcrs.listed ? pcr_policy_check(&set->pcrs, quoted, refusal) : STATUS_OK;
 }
 
+/* Decides between sets that accept the same boot. */
+static unsigned precedence(const struct reference_set *set)
+{
+    return host_profile_holds(set) ? 2 : !set->has_files;
+}
+
 enum status reference_list_check_boot(const struct reference_list *list, uint64_t firmware,
                                       struct view event_log, const struct pcr_bank *quoted,
                                       const struct reference_set **ret_set, struct refusal *refusal)
 {
     const struct reference_set *accepted_by = NULL;
 
-    for (size_t i = 0; i < list->count && (!accepted_by || accepted_by->has_files); i++) {
+    for (size_t i = 0; i < list->count; i++) {
         const struct reference_set *set = list->sets[i];
         enum status status;
 
-        if (accepted_by && set->has_files) {
+        if (accepted_by && precedence(set) <= precedence(accepted_by)) {
             continue;
         }
         status = set_check_boot(set, firmware, event_log, quoted, refusal);

@@ -40,8 +40,9 @@ bool reference_list_is(const struct reference_list *list, const struct digest *d
 /*
  * Checks 8 to 12 and the values of PCRs: a set that accepts the TPM's firmware and the boot becomes
  * *ret_set, NULL for an empty list; one that judges no PCR accepts none. Of several it is the first
- * that judges no files, as that one would accept the host by itself; else the first. Where none
- * accepts, the refusal is the last set's, which is the newest of a policy.
+ * with the host profile; else the first that judges no files, as that one would accept the host by
+ * itself; else the first. Where none accepts, the refusal is the last set's, which is the newest of
+ * a policy.
  */
 WARN_UNUSED enum status reference_list_check_boot(const struct reference_list *list,
                                                   uint64_t firmware, struct view event_log,

@@ -230,6 +230,11 @@ static enum status parts_open(const Tccp__ReferenceSet *message, struct referenc
         set->has_files = true;
         TRY(part(files_open(message->files, &set->files), "the files", refusal));
     }
+    if (message->host_profile.len > 0 &&
+        (digest_of_view(protobuf_view(message->host_profile), &set->host_profile) != STATUS_OK ||
+         digest_is_zero(&set->host_profile))) {
+        return part(STATUS_MALFORMED, "the host profile", refusal);
+    }
     return part(firmware_open(message, set), "the firmware versions", refusal);
 }
 

@@ -28,6 +28,9 @@ struct reference_set {
     struct ima_policy files;
     size_t firmware_count; /* none: any */
     uint64_t firmware[REFERENCE_SET_FIRMWARE_COUNT_MAX];
+    /* The perimeter for which it claims the host profile, or zero. See lib/attest/host_profile.h.
+     */
+    struct digest host_profile;
     void *message; /* what was unpacked; the file set lies in it */
 };
 

@@ -294,7 +294,9 @@ enum refusal_cause {
     /* images */                                                                                   \
     X(IMAGE_STORE, "image-store", FAILED, ASKER, "the image store cannot be used",                 \
       "run the command again, which keeps what was uploaded; if it fails again, tell the "         \
-      "operator")
+      "operator")                                                                                  \
+    /* closed hosts */                                                                             \
+    X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

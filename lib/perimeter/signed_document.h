@@ -1,5 +1,5 @@
 /*
- * Documents that the ETE signs: manifest, endorsement, succession, recovery
+ * Documents that the ETE signs: manifest, endorsement, succession, recovery, closed members
  * (docs/internals/protocol.md, sections 1 and 10).
  *
  * Each signature is over the canonical input
@@ -24,7 +24,8 @@ enum document_kind {
     DOCUMENT_MANIFEST,
     DOCUMENT_ENDORSEMENT,
     DOCUMENT_SUCCESSION,
-    DOCUMENT_RECOVERY
+    DOCUMENT_RECOVERY,
+    DOCUMENT_CLOSED_MEMBERS
 };
 
 enum {
@@ -35,7 +36,7 @@ enum {
     SIGNED_DOCUMENT_SIZE_MAX = DOCUMENT_SIZE_MAX + 8 * 1024,
 };
 
-/* "manifest", "endorsement", "succession", "recovery". */
+/* "manifest", "endorsement", "succession", "recovery", "closed-members". */
 const char *document_kind_name(enum document_kind kind);
 
 /* The canonical input that a signature of the document is over. */

@@ -4,6 +4,7 @@
  * manifest names (lib/attest/reference_set.h). docs/operate/policy.md explains each statement.
  *
  *     policy compute {
+ *         host_profile = <hex>                # a closed node image of this perimeter
  *         pcr 0 = <hex>                       # a value; more lines, more values
  *         firmware = 2016051100162800         # of the TPM; none: any
  *         events = 0-5,7,9                    # every event of these PCRs is listed, in order
@@ -44,6 +45,7 @@ struct policy_list {
 /* All of it is owned. */
 struct policy {
     char name[REFERENCE_SET_NAME_LENGTH_MAX + 1];
+    struct digest host_profile; /* a perimeter id, or zero */
     struct pcr_policy pcrs;
     struct event_sequence events; /* covered: the PCRs of `events =` */
     bool wants_secure_boot;

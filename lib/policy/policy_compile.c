@@ -253,6 +253,9 @@ enum status policy_compile(const struct policy *policy, struct bytes *ret_set)
     tccp__reference_set__init(message);
     message->format = REFERENCE_SET_FORMAT;
     message->name = protobuf_string(policy->name);
+    if (!digest_is_zero(&policy->host_profile)) {
+        message->host_profile = protobuf_data(digest_view(&policy->host_profile));
+    }
     TRY(pcrs_compile(policy, &compilation));
     TRY(events_compile(policy, &compilation));
     TRY(secure_boot_compile(policy, &compilation));

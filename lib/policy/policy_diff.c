@@ -46,6 +46,7 @@ static const struct {
     {"firmware", POLICY_PART_FIRMWARE, KEY_WHOLE},
     {"events", POLICY_PART_EVENTS, KEY_LEFT},
     {"event", POLICY_PART_EVENTS, KEY_LEFT},
+    {"host_profile", POLICY_PART_EVENTS, KEY_LEFT},
     {"initrd", POLICY_PART_EVENTS, KEY_LEFT},
     {"secure_boot", POLICY_PART_SECURE_BOOT, KEY_LEFT},
     {"pk", POLICY_PART_SECURE_BOOT, KEY_LEFT},

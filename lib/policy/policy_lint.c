@@ -1,5 +1,6 @@
 #include "lib/policy/policy_lint.h"
 
+#include "lib/attest/host_profile.h"
 #include "lib/base/text.h"
 #include "lib/policy/node_files.h"
 
@@ -150,7 +151,10 @@ static void lint_files(struct linter *linter, const struct reference_set *set)
               "Files are not judged: anything may run once the machine has booted.");
         return;
     }
-    /* No evidence shows it, so it is said of every set. */
+    /* No evidence shows it, so it is said of every set but those of our own image. */
+    if (host_profile_holds(set)) {
+        return;
+    }
     found(linter, LINT_IMA_RULES,
           "Files are judged as far as IMA measures them, and root can end that, unless the "
           "measured initrd loads IMA's rules itself.");
@@ -227,6 +231,10 @@ size_t reference_set_lint(const struct reference_set *set, lint_visitor visit, v
     lint_empty(&linter, set);
     if (set->has_events && event_sequence_check_roles(&set->events, &refusal) != STATUS_OK) {
         found(&linter, LINT_ROLE_MISSING, "No boot fits: %s.", refusal.detail);
+    }
+    if (!digest_is_zero(&set->host_profile) && host_profile_check(set, &refusal) != STATUS_OK) {
+        found(&linter, LINT_HOST_PROFILE_OPEN, "No node gets the host profile: %s.",
+              refusal.detail);
     }
     if (set->has_files) {
         (void)node_files_check(&(struct node_file_check){&linter, allows_path, node_file_found});

@@ -9,6 +9,7 @@
 #define LINT_LIST(X)                                                                               \
     X(ACCEPTS_NOTHING, "accepts-nothing")                                                          \
     X(ROLE_MISSING, "role-missing")                                                                \
+    X(HOST_PROFILE_OPEN, "host-profile-open")                                                      \
     X(NODE_FILE_MISSING, "node-file-missing")                                                      \
     X(NO_INITRD, "no-initrd")                                                                      \
     X(NO_SECURE_BOOT, "no-secure-boot")                                                            \

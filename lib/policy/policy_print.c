@@ -163,6 +163,9 @@ enum status policy_text_print(const struct policy *policy, struct bytes *ret_tex
         writer_view(&writer, bytes_view(&policy->remarks.items[i]));
         writer_format(&writer, "\n");
     }
+    if (!digest_is_zero(&policy->host_profile)) {
+        writer_format(&writer, "    host_profile = %s\n", hex_digest(&policy->host_profile).text);
+    }
     pcrs_print(&writer, &policy->pcrs);
     for (size_t i = 0; i < policy->firmware_count; i++) {
         writer_format(&writer, "    firmware = %016" PRIx64 "\n", policy->firmware[i]);

@@ -192,6 +192,21 @@ static enum status firmware_assign(struct parser *parser, const struct statement
                  policy_add_firmware(parser->policy, reader_u64(&reader)));
 }
 
+static enum status host_profile_assign(struct parser *parser, const struct statement *statement)
+{
+    struct digest *known = &parser->policy->host_profile, id;
+
+    if (digest_read(parser, &statement->value, &id) != STATUS_OK || digest_is_zero(&id)) {
+        return parser_fail(parser, statement->value.column,
+                           "not a perimeter id in hexadecimal; `policy predict` writes this line");
+    }
+    if (!digest_is_zero(known) && !digest_equal(known, &id)) {
+        return parser_fail(parser, statement->value.column, "`host_profile` names two perimeters");
+    }
+    *known = id;
+    return STATUS_OK;
+}
+
 static enum status events_assign(struct parser *parser, const struct statement *statement)
 {
     uint32_t mask = 0;
@@ -421,6 +436,7 @@ static const struct {
     const char *form;
     enum status (*assign)(struct parser *parser, const struct statement *statement);
 } keys[] = {
+    {"host_profile", 1, 1, "host_profile = <perimeter id>", host_profile_assign},
     {"pcr", 2, 2, "pcr N = <digest>", pcr_assign},
     {"firmware", 1, 1, "firmware = <16 hexadecimal digits>", firmware_assign},
     {"events", 1, 1, "events = 0-5,7,9", events_assign},

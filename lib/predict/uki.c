@@ -328,3 +328,20 @@ enum status uki_initrd(struct view image, struct view *ret_initrd, struct refusa
     *ret_initrd = uki.sections[UKI_INITRD];
     return STATUS_OK;
 }
+
+enum status uki_labels(struct view image, struct view *ret_os_release,
+                       struct view *ret_command_line, struct refusal *refusal)
+{
+    struct pe_image kernel;
+    struct uki uki;
+
+    TRY(uki_open(image, &uki, &kernel, refusal));
+    *ret_os_release = uki.sections[UKI_OSREL];
+    *ret_command_line = uki.sections[UKI_CMDLINE];
+    /* The kernel gets nothing after the first NUL. */
+    if (ret_command_line->size > 0) {
+        ret_command_line->size =
+            strnlen((const char *)ret_command_line->data, ret_command_line->size);
+    }
+    return STATUS_OK;
+}

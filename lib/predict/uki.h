@@ -35,4 +35,8 @@ WARN_UNUSED enum status uki_predict(struct view image, bool secure_boot,
 WARN_UNUSED enum status uki_initrd(struct view image, struct view *ret_initrd,
                                    struct refusal *ret_refusal);
 
+/* The sections .osrel and .cmdline, in the same way. */
+WARN_UNUSED enum status uki_labels(struct view image, struct view *ret_os_release,
+                                   struct view *ret_command_line, struct refusal *ret_refusal);
+
 #endif

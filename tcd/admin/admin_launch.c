@@ -295,7 +295,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     TRY(guest_take(admin_registry(admin), &launch->request, &command->launch_authorized.guest,
                    ret_refusal));
     /* The manifest's word for it is no proof, and applying the command goes by nothing else. */
-    if (ticket->policy.needs_host_profile) {
+    if (ticket->policy.needs_host_profile || launch_policy_needs_closed_hosts(&ticket->policy)) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
                       "this version cannot tell which nodes have the hardened host profile: launch "
                       "without needs-host-profile where their root is trusted");

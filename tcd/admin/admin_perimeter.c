@@ -241,3 +241,17 @@ void admin_perimeter_apply(struct admin_call *call)
         answer(call, status, &refusal);
     }
 }
+
+void admin_closed_members_get(struct admin_call *call)
+{
+    const struct perimeter *perimeter = registry_perimeter(admin_registry(call->session->admin));
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__ClosedMembersReply reply = TCCP__CLOSED_MEMBERS_REPLY__INIT;
+
+    if (perimeter) {
+        reply.statement = protobuf_data(bytes_view(&perimeter->closed_members));
+    }
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_CLOSED_MEMBERS;
+    response.closed_members = &reply;
+    admin_answer(call, &response);
+}

@@ -12,6 +12,7 @@ enum admin_when {
 #define ADMIN_REQUEST_LIST(X)                                                                      \
     X(STATUS, ENROLLED | LOCAL, AT_ONCE, admin_status)                                             \
     X(PERIMETER_GET, ENROLLED | LOCAL, AT_ONCE, admin_perimeter_get)                               \
+    X(CLOSED_MEMBERS_GET, ENROLLED | LOCAL, CONFIRMED, admin_closed_members_get)                   \
     X(MEMBERS_LIST, ENROLLED | LOCAL, CONFIRMED, admin_members_list)                               \
     /* What the manifest names by digest: whoever may read the one may read the other. */          \
     X(REFERENCES_LIST, ENROLLED | LOCAL, CONFIRMED, admin_references_list)                         \

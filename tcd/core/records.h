@@ -29,7 +29,9 @@ struct perimeter {
     struct digest *references; /* sets that its policies name */
 
     struct bytes endorsement; /* a SignedDocument; empty before the first */
-    uint64_t epoch;           /* its epoch; 0 before the first */
+    /* The last statement on closed members, or empty. Whoever uses it verifies it. */
+    struct bytes closed_members;
+    uint64_t epoch; /* its epoch; 0 before the first */
     uint64_t endorsed_until_s;
     struct digest tc_keys; /* SHA-256 of tc_sign and tc_kem, each length-prefixed */
 };
@@ -87,6 +89,10 @@ struct user {
 };
 
 enum node_standing { NODE_GOOD, NODE_QUARANTINED, NODE_REVOKED };
+
+/* The nodes that a data disk's key may reach. A recovery can forget this. The state stores these.
+ */
+enum disk_hosts { DISK_HOSTS_ANY, DISK_HOSTS_CLOSED, DISK_HOSTS_UNKNOWN };
 
 /* Standing and lease as people see them: "never-seen", "live", "expired", "quarantined", "revoked".
  */
@@ -251,6 +257,7 @@ struct disk {
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
     bool shares_name;       /* it was found after a recovery, when another disk had its name */
     bool may_have_discards; /* Then only nodes that run GUEST_VERSION_DISCARD can open its files. */
+    enum disk_hosts hosts;
 };
 bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id);
 bool disk_is_local(const struct disk *disk);

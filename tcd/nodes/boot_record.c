@@ -35,3 +35,9 @@ struct boot_state boot_of_registration(const struct registration *registration)
         .references = progress->references,
     };
 }
+
+uint32_t appraisal_traits(const struct appraisal *appraisal, const struct digest *perimeter_id)
+{
+    return (uint32_t)appraisal->has_secure_boot << TRAIT_SECURE_BOOT |
+           (uint32_t)digest_equal(&appraisal->host_profile, perimeter_id) << TRAIT_HOST_PROFILE;
+}

@@ -9,4 +9,7 @@ struct boot_counters counters_of_boot(const struct boot_state *boot);
 struct appraisal_progress progress_of_boot(const struct boot_state *boot);
 struct boot_state boot_of_registration(const struct registration *registration);
 
+/* The bits of TRAITS_OF_SET that an appraisal gives a node of this perimeter. */
+uint32_t appraisal_traits(const struct appraisal *appraisal, const struct digest *perimeter_id);
+
 #endif

@@ -328,9 +328,12 @@ static struct command node_registered(const struct node_session *session)
         command.node_registered.ek_not_after_s = facts->ek_not_after_s;
     }
     if (registry_level(node_server_registry(session->server)) >= LEVEL_HEALTH) {
-        command.node_registered.traits = (uint32_t)facts->appraisal.has_secure_boot
-                                             << TRAIT_SECURE_BOOT |
-                                         (uint32_t)facts->has_tpm_chip << TRAIT_HARDWARE_TPM;
+        command.node_registered.traits =
+            appraisal_traits(&facts->appraisal, &session->task->in_force->bundle->root.id) |
+            (uint32_t)facts->has_tpm_chip << TRAIT_HARDWARE_TPM;
+    }
+    if (registry_level(node_server_registry(session->server)) < LEVEL_HOST_PROFILE) {
+        command.node_registered.traits &= ~(1U << TRAIT_HOST_PROFILE); /* A renewal adds it. */
     }
     return command;
 }

@@ -431,6 +431,18 @@ static bool policy_has_moved(const struct node_session *session)
     return node && !digest_equal(&node->policy, &session->task->policy->digest);
 }
 
+/* Another set may have accepted the boot this time. */
+static uint32_t traits_changed(const struct node_session *session)
+{
+    const struct node_task *task = session->task;
+
+    if (registry_level(node_server_registry(session->server)) < LEVEL_HOST_PROFILE) {
+        return 0;
+    }
+    return appraisal_traits(&task->appraisal, &task->in_force->bundle->root.id) ^
+           (task->registered.traits & TRAITS_OF_SET);
+}
+
 static void done_renewal(struct node_session *session)
 {
     const struct node_task *task = session->task;
@@ -444,6 +456,7 @@ static void done_renewal(struct node_session *session)
 
     if (!task->keeps_verdict) {
         item.policy = task->policy->digest;
+        item.traits_changed = traits_changed(session);
     }
     if (task->status == STATUS_OK || task->status == STATUS_REFUSED) {
         staged_note(session);

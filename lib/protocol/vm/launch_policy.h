@@ -77,4 +77,11 @@ WARN_UNUSED enum status launch_policy_parse(struct view bytes, struct launch_pol
 /* 1 to size_max bytes of printable ASCII: what names and values in these messages consist of. */
 bool protocol_text_good(const char *text, size_t length_max);
 
+/* Only the trait counts. `needs_host_profile` is the first release's flag, which placement compares
+ * with an unchecked word of the manifest (ADR 73). */
+static inline bool launch_policy_needs_closed_hosts(const struct launch_policy *policy)
+{
+    return policy->health.host_traits >> TRAIT_HOST_PROFILE & 1;
+}
+
 #endif

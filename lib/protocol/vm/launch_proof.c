@@ -49,6 +49,7 @@ enum status launch_report_make(const struct launch_report *report, const struct 
     message.measurement = protobuf_data(digest_view(&report->measurement));
     message.proof = protobuf_data(digest_view(&report->proof));
     message.host_profile = report->host_profile;
+    message.closed_hosts = report->closed_hosts;
     message.development = report->development;
     message.leaf_index = report->leaf_index;
     message.tree_size = report->tree_size;
@@ -77,6 +78,7 @@ static enum status report_parse(struct view document, struct launch_report *repo
     }
     fields->generation = message->generation;
     report->host_profile = message->host_profile;
+    report->closed_hosts = message->closed_hosts;
     report->development = message->development;
     report->leaf_index = message->leaf_index;
     report->tree_size = message->tree_size;

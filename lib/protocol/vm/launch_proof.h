@@ -35,6 +35,7 @@ struct launch_report {
     struct digest measurement; /* SHA-256 of the StartupMeasurement */
     struct digest proof;       /* SHA-256 of the MAC */
     bool host_profile, development;
+    bool closed_hosts; /* replaces host_profile, which nobody believes (ADR 73) */
     uint64_t leaf_index, tree_size;
     struct digest root;
 };

@@ -339,3 +339,16 @@ enum status succession_facts_parse(struct view signed_document, struct successio
     tccp__root_succession__free_unpacked(message, NULL);
     return good ? STATUS_OK : STATUS_MALFORMED;
 }
+
+enum status closed_members_perimeter(struct view signed_document, struct digest *ret_id)
+{
+    OWN(bytes) struct bytes document = {0};
+    Tccp__ClosedMembers *message;
+    bool good;
+
+    TRY(document_of(signed_document, &document));
+    message = tccp__closed_members__unpack(NULL, document.size, document.data);
+    good = message && field_digest(message->perimeter_id, ret_id);
+    tccp__closed_members__free_unpacked(message, NULL);
+    return good ? STATUS_OK : STATUS_MALFORMED;
+}

@@ -75,5 +75,7 @@ WARN_UNUSED enum status endorsement_facts_parse(struct view signed_document,
                                                 struct endorsement_facts *ret_facts);
 WARN_UNUSED enum status succession_facts_parse(struct view signed_document,
                                                struct succession_facts *ret_facts);
+WARN_UNUSED enum status closed_members_perimeter(struct view signed_document,
+                                                 struct digest *ret_id);
 
 #endif

@@ -234,6 +234,7 @@ enum refusal_code leases_renew(struct registry *registry, const struct command *
         node->registration.policy = renewal->policy;
         node->registration.boot = renewal->boot;
         node->registration.progress = renewal->progress;
+        node->registration.traits ^= renewal->traits_changed & TRAITS_OF_SET;
         node->registration.renewed_at_s = registry->time_s;
         registry->counters.renewals++;
         digest_touch_node(registry, node);

@@ -193,6 +193,13 @@ enum refusal_code perimeter_apply(struct registry *registry, const struct comman
     audit_digest(registry, "manifest", &perimeter->manifest_digest);
     audit_number(registry, "epoch", perimeter->epoch);
     audit_digest(registry, "coordinator-keys", &perimeter->tc_keys);
+    if (change->closed_members.size > 0) {
+        const struct digest statement = sha256(change->closed_members);
+
+        bytes_free(&perimeter->closed_members);
+        perimeter->closed_members = state_copy(change->closed_members);
+        audit_digest(registry, "closed-members", &statement);
+    }
     digest_touch_perimeter(registry);
     if (change->manifest_facts) {
         members_of_manifest(registry, change->manifest_facts);
@@ -223,6 +230,7 @@ void perimeter_clear(struct perimeter *perimeter)
     }
     bytes_free(&perimeter->manifest);
     bytes_free(&perimeter->endorsement);
+    bytes_free(&perimeter->closed_members);
     free(perimeter->references);
     *perimeter = (struct perimeter){0};
 }

@@ -330,6 +330,7 @@ struct perimeter_change {
     struct manifest_facts *manifest_facts;
     struct view endorsement;
     struct endorsement_facts *endorsement_facts;
+    struct view closed_members;
 };
 
 struct renewal {
@@ -338,6 +339,7 @@ struct renewal {
     struct digest policy; /* zero: by an older one, or older sets, and nothing new begins there */
     struct boot_counters boot;
     struct appraisal_progress progress;
+    uint32_t traits_changed; /* bits of enum host_trait */
 };
 
 struct disk_note {

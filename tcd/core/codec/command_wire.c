@@ -57,6 +57,12 @@ static enum status documents_read(struct perimeter_change *change)
         TRY(endorsement_facts_parse(change->endorsement, change->endorsement_facts));
         TRY(same_perimeter(change, &change->endorsement_facts->perimeter_id, &has_id));
     }
+    if (change->closed_members.size > 0) {
+        struct digest id;
+
+        TRY(closed_members_perimeter(change->closed_members, &id));
+        TRY(same_perimeter(change, &id, &has_id));
+    }
     return STATUS_OK;
 }
 
@@ -105,7 +111,7 @@ static enum status body_finish(struct command *command)
         return documents_read(change);
     case COMMAND_ENDORSEMENT_APPLIED:
         TRY(malformed_unless(change->succession_count == 0 && change->manifest.size == 0 &&
-                             change->endorsement.size > 0));
+                             (change->endorsement.size > 0 || change->closed_members.size > 0)));
         return documents_read(change);
     case COMMAND_SUCCESSION_APPLIED:
         TRY(malformed_unless(change->succession_count > 0));

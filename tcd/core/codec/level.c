@@ -1,6 +1,7 @@
 #include "tcd/core/codec/level.h"
 
 #include "lib/base/envelope.h"
+#include "lib/health/host_trait.h"
 #include "lib/health/property.h"
 #include "proto/command.pb-c.h"
 
@@ -79,7 +80,10 @@ static const struct later {
     LATER(user_record, [6 /* sponsor */] = 7),
     LATER(perimeter_record,
           [6 /* era */] = 3,
-          [7 /* manifest_version_min */] = 3),
+          [7 /* manifest_version_min */] = 3,
+          [8 /* closed_members */] = 7),
+    LATER(perimeter_change, [4 /* closed_members */] = 7),
+    LATER(renewal, [6 /* traits_changed */] = 7),
     LATER(node_registered,
           [11 /* ek_not_after_s */] = 3,
           [20 /* traits */] = 5),
@@ -126,7 +130,8 @@ static const struct later {
     LATER(second_disk_record,
           [16 /* origin */] = 6,
           [80 /* shares_name */] = 7,
-          [81 /* may_have_discards */] = 7),
+          [81 /* may_have_discards */] = 7,
+          [82 /* hosts */] = 7),
     LATER(vm_located, [80 /* hardware */] = 7),
     LATER(vm_policy, [10 /* health */] = 5),
     LATER(health_resumed, [120 /* grace_ms */] = 7),
@@ -197,11 +202,28 @@ static int64_t last_property(const ProtobufCMessage *message)
     return -1;
 }
 
+static uint32_t traits_named(const ProtobufCMessage *message)
+{
+    if (message->descriptor == &tccp__log__health_policy__descriptor) {
+        return ((const Tccp__Log__HealthPolicy *)message)->host_traits;
+    }
+    if (message->descriptor == &tccp__log__node_registered__descriptor) {
+        return ((const Tccp__Log__NodeRegistered *)message)->traits;
+    }
+    if (message->descriptor == &tccp__log__node_record__descriptor) {
+        return ((const Tccp__Log__NodeRecord *)message)->traits;
+    }
+    return 0;
+}
+
 /* Of values beyond a limit that has widened. */
 static uint32_t limits_level(const ProtobufCMessage *message)
 {
     const int64_t property = last_property(message);
 
+    if (traits_named(message) >> TRAIT_HOST_PROFILE & 1) {
+        return LEVEL_HOST_PROFILE;
+    }
     if (message->descriptor == &tccp__log__vm_policy__descriptor) {
         return level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms);
     }

@@ -25,6 +25,7 @@ enum {
     LEVEL_STORAGE_MARKS = 7, /* nodes report directories that lack their mark */
     LEVEL_DISPLAY = 7,       /* VMs of guest version 3 */
     LEVEL_EXAMINATION = 7,   /* snapshots of suspended VMs, and grace periods */
+    LEVEL_HOST_PROFILE = 7,  /* that trait, and the statement on closed members */
     LEVEL_LATEST = 7,        /* that this version knows */
 };
 

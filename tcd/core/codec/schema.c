@@ -311,7 +311,8 @@ static LAYOUT(renewal, struct renewal,
     VALUE(renewal, number),
     DIGEST(policy, policy),
     PART(boot, boot, boot_counters),
-    OPTIONAL_PART(progress, progress, appraisal_progress, NULL));
+    OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
+    VALUE_IN(traits_changed, traits_changed, 0, TRAITS_OF_SET));
 
 static LAYOUT(disk_note, struct disk_note,
     DIGEST(vm, disk),
@@ -366,7 +367,8 @@ static LAYOUT(label_snapshot, struct label_snapshot,
     VIEW_LIST(successions, manifest_applied.successions, manifest_applied.succession_count,        \
               COMMAND_SIZE_MAX),                                                                   \
     VIEW(manifest, manifest_applied.manifest, 0, COMMAND_SIZE_MAX),                                \
-    VIEW(endorsement, manifest_applied.endorsement, 0, COMMAND_SIZE_MAX)
+    VIEW(endorsement, manifest_applied.endorsement, 0, COMMAND_SIZE_MAX),                          \
+    VIEW(closed_members, manifest_applied.closed_members, 0, COMMAND_SIZE_MAX)
 
 BODY(PERIMETER_ADOPTED, perimeter_adopted,
     VIEW(root, perimeter_adopted.root, 1, CORE_ROOT_SIZE_MAX));
@@ -432,7 +434,7 @@ BODY(NODE_REGISTERED, node_registered,
     OPTIONAL_PART(progress, node_registered.progress, appraisal_progress, NULL),
     DIGEST(evidence, node_registered.evidence),
     VALUE(ek_not_after_s, node_registered.ek_not_after_s),
-    VALUE_IN(traits, node_registered.traits, 0, (1U << TRAIT_ISOLATION) - 1));
+    VALUE_IN(traits, node_registered.traits, 0, TRAITS_ALL));
 BODY(RENEWAL_BATCH, renewal_batch,
     PART_LIST(renewals, renewal_batch.items, renewal_batch.count, renewal, 1, RENEWAL_COUNT_MAX));
 BODY(LEASE_EXPIRED, lease_expired);
@@ -694,7 +696,8 @@ LAYOUT(perimeter_record, struct perimeter,
     BYTES(endorsement, endorsement, 0, SNAPSHOT_RECORD_SIZE_MAX),
     VALUE(expired, expired),
     VALUE(era, era),
-    VALUE(manifest_version_min, manifest_version_min));
+    VALUE(manifest_version_min, manifest_version_min),
+    BYTES(closed_members, closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX));
 
 LAYOUT(member_record, struct member,
     VALUE_IN(raft_id, raft_id, 1, UINT64_MAX),
@@ -749,7 +752,7 @@ LAYOUT_OF(registration, tccp__log__node_record, struct registration,
     PART(boot, boot, boot_counters),
     VALUE(firmware_version, firmware_version),
     VALUE(ek_not_after_s, ek_not_after_s),
-    VALUE_IN(traits, traits, 0, (1U << TRAIT_ISOLATION) - 1),
+    VALUE_IN(traits, traits, 0, TRAITS_ALL),
     VALUE(failed_isolation, failed_isolation),
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
     DIGEST(evidence, evidence),
@@ -926,7 +929,8 @@ LAYOUT(second_disk_record, struct disk,
     TEXT(detail, detail),
     BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX),
     VALUE(shares_name, shares_name),
-    VALUE(may_have_discards, may_have_discards));
+    VALUE(may_have_discards, may_have_discards),
+    VALUE_IN(hosts, hosts, 0, DISK_HOSTS_UNKNOWN));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

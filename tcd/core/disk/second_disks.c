@@ -83,6 +83,11 @@ static void give_up_search(struct vm *vm)
     vm->missed_generation = 0;
 }
 
+static enum disk_hosts hosts_of(const struct vm *vm)
+{
+    return launch_policy_needs_closed_hosts(&vm->policy) ? DISK_HOSTS_CLOSED : DISK_HOSTS_ANY;
+}
+
 static void attach_in_slot(struct registry *registry, struct disk *disk, struct vm *vm,
                            uint32_t slot, struct view key_box)
 {
@@ -91,6 +96,7 @@ static void attach_in_slot(struct registry *registry, struct disk *disk, struct 
     give_up_search(vm);
     disk->vm_id = vm->id;
     disk->may_have_discards |= vm->guest_version >= GUEST_VERSION_DISCARD;
+    disk->hosts = hosts_of(vm);
     disk->key_box = state_copy(key_box);
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, "");
@@ -303,6 +309,12 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release without second disks in backups");
     }
+    /* A disk keeps its key, so an ordinary node must see it neither before nor afterwards. */
+    if (disk->hosts != DISK_HOSTS_UNKNOWN && disk->hosts != hosts_of(vm)) {
+        return state_refuse(registry, REFUSAL_NOT_CLOSED,
+                            "a disk cannot pass between VMs with and without --needs-host-profile: "
+                            "copy its data to a new disk");
+    }
     if (disk->may_have_discards && is_bound_to_node(vm) &&
         node_find(registry, vm->owner.node)->host.guest_version < GUEST_VERSION_DISCARD) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
@@ -481,6 +493,7 @@ struct disk *second_disk_reappear(struct registry *registry, const struct disk_l
         .is_data = true,
         .node = label->storage[0] ? 0 : node,
         .state = label->state,
+        .hosts = DISK_HOSTS_UNKNOWN,
         .customer = label->customer,
         .second_key = label->second_key,
         .deed = state_copy(label->deed),

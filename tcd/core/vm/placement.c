@@ -87,7 +87,8 @@ uint32_t node_traits(const struct node *node)
 {
     const struct registration *registration = &node->registration;
 
-    return registration->traits | (registration->failed_isolation ? 0 : 1U << TRAIT_ISOLATION);
+    return (registration->traits & ~(1U << TRAIT_ISOLATION)) |
+           (registration->failed_isolation ? 0 : 1U << TRAIT_ISOLATION);
 }
 
 enum refusal_code placement_allows(const struct node *node, const struct launch_policy *policy)
