@@ -149,6 +149,7 @@ enum status guest_start(const struct guest_settings *settings,
     guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = -1;
     guest->console_fd = guest->notes_fd = guest->disk_fd = guest->variables_fd = -1;
     guest->uid_slot = uid_slot;
+    guest->hides_messages = settings->hides_messages;
     guest->memory_mib = request->machine.memory_mib;
     fence_start(&guest->fence, &request->vm, request->generation, now_ms + request->prepare_ms,
                 settings->fence_ms);
@@ -282,7 +283,7 @@ void guest_read_output(struct guest *guest)
 bool guest_collect(struct guest *guest, char *ret_detail)
 {
     siginfo_t info = {0};
-    const char *line = guest->last_line;
+    const char *line = guest->hides_messages ? "" : guest->last_line;
 
     if (waitid(P_PIDFD, (id_t)guest->process.pidfd, &info, WEXITED | WNOHANG) != 0 ||
         info.si_pid == 0) {

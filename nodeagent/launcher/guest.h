@@ -26,7 +26,7 @@ struct guest {
     bool owes_state;                  /* its fence acted, and nobody was told yet */
     char last_line[EXIT_DETAIL_SIZE]; /* of QEMU's output */
     size_t last_line_size;
-    bool last_line_ended;
+    bool last_line_ended, hides_messages;
 };
 
 /* What every guest of this launcher has in common. */
@@ -39,6 +39,7 @@ struct guest_settings {
     uint64_t fence_ms; /* from SIGSTOP at a deadline to SIGKILL, where the VM's policy says stop */
     uid_t agent_uid;   /* who may write into a guest's folder of secrets */
     uid_t uid_first;   /* a guest's user and group: uid_first + its slot */
+    bool hides_messages; /* QEMU's messages can contain a guest's registers and code. */
 };
 
 /*

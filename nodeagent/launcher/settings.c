@@ -29,6 +29,7 @@ static const struct config_key keys[] = {
     {.name = "agent-config", .type = CONFIG_STRING, .default_string = "/etc/tccp/nodeagent.conf"},
     {.name = "agent-user", .type = CONFIG_STRING, .is_required = true},
     {.name = "qemu", .type = CONFIG_STRING, .default_string = "/usr/bin/qemu-system-x86_64"},
+    {.name = "qemu-messages", .type = CONFIG_FLAG, .default_number = 1},
     {.name = "accelerator", .type = CONFIG_STRING, .default_string = "auto"},
     {.name = "vm-count-max",
      .type = CONFIG_NUMBER,
@@ -127,6 +128,7 @@ static enum status numbers_read(struct launcher_config *settings, char *ret_erro
     struct launcher_settings *launcher = &settings->launcher;
 
     launcher->guest_count_max = (unsigned)config_number(settings->file, "vm-count-max");
+    launcher->guests.hides_messages = !config_flag(settings->file, "qemu-messages");
     launcher->memory_mib_max = config_number(settings->file, "memory-mib-max");
     launcher->agent.memory_mib_max = launcher->memory_mib_max;
     launcher->prepare_max_ms = config_number(settings->file, "prepare-seconds-max") * 1000;
