@@ -13,6 +13,7 @@ enum { COORDINATOR_COUNT_MAX = 16 };
 struct nodeagent_config {
     struct config_file *file; /* owns the strings */
     struct digest perimeter_id;
+    uint64_t epoch_min;
     const char *coordinators[COORDINATOR_COUNT_MAX]; /* host:port */
     size_t coordinator_count;
     const char *state_directory;

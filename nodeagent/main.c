@@ -6,8 +6,10 @@
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/registration/registrant.h"
 #include "nodeagent/software_list.h"
+#include "nodeagent/unlock.h"
 #include "nodeagent/vm/vms.h"
 
+#include "lib/appliance/init_link.h"
 #include "lib/attester/inspection.h"
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
@@ -60,6 +62,7 @@ struct options {
     const char *tcti;                /* with that and show_identity */
     const char *ek_certificate_path; /* likewise */
     const char *directory_to_mark;   /* NULL: none */
+    int init_link;                   /* -1 unless this run is to unlock a closed node's volume. */
 };
 
 enum { OPTION_TRY = 0x100, OPTION_MARK_STORAGE }; /* beyond the short options */
@@ -246,7 +249,11 @@ static void on_registered(void *argument, uint64_t registration_id, const char *
     if (program->vms) {
         vms_registered(program->vms);
     }
-    if (program->options->try_once) {
+    if (program->options->init_link >= 0) {
+        const bool is_open = node_volume_unlock(program->options->init_link, program->registrant);
+
+        program_end(program, is_open ? EXIT_DONE : EXIT_FAILED);
+    } else if (program->options->try_once) {
         (void)printf("registered: node %s, registration %llu\n", name,
                      (unsigned long long)registration_id);
         program_end(program, fflush(stdout) == 0 ? EXIT_DONE : EXIT_FAILED);
@@ -376,10 +383,13 @@ static enum status timers_start(struct program *program)
 static enum status registrant_begin(struct program *program)
 {
     const struct nodeagent_config *config = program->config;
-    char memory_path[PATH_MAX], bundle_path[PATH_MAX];
+    char memory_path[PATH_MAX] = "", bundle_path[PATH_MAX] = "";
 
-    (void)snprintf(memory_path, sizeof memory_path, "%s/" MEMORY_NAME, config->state_directory);
-    (void)snprintf(bundle_path, sizeof bundle_path, "%s/" BUNDLE_NAME, config->state_directory);
+    /* The state directory is on the volume. */
+    if (program->options->init_link < 0) {
+        (void)snprintf(memory_path, sizeof memory_path, "%s/" MEMORY_NAME, config->state_directory);
+        (void)snprintf(bundle_path, sizeof bundle_path, "%s/" BUNDLE_NAME, config->state_directory);
+    }
     return registrant_start(
         &(struct registrant_config){
             .loop = program->loop,
@@ -390,6 +400,7 @@ static enum status registrant_begin(struct program *program)
             .address_count = config->coordinator_count,
             .memory_path = memory_path,
             .bundle_path = bundle_path,
+            .epoch_min = config->epoch_min,
             .attempt_max =
                 program->options->try_once ? TRY_ROUNDS * (unsigned)config->coordinator_count : 0,
             .callbacks = {on_registered, on_registration_lost, on_refused, on_failure, on_renewed,
@@ -481,7 +492,8 @@ static enum exit_code program_start(struct program *program)
     char error[LISTENER_ERROR_SIZE] = "", tpm_error[HOST_ERROR_SIZE];
     enum status status;
 
-    if (mkdir(config->state_directory, 0700) != 0 && errno != EEXIST) {
+    if (program->options->init_link < 0 && mkdir(config->state_directory, 0700) != 0 &&
+        errno != EEXIST) {
         (void)fprintf(stderr, "nodeagent: %s: %s\n", config->state_directory, strerror(errno));
         return EXIT_FAILED;
     }
@@ -580,6 +592,7 @@ int main(int argc, char **argv)
 
     argp_err_exit_status = EXIT_USAGE;
     (void)argp_parse(&parser, argc, argv, 0, NULL, &options);
+    options.init_link = options.try_once ? init_link_inherited() : -1;
     inspects = options.show_identity || options.evidence_folder;
     if (inspects && !options.tcti && !options.config_path) {
         options.tcti = inspection_tcti(CONFIG_PATH);
@@ -611,11 +624,12 @@ int main(int argc, char **argv)
                                      config.tcti, config.event_log_path, config.ima_log_path,
                                      options.ek_certificate_path ?: config.ek_certificate_path});
     }
-    if (daemon_harden(&(struct daemon_hardening){.keep_fds = (int[]){launcher_fd, port_fd},
-                                                 .keep_fd_count = 2,
-                                                 .secret_heap_size = SECRET_HEAP_SIZE,
-                                                 .must_lock_memory = !config.development},
-                      &is_locked, harden_error) != STATUS_OK) {
+    if (daemon_harden(
+            &(struct daemon_hardening){.keep_fds = (int[]){launcher_fd, port_fd, options.init_link},
+                                       .keep_fd_count = 3,
+                                       .secret_heap_size = SECRET_HEAP_SIZE,
+                                       .must_lock_memory = !config.development},
+            &is_locked, harden_error) != STATUS_OK) {
         return complain(harden_error);
     }
     daemon_log_start(config.log_level);

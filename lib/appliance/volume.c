@@ -1,7 +1,6 @@
 #include "lib/appliance/volume.h"
 
 #include "lib/appliance/init_link.h"
-#include "lib/base/text.h"
 #include "lib/crypto/aead.h"
 #include "lib/crypto/entropy.h"
 
@@ -81,9 +80,8 @@ static enum status label_open(const struct volume_label *label, uint64_t epoch,
         }
     }
     (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
-                   "the volume belongs to the TPM with the EK %s; put the drive back into that "
-                   "machine, or have the manifest say that this host `replaces` that EK",
-                   hex_digest(&label->ek).text);
+                   "the volume belongs to another TPM; put the drive back into that "
+                   "machine, or have the manifest say that this node `replaces` its EK");
     return STATUS_UNTRUSTED;
 }
 

@@ -15,6 +15,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/disk_origin.c %D%/disk/disk_origin.h \
 	%D%/disk/disk_state.h \
 	%D%/registration/evidence_transfer.c %D%/registration/evidence_transfer.h \
+	%D%/registration/volume_keys.c %D%/registration/volume_keys.h \
 	%D%/vm/guest_machine.c %D%/vm/guest_machine.h \
 	%D%/vm/guest_machine_digest.c \
 	%D%/net/guest_card.c %D%/net/guest_card.h \

@@ -103,6 +103,7 @@ static void own_clear(struct registrant *registrant)
     trusted_key_free(&registrant->own.key);
     bytes_free(&registrant->own.ca_certificate);
     bytes_free(&registrant->own.certificate);
+    bytes_free(&registrant->own.sealed_volume_keys);
     registrant->own = (struct own_registration){0};
 }
 
@@ -403,6 +404,7 @@ enum status registrant_identity(const struct registrant *registrant,
         .tc_sign = perimeter_key_view(&own->tc_sign),
         .ca_certificate = bytes_view(&own->ca_certificate),
         .certificate = bytes_view(&own->certificate),
+        .sealed_volume_keys = bytes_view(&own->sealed_volume_keys),
         .tk_sign = own->key.sign,
         .tk_kem = own->key.kem,
         .renewed_ms = own->renewed_ms,
@@ -471,6 +473,8 @@ enum status registrant_start(const struct registrant_config *config,
     registrant->bundle_path = strdup(config->bundle_path);
     if (registrant->memory_path && registrant->bundle_path) {
         status = memory_load(registrant);
+        (void)perimeter_memory_raise(&registrant->memory,
+                                     &(struct perimeter_memory){.epoch = config->epoch_min});
         /* Whatever it holds is only used if the coordinator names it, and is checked then. */
         (void)!file_read(registrant->bundle_path, BUNDLE_SIZE_MAX, &registrant->bundle);
     }

@@ -38,6 +38,7 @@ struct registrant_identity {
     const struct private_key *tk_sign, *tk_kem;
     uint64_t renewed_ms; /* CLOCK_BOOTTIME at which the end of the evidence was sent that was
                             accepted last */
+    struct view sealed_volume_keys; /* Empty unless this node has the host profile. */
 };
 
 /* All of them may be NULL. None of them may call registrant_stop(). */
@@ -76,7 +77,8 @@ struct registrant_config {
     const char *memory_path; /* file: what was seen of the perimeter, and never goes back */
     /* File: the bundle of the last registration. With all nodes it has hundreds of kilobytes, which
      * the coordinator would send to each of them when a data centre is switched on. */
-    const char *bundle_path;
+    const char *bundle_path; /* Both paths are empty on a host that can keep no files yet. */
+    uint64_t epoch_min;
     unsigned
         attempt_max; /* connections in a row that fail before the registrant gives up; 0: never */
     struct registrant_callbacks callbacks;

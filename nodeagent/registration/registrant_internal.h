@@ -30,7 +30,7 @@ struct own_registration {
     uint64_t lease_max_ms; /* by the manifest */
     struct scope scope;
     struct perimeter_key tc_sign; /* endorsed */
-    struct bytes ca_certificate, certificate;
+    struct bytes ca_certificate, certificate, sealed_volume_keys;
     uint64_t renewed_ms; /* as registrant_identity's */
     char name[MANIFEST_NAME_LENGTH_MAX + 1];
     uint64_t renewal;

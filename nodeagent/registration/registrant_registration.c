@@ -6,6 +6,11 @@
 
 #include <stdio.h>
 
+static enum status file_keep(const char *path, struct view content)
+{
+    return path[0] ? file_replace(path, content) : STATUS_OK;
+}
+
 /* What was verified is remembered before anything is done that rests on it. */
 static enum status on_verified(void *argument, const struct bundle *bundle)
 {
@@ -18,7 +23,7 @@ static enum status on_verified(void *argument, const struct bundle *bundle)
     }
     perimeter_memory_print(&memory, text);
     /* What could not be written is not remembered, however often it is tried. */
-    TRY(file_replace(registrant->memory_path, view_string(text)));
+    TRY(file_keep(registrant->memory_path, view_string(text)));
     registrant->memory = memory;
     return STATUS_OK;
 }
@@ -52,7 +57,7 @@ static void keep_bundle(struct registrant *registrant)
     if (bundle.data != registrant->bundle.data && bytes_copy(bundle, &copy) == STATUS_OK) {
         bytes_free(&registrant->bundle);
         registrant->bundle = copy;
-        (void)!file_replace(registrant->bundle_path, bytes_view(&copy));
+        (void)file_keep(registrant->bundle_path, bytes_view(&copy));
     }
 }
 
@@ -77,6 +82,7 @@ static enum status on_accepted(void *argument, struct admission *admission)
         .tc_sign = registrant->trust.endorsement.tc_sign,
         .ca_certificate = TAKE(admission->ca_certificate),
         .certificate = TAKE(admission->certificate),
+        .sealed_volume_keys = TAKE(admission->sealed_volume_keys),
         .boot = registrant->attempt.boot,
     };
     (void)snprintf(own->name, sizeof own->name, "%s", node ? node->name : "");

@@ -86,6 +86,7 @@ struct admission {
     struct bytes certificate, ca_certificate; /* DER */
     struct bytes sealed_seed;                 /* members only */
     uint64_t raft_id;                         /* members only */
+    struct bytes sealed_volume_keys;          /* closed nodes only */
 };
 void admission_free(struct admission *admission);
 DEFINE_OWN_VALUE(admission, admission_free)

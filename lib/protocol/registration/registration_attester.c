@@ -343,6 +343,10 @@ enum status attester_accepted(struct attester *attester, struct view message,
     if (status == STATUS_OK) {
         status = bytes_copy(protobuf_view(accepted->sealed_seed), &admission.sealed_seed);
     }
+    if (status == STATUS_OK) {
+        status =
+            bytes_copy(protobuf_view(accepted->sealed_volume_keys), &admission.sealed_volume_keys);
+    }
     tccp__register_accepted__free_unpacked(accepted, NULL);
     TRY(status);
     *ret_admission = TAKE(admission);
@@ -355,4 +359,5 @@ void admission_free(struct admission *admission)
     bytes_free(&admission->certificate);
     bytes_free(&admission->ca_certificate);
     bytes_free(&admission->sealed_seed);
+    bytes_free(&admission->sealed_volume_keys);
 }

@@ -424,6 +424,7 @@ enum status verifier_accept(struct verifier *verifier, const struct admission *a
     message.raft_id = admission->raft_id;
     message.certificate = protobuf_data(bytes_view(&admission->certificate));
     message.ca_certificate = protobuf_data(bytes_view(&admission->ca_certificate));
+    message.sealed_volume_keys = protobuf_data(bytes_view(&admission->sealed_volume_keys));
     message.sealed_seed = protobuf_data(bytes_view(&admission->sealed_seed));
     TRY(protobuf_pack(&message.base, REGISTRATION_MESSAGE_SIZE_MAX, ret_accepted));
     verifier->state = VERIFIER_DONE;

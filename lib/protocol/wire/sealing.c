@@ -13,6 +13,8 @@ static const char *sealing_tag(enum sealing sealing)
         return "tccp-owner";
     case SEALING_DISK:
         return "tccp-disk-owner";
+    case SEALING_VOLUME:
+        return "tccp-volume";
     }
     ASSERT(!"a kind of sealing");
 }
