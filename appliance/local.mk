@@ -1,1 +1,23 @@
 # The programs that exist only in the images of closed hosts.
+noinst_LIBRARIES += appliance/init/libinit.a
+appliance_init_libinit_a_SOURCES = \
+	%D%/init/crypt_volume.c %D%/init/crypt_volume.h \
+	%D%/init/efi_boot.c %D%/init/efi_boot.h \
+	%D%/init/kernel.c %D%/init/kernel.h \
+	%D%/init/log_ring.c %D%/init/log_ring.h \
+	%D%/init/panel.c %D%/init/panel.h \
+	%D%/init/privilege.c %D%/init/privilege.h \
+	%D%/init/requests.c %D%/init/requests.h \
+	%D%/init/run_files.c %D%/init/run_files.h \
+	%D%/init/services.c %D%/init/services.h \
+	%D%/init/slots.c %D%/init/slots.h \
+	%D%/init/spawn.c %D%/init/spawn.h
+LINK_INIT = appliance/init/libinit.a lib/daemon/libdaemon.a $(LINK_APPLIANCE) $(SECCOMP_LIBS)
+
+noinst_PROGRAMS += appliance/init/early-init appliance/init/tccp-init
+appliance_init_tccp_init_SOURCES = %D%/init/main.c
+appliance_init_tccp_init_LDADD = $(LINK_INIT)
+# It is static, and so cannot have the sanitizers that AM_CFLAGS may ask for.
+appliance_init_early_init_SOURCES = %D%/init/early.c
+appliance_init_early_init_CFLAGS = -std=gnu11 $(TCCP_WARNINGS) -fstack-protector-strong $(WERROR)
+appliance_init_early_init_LDFLAGS = -static

@@ -360,3 +360,7 @@ FUZZ_TARGETS += fuzz/fuzz_kernel_profile
 fuzz_fuzz_kernel_profile_SOURCES = fuzz/fuzz_kernel_profile.c $(FUZZ_DRIVER)
 fuzz_fuzz_kernel_profile_LDADD = $(LINK_PROFILE_MAKER)
 fuzz_fuzz_kernel_profile_LDFLAGS = $(LINK_FLAGS_FUZZ)
+FUZZ_TARGETS += fuzz/fuzz_host_drive
+fuzz_fuzz_host_drive_SOURCES = fuzz/fuzz_host_drive.c $(FUZZ_DRIVER)
+fuzz_fuzz_host_drive_LDADD = $(LINK_INIT)
+fuzz_fuzz_host_drive_LDFLAGS = $(LINK_FLAGS_FUZZ)

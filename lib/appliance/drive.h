@@ -35,6 +35,7 @@ enum drive_record {
     DRIVE_RECORD_CONFIG, /* The unmeasured configuration. */
     DRIVE_RECORD_LABEL,  /* The volume's wrapped key. */
     DRIVE_RECORD_SEED,   /* A member's sealed seed, and the documents that endorse it. */
+    DRIVE_RECORD_TRIAL,  /* One byte: the slot that the next boot tries. */
     DRIVE_RECORD_COUNT
 };
 

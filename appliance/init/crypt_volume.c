@@ -1,0 +1,138 @@
+#include "appliance/init/crypt_volume.h"
+
+#include "appliance/init/kernel.h"
+#include "appliance/init/spawn.h"
+#include "lib/appliance/init_link.h"
+#include "lib/appliance/volume.h"
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/dm-ioctl.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+enum { MAPPER_SECTOR_SIZE = 512, FSCK_UNCORRECTED = 4 };
+
+static struct dm_ioctl mapper_header(uint32_t size)
+{
+    return (struct dm_ioctl){.version = {DM_VERSION_MAJOR},
+                             .data_size = size,
+                             .data_start = sizeof(struct dm_ioctl),
+                             .flags = DM_SECURE_DATA_FLAG,
+                             .name = "volume"};
+}
+
+bool crypt_volume_open(struct panel *panel, const struct boot_drive *drive,
+                       struct crypt_volume *ret_volume)
+{
+    const int control = open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
+    struct dm_ioctl create = mapper_header(sizeof create);
+    struct stat about;
+
+    if (control < 0 || fstat(drive->fd, &about) != 0 ||
+        ioctl(control, DM_DEV_CREATE, &create) != 0) {
+        return false;
+    }
+    *ret_volume = (struct crypt_volume){
+        .panel = panel,
+        .control = control,
+        .drive = about.st_rdev,
+        .device = create.dev,
+        .size = (drive->size / DRIVE_MIB - 1) * DRIVE_MIB - DRIVE_VOLUME_OFFSET,
+    };
+    return true;
+}
+
+static bool key_load(const struct crypt_volume *volume, struct view key)
+{
+    struct dm_ioctl resume = mapper_header(sizeof resume);
+    struct {
+        struct dm_ioctl header;
+        struct dm_target_spec target;
+        char parameters[256];
+    } table = {.header = mapper_header(sizeof table),
+               .target = {.length = volume->size / MAPPER_SECTOR_SIZE, .target_type = "crypt"}};
+    char hex[HEX_SIZE(VOLUME_KEY_SIZE)];
+    bool is_loaded;
+
+    ASSERT(key.size == VOLUME_KEY_SIZE);
+    table.header.target_count = 1;
+    hex_encode(key, hex);
+    (void)snprintf(table.parameters, sizeof table.parameters,
+                   "aes-xts-plain64 %s 0 %u:%u %d 1 sector_size:4096", hex, major(volume->drive),
+                   minor(volume->drive), DRIVE_VOLUME_OFFSET / MAPPER_SECTOR_SIZE);
+    /* Without DM_SUSPEND_FLAG, DM_DEV_SUSPEND activates the table. */
+    is_loaded = ioctl(volume->control, DM_TABLE_LOAD, &table) == 0 &&
+                ioctl(volume->control, DM_DEV_SUSPEND, &resume) == 0;
+    secret_wipe(hex, sizeof hex);
+    secret_wipe(&table, sizeof table);
+    return is_loaded;
+}
+
+static bool file_system_make(const struct crypt_volume *volume)
+{
+    return spawn_tool(volume->panel, PRIVILEGE_FILE_SYSTEM,
+                      SPAWN_ARGUMENTS("mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", "-m", "0",
+                                      "-i", "65536", "-O", "metadata_csum,64bit", "-E",
+                                      "nodiscard,root_owner=65534:65534", VOLUME_DEVICE),
+                      -1) == 0;
+}
+
+/* Nobody can log in to answer questions. A wrong repair is noticed later, because VMs' disks,
+ * images and a member's state are all authenticated. */
+static bool file_system_check(const struct crypt_volume *volume)
+{
+    return spawn_tool(volume->panel, PRIVILEGE_FILE_SYSTEM,
+                      SPAWN_ARGUMENTS("e2fsck", "-y", VOLUME_DEVICE), -1) < FSCK_UNCORRECTED;
+}
+
+static bool state_directory_make(const char *path)
+{
+    return (mkdir(path, 0700) == 0 || errno == EEXIST) &&
+           lchown(path, HOST_SERVICE_UID, HOST_SERVICE_UID) == 0;
+}
+
+bool crypt_volume_unmount(struct crypt_volume *volume)
+{
+    volume->is_mounted = volume->is_mounted && umount(HOST_VOLUME_DIRECTORY) != 0;
+    return !volume->is_mounted;
+}
+
+const char *crypt_volume_mount(struct crypt_volume *volume, struct view key, bool formats)
+{
+    const struct digest key_digest = sha256(key);
+
+    if (volume->is_mounted && !formats) {
+        return digest_equal(&key_digest, &volume->key_digest) ? NULL : "comparing its key";
+    }
+    /* It is mounted here only if the service died between the format and the label. */
+    if (!crypt_volume_unmount(volume)) {
+        return "unmounting it";
+    }
+    if (!key_load(volume, key)) {
+        return "setting up dm-crypt";
+    }
+    if (formats ? !file_system_make(volume) : !file_system_check(volume)) {
+        return formats ? "creating its file system" : "checking its file system";
+    }
+    if (mount(VOLUME_DEVICE, HOST_VOLUME_DIRECTORY, "ext4",
+              MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOATIME, "errors=remount-ro") != 0) {
+        return "mounting it";
+    }
+    volume->is_mounted = true;
+    volume->key_digest = key_digest;
+    if (!state_directory_make(HOST_VOLUME_DIRECTORY "/tcd") ||
+        !state_directory_make(HOST_VOLUME_DIRECTORY "/nodeagent")) {
+        (void)crypt_volume_unmount(volume);
+        return "creating its directories";
+    }
+    sync();
+    log_event(LOG_NOTICE, "volume-mounted", "formatted=%s", formats ? "yes" : "no");
+    return NULL;
+}

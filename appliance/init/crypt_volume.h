@@ -1,0 +1,30 @@
+/*
+ * The host's volume: ext4 on plain dm-crypt. There is no LUKS header, because the operator could
+ * write one. lib/appliance/volume.h says where the key comes from.
+ */
+#ifndef TCCP_APPLIANCE_CRYPT_VOLUME_H
+#define TCCP_APPLIANCE_CRYPT_VOLUME_H
+
+#include "appliance/init/panel.h"
+#include "appliance/init/slots.h"
+
+#include <sys/types.h>
+
+struct crypt_volume {
+    struct panel *panel;
+    int control;
+    dev_t drive, device;
+    uint64_t size;
+    bool is_mounted;
+    struct digest key_digest;
+};
+
+/* Creates the device, without a key. Sets errno on failure. */
+bool crypt_volume_open(struct panel *panel, const struct boot_drive *drive,
+                       struct crypt_volume *ret_volume);
+
+/* Formats or checks the file system, and mounts it. Returns NULL, or the step that failed. */
+const char *crypt_volume_mount(struct crypt_volume *volume, struct view key, bool formats);
+bool crypt_volume_unmount(struct crypt_volume *volume);
+
+#endif

@@ -1,0 +1,32 @@
+/* What a closed host reads from its drive and firmware, and what an image says about itself. */
+#include "appliance/init/efi_boot.h"
+#include "lib/appliance/image_identity.h"
+#include "lib/appliance/volume.h"
+
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct view input = {data, size};
+    OWN(writer) struct writer order = writer_new(EFI_VARIABLE_SIZE_MAX);
+    struct image_identity image;
+    struct volume_label label;
+    struct view content;
+    uint8_t guid[DRIVE_GUID_SIZE];
+
+    if (drive_copy_parse(input, DRIVE_RECORD_LABEL, &content) == STATUS_OK) {
+        ASSERT(content.data + content.size + SHA256_SIZE == data + size);
+    }
+    if (volume_label_parse(input, &label) == STATUS_OK) {
+        ASSERT(label.header.size + label.wrapped_key.size == size);
+    }
+    if (image_identity_parse(input, input, &image) == STATUS_OK) {
+        ASSERT(view_contains(input, "lockdown=confidentiality"));
+        ASSERT(strlen(image.version) < sizeof image.version && !strpbrk(image.version, "\" \033"));
+    }
+    (void)!efi_guid_parse(input, guid);
+    efi_boot_order_write(&order, 0, input);
+    return 0;
+}
