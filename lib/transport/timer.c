@@ -58,7 +58,9 @@ static void on_closed(uv_handle_t *handle)
 
 void timer_free(struct timer *timer)
 {
-    uv_close((uv_handle_t *)&timer->handle, on_closed);
+    if (timer) {
+        uv_close((uv_handle_t *)&timer->handle, on_closed);
+    }
 }
 
 uint64_t time_boot_ms(void)
