@@ -7,7 +7,7 @@
 bool node_volume_unlock(int init_link, const struct registrant *registrant)
 {
     char why[INIT_SENTENCE_SIZE] =
-        "the coordinator sent no key for the volume; it does so only at command level 7, and for a "
+        "the coordinator sent no key for the volume; it does so only for a "
         "policy that `tccpctl policy predict` has made from this image";
     OWN(volume_keys) struct volume_keys keys = {0};
     struct registrant_identity own;

@@ -1,6 +1,7 @@
 /* Registration, from the Hello to the committed answer. See
  * lib/protocol/registration/registration.h for what is checked. */
 #include "lib/crypto/entropy.h"
+#include "lib/protocol/registration/volume_keys.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/protocol/wire/sealing.h"
 #include "lib/transport/timer.h"
@@ -215,6 +216,41 @@ static void work_evidence(void *argument)
     session->task->evidence_digest = sha256(bytes_view(&session->task->input));
 }
 
+static enum status volume_key_add(const struct authority *authority, const struct tpm_name *ek_name,
+                                  struct volume_keys *keys)
+{
+    const struct digest ek = sha256(tpm_name_view(ek_name));
+    OWN(secret) struct secret key = {0};
+
+    TRY(authority_volume_key(authority, IMAGE_NODE, &ek, &key));
+    return volume_keys_add(keys, &ek, secret_view(&key));
+}
+
+/* Root on an ordinary boot of the same machine must never get these keys: it could write a hostile
+ * file system for the closed boot. */
+static enum status volume_keys_release(const struct node_session *session, struct bytes *ret_sealed)
+{
+    const struct authority *authority = session->server->config.keyring->authority;
+    const struct registration_facts *facts = &session->task->facts;
+    const struct bundle *bundle = session->task->in_force->bundle;
+    const struct manifest_node *node;
+    OWN(volume_keys) struct volume_keys keys = {0};
+    OWN(secret) struct secret entropy = {0};
+
+    if (!(appraisal_traits(&facts->appraisal, &bundle->root.id) & 1U << TRAIT_HOST_PROFILE)) {
+        return STATUS_OK;
+    }
+    node = manifest_node_by_ek(bundle->manifest, tpm_name_view(&facts->ek_name));
+    TRY(volume_key_add(authority, &node->ek_name, &keys));
+    if (node->replaces.size > 0) {
+        TRY(volume_key_add(authority, &node->replaces, &keys));
+    }
+    TRY(secret_new(HPKE_ENTROPY_SIZE, &entropy));
+    entropy_fill(entropy.data, entropy.size);
+    return volume_keys_seal(&keys, authority_scope(authority), facts->trusted_key.kem, entropy.data,
+                            ret_sealed);
+}
+
 /* Message 4: what was committed, for the keys that it was committed for. */
 static enum status accept(struct node_session *session, uint64_t id)
 {
@@ -248,6 +284,8 @@ static enum status accept(struct node_session *session, uint64_t id)
                                          &admission.sealed_seed);
         secret_wipe(entropy, sizeof entropy);
         TRY(status);
+    } else {
+        TRY(volume_keys_release(session, &admission.sealed_volume_keys));
     }
     TRY(verifier_accept(session->task->verifier, &admission, &message));
     node_session_send(session, TCCP__NODE_MESSAGE_KIND__REGISTER_ACCEPTED, bytes_view(&message));
