@@ -16,6 +16,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/server/api_server.c %D%/server/api_server.h \
 	%D%/server/bootstrap.c \
 	%D%/server/chores.c %D%/server/chores.h \
+	%D%/server/closed_member.c %D%/server/closed_member.h \
 	%D%/server/config.c %D%/server/config.h \
 	%D%/server/expiry.c %D%/server/expiry.h \
 	%D%/server/joining.c %D%/server/joining.h \
@@ -59,6 +60,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/keyring.c %D%/keys/keyring.h \
+	%D%/keys/member_drive.c %D%/keys/member_drive.h \
 	%D%/keys/quoter.c %D%/keys/quoter.h \
 	%D%/members/conditions.c %D%/members/conditions.h \
 	%D%/members/ek_ends.c %D%/members/ek_ends.h \
@@ -91,6 +93,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/proposals.c %D%/state/proposals.h \
 	%D%/state/reference_sets.c %D%/state/reference_sets.h \
 	%D%/state/set_aside.c %D%/state/set_aside.h \
+	%D%/state/state_anchor.c %D%/state/state_anchor.h \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
 	%D%/reconcile/disk/vm_disks.c \
@@ -119,6 +122,7 @@ noinst_LIBRARIES += tcd/libreplica.a
 tcd_libreplica_a_SOURCES = \
 	%D%/replication/address_book.c %D%/replication/address_book.h \
 	%D%/replication/entry.c %D%/replication/entry.h \
+	%D%/replication/log_chain.c %D%/replication/log_chain.h \
 	%D%/replication/raft_format.c %D%/replication/raft_format.h \
 	%D%/replication/raft_wrap.c %D%/replication/raft_wrap.h \
 	%D%/replication/raft_transport.c %D%/replication/raft_transport.h \
@@ -128,6 +132,7 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/replica_elections.c \
 	%D%/replication/replica_files.c \
 	%D%/replication/replica_machine.c \
+	%D%/replication/replica_macs.c \
 	%D%/replication/replica_members.c \
 	%D%/replication/replica_promises.c \
 	%D%/replication/replica_queue.c %D%/replication/replica_queue.h \
@@ -136,7 +141,8 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/segment.c %D%/replication/segment.h \
 	%D%/replication/witness.c %D%/replication/witness.h
 tcd_libreplica_a_CFLAGS = $(AM_CFLAGS) $(RAFT_CFLAGS) $(LIBUV_CFLAGS)
-LINK_TCD = tcd/libtcd.a tcd/libreplica.a tcd/core/libcore.a tcd/libauthority.a $(LINK_ATTESTER) $(RAFT_LIBS)
+LINK_TCD = tcd/libtcd.a tcd/libreplica.a tcd/core/libcore.a tcd/libauthority.a lib/appliance/libappliance.a \
+	$(LINK_ATTESTER) $(RAFT_LIBS)
 
 sbin_PROGRAMS += tcd/tcd
 tcd_tcd_SOURCES = %D%/main.c

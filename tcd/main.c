@@ -142,7 +142,7 @@ static int run(struct tcd *tcd)
     char error[HOST_ERROR_SIZE];
     enum status status;
 
-    if (mkdir(tcd->config.state_directory, 0700) != 0 && errno != EEXIST) {
+    if (!tcd->drive && mkdir(tcd->config.state_directory, 0700) != 0 && errno != EEXIST) {
         (void)fprintf(stderr, "tcd: %s: %s\n", tcd->config.state_directory, strerror(errno));
         return EXIT_FAILURE;
     }
@@ -177,6 +177,7 @@ static int run_until_stopped(struct tcd *fresh)
         if (run(&tcd) != EXIT_SUCCESS) {
             return EXIT_FAILURE;
         }
+        memcpy(fresh->log_fault, tcd.log_fault, sizeof fresh->log_fault);
     } while (tcd.consensus.starts_again);
     config_free(&fresh->config);
     return uv_loop_close(fresh->loop) == 0 ? EXIT_SUCCESS : fail("handles were left open");
@@ -199,7 +200,8 @@ int main(int argc, char **argv)
     };
     struct arguments arguments = {.config_path = NULL};
     char error[CONFIG_ERROR_SIZE] = "", harden_error[DAEMON_ERROR_SIZE] = "";
-    struct tcd tcd = {0};
+    struct member_drive drive = {init_link_inherited(), PTHREAD_MUTEX_INITIALIZER};
+    struct tcd tcd = {.drive = drive.link >= 0 ? &drive : NULL};
     uv_loop_t loop;
     bool inspects;
 
@@ -224,7 +226,9 @@ int main(int argc, char **argv)
                            arguments.ek_certificate_path ?: tcd.config.ek_certificate_path});
     }
     if (daemon_harden(&(struct daemon_hardening){.secret_heap_size = SECRET_HEAP_SIZE,
-                                                 .must_lock_memory = !tcd.config.development},
+                                                 .must_lock_memory = !tcd.config.development,
+                                                 .keep_fds = &drive.link,
+                                                 .keep_fd_count = tcd.drive ? 1 : 0},
                       &tcd.memory_is_locked, harden_error) != STATUS_OK) {
         return fail(harden_error);
     }

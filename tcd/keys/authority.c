@@ -63,6 +63,15 @@ enum status authority_volume_key(const struct authority *authority, enum image_r
     return material_derive(authority, &purpose, VOLUME_WRAPPING_KEY_SIZE, ret_key);
 }
 
+enum status authority_state_key(const struct authority *authority, struct view ak_name,
+                                struct secret *ret_key)
+{
+    struct canonical purpose = canonical_begin("tccp-state-key", &authority->scope);
+
+    canonical_field(&purpose, ak_name);
+    return material_derive(authority, &purpose, KEYING_MATERIAL_SIZE, ret_key);
+}
+
 /* Every way to an authority ends here. */
 static enum status authority_of_seed(const struct scope *scope, struct view seed,
                                      struct authority **ret_authority)
@@ -122,6 +131,21 @@ bool authority_is_stored(const struct authority *authority, const struct pcr_pol
                          const char *folder)
 {
     return seed_store_is_sealed_to(folder, &authority->scope, pcrs);
+}
+
+enum status authority_seal(const struct authority *authority, struct tpm *tpm,
+                           const struct pcr_policy *pcrs, struct bytes *ret_file)
+{
+    return seed_file_make(&authority->scope, tpm, pcrs, &authority->seed, ret_file);
+}
+
+enum status authority_unseal(const struct scope *scope, struct tpm *tpm, struct view file,
+                             struct authority **ret_authority)
+{
+    OWN(secret) struct secret seed = {0};
+
+    TRY(seed_file_open(file, "seed record", scope, tpm, CLUSTER_SEED_SIZE, &seed));
+    return authority_of_seed(scope, secret_view(&seed), ret_authority);
 }
 
 const struct scope *authority_scope(const struct authority *authority)

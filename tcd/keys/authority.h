@@ -65,6 +65,12 @@ WARN_UNUSED enum status authority_store(const struct authority *authority, struc
 bool authority_is_stored(const struct authority *authority, const struct pcr_policy *pcrs,
                          const char *folder);
 
+/* As authority_store() and authority_load(), for the seed record of a closed member. */
+WARN_UNUSED enum status authority_seal(const struct authority *authority, struct tpm *tpm,
+                                       const struct pcr_policy *pcrs, struct bytes *ret_file);
+WARN_UNUSED enum status authority_unseal(const struct scope *scope, struct tpm *tpm,
+                                         struct view file, struct authority **ret_authority);
+
 /* --- what is public of it --- */
 
 const struct scope *authority_scope(const struct authority *authority);
@@ -101,6 +107,9 @@ WARN_UNUSED enum status authority_make_ca_certificate(const struct authority *au
 WARN_UNUSED enum status authority_volume_key(const struct authority *authority,
                                              enum image_role role, const struct digest *ek,
                                              struct secret *ret_key);
+/* The key for the MACs on the state of the closed member whose TPM has this AK. */
+WARN_UNUSED enum status authority_state_key(const struct authority *authority, struct view ak_name,
+                                            struct secret *ret_key);
 
 /* Seals the seed to a member's tk_kem (a point). Only for a member whose registration is committed;
  * aad: a canonical input that names that registration. entropy: fresh, HPKE_ENTROPY_SIZE bytes. */

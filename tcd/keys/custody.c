@@ -2,6 +2,7 @@
 
 #include "lib/base/log.h"
 #include "tcd/core/codec/level.h"
+#include "tcd/keys/seed_store.h"
 #include "tcd/state/state_number.h"
 
 #include <errno.h>
@@ -36,7 +37,7 @@ static enum status folder_begin(const struct custody *custody, const struct mani
                                 struct tpm *tpm)
 {
     char folder[PATH_MAX];
-    struct state_number_place place = {folder, tpm};
+    struct state_number_place place = {folder, tpm, NULL};
     struct state_number_store store = state_number_store_of(&place);
 
     (void)snprintf(folder, sizeof folder, "%s/raft", custody->state_directory);
@@ -55,6 +56,35 @@ enum status custody_keep(const struct custody *custody, const struct authority *
     TRY(folder_begin(custody, manifest, tpm));
     TRY(pcrs_make(manifest, tpm, &pcrs));
     return authority_store(authority, tpm, &pcrs, custody->state_directory);
+}
+
+enum status custody_keep_record(const struct custody *custody, const struct authority *authority,
+                                const struct manifest *manifest, struct tpm *tpm,
+                                struct seed_record record)
+{
+    OWN(pcr_policy) struct pcr_policy pcrs = {0};
+    OWN(bytes) struct bytes sealed_seed = {0};
+
+    TRY(pcrs_make(manifest, tpm, &pcrs));
+    TRY(authority_seal(authority, tpm, &pcrs, &sealed_seed));
+    record.seed = bytes_view(&sealed_seed);
+    TRY(seed_record_write(custody->drive, &record));
+    log_event(LOG_NOTICE, "seed-stored", "file=\"seed record\" epoch=%llu pcrs=%s manifest=%llu",
+              (unsigned long long)authority_scope(authority)->epoch, pcr_names(pcrs.listed).text,
+              (unsigned long long)manifest->version);
+    return STATUS_OK;
+}
+
+enum status custody_load(const struct custody *custody, const struct scope *scope, struct tpm *tpm,
+                         struct authority **ret_authority)
+{
+    OWN(seed_record) struct seed_record record = {0};
+
+    if (!custody->drive) {
+        return authority_load(scope, tpm, custody->state_directory, ret_authority);
+    }
+    TRY(seed_record_read(custody->drive, &record));
+    return authority_unseal(scope, tpm, record.seed, ret_authority);
 }
 
 /* --- a manifest took effect --- */
@@ -94,18 +124,37 @@ enum status custody_check_boot(const struct manifest *manifest, struct tpm *tpm,
     return boot_check(tpm, &pcrs, ret_refusal);
 }
 
+static bool is_stored(const struct custody *custody, const struct pcr_policy *pcrs,
+                      struct view bundle)
+{
+    OWN(seed_record) struct seed_record record = {0};
+    struct scope scope;
+    struct view blob;
+
+    if (!custody->drive) {
+        return authority_is_stored(custody->keyring->authority, pcrs, custody->state_directory);
+    }
+    return seed_record_read(custody->drive, &record) == STATUS_OK && record.mark.size == 0 &&
+           view_equal(record.bundle, bundle) &&
+           seed_file_parse(record.seed, &scope, &blob) == STATUS_OK && tpm_is_sealed_to(blob, pcrs);
+}
+
 static enum status seal_anew(void *argument, struct tpm *tpm)
 {
     struct sealing *sealing = argument;
     const struct custody *custody = sealing->custody;
+    const struct manifest *manifest = sealing->in_force->bundle->manifest;
+    const struct seed_record record = {.bundle = bytes_view(&sealing->in_force->bundle_bytes)};
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
     enum status status;
 
-    TRY(pcrs_make(sealing->in_force->bundle->manifest, tpm, &pcrs));
-    if (authority_is_stored(custody->keyring->authority, &pcrs, custody->state_directory)) {
+    TRY(pcrs_make(manifest, tpm, &pcrs));
+    if (is_stored(custody, &pcrs, record.bundle)) {
         return STATUS_OK;
     }
-    TRY(authority_store(custody->keyring->authority, tpm, &pcrs, custody->state_directory));
+    TRY(custody->drive
+            ? custody_keep_record(custody, custody->keyring->authority, manifest, tpm, record)
+            : authority_store(custody->keyring->authority, tpm, &pcrs, custody->state_directory));
     status = boot_check(tpm, &pcrs, &sealing->refusal);
     return status == STATUS_REFUSED ? STATUS_OK : status;
 }
@@ -114,7 +163,10 @@ static void sealed(void *argument, struct host_report *report)
 {
     const struct sealing *sealing = argument;
 
-    if (report->status != STATUS_OK && report->status != STATUS_CLOSED) {
+    if (report->status == STATUS_OK) {
+        log_event(LOG_NOTICE, "seed-current", "manifest=%llu",
+                  (unsigned long long)sealing->in_force->bundle->manifest->version);
+    } else if (report->status != STATUS_CLOSED) {
         log_event(LOG_ERROR, "seed-not-sealed", "member=%s reason=\"%s\" manifest=%llu",
                   sealing->custody->member, status_text(report->status),
                   (unsigned long long)sealing->in_force->bundle->manifest->version);
@@ -133,7 +185,7 @@ void custody_follow(const struct custody *custody, uint32_t level, struct in_for
     struct sealing *sealing;
     enum status status = STATUS_NO_MEMORY;
 
-    if (level == LEVEL_FIRST) {
+    if (level == LEVEL_FIRST && !custody->drive) {
         return;
     }
     sealing = calloc(1, sizeof *sealing);

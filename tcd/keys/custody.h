@@ -8,13 +8,15 @@
 
 #include "lib/attester/host.h"
 #include "tcd/keys/keyring.h"
+#include "tcd/keys/member_drive.h"
 
 /* Where the seed is kept. What it points to has to outlive the host. */
 struct custody {
     struct host *host;
     const struct keyring *keyring;
     const char *state_directory;
-    const char *member; /* for the log */
+    const char *member;         /* for the log */
+    struct member_drive *drive; /* NULL on an ordinary member */
 };
 
 /* What the TPM has to seal a seed, through its troubles. */
@@ -25,14 +27,22 @@ enum { CUSTODY_TIMEOUT_MS = 60 * 1000 };
 WARN_UNUSED enum status custody_keep(const struct custody *custody,
                                      const struct authority *authority,
                                      const struct manifest *manifest, struct tpm *tpm);
+/* For a closed member: seals the seed into this record, and writes it. Blocks on the TPM. */
+WARN_UNUSED enum status custody_keep_record(const struct custody *custody,
+                                            const struct authority *authority,
+                                            const struct manifest *manifest, struct tpm *tpm,
+                                            struct seed_record record);
+/* As authority_load(), from wherever this member keeps its seed. */
+WARN_UNUSED enum status custody_load(const struct custody *custody, const struct scope *scope,
+                                     struct tpm *tpm, struct authority **ret_authority);
 /* Refuses, naming the PCR, unless the manifest allows members the boot that the TPM has measured.
  * Blocks on the TPM. */
 WARN_UNUSED enum status custody_check_boot(const struct manifest *manifest, struct tpm *tpm,
                                            struct refusal *ret_refusal);
 /*
  * These documents are in force, or the command level rose: seals the seed anew where they ask for
- * it, as soon as the TPM can. At LEVEL_FIRST it stays as it is: the first release opens only what
- * it sealed itself, and there may be a way back to it.
+ * it, as soon as the TPM can. At LEVEL_FIRST an ordinary member's stays as it is: the first release
+ * opens only what it sealed itself, and there may be a way back to it.
  */
 void custody_follow(const struct custody *custody, uint32_t level, struct in_force *in_force);
 

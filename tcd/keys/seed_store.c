@@ -37,9 +37,9 @@ static enum status content_make(const struct scope *scope, const struct secret *
     return STATUS_OK;
 }
 
-static enum status file_make(const struct scope *scope, struct tpm *tpm,
-                             const struct pcr_policy *pcrs, const struct secret *seed,
-                             struct bytes *ret_file)
+enum status seed_file_make(const struct scope *scope, struct tpm *tpm,
+                           const struct pcr_policy *pcrs, const struct secret *seed,
+                           struct bytes *ret_file)
 {
     OWN(writer) struct writer writer = writer_new(SEED_FILE_SIZE_MAX);
     OWN(secret) struct secret content = {0};
@@ -74,7 +74,7 @@ enum status seed_store_write(const char *folder, const struct scope *scope, stru
     char path[PATH_MAX];
 
     path_print(folder, scope->epoch, path);
-    TRY(file_make(scope, tpm, pcrs, seed, &content));
+    TRY(seed_file_make(scope, tpm, pcrs, seed, &content));
     TRY(file_replace(path, bytes_view(&content)));
     log_event(LOG_NOTICE, "seed-stored", "file=\"%s\" epoch=%" PRIu64 " pcrs=%s", path,
               scope->epoch, pcr_names(pcrs->listed).text);
@@ -104,13 +104,8 @@ static enum status damaged(const char *path, const char *why)
 enum status seed_store_read(const char *folder, const struct scope *scope, struct tpm *tpm,
                             size_t seed_size, struct secret *ret_seed)
 {
-    OWN(secret) struct secret content = {0};
-    OWN(secret) struct secret expected = {0};
-    OWN(secret) struct secret seed = {0};
     OWN(bytes) struct bytes file = {0};
     char path[PATH_MAX];
-    struct scope found;
-    struct view blob;
     enum status status;
 
     path_print(folder, scope->epoch, path);
@@ -119,7 +114,19 @@ enum status seed_store_read(const char *folder, const struct scope *scope, struc
         return damaged(path, "it is larger than any");
     }
     TRY(status);
-    if (seed_file_parse(bytes_view(&file), &found, &blob) != STATUS_OK) {
+    return seed_file_open(bytes_view(&file), path, scope, tpm, seed_size, ret_seed);
+}
+
+enum status seed_file_open(struct view file, const char *path, const struct scope *scope,
+                           struct tpm *tpm, size_t seed_size, struct secret *ret_seed)
+{
+    OWN(secret) struct secret content = {0};
+    OWN(secret) struct secret expected = {0};
+    OWN(secret) struct secret seed = {0};
+    struct scope found;
+    struct view blob;
+
+    if (seed_file_parse(file, &found, &blob) != STATUS_OK) {
         return damaged(path, "it is damaged");
     }
     if (!scope_equal(&found, scope)) {

@@ -27,6 +27,14 @@ bool seed_store_is_sealed_to(const char *folder, const struct scope *scope,
 WARN_UNUSED enum status seed_store_read(const char *folder, const struct scope *scope,
                                         struct tpm *tpm, size_t seed_size, struct secret *ret_seed);
 
+/* Sealing and opening without the disk. `path` only names the file in the log. */
+WARN_UNUSED enum status seed_file_make(const struct scope *scope, struct tpm *tpm,
+                                       const struct pcr_policy *pcrs, const struct secret *seed,
+                                       struct bytes *ret_file);
+WARN_UNUSED enum status seed_file_open(struct view file, const char *path,
+                                       const struct scope *scope, struct tpm *tpm, size_t seed_size,
+                                       struct secret *ret_seed);
+
 /* The form of the file, for the fuzz target as well. */
 WARN_UNUSED enum status seed_file_parse(struct view file, struct scope *ret_scope,
                                         struct view *ret_blob);

@@ -452,6 +452,7 @@ static void replica_free(struct replica *replica)
 {
     raft_transport_free(replica->transport);
     replica_forget_deliveries(replica);
+    log_chain_free(&replica->macs.chain);
     bytes_free(&replica->last_loaded);
     bytes_free(&replica->postponed.entry);
     if (replica->witness_file >= 0) {
@@ -478,6 +479,9 @@ static enum status raft_set_up(struct replica *replica, char *ret_error)
     raft_uv_set_disk_retry(&replica->io, DISK_RETRY_MS);
     /* Or a corrupt last segment is dropped silently, and this member votes with a shorter log. */
     raft_uv_set_auto_recovery(&replica->io, false);
+    if (replica_is_authenticated(replica)) {
+        replica_watch_macs(replica);
+    }
     replica->inner = replica->io;
     replica_watch_disk(replica);
     replica_watch_promises(replica);
@@ -704,6 +708,7 @@ void replica_close(struct replica *replica, void (*on_closed)(void *argument), v
     replica_follow_log(replica);
     raft_close(&replica->raft, on_raft_closed);
     replica_drop_promises(replica);
+    replica_drop_held_vote(replica);
     proposals_finish(&replica->waiting, STATUS_CLOSED);
     reads_finish(&replica->waiting_reads, STATUS_CLOSED);
     reads_finish(&replica->roll_calls, STATUS_CLOSED);

@@ -15,6 +15,7 @@
 
 #include "lib/base/sha256.h"
 #include "lib/transport/tls.h"
+#include "tcd/replication/log_chain.h"
 
 struct uv_loop_s;
 struct replica;
@@ -106,6 +107,20 @@ struct replica_memory {
     void *argument;
 };
 
+/*
+ * With a key, the files carry MACs (log_chain.h), and replica_start() returns STATUS_MALFORMED
+ * unless they match the anchor. Votes and the first entry of each term then wait for
+ * replica_memory too, because a member that forgot them could help to overwrite a committed entry.
+ */
+struct replica_authentication {
+    struct view key; /* It outlives the replica. Empty on an ordinary member. */
+    struct log_anchor anchor;
+    /* Takes the next anchor. It is stored at once if `durably`, and otherwise by the next keep().
+     */
+    enum status (*on_anchor)(void *argument, const struct log_anchor *anchor, bool durably);
+    void *argument;
+};
+
 /* Milliseconds and bytes; a field left 0 gets the default. */
 struct replica_config {
     struct uv_loop_s *loop;
@@ -119,6 +134,7 @@ struct replica_config {
     struct replica_machine machine;
     struct replica_callbacks callbacks;
     struct replica_memory memory;
+    struct replica_authentication authentication;
     struct replica_talk talk;
     unsigned election_timeout_ms;  /* 250 */
     unsigned heartbeat_timeout_ms; /* 50 */
@@ -138,6 +154,11 @@ struct replica_config {
  */
 enum { REPLICA_ERROR_SIZE = 512 };
 WARN_UNUSED enum status replica_check_files(const char *directory, char *ret_error);
+
+/* Before replica_check_files(), for an authenticated log: finishes a truncation, or the
+ * installation of a snapshot, that a power cut has interrupted. Fails as replica_check_files(). */
+WARN_UNUSED enum status replica_finish_removal(const char *directory,
+                                               const struct log_anchor *anchor, char *ret_error);
 
 /* Before replica_open() for replica_bootstrap(): removes what a bootstrap left that was cut off
  * before there was a log, and that libraft takes for one. Anything else stays. As

@@ -51,6 +51,7 @@ static int start_watch(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb on_
  * it an election: it is sent once more, on the next connection.
  */
 struct ballot {
+    struct ballot *next; /* while it is held */
     struct raft_io_send request;
     struct replica *replica;
     struct raft_message message;
@@ -76,6 +77,79 @@ static void on_sent(struct raft_io_send *request, int error)
     done(outer, error);
 }
 
+/* A vote, for another member or for itself, that nobody may hear of until it is kept. */
+struct held_vote {
+    struct replica *replica; /* NULL: the vote was dropped */
+    uint64_t term;
+    struct ballot *ballots;
+};
+
+/* The term of the vote that a message announces, or 0. */
+static uint64_t vote_term(const struct raft_message *message)
+{
+    const struct raft_request_vote_result *result = &message->request_vote_result;
+
+    if (message->type == RAFT_REQUEST_VOTE) {
+        return message->request_vote.pre_vote ? 0 : message->request_vote.term;
+    }
+    return result->vote_granted && !result->pre_vote ? result->term : 0;
+}
+
+static void ballots_release(struct ballot *ballots, bool may_send)
+{
+    for (struct ballot *each = ballots, *next; each; each = next) {
+        struct replica *replica = each->replica;
+
+        next = each->next;
+        if (!may_send ||
+            replica->send_other(&replica->io, &each->request, &each->message, on_sent) != 0) {
+            on_sent(&each->request, RAFT_CANCELED);
+        }
+    }
+}
+
+static void on_vote_kept(void *argument)
+{
+    struct held_vote *vote = argument;
+
+    if (vote->replica) {
+        vote->replica->held_vote = NULL;
+        vote->replica->kept_vote_term = vote->term;
+        ballots_release(vote->ballots, true);
+    }
+    free(vote);
+}
+
+void replica_drop_held_vote(struct replica *replica)
+{
+    struct held_vote *vote = TAKE(replica->held_vote);
+
+    if (vote) {
+        vote->replica = NULL;
+        ballots_release(TAKE(vote->ballots), false);
+    }
+}
+
+static void ballot_hold(struct replica *replica, struct ballot *ballot)
+{
+    const uint64_t term = vote_term(&ballot->message);
+    struct held_vote *vote = replica->held_vote;
+
+    if (vote && vote->term == term) {
+        ballot->next = vote->ballots;
+        vote->ballots = ballot;
+        return;
+    }
+    replica_drop_held_vote(replica); /* That election is over. */
+    vote = malloc(sizeof *vote);
+    if (!vote) {
+        replica_fatal(replica, REPLICA_FAULT_LOG, "out of memory");
+    }
+    *vote = (struct held_vote){.replica = replica, .term = term, .ballots = ballot};
+    replica->held_vote = vote;
+    replica->config.memory.keep(replica->config.memory.argument, on_vote_kept, vote);
+}
+
 static int send_watch(struct raft_io *io, struct raft_io_send *outer,
                       const struct raft_message *message, raft_io_send_cb done)
 {
@@ -93,6 +167,10 @@ static int send_watch(struct raft_io *io, struct raft_io_send *outer,
     *ballot =
         (struct ballot){.replica = replica, .message = *message, .outer = outer, .done = done};
     ballot->request.data = ballot;
+    if (replica_is_authenticated(replica) && vote_term(message) > replica->kept_vote_term) {
+        ballot_hold(replica, ballot);
+        return 0;
+    }
     error = replica->send_other(io, &ballot->request, &ballot->message, on_sent);
     if (error != 0) {
         free(ballot);

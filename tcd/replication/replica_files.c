@@ -328,6 +328,18 @@ enum status replica_read_metadata(const char *directory, struct raft_metadata *r
                          ret_metadata);
 }
 
+static enum status folder_remove(const struct raft_folder *folder, const char *name)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%.1000s/%s", folder->directory, name);
+    if (unlink(path) != 0 && errno != ENOENT) {
+        (void)snprintf(folder->error, REPLICA_ERROR_SIZE, "%.400s: %s", path, strerror(errno));
+        return STATUS_IO;
+    }
+    return STATUS_OK;
+}
+
 enum status replica_clear_founding(const char *directory, char *ret_error)
 {
     static const char *const names[] = {REPLICA_WITNESS_NAME, "metadata1"};
@@ -342,13 +354,57 @@ enum status replica_clear_founding(const char *directory, char *ret_error)
         return status;
     }
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        char path[PATH_SIZE];
-
-        (void)snprintf(path, sizeof path, "%.1000s/%s", directory, names[i]);
-        if (unlink(path) != 0 && errno != ENOENT) {
-            (void)snprintf(ret_error, REPLICA_ERROR_SIZE, "%.400s: %s", path, strerror(errno));
-            return STATUS_IO;
-        }
+        TRY(folder_remove(&folder, names[i]));
     }
     return STATUS_OK;
+}
+
+/* The position in `files` from which libraft was removing segments, or their count. It shortens a
+ * segment by writing a copy, and then removes the original and all later ones in ascending order.
+ */
+static size_t removal_start(const struct raft_folder *folder, const struct log_anchor *anchor)
+{
+    const uint64_t snapshot_index = folder->last_index;
+    const bool is_replaced = snapshot_index != 0 && snapshot_index == anchor->installing_index;
+    uint64_t closed_index = 0;
+
+    for (size_t i = 0; i < folder->count; i++) {
+        const struct raft_file *file = &folder->files[i];
+        const uint64_t end = closed_index > snapshot_index ? closed_index : snapshot_index;
+
+        if (is_replaced && file->kind != FILE_SNAPSHOT) {
+            return i;
+        }
+        if (file->kind != FILE_CLOSED_SEGMENT) {
+            continue;
+        }
+        if (file->numbers[0] <= closed_index || file->numbers[0] > end + 1) {
+            /* Both were lowered before a truncation. If they lie further on, this is damage. */
+            return end >= anchor->index && end >= folder->witness.last_index ? i : folder->count;
+        }
+        closed_index = file->numbers[1];
+    }
+    return folder->count;
+}
+
+/* The last file goes first, so that this can be interrupted too. */
+static enum status removal_finish(struct raft_folder *folder, const struct log_anchor *anchor)
+{
+    TRY(folder_list(folder));
+    TRY(witness_take(folder));
+    TRY(snapshots_check(folder));
+    for (size_t start = removal_start(folder, anchor), i = folder->count; i > start; i--) {
+        TRY(folder_remove(folder, folder->files[i - 1].name));
+    }
+    return STATUS_OK;
+}
+
+enum status replica_finish_removal(const char *directory, const struct log_anchor *anchor,
+                                   char *ret_error)
+{
+    struct raft_folder folder = {.directory = directory, .error = ret_error};
+    const enum status status = removal_finish(&folder, anchor);
+
+    free(folder.files);
+    return status;
 }

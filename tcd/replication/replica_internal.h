@@ -65,6 +65,15 @@ struct postponed {
     bool is_due;
 };
 
+/* The state of replica_macs.c. */
+struct replica_macs {
+    struct raft_io files; /* libraft's own functions */
+    struct log_chain chain;
+    struct log_anchor anchor;
+    struct snapshot_trailer loaded; /* of the snapshot that the start found */
+    struct linked_append *appends;  /* under way */
+};
+
 struct replica {
     struct replica_config config;
     struct raft_transport *transport;
@@ -73,6 +82,7 @@ struct replica {
     struct raft_fsm fsm;
     struct raft raft;
     uint64_t incarnation;
+    struct replica_macs macs;
 
     uv_prepare_t prepare;
     uv_check_t check;
@@ -114,11 +124,14 @@ struct replica {
 
     struct promise *promises; /* entries that are not acknowledged yet, in order */
     uint64_t mattering_index; /* no entry after it matters */
+    uint64_t promised_term;   /* of the last entry that this run has appended */
     int (*append_stored)(struct raft_io *io, struct raft_io_append *request,
                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done);
 
     raft_io_recv_cb on_message;           /* libraft's */
     const struct raft_message *delivered; /* while on_message runs */
+    struct held_vote *held_vote;          /* NULL: no vote is waiting for replica_memory */
+    uint64_t kept_vote_term;
     int (*send_other)(struct raft_io *io, struct raft_io_send *request,
                       const struct raft_message *message, raft_io_send_cb done);
 
@@ -128,6 +141,12 @@ struct replica {
     struct witness witness;
     struct delivery *deliveries; /* one a member that was ever sent a snapshot */
 };
+
+/* Whether the files carry MACs. */
+static inline bool replica_is_authenticated(const struct replica *replica)
+{
+    return replica->config.authentication.key.size > 0;
+}
 
 /* Whose `io` libraft calls. */
 struct replica *replica_of(struct raft_io *io);
@@ -158,6 +177,13 @@ void replica_check_disk(struct replica *replica);
 void replica_release_append(struct replica *replica);
 /* replica_elections.c: sees the messages about votes. */
 void replica_watch_elections(struct replica *replica);
+void replica_drop_held_vote(struct replica *replica);
+/* replica_macs.c, only for an authenticated log. It goes below all other layers. */
+void replica_watch_macs(struct replica *replica);
+/* The term and vote have been written. */
+void replica_anchor_vote(struct replica *replica, uint64_t term, uint64_t vote);
+/* Verifies a snapshot that was read for another member, and cuts its trailer off; or halts. */
+void replica_open_snapshot(struct replica *replica, struct raft_snapshot *snapshot);
 /* replica_promises.c: holds back what must not be forgotten; cancels what is held back. */
 void replica_watch_promises(struct replica *replica);
 void replica_drop_promises(struct replica *replica);

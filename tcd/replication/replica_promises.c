@@ -105,6 +105,10 @@ static int append_promise(struct raft_io *io, struct raft_io_append *outer,
     }
     *promise = (struct promise){.replica = replica, .outer = outer, .done = done};
     promise->request.data = promise;
+    if (replica_is_authenticated(replica)) {
+        promise->matters = entries[count - 1].term != replica->promised_term;
+        replica->promised_term = entries[count - 1].term;
+    }
     for (unsigned i = 0; i < count && !promise->matters; i++) {
         promise->matters = entry_matters(&replica->config.memory, &entries[i]);
     }

@@ -63,6 +63,9 @@ static void on_loaded(struct raft_io_snapshot_get *request, struct raft_snapshot
         }
         return;
     }
+    if (replica_is_authenticated(replica)) {
+        replica_open_snapshot(replica, snapshot);
+    }
     install->last_index = snapshot->index;
     install->last_term = snapshot->term;
     install->conf = snapshot->configuration;

@@ -38,13 +38,16 @@ void replica_follow_log(struct replica *replica)
 }
 
 /* libraft would go on with a vote that it could not write down, and give another one some day. */
-static int metadata_written(struct replica *replica, int error)
+static int metadata_written(struct replica *replica, raft_term term, raft_id vote, int error)
 {
     if (error != 0 ||
         replica_read_metadata(replica->config.directory, &replica->witness.metadata) != STATUS_OK) {
         replica_fatal(replica, REPLICA_FAULT_DISK, "cannot write term and vote");
     }
     witness_save(replica, false);
+    if (replica_is_authenticated(replica)) {
+        replica_anchor_vote(replica, term, vote);
+    }
     return 0;
 }
 
@@ -52,14 +55,15 @@ static int set_term_watch(struct raft_io *io, raft_term term)
 {
     struct replica *replica = replica_of(io);
 
-    return metadata_written(replica, replica->inner.set_term(io, term));
+    return metadata_written(replica, term, 0, replica->inner.set_term(io, term));
 }
 
 static int set_vote_watch(struct raft_io *io, raft_id raft_id)
 {
     struct replica *replica = replica_of(io);
 
-    return metadata_written(replica, replica->inner.set_vote(io, raft_id));
+    return metadata_written(replica, raft_current_term(&replica->raft), raft_id,
+                            replica->inner.set_vote(io, raft_id));
 }
 
 static int truncate_watch(struct raft_io *io, raft_index index)
@@ -70,12 +74,8 @@ static int truncate_watch(struct raft_io *io, raft_index index)
     return replica->inner.truncate(io, index);
 }
 
-static int snapshot_put_watch(struct raft_io *io, unsigned trailing,
-                              struct raft_io_snapshot_put *request,
-                              const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb done)
+static void snapshot_note(struct witness *witness, const struct raft_snapshot *snapshot)
 {
-    struct replica *replica = replica_of(io);
-    struct witness *witness = &replica->witness;
     struct content_sum sum = {0};
 
     for (unsigned i = 0; i < snapshot->n_bufs; i++) {
@@ -88,6 +88,18 @@ static int snapshot_put_watch(struct raft_io *io, unsigned trailing,
                                                       .index = snapshot->index,
                                                       .size = sum.size,
                                                       .sum = content_sum_end(&sum)};
+}
+
+static int snapshot_put_watch(struct raft_io *io, unsigned trailing,
+                              struct raft_io_snapshot_put *request,
+                              const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb done)
+{
+    struct replica *replica = replica_of(io);
+
+    /* An authenticated snapshot has a MAC instead of a sum. */
+    if (!replica_is_authenticated(replica)) {
+        snapshot_note(&replica->witness, snapshot);
+    }
     if (trailing == 0) {
         last_index_lower(replica, snapshot->index); /* It takes the place of the whole log. */
     }

@@ -2,6 +2,8 @@
 
 #include "tcd/replication/raft_format.h"
 
+#include <endian.h>
+
 enum {
     FORMAT = 1,
     FORMAT_SIZE = 8,
@@ -108,4 +110,22 @@ void segment_parse(struct view bytes, struct segment *ret_segment)
         bytes = (struct view){bytes.data + size, bytes.size - size};
     }
     ret_segment->end = end_of(&search, bytes);
+}
+
+enum status segment_of_entry(uint64_t term, uint8_t type, struct view content,
+                             struct bytes *ret_segment)
+{
+    const uint64_t format[] = {htole64(1)};
+    const uint64_t header[] = {htole64(1), htole64(term),
+                               htole64((uint64_t)content.size << 32 | type)};
+    const uint32_t sums[] = {htole32(raft_checksum(0, VIEW_OF_ARRAY(header))),
+                             htole32(raft_checksum(0, content))};
+    OWN(writer)
+    struct writer writer = writer_new(sizeof format + sizeof sums + sizeof header + content.size);
+
+    writer_view(&writer, VIEW_OF_ARRAY(format));
+    writer_view(&writer, VIEW_OF_ARRAY(sums));
+    writer_view(&writer, VIEW_OF_ARRAY(header));
+    writer_view(&writer, content);
+    return writer_take(&writer, ret_segment);
 }

@@ -28,5 +28,8 @@ struct segment {
 
 /* Any bytes are a segment, be it a damaged one. Takes time in proportion to their number. */
 void segment_parse(struct view bytes, struct segment *ret_segment);
+/* A closed segment with one entry. The size of its content must be a multiple of 8. */
+WARN_UNUSED enum status segment_of_entry(uint64_t term, uint8_t type, struct view content,
+                                         struct bytes *ret_segment);
 
 #endif

@@ -18,6 +18,7 @@
 #include "tcd/keys/custody.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/server/api_server.h"
+#include "tcd/server/closed_member.h"
 #include "tcd/server/joining.h"
 #include "tcd/server/lifecycle.h"
 
@@ -83,6 +84,9 @@ static enum status seal(void *argument, struct tpm *tpm)
 
     /* A seed is quoted only once, so one that is made in another boot could never be endorsed. */
     TRY(custody_check_boot(tcd->founding->bundle->manifest, tpm, &founding->refusal));
+    if (tcd->drive) {
+        return closed_founding_begin(founding->tcd, founding->authority, tpm);
+    }
     request_path(tcd, path);
     if (unlink(path) != 0 && errno != ENOENT) {
         return STATUS_IO;
@@ -145,7 +149,8 @@ static void answer_stored_request(struct admin_call *call)
     enum status status;
 
     request_path(tcd_of_call(call), path);
-    status = file_read(path, ENDORSEMENT_REQUEST_SIZE_MAX, &request);
+    status = tcd_of_call(call)->drive ? closed_request_read(tcd_of_call(call), &request)
+                                      : file_read(path, ENDORSEMENT_REQUEST_SIZE_MAX, &request);
     if (status == STATUS_NOT_FOUND) {
         answer_refusal(call, REFUSAL_WRONG_STATE,
                        "a seed from the disk is not quoted: have its first request endorsed. Only "
@@ -204,7 +209,8 @@ static void done(void *argument, struct host_report *report)
     request_path(tcd, path);
     status = request_pack(tcd, &report->evidence, (struct view){0}, &request);
     if (status == STATUS_OK) {
-        status = file_replace(path, bytes_view(&request));
+        status = tcd->drive ? closed_request_write(tcd, bytes_view(&request))
+                            : file_replace(path, bytes_view(&request));
     }
     answer_request(founding->call, status, bytes_view(&request));
 }
@@ -256,6 +262,13 @@ void admin_bootstrap_begin(struct admin_call *call)
         answer_stored_request(call);
         return;
     }
+    if (tcd->drive && !member_drive_is_blank(tcd->drive)) {
+        answer_refusal(
+            call, REFUSAL_WRONG_STATE,
+            "this host's volume is in use, and a new seed would not open it: if its data "
+            "is no longer needed, run `tccpctl host wipe` first");
+        return;
+    }
     joining_stop(tcd);
     status = found(call, member);
     if (status != STATUS_OK) {
@@ -301,6 +314,9 @@ void admin_bootstrap_complete(struct admin_call *call)
             return;
         }
         status = lifecycle_with_endorsement(tcd, endorsement, &in_force, &refusal);
+        if (status == STATUS_OK && tcd->drive) {
+            status = closed_founding_complete(tcd, in_force, &refusal);
+        }
         if (status == STATUS_OK) {
             status = lifecycle_run(tcd, in_force, FIRST_RAFT_ID, true, &refusal);
         }
@@ -351,6 +367,13 @@ void admin_endorsement_ask(struct admin_call *call)
 
     if (challenge.size != 0 && challenge.size != ENDORSEMENT_CHALLENGE_SIZE) {
         answer_refusal(call, REFUSAL_MALFORMED, "the challenge has the wrong size");
+        return;
+    }
+    /* To the key holders, a request without one proves that the seed was made in a closed boot. */
+    if (challenge.size == 0 && tcd->drive) {
+        answer_refusal(call, REFUSAL_MALFORMED,
+                       "a closed member quotes its seed only with a challenge: see `tccpctl help "
+                       "ete challenge`");
         return;
     }
     if (tcd->phase == PHASE_JOINING_AGAIN) {

@@ -5,6 +5,7 @@
 #include "lib/protocol/registration/inputs.h"
 #include "lib/transport/timer.h"
 #include "tcd/keys/custody.h"
+#include "tcd/server/closed_member.h"
 #include "tcd/server/lifecycle.h"
 #include "tcd/state/set_aside.h"
 
@@ -22,6 +23,7 @@ struct joining {
     struct authority *authority;
     uint64_t raft_id;
     struct tpm_boot boot; /* that was attested */
+    char volume_fault[INIT_SENTENCE_SIZE];
 };
 
 static void joining_free(void *argument)
@@ -38,13 +40,17 @@ static void joining_free(void *argument)
 /* Belongs to the cluster from here on: whatever is missing after a crash has it join again. */
 static enum status settle(void *argument, struct tpm *tpm)
 {
-    const struct joining *joining = argument;
+    struct joining *joining = argument;
     const struct tcd *tcd = joining->tcd;
     struct tpm_boot now;
 
     TRY(tpm_boot(tpm, &now));
     if (!tpm_boot_equal(&now, &joining->boot)) {
         return STATUS_CONFLICT; /* Nobody has appraised what the TPM would seal it to. */
+    }
+    if (tcd->drive) {
+        return closed_member_join(joining->tcd, joining->authority, joining->in_force,
+                                  joining->raft_id, tpm, joining->volume_fault);
     }
     if (tcd->phase == PHASE_JOINING_AGAIN) {
         TRY(set_aside(tcd->config.state_directory));
@@ -64,6 +70,10 @@ static void settled(void *argument, struct host_report *report)
     tcd->is_sealing = false;
     if (tcd->phase == PHASE_STOPPING) {
         return;
+    }
+    /* Each further attempt would change the cluster's membership, and fail in the same way. */
+    if (status == STATUS_DENIED && joining->volume_fault[0]) {
+        lifecycle_halt(tcd, HALT_PERMANENT, "volume", joining->volume_fault);
     }
     if (status == STATUS_CONFLICT) {
         refusal = refusal_make(REFUSAL_RESET, "the TPM was reset after it was attested: start "
@@ -141,7 +151,7 @@ static void on_join_failure(void *argument, const struct refusal *refusal, bool 
 {
     const struct tcd *tcd = argument;
 
-    log_event(refusal ? LOG_WARNING : LOG_INFO, "not-joined",
+    log_event(refusal ? LOG_WARNING : LOG_NOTICE, "not-joined",
               "member=%s reason=%s by=%s detail=\"%s\"", tcd->config.member,
               refusal ? refusal_name(refusal->code) : "unreachable",
               by_coordinator ? "coordinator" : "us", detail);

@@ -36,6 +36,8 @@
 
 enum {
     TICK_MS = 200,
+    /* Between closed members, both the candidate and the voter wait for their TPMs. */
+    CLOSED_ELECTION_TIMEOUT_MS = 1000,
     TPM_PATIENCE_S = 3, /* at the end */
 };
 
@@ -65,8 +67,7 @@ static enum status on_tpm_reset(void *argument, struct tpm *tpm)
     if (!tcd->keyring.authority) {
         return STATUS_OK;
     }
-    TRY(authority_load(authority_scope(tcd->keyring.authority), tpm, tcd->config.state_directory,
-                       &authority));
+    TRY(custody_load(&tcd->custody, authority_scope(tcd->keyring.authority), tpm, &authority));
     return authority_require_keys(authority, authority_tc_sign_public(tcd->keyring.authority),
                                   authority_tc_kem_point(tcd->keyring.authority));
 }
@@ -85,20 +86,16 @@ enum status lifecycle_open_host(struct tcd *tcd, char *ret_error)
 
 /* --- founding documents --- */
 
-static enum status read_founding(struct tcd *tcd, struct refusal *ret_refusal)
+static enum status founding_documents_take(struct tcd *tcd, struct view bundle)
 {
-    OWN(bytes) struct bytes bytes = {0};
     Tccp__PerimeterBundle *message;
-    enum status status = file_read(tcd->config.bundle_path, BUNDLE_SIZE_MAX, &bytes);
+    enum status status;
 
-    if (status != STATUS_OK) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "bundle %s: %s", tcd->config.bundle_path,
-                      status_text(status));
-    }
-    TRY(in_force_of_bundle(bytes_view(&bytes), &tcd->config.perimeter_id, time_wall_s(),
-                           &tcd->founding, ret_refusal));
-    message = (Tccp__PerimeterBundle *)protobuf_unpack(&tccp__perimeter_bundle__descriptor,
-                                                       bytes_view(&bytes), BUNDLE_SIZE_MAX);
+    bytes_free(&tcd->founding_root);
+    bytes_free(&tcd->founding_manifest);
+    bytes_free(&tcd->founding_endorsement);
+    message = (Tccp__PerimeterBundle *)protobuf_unpack(&tccp__perimeter_bundle__descriptor, bundle,
+                                                       BUNDLE_SIZE_MAX);
     if (!message) {
         return STATUS_NO_MEMORY;
     }
@@ -112,6 +109,20 @@ static enum status read_founding(struct tcd *tcd, struct refusal *ret_refusal)
     }
     tccp__perimeter_bundle__free_unpacked(message, NULL);
     return status;
+}
+
+static enum status read_founding(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    OWN(bytes) struct bytes bytes = {0};
+    enum status status = file_read(tcd->config.bundle_path, BUNDLE_SIZE_MAX, &bytes);
+
+    if (status != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "bundle %s: %s", tcd->config.bundle_path,
+                      status_text(status));
+    }
+    TRY(in_force_of_bundle(bytes_view(&bytes), &tcd->config.perimeter_id, time_wall_s(),
+                           &tcd->founding, ret_refusal));
+    return founding_documents_take(tcd, bytes_view(&bytes));
 }
 
 enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocument *endorsement,
@@ -215,7 +226,7 @@ static void lead(struct tcd *tcd)
     const struct founder founder = {
         .name = tcd->config.member,
         .key = tcd->keyring.credentials->certificate_digest,
-        .manifest = tcd->founding->bundle->manifest,
+        .manifest = tcd->consensus.kept->bundle->manifest,
         .root = bytes_view(&tcd->founding_root),
         .signed_manifest = bytes_view(&tcd->founding_manifest),
         .endorsement = bytes_view(&tcd->founding_endorsement),
@@ -254,6 +265,9 @@ static void on_tick(void *argument)
     }
     if (endorsed) {
         endorsement_show(tcd, endorsed);
+    }
+    if (state_keeper_has_failed(tcd->state_keeper)) {
+        lifecycle_halt(tcd, HALT_TRANSIENT, "disk", "cannot raise the number of its state");
     }
     state_keeper_tick(tcd->state_keeper, replica_term(tcd->consensus.replica), time_boot_ms());
     if (tcd->has_set_aside && is_voter(tcd)) {
@@ -371,7 +385,7 @@ enum status lifecycle_keep_member(const struct tcd *tcd, const struct in_force *
     struct member_state state = {.raft_id = raft_id, .bundle = in_force->bundle_bytes};
 
     (void)snprintf(state.name, sizeof state.name, "%s", tcd->config.member);
-    return member_state_write(tcd->config.state_directory, &state);
+    return member_state_write(tcd->anchor, tcd->config.state_directory, &state);
 }
 
 static void kept_set(struct tcd *tcd, struct in_force *in_force)
@@ -441,7 +455,8 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
     if (first && replica_clear_founding(directory, error) != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
     }
-    TRY(state_keeper_new(tcd->host, directory, &tcd->state_keeper));
+    ASSERT(!tcd->drive == !tcd->anchor);
+    TRY(state_keeper_new(tcd->host, directory, tcd->anchor, &tcd->state_keeper));
     status = replica_open(
         &(struct replica_config){
             .loop = tcd->loop,
@@ -458,6 +473,8 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
                           .on_fatal = on_replica_fatal,
                           .argument = tcd},
             .memory = {.matters = matters, .keep = keep, .argument = tcd},
+            .authentication = state_anchor_authentication(tcd->anchor),
+            .election_timeout_ms = tcd->anchor ? CLOSED_ELECTION_TIMEOUT_MS : 0,
             .talk = leadership_talk(&tcd->leadership),
         },
         &tcd->consensus.replica, error);
@@ -472,6 +489,9 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
     }
     if (status == STATUS_OK) {
         status = replica_start(tcd->consensus.replica, error);
+    }
+    if (status == STATUS_MALFORMED && tcd->anchor) {
+        (void)snprintf(tcd->log_fault, sizeof tcd->log_fault, "%s", error);
     }
     return status == STATUS_OK ? STATUS_OK : refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
 }
@@ -537,12 +557,23 @@ enum status lifecycle_resume(struct tcd *tcd, uint64_t raft_id, struct refusal *
 {
     OWN(in_force) struct in_force *kept = in_force_hold(tcd->consensus.kept);
     OWN(in_force) struct in_force *endorsed = expiry_find_endorsed(tcd);
+    enum status status;
 
-    if (endorsed) {
-        return run(tcd, kept, endorsed, raft_id, false, ret_refusal);
+    if (!endorsed) {
+        tcd->phase = PHASE_ENDORSEMENT_EXPIRED;
+        timer_start(tcd->ticker, TICK_MS);
+        return STATUS_OK;
     }
-    tcd->phase = PHASE_ENDORSEMENT_EXPIRED;
-    timer_start(tcd->ticker, TICK_MS);
+    /* A founder may not have committed them yet, and its configured bundle lacks the endorsement.
+     */
+    TRY(founding_documents_take(tcd, bytes_view(&kept->bundle_bytes)));
+    status = run(tcd, kept, endorsed, raft_id, false, ret_refusal);
+    if (!tcd->log_fault[0]) {
+        return status;
+    }
+    /* The MACs are verified while the log is loaded. To join again, it first closes all parts. */
+    tcd->consensus.starts_again = true;
+    timer_start(tcd->ticker, 0);
     return STATUS_OK;
 }
 
@@ -607,6 +638,7 @@ static enum status make_state(struct tcd *tcd)
 static enum status make_member_parts(struct tcd *tcd)
 {
     tcd->custody = (struct custody){
+        .drive = tcd->drive,
         .host = tcd->host,
         .keyring = &tcd->keyring,
         .state_directory = tcd->config.state_directory,
@@ -725,6 +757,7 @@ static void finish(struct tcd *tcd)
     daemon_end_within(TPM_PATIENCE_S);
     host_close(tcd->host);
     state_keeper_free(tcd->state_keeper);
+    state_anchor_free(tcd->anchor);
     daemon_end_within(0);
     reference_sets_free(tcd->reference_sets);
     node_server_free(tcd->node_server);
@@ -787,10 +820,10 @@ enum status lifecycle_start_again(struct tcd *tcd, uint64_t raft_id)
 {
     OWN(member_state) struct member_state state = {0};
 
-    TRY(member_state_read(tcd->config.state_directory, &state));
+    TRY(member_state_read(tcd->anchor, tcd->config.state_directory, &state));
     state.raft_id = raft_id;
     state.is_superseded = tcd->is_superseded;
-    TRY(member_state_write(tcd->config.state_directory, &state));
+    TRY(member_state_write(tcd->anchor, tcd->config.state_directory, &state));
     if (tcd->phase == PHASE_RUNNING) {
         tcd->consensus.starts_again = true;
         timer_start(tcd->ticker, 0);

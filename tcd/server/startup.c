@@ -4,6 +4,7 @@
 #include "lib/daemon/daemon.h"
 #include "tcd/keys/custody.h"
 #include "tcd/members/levels.h"
+#include "tcd/server/closed_member.h"
 #include "tcd/server/joining.h"
 #include "tcd/server/lifecycle.h"
 #include "tcd/state/member_state.h"
@@ -46,13 +47,13 @@ static enum status epoch_check(const struct tcd *tcd, const struct in_force *doc
 
 /* The documents of the member's own file. A member that has outlived its epoch takes those of the
  * configured one, has no seed for it, and so joins it. */
-static enum status kept_load(struct tcd *tcd, const struct member_state *state,
-                             struct refusal *ret_refusal)
+static enum status kept_load(struct tcd *tcd, struct view bundle, struct refusal *ret_refusal)
 {
     const struct bundle *configured = tcd->founding->bundle, *kept;
 
-    TRY(in_force_of_bundle(bytes_view(&state->bundle), &tcd->config.perimeter_id, time_wall_s(),
-                           &tcd->consensus.kept, ret_refusal));
+    in_force_release(TAKE(tcd->consensus.kept));
+    TRY(in_force_of_bundle(bundle, &tcd->config.perimeter_id, time_wall_s(), &tcd->consensus.kept,
+                           ret_refusal));
     kept = tcd->consensus.kept->bundle;
     if ((!kept->endorsed || kept->seen.epoch < tcd->config.epoch_min) && configured->endorsed &&
         configured->seen.epoch > kept->seen.epoch &&
@@ -101,7 +102,11 @@ static enum status seed_load(struct tcd *tcd)
     const struct scope scope = bundle_scope(bundle);
     OWN(authority) struct authority *authority = NULL;
 
-    TRY(authority_load(&scope, host_tpm(tcd->host), tcd->config.state_directory, &authority));
+    /* A closed member has opened it already, for its volume. */
+    authority = TAKE(tcd->keyring.authority);
+    if (!authority) {
+        TRY(custody_load(&tcd->custody, &scope, host_tpm(tcd->host), &authority));
+    }
     if (!bundle->has_endorsement) {
         return STATUS_UNTRUSTED;
     }
@@ -141,7 +146,7 @@ static enum status counter_check(const struct tcd *tcd, const struct manifest *m
     const enum status status = tpm_counter_read(host_tpm(tcd->host), &value);
 
     return status == STATUS_UNSUPPORTED
-               ? state_number_require(status, manifest->development, ret_refusal)
+               ? state_number_require(status, manifest->development && !tcd->drive, ret_refusal)
                : STATUS_OK;
 }
 
@@ -151,11 +156,33 @@ static enum status number_step(const struct tcd *tcd, const struct manifest *man
                                struct refusal *ret_refusal)
 {
     char directory[STARTUP_PATH_SIZE];
-    struct state_number_place place = {directory, host_tpm(tcd->host)};
+    struct state_number_place place = {directory, host_tpm(tcd->host), tcd->anchor};
     struct state_number_store store = state_number_store_of(&place);
 
     TRY(startup_raft_directory(tcd, directory));
-    return state_number_require(step(&store), manifest->development, ret_refusal);
+    return state_number_require(step(&store), manifest->development && !tcd->drive, ret_refusal);
+}
+
+/*
+ * A start that was cut off may have left a file with the next number, but with a shorter log than
+ * this start is about to acknowledge. The second step outdates that file.
+ */
+static enum status number_raise_twice(const struct state_number_store *store)
+{
+    TRY(state_number_raise(store));
+    return state_number_raise(store);
+}
+
+static enum status files_check(const struct tcd *tcd, const char *directory, char *error)
+{
+    const struct log_anchor anchor = state_anchor_authentication(tcd->anchor).anchor;
+
+    /* Nothing is removed on the word of an outdated anchor. */
+    if (tcd->anchor && number_step(tcd, tcd->consensus.kept->bundle->manifest, state_number_check,
+                                   NULL) == STATUS_OK) {
+        TRY(replica_finish_removal(directory, &anchor, error));
+    }
+    return replica_check_files(directory, error);
 }
 
 /* *ret_loss: why nothing can go on from the log. NULL: it can, with STATUS_OK, or that cannot be
@@ -166,7 +193,7 @@ static enum status log_check(const struct tcd *tcd, char *error, const char **re
     enum status status;
 
     TRY(startup_raft_directory(tcd, directory));
-    status = replica_check_files(directory, error);
+    status = files_check(tcd, directory, error);
     if (status != STATUS_OK) {
         *ret_loss = status == STATUS_NOT_FOUND   ? "the log is missing"
                     : status == STATUS_MALFORMED ? error
@@ -200,7 +227,7 @@ static enum status restart(struct tcd *tcd, const struct member_state *state,
         return refuse(ret_refusal, REFUSAL_WRONG_STATE, "%s belongs to member %s",
                       tcd->config.state_directory, state->name);
     }
-    TRY(kept_load(tcd, state, ret_refusal));
+    TRY(kept_load(tcd, bytes_view(&state->bundle), ret_refusal));
     TRY(memory_check(tcd, tcd->consensus.kept->bundle->manifest, ret_refusal));
     TRY(counter_check(tcd, tcd->consensus.kept->bundle->manifest, ret_refusal));
     status = seed_load(tcd);
@@ -226,8 +253,8 @@ static enum status restart(struct tcd *tcd, const struct member_state *state,
         return STATUS_OK;
     }
     /* Nothing has been said to anybody: that begins when this returns to the loop. */
-    status =
-        number_step(tcd, tcd->consensus.kept->bundle->manifest, state_number_raise, ret_refusal);
+    status = number_step(tcd, tcd->consensus.kept->bundle->manifest,
+                         tcd->anchor ? number_raise_twice : state_number_raise, ret_refusal);
     if (status == STATUS_REFUSED) {
         return status;
     }
@@ -256,6 +283,92 @@ static enum status founding_resume(struct tcd *tcd, struct refusal *ret_refusal)
     return STATUS_OK;
 }
 
+/* --- a closed member --- */
+
+static enum status closed_stay_locked(struct tcd *tcd, const char *why, struct refusal *ret_refusal)
+{
+    log_event(LOG_ERROR, "volume-locked", "text=\"%s\"", why);
+    return join_again(tcd, why, ret_refusal);
+}
+
+/* `status` says why the record gave no seed that may unlock the volume. */
+static enum status closed_without_seed(struct tcd *tcd, enum status status,
+                                       struct refusal *ret_refusal)
+{
+    char text[REPLICA_ERROR_SIZE];
+    const char *loss = status == STATUS_CONFLICT
+                           ? "the seed record is an older copy, from before the cluster was founded"
+                           : seed_loss(tcd, status, text);
+
+    if (!loss) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "the sealed seed cannot be opened now (%s)",
+                      status_text(status));
+    }
+    tcd->is_seed_locked = status == STATUS_REFUSED;
+    return closed_stay_locked(tcd, loss, ret_refusal);
+}
+
+/* The record's documents only unlock the volume. The member runs under those in its anchor. */
+static enum status closed_restart(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    OWN(member_state) struct member_state state = {0};
+    char sentence[INIT_SENTENCE_SIZE];
+    enum status status;
+
+    founding_replace(tcd, tcd->consensus.kept);
+    if (tcd->log_fault[0]) {
+        status = join_again(tcd, tcd->log_fault, ret_refusal);
+        tcd->log_fault[0] = '\0';
+        return status;
+    }
+    status = seed_load(tcd);
+    if (status != STATUS_OK) {
+        return closed_without_seed(tcd, status, ret_refusal);
+    }
+    status = closed_member_open(tcd, sentence);
+    if (status == STATUS_OK) {
+        status = member_state_read(tcd->anchor, tcd->config.state_directory, &state);
+    }
+    if (status == STATUS_UNTRUSTED || status == STATUS_NOT_FOUND) {
+        return join_again(tcd, sentence, ret_refusal);
+    }
+    TRY(status);
+    return restart(tcd, &state, ret_refusal);
+}
+
+static enum status closed_start(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    OWN(seed_record) struct seed_record record = {0};
+    struct refusal refusal = {0};
+    enum status status = seed_record_read(tcd->drive, &record);
+
+    TRY(memory_check(tcd, tcd->founding->bundle->manifest, ret_refusal));
+    TRY(counter_check(tcd, tcd->founding->bundle->manifest, ret_refusal));
+    /* Nobody has heard of a new seed whose request was not stored. */
+    if (status == STATUS_NOT_FOUND ||
+        (status == STATUS_OK && record.request.size == 0 && record.bundle.size == 0)) {
+        tcd->phase = PHASE_EMPTY;
+        return joining_start(tcd, &(struct perimeter_memory){0});
+    }
+    if (record.request.size > 0) {
+        status = closed_founding_resume(tcd, &record);
+        if (status == STATUS_OK) {
+            tcd->phase = PHASE_AWAITING_ENDORSEMENT;
+            return STATUS_OK;
+        }
+    }
+    if (record.bundle.size > 0 && (status == STATUS_OK || status == STATUS_CONFLICT)) {
+        status = kept_load(tcd, record.bundle, &refusal);
+        if (status == STATUS_OK) {
+            return closed_restart(tcd, ret_refusal);
+        }
+    }
+    in_force_release(tcd->consensus.kept);
+    tcd->consensus.kept = in_force_hold(tcd->founding);
+    return refusal.code != REFUSAL_NONE ? closed_stay_locked(tcd, refusal.detail, ret_refusal)
+                                        : closed_without_seed(tcd, status, ret_refusal);
+}
+
 enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
 {
     OWN(member_state) struct member_state state = {0};
@@ -263,6 +376,9 @@ enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
     enum status status;
 
     TRY(epoch_check(tcd, tcd->founding, tcd->config.bundle_path, ret_refusal));
+    if (tcd->drive) {
+        return closed_start(tcd, ret_refusal);
+    }
     status = levels_load(&tcd->levels);
     if (status != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_UNREADABLE,
@@ -270,7 +386,7 @@ enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
                       "with `tccpctl cluster hold-level`",
                       tcd->config.state_directory, status_text(status));
     }
-    status = member_state_read(tcd->config.state_directory, &state);
+    status = member_state_read(NULL, tcd->config.state_directory, &state);
     if (status == STATUS_OK) {
         return restart(tcd, &state, ret_refusal);
     }

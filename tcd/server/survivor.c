@@ -3,36 +3,28 @@
 #include "lib/attest/evidence_message.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/daemon/file.h"
 #include "lib/perimeter/recovery.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/expiry.h"
 #include "tcd/server/lifecycle.h"
+#include "tcd/state/state_anchor.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* --- the order, beside the log --- */
 
-static void order_path(const struct tcd *tcd, char ret_path[PATH_MAX])
-{
-    (void)snprintf(ret_path, PATH_MAX, "%s/recovery", tcd->config.state_directory);
-}
-
 /* STATUS_NOT_FOUND: this member did not get its raft id by one. */
 static enum status order_read(const struct tcd *tcd, struct recovery *ret_order,
                               struct digest *ret_digest)
 {
     OWN(bytes) struct bytes bytes = {0};
-    char path[PATH_MAX];
 
-    order_path(tcd, path);
-    TRY(file_read(path, RECOVERY_SIZE_MAX, &bytes));
+    TRY(anchored_file_read(tcd->anchor, tcd->config.state_directory, ANCHORED_RECOVERY, &bytes));
     TRY(recovery_parse(bytes_view(&bytes), ret_order, NULL));
     *ret_digest = sha256(bytes_view(&bytes));
     return era_floor(ret_order->era) == tcd->consensus.raft_id ? STATUS_OK : STATUS_NOT_FOUND;
@@ -198,11 +190,12 @@ void admin_recovery_ask(struct admin_call *call)
 static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *document,
                               struct refusal *ret_refusal)
 {
+    /* The operator chooses a closed member's bundle, and could choose retired key holders. */
+    const struct in_force *documents = tcd->drive ? tcd->consensus.kept : newest_documents(tcd);
     struct recovery order;
-    char path[PATH_MAX];
 
     TRY(check_has_state(tcd, ret_refusal));
-    TRY(recovery_check(document, &newest_documents(tcd)->bundle->root,
+    TRY(recovery_check(document, &documents->bundle->root,
                        authority_scope(tcd->keyring.authority)->epoch, time_wall_s(), &order,
                        ret_refusal));
     if (strcmp(order.member, tcd->config.member) != 0) {
@@ -217,8 +210,8 @@ static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *docum
         return refuse(ret_refusal, REFUSAL_RECOVERY_VOID,
                       "this member has been part of a majority since it asked");
     }
-    order_path(tcd, path);
-    TRY(file_replace(path, protobuf_view(document->document)));
+    TRY(anchored_file_write(tcd->anchor, tcd->config.state_directory, ANCHORED_RECOVERY,
+                            protobuf_view(document->document)));
     TRY(lifecycle_start_again(tcd, era_floor(order.era)));
     log_event(LOG_WARNING, "recovering", "member=%s era=%" PRIu64 " last_index=%" PRIu64,
               order.member, order.era, order.last_index);

@@ -54,6 +54,12 @@ struct tcd {
     char rejoin_reason[REPLICA_ERROR_SIZE]; /* in PHASE_JOINING_AGAIN */
     bool is_seed_locked;                    /* that reason is only the boot or the TPM */
 
+    /* Only on a closed member (closed_member.h). */
+    struct member_drive *drive;
+    struct state_anchor *anchor;
+    uint64_t founding_number;
+    char log_fault[REPLICA_ERROR_SIZE]; /* why its log was refused; main() passes it to one start */
+
     struct consensus consensus;
     struct keyring keyring;
     struct custody custody;

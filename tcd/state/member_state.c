@@ -1,14 +1,13 @@
 #include "tcd/state/member_state.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/daemon/file.h"
 
 #include "proto/member.pb-c.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum { MEMBER_STATE_FORMAT = 1, PATH_SIZE = 512 };
+enum { MEMBER_STATE_FORMAT = 1 };
 
 void member_state_free(struct member_state *state)
 {
@@ -38,34 +37,26 @@ enum status member_state_parse(struct view bytes, struct member_state *ret_state
     return STATUS_OK;
 }
 
-static enum status path_of(const char *directory, char path[PATH_SIZE])
-{
-    return snprintf(path, PATH_SIZE, "%s/member", directory) < PATH_SIZE ? STATUS_OK
-                                                                         : STATUS_TOO_LARGE;
-}
-
-enum status member_state_read(const char *directory, struct member_state *ret_state)
+enum status member_state_read(struct state_anchor *anchor, const char *directory,
+                              struct member_state *ret_state)
 {
     OWN(bytes) struct bytes bytes = {0};
-    char path[PATH_SIZE];
 
-    TRY(path_of(directory, path));
-    TRY(file_read(path, MEMBER_STATE_SIZE_MAX, &bytes));
+    TRY(anchored_file_read(anchor, directory, ANCHORED_MEMBER, &bytes));
     return member_state_parse(bytes_view(&bytes), ret_state);
 }
 
-enum status member_state_write(const char *directory, const struct member_state *state)
+enum status member_state_write(struct state_anchor *anchor, const char *directory,
+                               const struct member_state *state)
 {
     Tccp__MemberState message = TCCP__MEMBER_STATE__INIT;
     OWN(bytes) struct bytes bytes = {0};
-    char path[PATH_SIZE];
 
-    TRY(path_of(directory, path));
     message.format = MEMBER_STATE_FORMAT;
     message.name = protobuf_string(state->name);
     message.raft_id = state->raft_id;
     message.superseded = state->is_superseded;
     message.bundle = protobuf_data(bytes_view(&state->bundle));
     TRY(protobuf_pack(&message.base, MEMBER_STATE_SIZE_MAX, &bytes));
-    return file_replace(path, bytes_view(&bytes));
+    return anchored_file_write(anchor, directory, ANCHORED_MEMBER, bytes_view(&bytes));
 }

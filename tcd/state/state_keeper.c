@@ -22,12 +22,13 @@ struct waiting {
 struct state_keeper {
     struct host *host;
     char *folder;
+    struct state_anchor *anchor;
     struct waiting *next, *running; /* for the next raise, and for the one under way */
-    bool is_raising;
+    bool is_raising, has_failed;
     uint64_t raised_ms, raised_term, term;
 };
 
-enum status state_keeper_new(struct host *host, const char *folder,
+enum status state_keeper_new(struct host *host, const char *folder, struct state_anchor *anchor,
                              struct state_keeper **ret_keeper)
 {
     struct state_keeper *keeper = calloc(1, sizeof *keeper);
@@ -41,6 +42,7 @@ enum status state_keeper_new(struct host *host, const char *folder,
         return STATUS_NO_MEMORY;
     }
     keeper->host = host;
+    keeper->anchor = anchor;
     keeper->raised_ms = time_boot_ms();
     *ret_keeper = keeper;
     return STATUS_OK;
@@ -72,7 +74,7 @@ void state_keeper_free(struct state_keeper *keeper)
 static enum status raise_number(void *argument, struct tpm *tpm)
 {
     struct state_keeper *keeper = argument;
-    struct state_number_place place = {keeper->folder, tpm};
+    struct state_number_place place = {keeper->folder, tpm, keeper->anchor};
     struct state_number_store store = state_number_store_of(&place);
 
     return state_number_raise(&store);
@@ -84,6 +86,10 @@ static void raised(void *argument, struct host_report *report)
 {
     struct state_keeper *keeper = argument;
 
+    if (keeper->anchor && report->status != STATUS_OK) {
+        keeper->has_failed = true;
+        return;
+    }
     keeper->is_raising = false;
     if (report->status != STATUS_OK && report->status != STATUS_CLOSED) {
         log_event(LOG_WARNING, "state-not-numbered",
@@ -107,7 +113,9 @@ static void raise_begin(struct state_keeper *keeper)
     keeper->raised_term = keeper->term;
     status = host_send(keeper->host, &(struct host_work){.run = raise_number, .argument = keeper},
                        raised, keeper);
-    if (status != STATUS_OK) {
+    if (status != STATUS_OK && keeper->anchor) {
+        keeper->has_failed = true;
+    } else if (status != STATUS_OK) {
         keeper->is_raising = false;
         waiting_end(&keeper->running);
     }
@@ -115,8 +123,13 @@ static void raise_begin(struct state_keeper *keeper)
 
 void state_keeper_keep(struct state_keeper *keeper, void (*done)(void *argument), void *argument)
 {
-    struct waiting *waiting = host_is_well(keeper->host) ? malloc(sizeof *waiting) : NULL;
+    struct waiting *waiting =
+        keeper->anchor || host_is_well(keeper->host) ? malloc(sizeof *waiting) : NULL;
 
+    if (!waiting && keeper->anchor) {
+        keeper->has_failed = true;
+        return;
+    }
     if (!waiting) {
         done(argument);
         return;
@@ -145,7 +158,7 @@ void state_keeper_tick(struct state_keeper *keeper, uint64_t term, uint64_t now_
         since_ms >= PAUSE_MAX_MS || (term != keeper->raised_term && since_ms >= ELECTION_PAUSE_MS);
 
     keeper->term = term;
-    if ((keeper->running || keeper->next) &&
+    if (!keeper->anchor && (keeper->running || keeper->next) &&
         (!host_is_well(keeper->host) || is_late(keeper->running, now_ms) ||
          is_late(keeper->next, now_ms))) {
         log_event(LOG_WARNING, "state-number-late", "hint=\"the TPM does not answer in time\"");
@@ -155,4 +168,9 @@ void state_keeper_tick(struct state_keeper *keeper, uint64_t term, uint64_t now_
     if (is_due && !keeper->is_raising) {
         raise_begin(keeper);
     }
+}
+
+bool state_keeper_has_failed(const struct state_keeper *keeper)
+{
+    return keeper->has_failed;
 }

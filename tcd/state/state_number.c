@@ -2,6 +2,7 @@
 
 #include "lib/daemon/file.h"
 #include "lib/tpm/tpm.h"
+#include "tcd/state/state_anchor.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -107,6 +108,21 @@ static enum status folder_write(void *context, uint64_t number)
     return file_replace(path, bytes_view(&file));
 }
 
+static enum status anchor_read(void *context, uint64_t *ret_number)
+{
+    const struct state_number_place *place = context;
+
+    *ret_number = state_anchor_number(place->anchor);
+    return STATUS_OK;
+}
+
+static enum status anchor_write(void *context, uint64_t number)
+{
+    const struct state_number_place *place = context;
+
+    return state_anchor_set_number(place->anchor, number);
+}
+
 static enum status counter_read(void *context, uint64_t *ret_number)
 {
     const struct state_number_place *place = context;
@@ -124,8 +140,8 @@ static enum status counter_raise(void *context, uint64_t *ret_number)
 struct state_number_store state_number_store_of(struct state_number_place *place)
 {
     return (struct state_number_store){
-        .read_folder = folder_read,
-        .write_folder = folder_write,
+        .read_folder = place->anchor ? anchor_read : folder_read,
+        .write_folder = place->anchor ? anchor_write : folder_write,
         .read_tpm = counter_read,
         .raise_tpm = counter_raise,
         .context = place,

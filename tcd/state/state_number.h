@@ -11,6 +11,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/refusal.h"
 
+struct state_anchor;
 struct tpm;
 
 /* Where the two numbers are. STATUS_NOT_FOUND from the reading ones: there is none. */
@@ -48,6 +49,7 @@ WARN_UNUSED enum status state_number_raise(const struct state_number_store *stor
 struct state_number_place {
     const char *folder;
     struct tpm *tpm;
+    struct state_anchor *anchor; /* A closed member's form of the file, or NULL. */
 };
 struct state_number_store state_number_store_of(struct state_number_place *place);
 

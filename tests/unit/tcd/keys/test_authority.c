@@ -101,6 +101,26 @@ static struct private_key *documented_key(const char *tag, const struct scope *s
     return key;
 }
 
+TEST(no_two_hosts_roles_or_epochs_share_a_volume_key_or_a_state_key)
+{
+    OWN(authority) struct authority *first = authority_of(1, 7), *next = authority_of(1, 8);
+    const struct digest one = {{1}}, other = {{2}};
+    struct secret keys[6];
+
+    assert_ok(authority_volume_key(first, IMAGE_NODE, &one, &keys[0]));
+    assert_ok(authority_volume_key(first, IMAGE_NODE, &other, &keys[1]));
+    assert_ok(authority_volume_key(first, IMAGE_MEMBER, &one, &keys[2]));
+    assert_ok(authority_volume_key(next, IMAGE_NODE, &one, &keys[3]));
+    assert_ok(authority_state_key(first, digest_view(&one), &keys[4]));
+    assert_ok(authority_state_key(first, digest_view(&other), &keys[5]));
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        for (size_t k = i + 1; k < ARRAY_SIZE(keys); k++) {
+            assert_false(secret_equal(secret_view(&keys[i]), secret_view(&keys[k])));
+        }
+        secret_free(&keys[i]);
+    }
+}
+
 TEST(keys_are_derived_as_documented)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);

@@ -1,0 +1,160 @@
+#!/usr/bin/env bats
+# The only member of a perimeter is closed, and its operator edits its drive.
+# The tests build on each other: one perimeter lives through all of them.
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/closed_member.bash
+    . "$TOP_SRCDIR/tests/system/closed_member.bash"
+}
+
+setup_file() {
+    load_support
+    closed_make 1
+}
+
+teardown_file() {
+    load_support
+    perimeter_finish
+}
+
+setup() {
+    load_support
+    cd "$perimeter" || return
+    raft=volume/tcd/raft
+}
+
+# is_refused REASON: the drive is put right again afterwards.
+is_refused() {
+    closed_start tc1
+    says tc1 "the only member cannot continue"
+    logs tc1
+    perimeter_logged tc1 "joining-again.*$1"
+    refute perimeter_logged tc1 " running "
+    power_cut tc1
+    put_back latest tc1/drive
+}
+
+@test "a founder has no volume before its seed is endorsed, and repeats its request after a power cut" {
+    TEST_CUT_AFTER=1 closed_start tc1
+    says tc1 phase=empty
+    [ "$(stat -c %a tc1/sock)" = 660 ]
+    run ! perimeter_local tc1 cluster bootstrap --out request --timeout 1s
+    power_cut tc1
+    closed_start tc1
+    says tc1 phase=empty
+    touch tc1/drive/label
+    run -1 perimeter_local tc1 cluster bootstrap --out request
+    [[ $output == *"host wipe"* ]]
+    rm tc1/drive/label
+    perimeter_local tc1 cluster bootstrap --out unendorsed
+    power_cut tc1
+    mv tc1/drive/seed unendorsed.seed
+    closed_start tc1
+    perimeter_local tc1 cluster bootstrap --out first --wait
+    power_cut tc1
+    closed_start tc1
+    perimeter_local tc1 cluster bootstrap --out request --wait
+    cmp first request
+    [ "$(ls tc1/drive)" = seed ]
+    cp -a tc1/drive unfounded
+}
+
+@test "a founding survives a power cut after each write to the drive" {
+    local step
+
+    endorse request
+    for step in 1 2 3; do
+        power_cut tc1
+        TEST_CUT_AFTER=$step closed_start tc1
+        says tc1 phase=awaiting-endorsement
+        run ! perimeter_local tc1 cluster bootstrap --endorsement request.endorsement --timeout 1s
+    done
+    power_cut tc1
+    cp tc1/drive/seed endorsed.seed
+    closed_start tc1
+    says tc1 phase=awaiting-endorsement
+    perimeter_local tc1 cluster bootstrap --endorsement request.endorsement
+    # The documents are not in its log yet, and its configured bundle has no endorsement.
+    says tc1 " leading "
+    power_cut tc1
+    closed_start tc1
+    perimeter_enroll
+    says tc1 "in-force manifest=1 epoch=1 endorsed=1"
+}
+
+@test "tcd restarts while its volume is mounted, and quotes its seed only with a challenge" {
+    process_end tc1
+    cp -a tc1/drive before
+    closed_start tc1
+    says tc1 "seed-current manifest=1"
+    run ! perimeter_local tc1 cluster request --out renewal
+    [[ $output == *"challenge"* ]]
+    perimeter_ctl node revoke n1 --reason stolen --yes --wait
+    power_cut tc1
+    cp -a tc1/drive latest
+}
+
+@test "no mixture of old and new files undoes a revocation" {
+    put_back before tc1/drive
+    is_refused "older copy"
+    put_back before tc1/drive
+    cp "latest/$raft/number" "tc1/drive/$raft"
+    is_refused "has acknowledged are missing"
+    rm "tc1/drive/$raft"/{open-*,witness}
+    is_refused "has acknowledged are missing"
+}
+
+@test "a number that is changed, missing, or 0 in the ordinary format is refused" {
+    printf '\0\0\0\0\0\0\0\1' | dd of="tc1/drive/$raft/number" bs=8 seek=2 conv=notrunc
+    is_refused "not authentic"
+    rm "tc1/drive/$raft/number"
+    is_refused "not authentic"
+    printf 'TCCPNUMB\0\0\0\0\0\0\0\0' >"tc1/drive/$raft/number"
+    is_refused "not authentic"
+}
+
+@test "an old seed record founds no second cluster, and a blank label is not formatted" {
+    put_back unfounded tc1/drive
+    is_refused "before the cluster was founded"
+    cp endorsed.seed tc1/drive/seed
+    rm tc1/drive/label
+    closed_start tc1
+    says tc1 'volume-locked text=".*label is blank'
+    power_cut tc1
+    [ ! -e tc1/drive/label ]
+    is_refused "label is blank"
+}
+
+@test "another seed beside the real documents unlocks nothing" {
+    local size
+
+    size=$(od -An -tu4 --endian=big -j8 -N4 unendorsed.seed)
+    dd if=unendorsed.seed of=tc1/drive/seed bs=$((12 + size)) count=1 conv=notrunc
+    closed_start tc1
+    says tc1 'volume-locked text=".*not the one that was endorsed'
+    [ ! -e tc1/drive/mounted ]
+    power_cut tc1
+    put_back latest tc1/drive
+}
+
+@test "an epoch below epoch-min unlocks nothing, whichever bundle is configured" {
+    echo 'epoch-min = 2' >>tc1/tcd.conf
+    closed_start tc1
+    says tc1 "belongs to epoch 1"
+    power_cut tc1
+    cp bundle bundle-1
+    perimeter_epoch=2 perimeter_manifest 2
+    perimeter_sign
+    closed_start tc1
+    says tc1 'volume-locked.*belongs to epoch 1'
+    [ ! -e tc1/drive/mounted ]
+    power_cut tc1
+    mv bundle-1 bundle
+    sed -i /epoch-min/d tc1/tcd.conf
+}
+
+@test "after all that, the latest drive still runs, with the revocation" {
+    closed_start tc1
+    eventually 20 tc1 -- node_is n1 revoked
+}
