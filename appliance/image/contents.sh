@@ -95,11 +95,14 @@ root_add_modules()
     local files
 
     rows "$parts/modules" "$role" | tr ' ' '\n' | root_put 644 /etc/modules
+    # By default, ifb creates two network devices that nobody uses.
+    echo 'options ifb numifbs=0' | root_put 644 /etc/modprobe.d/ifb.conf
     # shellcheck disable=SC2046  # a list of names
     module_files $(rows "$parts/modules" "$role" "$variant") >"$work/modules"
     mapfile -t files <"$work/modules"
     ! grep -q pstore "$work/modules" || die "A pstore module would save crash reports, which can hold a guest's data."
-    (cd "$kernel" && cp --parents "${files[@]/#/usr}" "usr/lib/modules/$release"/modules.{order,builtin,builtin.modinfo} "$root")
+    files+=("/lib/modules/$release"/modules.{order,builtin,builtin.modinfo})
+    (cd "$kernel" && cp --parents "${files[@]/#/usr}" "$root")
     pinned depmod -C /dev/null -b "$root" "$release"
 }
 
@@ -118,8 +121,7 @@ initrd_add_modules()
 {
     local file
 
-    # crc32c-intel is only an optional speedup, and does not load on every processor.
-    module_files loop erofs | grep -v /crc32c-intel | while read -r file; do
+    module_files loop erofs | while read -r file; do
         packaged "$kernel$file" >"$initrd/modules/${file##*/}"
         echo "/modules/${file##*/}"
     done >"$initrd/modules/order"
@@ -138,17 +140,37 @@ initrd_add_microcode()
 # Removes what a tree has from the build machine: times, and modes that it inherited from the cache's directory.
 tree_normalize()
 {
-    chmod -R u+w,go-w,a-s "$1"
-    find "$1" -type d -exec chmod 755 {} +
+    find "$1" -type d -exec chmod 00755 {} +
+    find "$1" -type f ! -perm /111 -exec chmod 644 {} +
     find "$1" -exec touch -h -d @0 {} +
 }
 
-# cpio_pack DIRECTORY: prints an archive.
+# cpio_header NAME MODE SIZE: the header has 110 bytes, and zeros end the name at a multiple of 4.
+cpio_header()
+{
+    printf 070701
+    printf %08x 0 "$2" 0 0 1 0 "$3" 0 0 0 0 $((${#1} + 1)) 0
+    printf %s "$1"
+    head -c $((4 - (110 + ${#1}) % 4)) /dev/zero
+}
+
+# cpio_pack DIRECTORY: prints a "newc" archive. Debian 12's cpio would record the link counts of directories, which
+# differ between file systems.
 cpio_pack()
 {
+    local name type mode size
+
     tree_normalize "$1"
-    (cd "$1" && find . -mindepth 1 -print0 | sort -z |
-        pinned cpio --create --null --format=newc --owner=+0:+0 --reproducible --quiet --io-size=4096)
+    find "$1" -mindepth 1 -printf '%P %y %m %s\n' | sort | while read -r name type mode size; do
+        if [ "$type" = d ]; then
+            cpio_header "$name" "040$mode" 0
+        else
+            cpio_header "$name" "0100$mode" "$size"
+            cat "$1/$name"
+            head -c $((-size & 3)) /dev/zero
+        fi
+    done
+    cpio_header 'TRAILER!!!' 0 0
 }
 
 contained_packages()
