@@ -4,7 +4,7 @@
 
 const struct option_spec common_options[] = {
     {"output", 'o', "FORMAT", "print as table, wide, json, yaml or name"},
-    {"addr", 0, "ADDRESS", "a member's address, or unix:/path; repeatable"},
+    {"addr", 0, "ADDRESS", "a member's address, unix:/path or relay:HOST; repeatable"},
     {"perimeter", 0, "ID", "the pinned perimeter id"},
     {"identity", 0, "FILE", "the file with your private key"},
     {"context", 0, "NAME", "read settings from ~/.config/tccp/NAME.conf"},

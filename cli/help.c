@@ -215,8 +215,9 @@ void help_man(FILE *file)
         {"64", "The command line is invalid."},
     };
     static const char *const variables[][2] = {
-        {"TCCP_ADDR",
-         "The addresses of members, separated by commas. Use unix:/path for a local socket."},
+        {"TCCP_ADDR", "The addresses of members, separated by commas. Use unix:/path for a local "
+                      "socket, and relay:HOST for that of a closed member."},
+        {"TCCP_HOSTS", "The directory with the addresses and keys of closed hosts."},
         {"TCCP_PERIMETER", "The pinned perimeter id."},
         {"TCCP_IDENTITY", "The file with your private key."},
         {"TCCP_PASSPHRASE_COMMAND",

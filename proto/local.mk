@@ -4,6 +4,7 @@ PROTO_SCHEMAS = \
 	proto/command.proto \
 	proto/console.proto \
 	proto/health.proto \
+	proto/host.proto \
 	proto/member.proto \
 	proto/node.proto \
 	proto/perimeter.proto \

@@ -4,7 +4,9 @@
 #include "cli/common/remember.h"
 #include "cli/common/settings.h"
 #include "cli/common/wire.h"
+#include "cli/host/host_dial.h"
 
+#include "lib/appliance/host_access.h"
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
 #include "lib/image/qemu_img.h"
@@ -36,6 +38,8 @@ struct cli_session {
     struct tls_context *tls;
     struct identity identity;
     struct address_list addresses;
+    bool is_relayed;
+    struct host_dial relay;
 
     struct bundle_expectation expectation;
     struct cluster_trust trust;
@@ -172,10 +176,15 @@ static void finish(struct cli_session *session, enum exit_code result)
     session->done = true;
 }
 
+static bool awaits_greeting(const struct cli_session *session)
+{
+    return session->is_relayed && !session->relay.is_greeted;
+}
+
 static void send_question(struct cli_session *session)
 {
-    if (session->done || session->needs_renewal || !session->question.size ||
-        !client_connection(session->client)) {
+    if (session->done || session->needs_renewal || awaits_greeting(session) ||
+        !session->question.size || !client_connection(session->client)) {
         return;
     }
     if (client_send(session->client, bytes_view(&session->question)) == STATUS_OK) {
@@ -187,7 +196,8 @@ static void stream_open(struct cli_session *session)
 {
     struct connection *connection = client_connection(session->client);
 
-    if (session->stream && !session->done && !session->needs_renewal && connection) {
+    if (session->stream && !session->done && !session->needs_renewal && !awaits_greeting(session) &&
+        connection) {
         connection_set_idle_timeout(connection, SESSION_SILENCE_MS);
         session->stream->on_open(session->stream->argument);
     }
@@ -205,6 +215,9 @@ static void on_open(struct client *client, void *argument, const struct connecti
     struct cli_session *session = argument;
 
     connection_set_frame_size_max(client_connection(client), FRAME_SIZE_MAX);
+    if (awaits_greeting(session)) {
+        return;
+    }
     session->failures = session->refusals = 0;
     (void)peer;
     if (session->own_is_over) {
@@ -226,7 +239,7 @@ static bool goes_on(struct cli_session *session, const Tccp__Failure *failure)
     }
     session->saw_no_leader = true;
     /* A local socket leads to one member only. */
-    if (peer->is_local ||
+    if (peer->is_local || session->is_relayed ||
         (session->kind == SESSION_ONCE && reason == WIRE_FAILURE_OUTCOME_UNKNOWN)) {
         return false;
     }
@@ -303,6 +316,17 @@ static void on_frame(struct client *client, void *argument, struct view frame)
     finish(session, EXIT_DONE);
 }
 
+static void on_relayed_frame(struct client *client, void *argument, struct view frame)
+{
+    struct cli_session *session = argument;
+
+    if (!awaits_greeting(session)) {
+        on_frame(client, session, frame);
+    } else if (host_dial_greet(&session->relay, client, frame)) {
+        on_open(client, session, NULL);
+    }
+}
+
 static enum exit_code report_distrust(const struct cli_session *session)
 {
     const enum refusal_code code = session->refusal.code;
@@ -363,6 +387,18 @@ static void on_failure(struct client *client, void *argument, enum status reason
                     : "on a member's machine, `tccpctl cluster status` says why it does not answer",
                 "no member can be reached: %s", detail));
     }
+}
+
+static void on_relay_failure(struct client *client, void *argument, enum status reason,
+                             const char *detail, bool is_final)
+{
+    struct cli_session *session = argument;
+    const bool waits = session->sent || session->waiting || option_is_set(session->cli, "wait");
+
+    if (host_dial_gives_up(&session->relay, reason, waits) && !session->done) {
+        finish(session, host_dial_report(&session->relay, detail));
+    }
+    on_failure(client, session, reason, detail, is_final);
 }
 
 static void time_is_up(struct cli_session *session)
@@ -659,6 +695,25 @@ static enum exit_code session_new(const struct cli *cli, struct cli_session **re
     return setting_addresses(cli, &session->addresses);
 }
 
+enum exit_code cli_session_open_relay(const struct cli *cli, const char *host,
+                                      const struct private_key *key,
+                                      struct cli_session **ret_session)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+
+    CLI_TRY(session_new(cli, &session));
+    session->is_relayed = true;
+    CLI_TRY(host_dial_prepare(&session->relay, cli, host, key, HOST_ALPN_RELAY));
+    session->addresses.count = session->relay.host.addresses.count;
+    CLI_TRY(host_dial_start(
+        &session->relay, &session->loop,
+        &(struct client_callbacks){on_open, on_relayed_frame, on_relay_failure, NULL}, session,
+        &session->client));
+    session_restart_timeout(session);
+    *ret_session = TAKE(session);
+    return EXIT_DONE;
+}
+
 enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
 {
     OWN(cli_session) struct cli_session *session = NULL;
@@ -666,6 +721,13 @@ enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_ses
 
     CLI_TRY(session_new(cli, &session));
     for (size_t i = 0; i < session->addresses.count; i++) {
+        const char *host = address_relay_host(session->addresses.items[i]);
+
+        if (host) {
+            return session->addresses.count == 1
+                       ? cli_session_open_relay(cli, host, NULL, ret_session)
+                       : report_usage(cli, "relay:%s must be the only address", host);
+        }
         needs_tls |= strncmp(session->addresses.items[i], "unix:", 5) != 0;
     }
     if (needs_tls) {
@@ -688,6 +750,7 @@ void cli_session_close(struct cli_session *session)
     (void)uv_run(&session->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&session->loop);
     tls_context_release(session->tls);
+    host_dial_free(&session->relay);
     identity_free(&session->identity);
     bytes_free(&session->question);
     free(session);

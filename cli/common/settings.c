@@ -193,6 +193,15 @@ static bool addresses_add(struct address_list *list, const char *text)
     return length >= 0 && (size_t)length < sizeof list->text - used;
 }
 
+const char *address_relay_host(const char *text)
+{
+    struct address address;
+
+    /* "relay:7440" is a port of a machine that is called "relay". */
+    return strncmp(text, "relay:", 6) == 0 && address_parse(text, &address) != STATUS_OK ? text + 6
+                                                                                         : NULL;
+}
+
 enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret_list)
 {
     const char *value = environment("TCCP_ADDR");
@@ -218,7 +227,7 @@ enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret
     rest = ret_list->text;
     while (fits && (part = strsep(&rest, ","))) {
         part += strspn(part, " ");
-        if (*part && address_parse(part, &address) != STATUS_OK) {
+        if (*part && address_parse(part, &address) != STATUS_OK && !address_relay_host(part)) {
             return report_setting(cli, "addr", is_in_file, part, "address",
                                   "host:port (tc1.example:7440), [::1]:port or unix:/path is "
                                   "expected, with commas between several");

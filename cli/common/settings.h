@@ -29,6 +29,8 @@ struct address_list {
     size_t count;
     const char *items[ADDRESS_COUNT_MAX];
 };
+/* The HOST of "relay:HOST", or NULL for any other address. */
+const char *address_relay_host(const char *text);
 /* At least one. */
 enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret_list);
 /* The pinned id; required: reports where it is missing or malformed. */

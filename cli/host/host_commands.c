@@ -11,6 +11,24 @@ OPTIONS(image_options) = {
     OPTIONS_END,
 };
 
+OPTIONS(status_options) = {
+    {"check", 0, NULL, "exit with status 2 unless the code is \"ok\""},
+    OPTIONS_END,
+};
+OPTIONS(log_options) = {
+    {"follow", 'f', NULL, "keep printing new lines, also after a reboot"},
+    OPTIONS_END,
+};
+OPTIONS(configure_options) = {
+    {"dry-run", 0, NULL, "only show which keys would change"},
+    {"reach", 0, "ADDRESS", "where this machine will reach the host after its next boot"},
+    OPTIONS_END,
+};
+OPTIONS(reboot_options) = {
+    {"no-wait", 0, NULL, "do not wait until the host answers again"},
+    OPTIONS_END,
+};
+
 const struct cli_command host_commands[] = {
     {"host", "image", "FILE", 1, 1, "make the drive image of a closed host",
      "FILE is the signed node.efi or member.efi. The command works offline and needs no root. It "
@@ -31,5 +49,39 @@ const struct cli_command host_commands[] = {
      "TCCP_HOSTS names another directory. The files hold no secret, so operators can share them. "
      "Delete a file to forget its host.",
      NULL, host_list_run},
+    {"host", "status", "HOST", 1, 1, "show a closed host's state, and what is wrong",
+     "The command asks the host itself, so it works while the host is not registered. With -o "
+     "json, \"code\" is one of the stable codes in tccp-host(8), and \"text\" explains it. With "
+     "both --check and --wait, the command waits until the code is \"ok\".\n"
+     "Example:\n"
+     "  tccpctl host status n1 --check --wait --timeout 5m",
+     status_options, host_status_run},
+    {"host", "log", "HOST", 1, 1, "print a closed host's log",
+     "The host keeps its most recent lines in memory, and loses them when it reboots.", log_options,
+     host_log_run},
+    {"host", "identity", "HOST", 1, 1, "print a closed host's entry for the manifest", NULL, NULL,
+     host_identity_run},
+    {"host", "evidence", "HOST DIR", 2, 2, "save what a closed host has measured",
+     "DIR must be new or empty. It is the input for `policy predict --like` and `policy try`.",
+     NULL, host_evidence_run},
+    {"host", "configure", "HOST FILE", 2, 2, "replace a closed host's configuration",
+     "FILE is the whole configuration; see host.conf(5). The command lists the keys that have "
+     "changed, and those that take effect only after `host reboot`.\n"
+     "The host refuses a file that has another name, lacks your own key, or names a NIC that does "
+     "not exist. If no operator connects within 10 minutes of the first boot with a changed "
+     "network, the host restores the previous network and reboots.",
+     configure_options, host_configure_run},
+    {"host", "reboot", "HOST", 1, 1, "reboot a closed host",
+     "The command asks for confirmation if VMs would stop, or if the coordinator would lose its "
+     "majority. It then waits up to 10 minutes for the host. An image that is on trial is given "
+     "up.",
+     reboot_options, host_reboot_run},
+    {"host", "poweroff", "HOST", 1, 1, "power off a closed host",
+     "The command says what will stop, and asks for confirmation.", NULL, host_poweroff_run},
+    {"host", "wipe", "HOST", 1, 1, "erase a closed host's volume, and reboot it",
+     "A node loses all disks and snapshots that it stores. A member loses its copy of the seed and "
+     "of the state, and has to join again. The image and the configuration stay. The command says "
+     "what will be lost, and asks for confirmation.",
+     reboot_options, host_wipe_run},
     {0},
 };

@@ -7,5 +7,13 @@
 enum exit_code host_image_run(struct cli *cli);
 enum exit_code host_trust_run(struct cli *cli);
 enum exit_code host_list_run(struct cli *cli);
+enum exit_code host_status_run(struct cli *cli);
+enum exit_code host_log_run(struct cli *cli);
+enum exit_code host_identity_run(struct cli *cli);
+enum exit_code host_evidence_run(struct cli *cli);
+enum exit_code host_configure_run(struct cli *cli);
+enum exit_code host_reboot_run(struct cli *cli);
+enum exit_code host_poweroff_run(struct cli *cli);
+enum exit_code host_wipe_run(struct cli *cli);
 
 #endif

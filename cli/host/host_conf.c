@@ -168,6 +168,7 @@ static enum exit_code value_pack(const struct packing *packing, enum host_settin
         return logins_pack(packing, path);
     case SETTING_IS_WORD:
     case SETTING_IS_NUMBER:
+    case SETTING_IS_OPAQUE:
         break;
     }
     host_settings_write(packing->record, setting, view_string(value));
@@ -208,7 +209,7 @@ static size_t keys_list(struct config_key ret_keys[SETTING_COUNT])
     for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
         const struct setting_rule *rule = setting_rule_of(setting);
 
-        if (setting != SETTING_HOST_KEY) {
+        if (!(rule->flags & SETTING_INTERNAL)) {
             ret_keys[count++] =
                 (struct config_key){.name = rule->name,
                                     .type = is_list(rule) ? CONFIG_STRINGS : CONFIG_STRING,
@@ -236,7 +237,7 @@ enum exit_code host_conf_load(const struct cli *cli, const char *path,
     }
     packing.file = file;
     for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
-        if (setting != SETTING_HOST_KEY) {
+        if (!(setting_rule_of(setting)->flags & SETTING_INTERNAL)) {
             CLI_TRY(setting_pack(&packing, setting));
         }
     }

@@ -192,7 +192,7 @@ static bool is_login(struct view value)
 /* --- the keys --- */
 
 enum {
-    ACCESS = SETTING_AT_BOOT | SETTING_AFFECTS_ACCESS,
+    ACCESS = SETTING_AT_BOOT | SETTING_AFFECTS_ACCESS | SETTING_FALLS_BACK,
     LAUNCHER = SETTING_NODE_ONLY | SETTING_FOR_LAUNCHER,
     AGENT = SETTING_NODE_ONLY | SETTING_FOR_AGENT,
     TCD = SETTING_MEMBER_ONLY | SETTING_FOR_TCD,
@@ -215,17 +215,19 @@ enum {
 static const struct setting_rule rules[SETTING_COUNT] = {
     [SETTING_NAME] =
         WORDS("name", SETTING_REQUIRED, 1, is_name, "a name of up to 63 letters, digits and -_."),
-    [SETTING_HOST_KEY] = BYTES("host-key", SETTING_IS_KEY, SETTING_AT_BOOT, 1, 0),
+    [SETTING_HOST_KEY] = BYTES("host-key", SETTING_IS_KEY, SETTING_INTERNAL, 1, 0),
+    [SETTING_FALLBACK] = BYTES("fallback", SETTING_IS_OPAQUE, SETTING_INTERNAL, 1, 0),
+    [SETTING_FALLBACK_BOOT] = BYTES("fallback-boot", SETTING_IS_OPAQUE, SETTING_INTERNAL, 1, 0),
     [SETTING_OPERATORS] =
         BYTES("operators", SETTING_IS_KEY, SETTING_REQUIRED | SETTING_AT_ONCE, 64, 0),
     [SETTING_NIC] = WORDS("nic", ACCESS, 1, is_interface, "like eth0, eth0.7 or br0"),
-    [SETTING_ADDRESSES] = WORDS("addresses", SETTING_REQUIRED | ACCESS, 16, is_own_address,
-                                "like 192.0.2.5/24 or eth1=192.0.2.5/24"),
+    [SETTING_ADDRESSES] = WORDS("addresses", SETTING_REQUIRED | ACCESS, HOST_ADDRESS_COUNT_MAX,
+                                is_own_address, "like 192.0.2.5/24 or eth1=192.0.2.5/24"),
     [SETTING_GATEWAY] = WORDS("gateway", ACCESS, 1, is_ip4, "an IPv4 address"),
     [SETTING_GATEWAY6] = WORDS("gateway6", ACCESS, 1, is_ip6, "an IPv6 address"),
     [SETTING_MTU] = NUMBER("mtu", ACCESS, 1280, 9216),
-    [SETTING_BRIDGES] = WORDS("bridges", SETTING_NODE_ONLY | SETTING_AT_BOOT, 64, is_bridge,
-                              "like br0=eth1, br-dmz=eth0.7 or br2"),
+    [SETTING_BRIDGES] = WORDS("bridges", SETTING_NODE_ONLY | SETTING_AT_BOOT | SETTING_FALLS_BACK,
+                              64, is_bridge, "like br0=eth1, br-dmz=eth0.7 or br2"),
     [SETTING_NAME_SERVERS] = WORDS("name-servers", SETTING_AT_ONCE, 3, is_ip, "an IP address"),
     [SETTING_HOSTS] =
         WORDS("hosts", SETTING_AT_ONCE, 256, is_hosts_entry, "like tc1.example=192.0.2.1"),
@@ -235,8 +237,10 @@ static const struct setting_rule rules[SETTING_COUNT] = {
     [SETTING_LOG_LEVEL] =
         WORDS("log-level", ATTESTERS | SETTING_FOR_LAUNCHER, 1, is_log_level, "notice or info"),
     [SETTING_COORDINATORS] = WORDS("coordinators", AGENT, 16, is_endpoint, "HOST:PORT"),
-    [SETTING_NETWORKS] = WORDS("networks", LAUNCHER, 64, is_network, "like lan=br0"),
-    [SETTING_MIGRATION_ADDRESS] = WORDS("migration-address", AGENT, 1, is_endpoint, "HOST:PORT"),
+    [SETTING_NETWORKS] =
+        WORDS("networks", LAUNCHER | SETTING_FALLS_BACK, 64, is_network, "like lan=br0"),
+    [SETTING_MIGRATION_ADDRESS] =
+        WORDS("migration-address", AGENT | SETTING_FALLS_BACK, 1, is_endpoint, "HOST:PORT"),
     [SETTING_MEMORY_MIB_MAX] = NUMBER("memory-mib-max", LAUNCHER, 1, UINT32_MAX),
     [SETTING_VM_COUNT_MAX] = NUMBER("vm-count-max", LAUNCHER, 1, 1024),
     [SETTING_DISK_SPACE_MIB] = NUMBER("disk-space-mib", AGENT, 0, UINT32_MAX),
@@ -246,8 +250,9 @@ static const struct setting_rule rules[SETTING_COUNT] = {
                                      "like public, 10.1.0.0/16 or !10.1.0.1"),
     [SETTING_IMAGE_CA] = BYTES("image-ca", SETTING_IS_FILE, AGENT, 1, 512 << 10),
     [SETTING_BUNDLE] = BYTES("bundle", SETTING_IS_FILE, TCD | SETTING_AT_ONCE, 1, 2 << 20),
-    [SETTING_LISTEN] = WORDS("listen", TCD, 1, is_endpoint, "HOST:PORT"),
-    [SETTING_RAFT_LISTEN] = WORDS("raft-listen", TCD, 1, is_endpoint, "HOST:PORT"),
+    [SETTING_LISTEN] = WORDS("listen", TCD | SETTING_FALLS_BACK, 1, is_endpoint, "HOST:PORT"),
+    [SETTING_RAFT_LISTEN] =
+        WORDS("raft-listen", TCD | SETTING_FALLS_BACK, 1, is_endpoint, "HOST:PORT"),
     [SETTING_VERIFIER_THREADS] = NUMBER("verifier-threads", TCD, 1, 64),
     [SETTING_IMAGE_STORE] = WORDS("image-store", TCD, 1, is_store_url,
                                   "a URL like https://HOST/PATH, without a user or a query"),
@@ -353,6 +358,8 @@ static enum status value_check(enum host_setting setting, struct view value,
                    ? STATUS_OK
                    : fault(ret_fault, setting, "the file is empty, or larger than %u KiB",
                            rule->max >> 10);
+    case SETTING_IS_OPAQUE:
+        return STATUS_OK;
     case SETTING_IS_LOGIN:
         return is_login(value) ? STATUS_OK
                                : fault(ret_fault, setting,

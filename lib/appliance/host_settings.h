@@ -4,7 +4,7 @@
  *
  *     "TCCPCFG1" | any number of: u16 size | the key's name | u32 size | value
  *
- * Invariant: after parsing, no value except the content of a file has a blank, a quote, a
+ * Invariant: after parsing, no word or number has a blank, a quote, a
  * backslash, '#', '$' or a byte outside printable ASCII. It is thus one word in any rendered file.
  */
 #ifndef TCCP_APPLIANCE_HOST_SETTINGS_H
@@ -12,11 +12,13 @@
 
 #include "lib/appliance/image_identity.h"
 
-enum { HOST_SETTINGS_SIZE_MAX = 3 << 20, HOST_WORD_SIZE = 256 };
+enum { HOST_SETTINGS_SIZE_MAX = 3 << 20, HOST_WORD_SIZE = 256, HOST_ADDRESS_COUNT_MAX = 16 };
 
 enum host_setting {
     SETTING_NAME,
     SETTING_HOST_KEY, /* The seed of tccp-host's TLS key. `tccpctl host image` draws it. */
+    SETTING_FALLBACK, /* The entries of the last network through which an operator connected. */
+    SETTING_FALLBACK_BOOT, /* The boot in which that network was replaced. */
     SETTING_OPERATORS,
     SETTING_NIC,
     SETTING_ADDRESSES,
@@ -55,6 +57,7 @@ enum setting_form {
     SETTING_IS_NUMBER, /* Decimal digits. */
     SETTING_IS_KEY,    /* 32 bytes: a key id, or a seed. */
     SETTING_IS_FILE,   /* The content of a file. */
+    SETTING_IS_OPAQUE, /* Bytes that are never rendered. */
     SETTING_IS_LOGIN,  /* FILE=USER:SECRET, where only FILE is a word. */
 };
 
@@ -70,6 +73,8 @@ enum {
     SETTING_AT_ONCE = 1 << 6,
     SETTING_AT_BOOT = 1 << 7,
     SETTING_AFFECTS_ACCESS = 1 << 8, /* A wrong value can make the host unreachable. */
+    SETTING_FALLS_BACK = 1 << 9,     /* It is a part of SETTING_FALLBACK. */
+    SETTING_INTERNAL = 1 << 10,      /* It is not a key of host.conf. */
 };
 
 struct setting_rule {

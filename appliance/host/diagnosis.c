@@ -1,0 +1,220 @@
+#include "appliance/host/diagnosis.h"
+
+#include "lib/base/time_text.h"
+#include "lib/perimeter/root.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define CLOCK_HINT "check time-servers in its configuration"
+
+/* A node refuses launches when it has less free space than this. */
+enum { FREE_SHARE_MIN = 20, FREE_SIZE_ENOUGH = 1 << 30 };
+enum { CLOCK_SKEW_MAX_S = 300 };
+
+PRINTF_LIKE(2, 3) static struct host_diagnosis say(const char *code, const char *format, ...)
+{
+    struct host_diagnosis diagnosis = {.code = code};
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(diagnosis.text, sizeof diagnosis.text, format, arguments);
+    va_end(arguments);
+    return diagnosis;
+}
+
+static bool is_in_phase(const struct host_facts *facts, const char *phase)
+{
+    return facts->member && strcmp(facts->member->phase, phase) == 0;
+}
+
+bool host_facts_show_service(const struct host_facts *facts)
+{
+    return facts->history.registration != 0 ||
+           (is_in_phase(facts, "running") && *facts->member->leader);
+}
+
+static bool is_about_boot(enum refusal_code code)
+{
+    return code == REFUSAL_EVENT_UNEXPECTED || code == REFUSAL_EVENT_MISSING ||
+           code == REFUSAL_EVENT_LOG || code == REFUSAL_SECURE_BOOT ||
+           code == REFUSAL_PCR_NOT_ALLOWED || code == REFUSAL_FILE_NOT_ALLOWED ||
+           code == REFUSAL_IMA_VIOLATION || code == REFUSAL_IMA_LOG || code == REFUSAL_FIRMWARE;
+}
+
+/* Only a second clock can tell a clock that is ahead from an endorsement that has expired. */
+static struct host_diagnosis of_expiry(const struct host_facts *facts, bool is_clock_confirmed)
+{
+    if (is_clock_confirmed) {
+        return say("endorsement-expired",
+                   "the cluster's endorsement has expired; get a request for a new one with "
+                   "`tccpctl cluster request --addr relay:MEMBER`");
+    }
+    return say("wrong-clock",
+               "the host's clock says %s, when the cluster's endorsement is not valid; " CLOCK_HINT
+               ", or renew the endorsement if that time is right",
+               time_show(facts->now_s).text);
+}
+
+static struct host_diagnosis of_refusal(const struct host_facts *facts, enum refusal_code code,
+                                        const char *detail, bool is_clock_confirmed)
+{
+    const char *hint = refusal_hint(code);
+    char perimeter[PERIMETER_ID_TEXT_SIZE];
+
+    if (code == REFUSAL_WRONG_PERIMETER) {
+        perimeter_id_print(&facts->init.image.perimeter_id, perimeter);
+        return say("wrong-perimeter",
+                   "the coordinator belongs to another perimeter than %s, for which this image was "
+                   "built; correct the configuration, or write the right image to the drive",
+                   perimeter);
+    }
+    if (code == REFUSAL_NOT_YET_VALID) {
+        return say("wrong-clock", "the host's clock is behind (%s); " CLOCK_HINT, detail);
+    }
+    if (code == REFUSAL_CERTIFICATE_EXPIRED || code == REFUSAL_ENDORSEMENT_EXPIRED) {
+        return of_expiry(facts, is_clock_confirmed);
+    }
+    if (code == REFUSAL_EK_NOT_IN_MANIFEST) {
+        return say("not-in-manifest", "this host's TPM is not in the manifest; add the output of "
+                                      "`tccpctl host identity`, and have it signed and applied");
+    }
+    if (is_about_boot(code)) {
+        return say("boot-refused",
+                   "this boot was refused, because %s (%s); boot an approved image, or have this "
+                   "one approved with `tccpctl policy predict`",
+                   refusal_sentence(code), detail);
+    }
+    return say("refused", "the host was not admitted, because %s%s%s%s%s", refusal_sentence(code),
+               *detail ? ": " : "", detail, *hint ? "; " : "", hint);
+}
+
+static struct host_diagnosis of_member(const struct host_facts *facts, bool is_clock_confirmed)
+{
+    const Tccp__OwnState *own = facts->member->own;
+    const char *unreachable = facts->history.unreachable.text;
+
+    if (is_in_phase(facts, "running")) {
+        return say("no-leader", "the member reaches no majority of the members; check that they "
+                                "run, and the network between them");
+    }
+    if (is_in_phase(facts, "endorsement-expired")) {
+        return of_expiry(facts, is_clock_confirmed);
+    }
+    if (is_in_phase(facts, "awaiting-endorsement")) {
+        return say("not-joined",
+                   "the member has made a seed, and waits for `tccpctl cluster bootstrap "
+                   "--endorsement FILE --addr relay:%s`",
+                   facts->member->member);
+    }
+    if (own && *own->rejoin_reason) {
+        return say(own->seed_locked ? "volume-locked" : "not-joined",
+                   "the member cannot use its state, and waits for another member to admit it: %s",
+                   own->rejoin_reason);
+    }
+    return say("not-joined",
+               "the member has reached no cluster to join%s%s; check the network, or start a new "
+               "cluster with `tccpctl cluster bootstrap --addr relay:%s`",
+               *unreachable ? ": " : "", unreachable, facts->member->member);
+}
+
+static struct host_diagnosis of_outage(const struct host_facts *facts, bool is_clock_confirmed)
+{
+    const struct service_history *history = &facts->history;
+
+    if (facts->init.service == SERVICE_UNCONFIGURED) {
+        return say("unconfigured",
+                   "the configuration has no %s yet; set that key with `tccpctl host configure`",
+                   facts->init.image.role == IMAGE_NODE ? "coordinators" : "bundle");
+    }
+    if (facts->bundle.code != REFUSAL_NONE) {
+        return of_refusal(facts, facts->bundle.code, facts->bundle.detail, is_clock_confirmed);
+    }
+    if (history->refusal != REFUSAL_NONE && !is_in_phase(facts, "running")) {
+        return of_refusal(facts, history->refusal, history->refusal_detail.text,
+                          is_clock_confirmed);
+    }
+    if (*history->volume_error.text) {
+        return say("volume-locked", "the volume is locked: %s", history->volume_error.text);
+    }
+    if (facts->member) {
+        return of_member(facts, is_clock_confirmed);
+    }
+    if (facts->init.service == SERVICE_HALTED) {
+        return say("service-failed", "the member has halted until the next boot: %s",
+                   history->failure.text);
+    }
+    if (*history->failure.text) {
+        return say("service-failed", "the service does not run: %s", history->failure.text);
+    }
+    if (*history->unreachable.text) {
+        return say("wrong-network",
+                   "no coordinator can be reached (%s); check that it runs, and this host's "
+                   "addresses, gateway and coordinators",
+                   history->unreachable.text);
+    }
+    return say("starting", "the %s is starting", image_role_name(facts->init.image.role));
+}
+
+static bool members_dispute_clock(const Tccp__StatusReply *status)
+{
+    for (size_t i = 0; status && status->members && i < status->members->n_members; i++) {
+        if (strcmp(status->members->members[i]->name, status->member) == 0) {
+            return status->members->members[i]->clock_wrong;
+        }
+    }
+    return false;
+}
+
+static bool times_agree(uint64_t first_s, uint64_t second_s)
+{
+    return MAX(first_s, second_s) - MIN(first_s, second_s) <= CLOCK_SKEW_MAX_S;
+}
+
+/* Causes come before their effects: a wrong clock, for example, also makes registrations fail. */
+struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t caller_s)
+{
+    const struct time_shown now = time_show(facts->now_s);
+
+    if (*facts->nic_fault) {
+        return say("wrong-network", "%s; check the cable, and the NICs in the configuration",
+                   facts->nic_fault);
+    }
+    if (*facts->init.fault) {
+        return say("setup-failed", "%s", facts->init.fault);
+    }
+    if (facts->volume_free < MIN(facts->volume_size / FREE_SHARE_MIN, FREE_SIZE_ENOUGH)) {
+        return say("disk-full", "the disk is full, with %" PRIu64 " of %" PRIu64 " MiB free; %s",
+                   facts->volume_free >> 20, facts->volume_size >> 20,
+                   facts->init.image.role == IMAGE_NODE
+                       ? "migrate VMs away, or lower image-cache-mib"
+                       : "give the member a larger drive");
+    }
+    if (caller_s != 0 && !times_agree(caller_s, facts->now_s)) {
+        return say("wrong-clock", "the host's clock says %s, but yours says %s; " CLOCK_HINT,
+                   now.text, time_show(caller_s).text);
+    }
+    if (caller_s == 0 && facts->init.was_clock_behind &&
+        times_agree(facts->now_s, facts->init.image.time_s + facts->uptime_s)) {
+        return say(
+            "wrong-clock",
+            "the host's clock was older than its image, and has not been set since; " CLOCK_HINT);
+    }
+    if (members_dispute_clock(facts->member)) {
+        return say("wrong-clock",
+                   "the host's clock says %s, and the other members disagree; " CLOCK_HINT,
+                   now.text);
+    }
+    if (*facts->history.tpm_error.text) {
+        return say("tpm-failed", "the TPM cannot be used: %s", facts->history.tpm_error.text);
+    }
+    if (!host_facts_show_service(facts)) {
+        return of_outage(facts, caller_s != 0);
+    }
+    return say("ok", "%s",
+               facts->member ? "the member is running, and the cluster has a leader"
+                             : "the node is registered");
+}
