@@ -27,3 +27,7 @@ noinst_PROGRAMS += appliance/host/tccp-host
 appliance_host_tccp_host_SOURCES = appliance/host/main.c
 appliance_host_tccp_host_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 appliance_host_tccp_host_LDADD = $(LINK_HOST)
+
+check_PROGRAMS += tests/support/tools/init_end
+tests_support_tools_init_end_LDADD = lib/predict/libpredict.a $(LINK_HOST)
+TESTS += tests/system/host.bats

@@ -1,0 +1,192 @@
+#!/usr/bin/env bats
+# tccpctl manages a member and a node through their tccp-host. The tests build on each other, because they follow the
+# hosts from blank drives to a running perimeter.
+
+load_support() {
+    # shellcheck source=tests/system/support.bash
+    . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/support/hosted.sh
+    . "$TOP_SRCDIR/tests/support/hosted.sh"
+}
+
+setup_file() {
+    load_support
+    perimeter_begin
+    perimeter_make 1 1
+    hosted_uki member 1
+    hosted_uki node 1
+    hosted_make tc1 "$perimeter/member-1.efi"
+    hosted_make n1 "$perimeter/node-1.efi"
+    perimeter_step perimeter_tool ete new-key "$perimeter/bob.key" --no-passphrase
+    touch "$perimeter/tc1/hold"
+    hosted_start tc1
+    hosted_start n1
+}
+
+teardown_file() {
+    load_support
+    perimeter_finish
+}
+
+setup() {
+    load_support
+    cd "$perimeter"
+    other_perimeter=tccp1-$(printf 'a%.0s' {1..52})
+}
+
+# Replaces the function of perimeter.sh, so that its bootstrap goes through the relay.
+use_relay() {
+    perimeter_local() {
+        perimeter_tool "${@:2}" --addr "relay:$1" --identity "$perimeter/operator.key"
+    }
+}
+
+# fails STATUS TEXT COMMAND...
+fails() {
+    run "${@:3}"
+    echo "$output"
+    [ "$status" = "$1" ] || return
+    [[ $output == *"$2"* ]]
+}
+
+# configure NAME SED-SCRIPT [OPTIONS...]
+configure() {
+    sed "$2" "$1/host.conf" >"$1/next.conf"
+    perimeter_ctl host configure "$1" "$1/next.conf" "${@:3}"
+}
+
+# Both `host status` and the console give this code.
+diagnosed() {
+    eventually 20 "$1" -- hosted_is "$1" ".code == \"$2\" and (.text | contains(\"$3\"))"
+    eventually 10 "$1" -- perimeter_logged "$1" "diagnosis code=$2 .*$3"
+}
+
+@test "other tools can read the drive image" {
+    [ "$(sfdisk -J n1/drive | jq -c '[.partitiontable.partitions[] | .start, .size]')" = '[2048,262144,264192,262144]' ]
+    [ "$(stat -c %a n1/drive)" = 600 ]
+    TCCP_HOSTS=other perimeter_tool host image node-1.efi --config n1/host.conf --out 4k --sector-size 4096 --size 2G
+    [ "$(fdisk -b 4096 -l 4k | grep -c '128M EFI System')" = 2 ]
+    mcopy -i 4k@@1M ::/EFI/BOOT/BOOTX64.EFI - | cmp - node-1.efi
+}
+
+@test "host image refuses an existing drive, a foreign image and a foreign bundle" {
+    fails 1 'exists' perimeter_tool host image node-1.efi --config n1/host.conf --out n1/drive
+    fails 1 'not the image of a closed host' perimeter_tool host image bundle --config n1/host.conf --out new
+    hosted_uki member 2 "$other_perimeter"
+    sed '$a bundle = "../bundle"' tc1/host.conf >tc1/next.conf
+    fails 1 'next.conf:4: bundle:' perimeter_tool host image member-2.efi --config tc1/next.conf --out new
+    [ ! -e new ]
+}
+
+@test "a node that reaches no coordinator says so, and still gives its identity, evidence and log" {
+    diagnosed n1 wrong-network 'no coordinator can be reached'
+    fails 2 'no coordinator' perimeter_ctl host status n1 --check
+    perimeter_ctl host identity n1 | diff - <(sed s/NAME/n1/ n1/identity)
+    perimeter_ctl host evidence n1 evidence
+    diff -r evidence n1/run/evidence/saved
+    printf 'ip: \033[2J\n' >>n1/log
+    perimeter_ctl host log n1 | grep -xF 'ip: ?[2J'
+}
+
+@test "each side refuses a key that it does not know" {
+    fails 5 'does not accept your key' perimeter_tool host reboot n1 --identity bob.key --yes --wait
+    fails 5 'does not accept your key' perimeter_tool cluster status --addr relay:tc1 --identity bob.key --wait
+    TCCP_HOSTS=other perimeter_tool host trust n1 "$(cat n1/listen)"
+    TCCP_HOSTS=other fails 3 'does not have the pinned key' configure n1 '' --wait
+    TCCP_HOSTS=other perimeter_tool host trust n1 "$(cat n1/listen)" "$(sed -n 's/.* listening .*key=//p' "$run/n1.log")"
+    TCCP_HOSTS=other perimeter_ctl host status n1
+}
+
+@test "a cluster is founded through the relay" {
+    use_relay
+    fails 2 'tcd does not run' perimeter_local tc1 cluster status
+    fails 2 'only a member' perimeter_local n1 cluster status
+    rm tc1/hold
+    diagnosed tc1 not-joined 'cluster bootstrap --addr relay:tc1'
+    perimeter_bootstrap
+    perimeter_enroll
+    perimeter_ctl host status tc1 --check --wait
+}
+
+@test "configure refuses the slips that would lock the operator out" {
+    fails 1 "another host's name" configure n1 's/"n1"/"n2"/'
+    fails 1 'lacks your own key' configure n1 's/operator.key/bob.key/'
+    fails 1 'no NIC eth3' configure n1 '$a nic = "eth3.7"'
+    fails 1 'next.conf:4: gateway:' configure n1 '$a gateway = "192.0.3.1"'
+    fails 1 "bridge's port" configure n1 '$a bridges = {"br0=eth0"}'
+    fails 1 'development' configure n1 '$a development = true'
+    [ "$(configure n1 '' -o json | jq -c .changed)" = '[]' ]
+}
+
+@test "operators and logins change at once, and other keys ask for a reboot" {
+    mkdir tc1/logins
+    printf 'user:se"cret\r\n' >tc1/logins/nodes
+    configure tc1 's|pub"|&, "../bob.key.pub"|; $a image-store-logins = "logins"' -o json | jq -e '.reboot_needed | not'
+    [ "$(cat tc1/run/etc/store-logins/nodes)" = 'user:se"cret' ]
+    configure tc1 '' --dry-run
+    perimeter_tool host status tc1 --identity bob.key
+    configure tc1 '$a verifier-threads = 3' -o json | jq -e '.after_reboot == ["verifier-threads"]'
+    hosted_is tc1 .reboot_needed
+    fails 5 'does not accept' perimeter_tool host status tc1 --identity bob.key
+}
+
+@test "ip accepts the rendered network, and the guests' bridge gets no address" {
+    configure n1 '$a nic = "br0"\nbridges = {"br0=eth0", "br-dmz"}\ngateway = "192.0.2.1"\nmtu = 1400'
+    run unshare -n sh -c 'ip link add eth0 type veth peer far && ip link set far up && ip -batch n1/run/etc/network &&
+        ip route && ip -d link show br-dmz'
+    echo "$output"
+    [[ $output == *'default via 192.0.2.1 dev br0'*'addrgenmode none'* ]]
+}
+
+@test "a network through which nobody connects is given up, and the other changes stay" {
+    configure n1 's/192.0.2.5/192.0.2.6/; $a name-servers = {"192.0.2.53"}'
+    echo 1s >n1/network-trial
+    perimeter_ctl host reboot n1 --yes --no-wait
+    eventually 20 n1 -- perimeter_logged n1 network-restored
+    eventually 20 n1 -- hosted_is n1 '.addresses == ["192.0.2.5/24"]'
+    refute grep br0 n1/run/etc/network
+    grep 192.0.2.53 n1/run/etc/resolv.conf
+}
+
+@test "the client follows a host to its new address, which makes the host keep it" {
+    echo 10m >n1/network-trial
+    echo "127.0.0.1:$(free_ports 1)" >n1/listen
+    configure n1 's/192.0.2.5/192.0.2.6/' --reach "$(cat n1/listen)"
+    perimeter_ctl host reboot n1 --yes
+    perimeter_logged n1 network-kept
+    perimeter_ctl host status n1 --check --wait
+}
+
+@test "a lost link is named" {
+    echo 0 >tc1/sys/class/net/eth0/carrier
+    hosted_is tc1 '.code == "wrong-network" and (.text | startswith("eth0 (52:54:00:00:00:01) has no link"))'
+    echo 1 >tc1/sys/class/net/eth0/carrier
+}
+
+@test "a refused boot and another perimeter are told apart" {
+    process_end n1
+    perimeter_extend n1 7
+    hosted_start n1
+    diagnosed n1 boot-refused 'PCR 7'
+    sed -i "s/^perimeter = .*/perimeter = \"$other_perimeter\"/; s|/state\"|/other\"|" n1/nodeagent.conf
+    perimeter_ctl host reboot n1 --yes
+    diagnosed n1 wrong-perimeter 'another perimeter'
+}
+
+@test "a host whose clock is years off can be reached, and names its clock" {
+    process_end n1
+    perimeter_configure_node n1
+    echo -100000000 >clock
+    LD_PRELOAD=$programs/tests/support/tools/wall_clock.so TEST_WALL_CLOCK=$perimeter/clock hosted_start n1
+    diagnosed n1 wrong-clock "clock"
+}
+
+@test "wipe and poweroff say what is lost, and need a confirmation" {
+    fails 64 'lost for good' perimeter_ctl host wipe n1 </dev/null
+    fails 64 'has no majority without tc1' perimeter_ctl host reboot tc1 </dev/null
+    [ ! -e n1/wiped ]
+    perimeter_ctl host wipe n1 --yes
+    [ -e n1/wiped ]
+    perimeter_ctl host poweroff n1 --yes
+    fails 2 'cannot be reached' perimeter_ctl host status n1
+}
