@@ -1,5 +1,7 @@
 #include "cli/common/files.h"
 
+#include "lib/base/descriptor.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -9,63 +11,42 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-struct descriptor {
-    int fd;
-};
-static void descriptor_close(struct descriptor *descriptor)
-{
-    if (descriptor->fd > STDERR_FILENO) {
-        (void)close(descriptor->fd);
-    }
-}
-DEFINE_OWN_VALUE(descriptor, descriptor_close)
-
 /* Up to size_max + 1 bytes into `data`. */
 static enum exit_code read_all(const struct cli *cli, const char *path, int fd, uint8_t *data,
                                size_t size_max, size_t *ret_size)
 {
-    size_t size = 0;
+    const ssize_t size = fd_read_all(fd, data, size_max + 1);
 
-    while (size <= size_max) {
-        ssize_t count = read(fd, data + size, size_max + 1 - size);
-
-        if (count == 0) {
-            break;
-        }
-        if (count < 0 && errno == EINTR) {
-            continue;
-        }
-        if (count < 0) {
-            return report_errno(cli, "read", path);
-        }
-        size += (size_t)count;
+    if (size < 0) {
+        return report_errno(cli, "read", path);
     }
-    if (size > size_max) {
+    if ((size_t)size > size_max) {
         return report(cli, EXIT_FAILED, "", "%s is larger than %zu bytes", path, size_max);
     }
-    *ret_size = size;
+    *ret_size = (size_t)size;
     return EXIT_DONE;
 }
 
 static int file_open(const char *path)
 {
-    return strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    return strcmp(path, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                  : open(path, O_RDONLY | O_CLOEXEC);
 }
 
 enum exit_code file_load(const struct cli *cli, const char *path, size_t size_max,
                          struct bytes *ret_content)
 {
-    OWN(descriptor) struct descriptor file = {file_open(path)};
+    OWN(fd) int file = file_open(path);
     OWN(bytes) struct bytes content = {0};
 
-    if (file.fd < 0) {
+    if (file < 0) {
         return report_errno(cli, "open", path);
     }
     content.data = malloc(size_max + 1);
     if (!content.data) {
         return report_status(cli, "read a file", STATUS_NO_MEMORY);
     }
-    CLI_TRY(read_all(cli, path, file.fd, content.data, size_max, &content.size));
+    CLI_TRY(read_all(cli, path, file, content.data, size_max, &content.size));
     *ret_content = TAKE(content);
     return EXIT_DONE;
 }
@@ -84,17 +65,17 @@ enum exit_code file_load_text(const struct cli *cli, const char *path, size_t si
 
 enum exit_code file_load_secret(const struct cli *cli, const char *path, struct secret *ret_content)
 {
-    OWN(descriptor) struct descriptor file = {file_open(path)};
+    OWN(fd) int file = file_open(path);
     OWN(secret) struct secret content = {0}, exact = {0};
     size_t size;
 
-    if (file.fd < 0) {
+    if (file < 0) {
         return report_errno(cli, "open", path);
     }
     if (secret_new(SECRET_SIZE_MAX, &content) != STATUS_OK) {
         return report_status(cli, "read a file", STATUS_NO_MEMORY);
     }
-    CLI_TRY(read_all(cli, path, file.fd, content.data, SECRET_SIZE_MAX - 1, &size));
+    CLI_TRY(read_all(cli, path, file, content.data, SECRET_SIZE_MAX - 1, &size));
     if (size == 0) {
         return report(cli, EXIT_FAILED, "", "%s is empty", path);
     }
@@ -110,21 +91,6 @@ bool file_exists(const char *path)
     return access(path, F_OK) == 0;
 }
 
-static bool write_all(int fd, struct view content)
-{
-    while (content.size) {
-        ssize_t count = write(fd, content.data, content.size);
-
-        if (count < 0 && errno != EINTR) {
-            return false;
-        }
-        if (count > 0) {
-            content = (struct view){content.data + count, content.size - (size_t)count};
-        }
-    }
-    return fsync(fd) == 0;
-}
-
 void path_beside(const char *path, const char *name, size_t size, char *ret_path)
 {
     const char *slash = strrchr(path, '/');
@@ -137,8 +103,8 @@ void path_beside(const char *path, const char *name, size_t size, char *ret_path
 static bool write_atomically(const char *path, mode_t mode, struct view content, bool may_exist)
 {
     char temporary[PATH_MAX], folder[PATH_MAX];
-    OWN(descriptor) struct descriptor file = {-1};
-    OWN(descriptor) struct descriptor parent = {-1};
+    OWN(fd) int file = -1;
+    OWN(fd) int parent = -1;
     bool done;
 
     if (snprintf(temporary, sizeof temporary, "%s.%ld.new", path, (long)getpid()) >=
@@ -147,11 +113,11 @@ static bool write_atomically(const char *path, mode_t mode, struct view content,
         return false;
     }
     path_beside(path, ".", sizeof folder, folder);
-    file.fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode);
-    if (file.fd < 0) {
+    file = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode);
+    if (file < 0) {
         return false;
     }
-    done = write_all(file.fd, content);
+    done = fd_write_all(file, content) && fsync(file) == 0;
     /* link() fails where the name exists already: no check that could be outrun. */
     done = done && (may_exist ? rename(temporary, path) == 0 : link(temporary, path) == 0);
     if (!done || !may_exist) {
@@ -163,8 +129,8 @@ static bool write_atomically(const char *path, mode_t mode, struct view content,
     if (!done) {
         return false;
     }
-    parent.fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return parent.fd >= 0 && fsync(parent.fd) == 0;
+    parent = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return parent >= 0 && fsync(parent) == 0;
 }
 
 static enum exit_code write_file(const struct cli *cli, const char *path, mode_t mode,
@@ -250,13 +216,5 @@ void folders_make(const char *path)
 
 int file_open_regular(const char *path)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    struct stat info;
-
-    if (fd >= 0 && (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode))) {
-        (void)close(fd);
-        errno = EINVAL;
-        return -1;
-    }
-    return fd;
+    return fd_open_regular(AT_FDCWD, path, O_RDONLY);
 }

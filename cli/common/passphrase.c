@@ -3,6 +3,7 @@
 #include "cli/common/files.h"
 #include "cli/common/settings.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/pem.h"
 #include "lib/base/text.h"
 
@@ -45,38 +46,28 @@ static enum exit_code ask(const struct cli *cli, const char *prompt, struct secr
 {
     struct termios usual, silent;
     OWN(secret) struct secret line = {0};
-    int terminal = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+    OWN(fd) int terminal = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
     size_t size = 0;
 
     if (terminal < 0 || tcgetattr(terminal, &usual) != 0) {
-        if (terminal >= 0) {
-            (void)close(terminal);
-        }
         return report(cli, EXIT_USAGE, "give --passphrase-file",
                       "a passphrase is needed, and there "
                       "is no terminal to ask for it");
     }
     if (secret_new(PASSPHRASE_SIZE_MAX + 1, &line) != STATUS_OK) {
-        (void)close(terminal);
         return report_status(cli, "store a passphrase", STATUS_NO_MEMORY);
     }
     silent = usual;
     silent.c_lflag &= ~(tcflag_t)ECHO;
     (void)tcsetattr(terminal, TCSAFLUSH, &silent);
     (void)dprintf(terminal, "%s", prompt);
-    while (size < line.size) {
-        ssize_t count = read(terminal, line.data + size, 1);
-
-        if (count < 0 && errno == EINTR) {
-            continue;
-        }
-        if (count <= 0 || line.data[size++] == '\n') {
+    while (size < line.size && fd_read_all(terminal, line.data + size, 1) == 1) {
+        if (line.data[size++] == '\n') {
             break;
         }
     }
     (void)tcsetattr(terminal, TCSAFLUSH, &usual);
     (void)dprintf(terminal, "\n");
-    (void)close(terminal);
     return first_line(cli, &line, ret_passphrase);
 }
 
@@ -119,21 +110,17 @@ static enum exit_code command_read(const struct cli *cli, const char *command,
     OWN(secret) struct secret content = {0};
     /* NOLINTNEXTLINE(cert-env33-c): it is the user's own command line. */
     FILE *output = popen(command, "re");
-    size_t size = 0;
-    ssize_t count = 1;
+    ssize_t size = 0;
 
     if (!output) {
         return report_errno(cli, "run", "the passphrase-command");
     }
     /* Not through stdio, whose buffer nobody would wipe. */
     if (secret_new(SECRET_SIZE_MAX, &content) == STATUS_OK) {
-        while (size < content.size && (count > 0 || (count < 0 && errno == EINTR))) {
-            count = read(fileno(output), content.data + size, content.size - size);
-            size += count > 0 ? (size_t)count : 0;
-        }
+        size = fd_read_all(fileno(output), content.data, content.size);
     }
-    if (pclose(output) != 0 || size == 0 ||
-        secret_copy((struct view){content.data, size}, ret_content) != STATUS_OK) {
+    if (pclose(output) != 0 || size <= 0 ||
+        secret_copy((struct view){content.data, (size_t)size}, ret_content) != STATUS_OK) {
         return report(cli, EXIT_DENIED,
                       "run it by hand: the first line of its output must be the passphrase",
                       "the passphrase-command failed or printed nothing");

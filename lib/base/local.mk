@@ -4,6 +4,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/bytes.c %D%/bytes.h \
 	%D%/canonical.c %D%/canonical.h \
 	%D%/character.c %D%/character.h \
+	%D%/descriptor.h \
 	%D%/envelope.c %D%/envelope.h \
 	%D%/firewall.c %D%/firewall.h \
 	%D%/ip.c %D%/ip.h \

@@ -1,6 +1,7 @@
 #include "lib/daemon/config_file.h"
 
 #include "lib/base/character.h"
+#include "lib/base/descriptor.h"
 #include "lib/base/plain_text.h"
 
 #include <confuse.h>
@@ -116,12 +117,13 @@ static enum status error_of(enum status status, const char *path, unsigned line,
 
 /* --- reading --- */
 
-static enum status file_read(const char *path, char *buffer, size_t *ret_size, char *ret_error)
+static enum status file_read(const char *path, struct writer *text, char *ret_error)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    struct stat about;
-    ssize_t size;
+    OWN(fd) int fd = fd_open_regular(AT_FDCWD, path, O_RDONLY);
 
+    if (fd < 0 && errno == EINVAL) {
+        return error_of(STATUS_IO, path, 0, ret_error, "is not a file");
+    }
     if (fd < 0) {
         enum status status = errno == ENOENT   ? STATUS_NOT_FOUND
                              : errno == EACCES ? STATUS_DENIED
@@ -129,21 +131,15 @@ static enum status file_read(const char *path, char *buffer, size_t *ret_size, c
 
         return error_of(status, path, 0, ret_error, "cannot open: %s", strerror(errno));
     }
-    if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
-        (void)close(fd);
-        return error_of(STATUS_IO, path, 0, ret_error, "is not a file");
-    }
-    size = read(fd, buffer, CONFIG_FILE_SIZE_MAX + 1);
-    (void)close(fd);
-    if (size < 0) {
+    if (fd_read_rest(fd, text) != STATUS_OK) {
         return error_of(STATUS_IO, path, 0, ret_error, "cannot read: %s", strerror(errno));
     }
-    if (size > CONFIG_FILE_SIZE_MAX) {
+    if (text->status == STATUS_TOO_LARGE) {
         return error_of(STATUS_MALFORMED, path, 0, ret_error, "is larger than %d bytes",
                         CONFIG_FILE_SIZE_MAX);
     }
-    *ret_size = (size_t)size;
-    return STATUS_OK;
+    return text->status == STATUS_OK ? STATUS_OK
+                                     : error_of(text->status, path, 0, ret_error, "out of memory");
 }
 
 /* The character after a quoted string; NULL where it has no end. */
@@ -346,20 +342,12 @@ enum status config_file_parse(const char *name, struct view text, const struct c
 enum status config_file_read(const char *path, const struct config_key *keys, size_t key_count,
                              struct config_file **ret_config, char *ret_error)
 {
-    char *text = malloc(CONFIG_FILE_SIZE_MAX + 1);
-    size_t size = 0;
-    enum status status;
+    OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
 
-    if (!text) {
-        return error_of(STATUS_NO_MEMORY, path, 0, ret_error, "out of memory");
-    }
-    status = file_read(path, text, &size, ret_error);
-    if (status == STATUS_OK) {
-        status = config_file_parse(path, (struct view){(const uint8_t *)text, size}, keys,
-                                   key_count, ret_config, ret_error);
-    }
-    free(text);
-    return status;
+    TRY(file_read(path, &text, ret_error));
+    return config_file_parse(path,
+                             text.size ? (struct view){text.data, text.size} : view_string(""),
+                             keys, key_count, ret_config, ret_error);
 }
 
 void config_file_free(struct config_file *config)

@@ -1,5 +1,6 @@
 #include "lib/image/image_copy.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/image/qemu_img.h"
 
@@ -14,77 +15,35 @@
 
 enum { CHUNK_SIZE = 1024 * 1024 };
 
-/* Reads until the chunk is full or the file is at its end. */
-static enum status read_chunk(int fd, uint64_t offset, uint8_t *chunk, size_t *ret_size)
-{
-    size_t used = 0;
-
-    while (used < CHUNK_SIZE) {
-        ssize_t size = pread(fd, chunk + used, CHUNK_SIZE - used, (off_t)(offset + used));
-
-        if (size < 0 && errno == EINTR) {
-            continue;
-        }
-        if (size < 0) {
-            return STATUS_IO;
-        }
-        if (size == 0) {
-            break;
-        }
-        used += (size_t)size;
-    }
-    *ret_size = used;
-    return STATUS_OK;
-}
-
-static enum status write_chunk(int fd, const uint8_t *chunk, size_t size)
-{
-    while (size) {
-        ssize_t written = write(fd, chunk, size);
-
-        if (written < 0 && errno == EINTR) {
-            continue;
-        }
-        if (written <= 0) {
-            return STATUS_IO;
-        }
-        chunk += written;
-        size -= (size_t)written;
-    }
-    return STATUS_OK;
-}
-
 /* One pass: what goes to target_fd (-1: nowhere) is what is hashed. Stops beyond size_max. */
 static enum status pass(int source_fd, int target_fd, uint64_t size_max, bool heeds_signals,
                         const struct image_progress *progress, struct digest *ret_digest,
                         uint64_t *ret_size)
 {
-    uint8_t *chunk = malloc(CHUNK_SIZE);
-    enum status status = chunk ? STATUS_OK : STATUS_NO_MEMORY;
+    OWN(bytes) struct bytes chunk = {0};
     struct sha256 hash;
     uint64_t total = 0;
-    size_t size = 0;
+    ssize_t size;
 
+    TRY(bytes_new(CHUNK_SIZE, &chunk));
     sha256_init(&hash);
-    while (status == STATUS_OK) {
-        status = heeds_signals && interruption_waits() ? STATUS_CLOSED
-                                                       : read_chunk(source_fd, total, chunk, &size);
-        if (status != STATUS_OK || size == 0) {
-            break;
+    while ((size = TEMP_FAILURE_RETRY(pread(source_fd, chunk.data, chunk.size, (off_t)total))) !=
+           0) {
+        const struct view piece = {chunk.data, (size_t)size};
+
+        if (heeds_signals && interruption_waits()) {
+            return STATUS_CLOSED;
         }
-        total += size;
-        if (total > size_max) {
-            status = STATUS_TOO_LARGE;
-            break;
+        if (size < 0 || piece.size > size_max - total) {
+            return size < 0 ? STATUS_IO : STATUS_TOO_LARGE;
         }
-        sha256_update(&hash, (struct view){chunk, size});
+        total += piece.size;
+        sha256_update(&hash, piece);
         image_progress_tell(progress, total, size_max);
-        if (target_fd >= 0) {
-            status = write_chunk(target_fd, chunk, size);
+        if (target_fd >= 0 && !fd_write_all(target_fd, piece)) {
+            return STATUS_IO;
         }
     }
-    free(chunk);
-    TRY(status);
     *ret_digest = sha256_final(&hash);
     *ret_size = total;
     return STATUS_OK;
@@ -107,13 +66,10 @@ enum status image_digest_showing(int fd, const struct image_progress *progress,
 /* No write comes after this: the copy's only descriptor left can only read. */
 static enum status memory_seal(int fd, int *ret_fd)
 {
-    char path[64];
-
     if (fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
         return STATUS_IO;
     }
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    *ret_fd = open(path, O_RDONLY | O_CLOEXEC);
+    *ret_fd = fd_reopen(fd, O_RDONLY);
     return *ret_fd >= 0 ? STATUS_OK : STATUS_IO;
 }
 
@@ -146,19 +102,14 @@ static enum status fill(int source_fd, uint64_t size, const struct digest *diges
 enum status image_copy(int source_fd, uint64_t size, const struct digest *digest, int *ret_fd,
                        struct refusal *ret_refusal)
 {
-    int fd = memfd_create("tccp-image", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    enum status status;
+    OWN(fd) int fd = memfd_create("tccp-image", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 
     if (fd < 0) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no memory for the image: %s",
                       strerror(errno));
     }
-    status = fill(source_fd, size, digest, fd, false, NULL, ret_refusal);
-    if (status == STATUS_OK) {
-        status = memory_seal(fd, ret_fd);
-    }
-    (void)close(fd);
-    return status;
+    TRY(fill(source_fd, size, digest, fd, false, NULL, ret_refusal));
+    return memory_seal(fd, ret_fd);
 }
 
 enum status image_copy_to(int source_fd, uint64_t size, const struct digest *digest, int target_fd,

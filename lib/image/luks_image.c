@@ -1,5 +1,6 @@
 #include "lib/image/luks_image.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/secret.h"
 #include "lib/crypto/entropy.h"
 #include "lib/image/qcow2_reader.h"
@@ -9,6 +10,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -57,23 +59,6 @@ static enum status refuse_write(const char *target, int error, struct refusal *r
     return STATUS_IO;
 }
 
-static bool write_all(int fd, struct view bytes)
-{
-    while (bytes.size) {
-        ssize_t written = write(fd, bytes.data, bytes.size);
-
-        if (written < 0 && errno == EINTR) {
-            continue;
-        }
-        if (written < 0) {
-            return false;
-        }
-        bytes.data += written;
-        bytes.size -= (size_t)written;
-    }
-    return true;
-}
-
 /* An empty image, into the empty file at fd. */
 static enum status fill(int fd, const char *target, uint64_t size, struct view passphrase,
                         struct refusal *ret_refusal)
@@ -86,7 +71,7 @@ static enum status fill(int fd, const char *target, uint64_t size, struct view p
     entropy_fill(entropy.data, entropy.size);
     TRY(qcow2_format(size, passphrase, (const struct luks1_entropy *)entropy.data, &head,
                      &file_size));
-    if (!write_all(fd, bytes_view(&head)) || ftruncate(fd, (off_t)file_size) != 0) {
+    if (!fd_write_all(fd, bytes_view(&head)) || ftruncate(fd, (off_t)file_size) != 0) {
         return refuse_write(target, errno, ret_refusal);
     }
     return STATUS_OK;
@@ -124,10 +109,9 @@ static enum status make(const char *target, uint64_t size, int source_fd, struct
 enum status luks_image_seal(const char *source, const char *target, struct view passphrase,
                             const struct image_progress *progress, struct refusal *ret_refusal)
 {
-    enum status status;
+    OWN(fd) int fd = -1;
     struct stat info;
     off_t size = -1;
-    int fd;
 
     TRY(path_check(source, ret_refusal));
     /* A pipe with that name would hold us up. */
@@ -139,16 +123,12 @@ enum status luks_image_seal(const char *source, const char *target, struct view 
         size = lseek(fd, 0, SEEK_END);
     }
     if (size < 0) {
-        status =
-            refuse(ret_refusal, REFUSAL_MALFORMED, "%.150s is neither a file nor a disk", source);
-    } else {
-        /* As QEMU sees it, in whole sectors. */
-        const uint64_t sectors = ((uint64_t)size + QCOW2_SECTOR_SIZE - 1) / QCOW2_SECTOR_SIZE;
-
-        status = make(target, sectors * QCOW2_SECTOR_SIZE, fd, passphrase, progress, ret_refusal);
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%.150s is neither a file nor a disk",
+                      source);
     }
-    (void)close(fd);
-    return status;
+    /* As QEMU sees it, in whole sectors. */
+    return make(target, roundup((uint64_t)size, QCOW2_SECTOR_SIZE), fd, passphrase, progress,
+                ret_refusal);
 }
 
 enum status luks_image_create(const char *target, uint64_t size, struct view passphrase,

@@ -1,5 +1,7 @@
 #include "lib/image/qemu_img.h"
 
+#include "lib/base/descriptor.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,21 +13,6 @@
     "driver=qcow2,encrypt.format=luks,encrypt.key-secret=key,file.driver=file,"                    \
     "file.filename=" TOOL_TARGET_PATH
 #define QEMU_IMG "qemu-img"
-
-static enum status secret_memfd(struct view secret, int *ret_fd)
-{
-    int fd = memfd_create("key", MFD_CLOEXEC);
-
-    if (fd < 0) {
-        return STATUS_IO;
-    }
-    if (write(fd, secret.data, secret.size) != (ssize_t)secret.size) {
-        (void)close(fd);
-        return STATUS_IO;
-    }
-    *ret_fd = fd;
-    return STATUS_OK;
-}
 
 static const char *last_line(char *output)
 {
@@ -77,15 +64,14 @@ enum status qemu_img_convert(int source_fd, int target_fd, struct view passphras
         (char[]){TARGET_OPTIONS},
         NULL,
     };
-    enum status status;
-    int secret_fd;
+    OWN(fd) int secret_fd = fd_of_view("key", passphrase);
 
-    TRY(secret_memfd(passphrase, &secret_fd));
-    status =
-        run(&(struct tool_call){arguments, secret_fd, source_fd, target_fd, .progress = progress},
-            ret_refusal);
-    (void)close(secret_fd);
-    return status;
+    if (secret_fd < 0) {
+        return STATUS_IO;
+    }
+    return run(
+        &(struct tool_call){arguments, secret_fd, source_fd, target_fd, .progress = progress},
+        ret_refusal);
 }
 
 enum status qemu_img_to_raw(int source_fd, const char *driver, const char *options, int target_fd,

@@ -2,6 +2,7 @@
 
 #include "lib/attest/event_log.h"
 #include "lib/attest/ima.h"
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 
 #include <errno.h>
@@ -35,13 +36,10 @@ struct evidence_view host_evidence_view(const struct host_evidence *evidence)
 static enum status read_event_log(const char *path, struct bytes *ret_log)
 {
     OWN(writer) struct writer writer = writer_new(EVENT_LOG_SIZE_MAX);
-    enum status status;
-    int fd;
+    OWN(fd) int fd = -1;
 
     TRY(log_open(path, &fd));
-    status = log_read(fd, &writer);
-    (void)close(fd);
-    TRY(status);
+    TRY(fd_read_rest(fd, &writer));
     return writer_take(&writer, ret_log);
 }
 

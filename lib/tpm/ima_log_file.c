@@ -1,41 +1,18 @@
 #include "lib/tpm/ima_log_file.h"
 
 #include "lib/attest/ima.h"
+#include "lib/base/descriptor.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { READ_SIZE = 64 * 1024 };
-
 enum status log_open(const char *path, int *ret_fd)
 {
     /* A pipe in its place would keep the TPM's thread for ever. */
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    struct stat about;
-
-    if (fd >= 0 && (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode))) {
-        (void)close(fd);
-        fd = -1;
-        errno = EINVAL;
-    }
-    if (fd < 0) {
-        return STATUS_NOT_FOUND;
-    }
-    *ret_fd = fd;
-    return STATUS_OK;
-}
-
-enum status log_read(int fd, struct writer *writer)
-{
-    uint8_t buffer[READ_SIZE];
-    ssize_t count;
-
-    while ((count = read(fd, buffer, sizeof buffer)) > 0 && writer->status == STATUS_OK) {
-        writer_view(writer, (struct view){buffer, (size_t)count});
-    }
-    return count < 0 ? STATUS_IO : STATUS_OK;
+    *ret_fd = fd_open_regular(AT_FDCWD, path, O_RDONLY);
+    return *ret_fd >= 0 ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
 void ima_log_file_init(struct ima_log_file *file)
@@ -45,9 +22,7 @@ void ima_log_file_init(struct ima_log_file *file)
 
 void ima_log_file_free(struct ima_log_file *file)
 {
-    if (file->fd >= 0) {
-        (void)close(file->fd);
-    }
+    fd_close(&file->fd);
     bytes_free(&file->tail);
     ima_log_file_init(file);
 }
@@ -91,7 +66,7 @@ static enum status file_read(struct ima_log_file *file, uint64_t known, struct b
     struct reader reader, rest;
 
     writer_view(&writer, bytes_view(&file->tail));
-    TRY(log_read(file->fd, &writer));
+    TRY(fd_read_rest(file->fd, &writer));
     TRY(writer_take(&writer, &log));
     reader = reader_of(bytes_view(&log));
     TRY(entries_skip(&reader, known - file->count, &pcr10));

@@ -35,7 +35,5 @@ WARN_UNUSED enum status ima_log_file_read(struct ima_log_file *file, const char 
 /* Opens a log of the kernel's for reading: a regular file, whatever a configuration says.
  * STATUS_NOT_FOUND, and errno says why. */
 WARN_UNUSED enum status log_open(const char *path, int *ret_fd);
-/* Appends what is left of it. STATUS_IO, and errno says why. */
-WARN_UNUSED enum status log_read(int fd, struct writer *writer);
 
 #endif

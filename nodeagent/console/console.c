@@ -3,6 +3,7 @@
 #include "nodeagent/console/console_handover.h"
 #include "nodeagent/console/console_internal.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/protocol/console/console_session.h"
 
 #include <errno.h>
@@ -282,9 +283,7 @@ static void console_release(struct console *console)
     if (console->patience) {
         timer_free(console->patience);
     }
-    if (console->fd >= 0) {
-        (void)close(console->fd);
-    }
+    fd_close(&console->fd);
     secret_free(&console->key);
 }
 

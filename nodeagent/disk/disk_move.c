@@ -1,5 +1,6 @@
 #include "nodeagent/disk/disk_move.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/disk/disk_internal.h"
 
@@ -141,8 +142,7 @@ static void store_begin_copy(struct part *part, const struct opening *opening)
     } else {
         disk_client_receive(store, fd, secret_view(&part->key), on_looked, part);
     }
-    (void)close(fd);
-    part->channel_fd = -1;
+    fd_close(&part->channel_fd);
     secret_free(&part->key);
 }
 
@@ -191,9 +191,7 @@ static void done_open(void *argument)
         opened(opening->part, opening);
     }
     for (unsigned i = 0; i < opening->count; i++) {
-        for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
-            (void)close(opening->files[i][file]);
-        }
+        fd_close_all(opening->files[i], STORE_FILE_COUNT);
     }
     free(opening);
     if (!is_closing) {

@@ -1,5 +1,6 @@
 #include "nodeagent/disk/disk_tasks.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/table.h"
@@ -67,13 +68,6 @@ void disk_task_report_no_snapshot(const struct uplink *uplink, const struct disk
 
 /* --- tasks --- */
 
-static void files_close(const int files[STORE_FILE_COUNT])
-{
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        (void)close(files[i]);
-    }
-}
-
 /* A disk that no store has taken yet may have no files, and is what empty ones hold. */
 static enum status snapshot_do(struct disk_job *job)
 {
@@ -81,7 +75,7 @@ static enum status snapshot_do(struct disk_job *job)
 
     if (task->order.state.writer == 0) {
         TRY(disk_folder_open(&task->place, 0, DISK_FILES_ANY, job->files, &job->refusal));
-        files_close(job->files);
+        fd_close_all(job->files, STORE_FILE_COUNT);
     }
     return disk_folder_snapshot(&task->place, task->number, &job->copying, &job->refusal);
 }
@@ -148,7 +142,7 @@ static void done_job(void *argument)
         job_report(job);
     }
     if (job->kind == DISK_TASK_MAKE_FILES && job->status == STATUS_OK) {
-        files_close(job->files);
+        fd_close_all(job->files, STORE_FILE_COUNT);
     }
     free(job);
 }

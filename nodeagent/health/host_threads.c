@@ -1,5 +1,6 @@
 #include "nodeagent/health/host_threads.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/daemon/file.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/host/host_memory.h"
@@ -72,20 +73,14 @@ static enum status text_read(int folder_fd, const char *thread, const char *name
                              size_t room_size, struct view *ret_text)
 {
     char path[64];
-    ssize_t size = -1;
-    int fd, error;
+    OWN(fd) int fd = -1;
+    ssize_t size;
 
     (void)snprintf(path, sizeof path, "%.20s/%s", thread, name);
     fd = openat(folder_fd, path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        size = read(fd, room, room_size);
-    }
-    error = errno;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    size = fd >= 0 ? read(fd, room, room_size) : -1;
     if (size < 0) {
-        return error == ENOENT || error == ESRCH ? STATUS_NOT_FOUND : STATUS_IO;
+        return errno == ENOENT || errno == ESRCH ? STATUS_NOT_FOUND : STATUS_IO;
     }
     *ret_text = (struct view){room, (size_t)size};
     return STATUS_OK;
@@ -132,13 +127,11 @@ static enum status threads_read(DIR *folder, const uint64_t *cpu_ids, struct hos
 enum status host_threads_read(int folder_fd, const uint64_t *cpu_ids, unsigned cpu_count,
                               struct host_threads *ret_threads)
 {
-    const int fd = openat(folder_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *folder = fd_open_listing(folder_fd);
     enum status status;
 
     ASSERT(cpu_count <= GUEST_VCPUS_MAX);
     if (!folder) {
-        (void)close(fd);
         return STATUS_IO;
     }
     *ret_threads = (struct host_threads){.at_ms = time_boot_ms(), .cpu_count = cpu_count};

@@ -1,5 +1,6 @@
 #include "nodeagent/health/profile_copy.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/secret.h"
 #include "lib/base/text.h"
@@ -81,9 +82,7 @@ void profile_copy_free(struct profile_copy *copy)
         image_job_cancel(copy->job);
         return;
     }
-    if (copy->fd >= 0) {
-        (void)close(copy->fd);
-    }
+    fd_close(&copy->fd);
     /* A location may hold a password. */
     secret_wipe(copy, sizeof *copy);
     free(copy);

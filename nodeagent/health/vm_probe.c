@@ -1,5 +1,6 @@
 #include "nodeagent/health/vm_probe.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/health/host_threads.h"
 
@@ -56,14 +57,6 @@ static void wait_for(struct vm_probe *probe, uint64_t delay_ms, void (*next)(str
     timer_start(probe->timer, delay_ms);
 }
 
-static void threads_close(struct vm_probe *probe)
-{
-    if (probe->threads_fd >= 0) {
-        (void)close(probe->threads_fd);
-    }
-    probe->threads_fd = -1;
-}
-
 static bool threads_read(const struct vm_probe *probe, struct host_threads *ret_threads)
 {
     return host_threads_read(probe->threads_fd, probe->cpu_ids, probe->cpu_id_count, ret_threads) ==
@@ -72,7 +65,7 @@ static bool threads_read(const struct vm_probe *probe, struct host_threads *ret_
 
 static void look_finish(struct vm_probe *probe)
 {
-    threads_close(probe);
+    fd_close(&probe->threads_fd);
     probe->on_done(probe->vm.argument, probe->readings);
 }
 
@@ -321,6 +314,6 @@ void vm_probe_free(struct vm_probe *probe)
     if (probe->timer) {
         timer_free(probe->timer);
     }
-    threads_close(probe);
+    fd_close(&probe->threads_fd);
     free(probe);
 }

@@ -1,5 +1,6 @@
 #include "nodeagent/host/disk_folder.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_export.h"
 #include "nodeagent/host/storage_mark.h"
@@ -31,12 +32,8 @@ struct disk_folders {
 
 static void disk_folders_close(struct disk_folders *folders)
 {
-    if (folders->all >= 0) {
-        (void)close(folders->all);
-    }
-    if (folders->own >= 0) {
-        (void)close(folders->own);
-    }
+    fd_close(&folders->all);
+    fd_close(&folders->own);
 }
 DEFINE_OWN_VALUE(disk_folders, disk_folders_close)
 
@@ -92,20 +89,12 @@ static enum status file_open(int folder, struct file_name name, enum disk_openin
                                 [DISK_FILES_ANY] = O_CREAT,
                                 [DISK_FILES_EMPTY] = O_CREAT | O_TRUNC,
                                 [DISK_FILES_NEW] = O_CREAT | O_EXCL};
-    const int fd =
-        openat(folder, name.text,
-               O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | flags[opening], 0600);
-    struct stat info;
 
-    if (fd < 0) {
-        return missing(name.text, ret_refusal);
-    }
-    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || fcntl(fd, F_SETFL, 0) != 0) {
-        (void)close(fd);
+    *ret_fd = fd_open_regular(folder, name.text, O_RDWR | O_NOFOLLOW | flags[opening]);
+    if (*ret_fd < 0 && errno == EINVAL) {
         return refuse(ret_refusal, REFUSAL_DISK_MISSING, "%s is no regular file", name.text);
     }
-    *ret_fd = fd;
-    return STATUS_OK;
+    return *ret_fd >= 0 ? STATUS_OK : missing(name.text, ret_refusal);
 }
 
 struct file_set {
@@ -115,9 +104,7 @@ struct file_set {
 
 static void file_set_close(struct file_set *set)
 {
-    while (set->count > 0) {
-        (void)close(set->fds[--set->count]);
-    }
+    fd_close_all(set->fds, TAKE(set->count));
 }
 DEFINE_OWN_VALUE(file_set, file_set_close)
 
@@ -189,18 +176,13 @@ static bool number_of_name(const char *name, uint64_t *ret_number)
 static enum status files_remove(const struct disk_folders *folders, uint64_t first, uint64_t last,
                                 const struct disk_order *kept, struct refusal *ret_refusal)
 {
-    const int fd = openat(folders->own, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *files = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *files = fd_open_listing(folders->own);
     enum status status = STATUS_OK;
     const struct dirent *file;
     uint64_t number;
 
     if (!files) {
-        status = missing(own_words(folders), ret_refusal);
-        if (fd >= 0) {
-            (void)close(fd);
-        }
-        return status;
+        return missing(own_words(folders), ret_refusal);
     }
     while (status == STATUS_OK && (file = readdir(files))) {
         if (number_of_name(file->d_name, &number) && number >= first && number <= last &&

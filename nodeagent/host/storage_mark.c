@@ -1,5 +1,6 @@
 #include "nodeagent/host/storage_mark.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
@@ -40,12 +41,7 @@ struct place {
 
 static void place_close(struct place *place)
 {
-    const int error = errno;
-
-    if (place->fd >= 0) {
-        (void)close(place->fd);
-    }
-    errno = error;
+    fd_close(&place->fd);
 }
 DEFINE_OWN_VALUE(place, place_close)
 

@@ -1,5 +1,6 @@
 #include "nodeagent/host/storage_watch.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
 #include "lib/daemon/worker.h"
@@ -80,16 +81,13 @@ static void check_work(void *argument)
 {
     struct watched *watched = argument;
     const char *path = watched->watch->config.directories[watched->role].marked_path;
-    int fd;
+    OWN(fd) int fd = -1;
 
     watched->status = storage_open(path, "it", NULL, &fd, &watched->refusal);
     for (size_t i = 0;
          watched->status != STATUS_OK && i < watched->known.count && i < KNOWN_COUNT_MAX; i++) {
         watched->status =
             storage_open(path, "it", &watched->known.files[i], &fd, &watched->refusal);
-    }
-    if (watched->status == STATUS_OK) {
-        (void)close(fd);
     }
 }
 

@@ -1,5 +1,6 @@
 #include "nodeagent/image/export_upload.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/image/fetch_call.h"
 
 #include <fcntl.h>
@@ -17,13 +18,8 @@ _Static_assert(FETCH_INPUT_COUNT == 1 + STORE_FILE_COUNT, "the store, and a snap
 
 static void upload_files_free(struct upload_files *files)
 {
-    for (unsigned i = 0; i <= FETCH_INPUT_COUNT; i++) {
-        const int fd = i < FETCH_INPUT_COUNT ? files->inputs[i] : files->progress;
-
-        if (fd >= 0) {
-            (void)close(fd);
-        }
-    }
+    fd_close(&files->progress);
+    fd_close_all(files->inputs, FETCH_INPUT_COUNT);
 }
 DEFINE_OWN_VALUE(upload_files, upload_files_free)
 
@@ -48,10 +44,7 @@ static enum status snapshot_open(const struct export_target *target, struct uplo
     TRY(disk_folder_open(&target->place, target->number, DISK_FILES_EXISTING, writable,
                          ret_refusal));
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        char path[32];
-
-        (void)snprintf(path, sizeof path, "/proc/self/fd/%d", writable[i]);
-        files->inputs[1 + i] = open(path, O_RDONLY | O_CLOEXEC);
+        files->inputs[1 + i] = fd_reopen(writable[i], O_RDONLY);
         status = files->inputs[1 + i] < 0 ? STATUS_IO : status;
         (void)close(writable[i]);
     }

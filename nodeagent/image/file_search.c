@@ -1,5 +1,6 @@
 #include "nodeagent/image/file_search.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/protobuf.h"
 #include "lib/daemon/worker.h"
 
@@ -26,13 +27,10 @@ struct file_search {
 static void work_search(void *argument)
 {
     struct file_search *search = argument;
-    const int fd = open(search->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    OWN(fd) int fd = open(search->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 
     search->has_run = true;
     search->is_there = fd >= 0;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
 }
 
 static void done_search(void *argument)

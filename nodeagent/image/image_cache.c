@@ -2,6 +2,7 @@
 
 #include "nodeagent/image/image_shelf.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/crypto/kdf.h"
 
@@ -68,22 +69,19 @@ static bool download_is_needed(void *argument)
 static enum status file_hash(const struct errand *errand, int fd, struct refusal *ret_refusal)
 {
     const struct image_blob *blob = errand->request->blob;
-    uint8_t *chunk = malloc(HASH_STEP_SIZE);
+    OWN(bytes) struct bytes chunk = {0};
     struct sha256 hash;
     struct digest seen;
     uint64_t total = 0;
     ssize_t size;
 
-    if (!chunk) {
-        return STATUS_NO_MEMORY;
-    }
+    TRY(bytes_new(HASH_STEP_SIZE, &chunk));
     sha256_init(&hash);
-    while ((size = pread(fd, chunk, HASH_STEP_SIZE, (off_t)total)) > 0 &&
+    while ((size = pread(fd, chunk.data, chunk.size, (off_t)total)) > 0 &&
            !errand_is_cancelled(errand)) {
-        sha256_update(&hash, (struct view){chunk, (size_t)size});
+        sha256_update(&hash, (struct view){chunk.data, (size_t)size});
         total += (uint64_t)size;
     }
-    free(chunk);
     if (size != 0) {
         return size > 0 ? STATUS_CLOSED : STATUS_IO;
     }
@@ -105,34 +103,25 @@ static int file_open(const struct errand *errand, const struct shelf_file *file,
 static enum status part_extend(struct errand *errand, int flags, struct refusal *ret_refusal)
 {
     const struct image_interest interest = {download_is_needed, errand};
-    const int fd = file_open(errand, errand->part, O_WRONLY | O_CREAT | flags);
-    enum status status;
+    OWN(fd) int fd = file_open(errand, errand->part, O_WRONLY | O_CREAT | flags);
 
     if (fd < 0) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no storage for the image: %s",
                       strerror(errno));
     }
-    status = image_source_read(&errand->cache->download, errand->request->location,
-                               errand->request->blob, fd, &interest, ret_refusal);
-    (void)close(fd);
-    return status;
+    return image_source_read(&errand->cache->download, errand->request->location,
+                             errand->request->blob, fd, &interest, ret_refusal);
 }
 
 /* ret_hashed: the file as it was before its first byte was hashed. */
 static enum status part_complete(struct errand *errand, bool goes_on, struct stat *ret_hashed,
                                  struct refusal *ret_refusal)
 {
-    enum status status;
-    int fd;
+    OWN(fd) int fd = -1;
 
     TRY(part_extend(errand, goes_on ? 0 : O_TRUNC, ret_refusal));
     fd = file_open(errand, errand->part, O_RDONLY);
-    if (fd < 0) {
-        return STATUS_IO;
-    }
-    status = fstat(fd, ret_hashed) == 0 ? file_hash(errand, fd, ret_refusal) : STATUS_IO;
-    (void)close(fd);
-    return status;
+    return fd >= 0 && fstat(fd, ret_hashed) == 0 ? file_hash(errand, fd, ret_refusal) : STATUS_IO;
 }
 
 /* --- with the lock, which is given up for what takes long --- */
@@ -163,7 +152,7 @@ static enum status whole_open(struct errand *errand, int *ret_fd)
 {
     struct shelf_file *whole = errand->whole;
     const uint64_t size = errand->request->blob->size;
-    const int fd = file_open(errand, whole, O_RDONLY);
+    OWN(fd) int fd = file_open(errand, whole, O_RDONLY);
     enum status status = STATUS_OK;
     struct stat info;
 
@@ -181,11 +170,8 @@ static enum status whole_open(struct errand *errand, int *ret_fd)
     if (status == STATUS_OK) {
         /* The order of use, for the next agent. */
         whole->is_hashed = futimens(fd, NULL) == 0 && fstat(fd, &whole->hashed) == 0;
-        *ret_fd = fd;
+        *ret_fd = fd_take(&fd);
         return STATUS_OK;
-    }
-    if (fd >= 0) {
-        (void)close(fd);
     }
     if (status == STATUS_CLOSED || status == STATUS_NO_MEMORY) {
         return status;

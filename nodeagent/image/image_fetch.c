@@ -1,5 +1,6 @@
 #include "nodeagent/image/image_fetch.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 
@@ -9,23 +10,15 @@
 /* By how much a sealed disk's file can be larger than the disk, generously. */
 enum { TABLES_SHARE = 64, HEADERS_SIZE_MAX = 16 << 20 };
 
-static void close_fd(int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(*fd);
-    }
-    *fd = -1;
-}
-
 void image_set_close(struct image_set *set)
 {
-    close_fd(&set->kernel);
-    close_fd(&set->initrd);
-    close_fd(&set->disk);
-    close_fd(&set->overlay);
-    close_fd(&set->profile);
+    fd_close(&set->kernel);
+    fd_close(&set->initrd);
+    fd_close(&set->disk);
+    fd_close(&set->overlay);
+    fd_close(&set->profile);
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        close_fd(&set->store[i]);
+        fd_close(&set->store[i]);
     }
 }
 
@@ -47,13 +40,10 @@ static enum status blob_load(const struct image_order *order, const char *what,
                              const struct image_blob *blob, int *ret_fd,
                              struct refusal *ret_refusal)
 {
-    enum status status;
-    int fd = -1;
+    OWN(fd) int fd = -1;
 
     TRY(blob_get(order, what, blob, &fd, ret_refusal));
-    status = image_copy(fd, blob->size, &blob->digest, ret_fd, ret_refusal);
-    (void)close(fd);
-    return status;
+    return image_copy(fd, blob->size, &blob->digest, ret_fd, ret_refusal);
 }
 
 static enum status location_check(const struct image_order *order, struct refusal *ret_refusal)

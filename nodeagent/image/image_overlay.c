@@ -3,6 +3,7 @@
 #include "nodeagent/host/storage_mark.h"
 #include "nodeagent/qemu/vm.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/image/luks_image.h"
@@ -29,10 +30,8 @@ enum {
 static void name_print(const struct digest *vm, uint64_t start_generation, const char *suffix,
                        char ret_name[NAME_SIZE])
 {
-    char id[HEX_SIZE(SHA256_SIZE)];
-
-    hex_encode(digest_view(vm), id);
-    (void)snprintf(ret_name, NAME_SIZE, "%s.%" PRIu64 "%s", id, start_generation, suffix);
+    (void)snprintf(ret_name, NAME_SIZE, "%s.%" PRIu64 "%s", hex_digest(vm).text, start_generation,
+                   suffix);
 }
 
 static enum status path_print(const char *folder, const char *name, char ret_path[PATH_MAX],
@@ -45,29 +44,16 @@ static enum status path_print(const char *folder, const char *name, char ret_pat
 
 /* --- the shared folder --- */
 
-struct folder {
-    int fd;
-};
-
-static void folder_close(struct folder *folder)
-{
-    if (folder->fd >= 0) {
-        (void)close(folder->fd);
-    }
-    folder->fd = -1;
-}
-DEFINE_OWN_VALUE(folder, folder_close)
-
-static enum status folder_open(const struct overlay_order *order, struct folder *ret_folder,
+static enum status folder_open(const struct overlay_order *order, int *ret_folder,
                                struct refusal *ret_refusal)
 {
-    OWN(folder) struct folder folder = {-1};
+    OWN(fd) int folder = -1;
     struct stat info;
 
     TRY(storage_open(order->folder, "the node's shared directory",
-                     &(struct known_file){order->vm, order->start_generation}, &folder.fd,
+                     &(struct known_file){order->vm, order->start_generation}, &folder,
                      ret_refusal));
-    if (fstat(folder.fd, &info) != 0) {
+    if (fstat(folder, &info) != 0) {
         return STATUS_IO;
     }
     /* qemu-img goes by the name: nobody may put another file in its place. */
@@ -75,39 +61,24 @@ static enum status folder_open(const struct overlay_order *order, struct folder 
         return refuse(ret_refusal, REFUSAL_MALFORMED,
                       "anybody may rename files in this node's shared directory");
     }
-    *ret_folder = folder;
-    folder.fd = -1;
+    *ret_folder = fd_take(&folder);
     return STATUS_OK;
 }
 
 /* STATUS_NOT_FOUND where the name is free. A pipe of that name must not hold us up. */
-static enum status regular_open(const struct folder *folder, const char *name, int access_mode,
-                                int *ret_fd, struct refusal *ret_refusal)
+static enum status regular_open(int folder, const char *name, int access_mode, int *ret_fd,
+                                struct refusal *ret_refusal)
 {
-    int fd = openat(folder->fd, name, access_mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
-    struct stat info;
-
-    if (fd < 0 && errno == ENOENT) {
-        return STATUS_NOT_FOUND;
+    *ret_fd = fd_open_regular(folder, name, access_mode | O_NOFOLLOW);
+    if (*ret_fd >= 0 || errno == ENOENT) {
+        return *ret_fd >= 0 ? STATUS_OK : STATUS_NOT_FOUND;
     }
-    if (fd < 0 && errno != ELOOP && errno != EISDIR && errno != ENXIO) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s in the shared directory: %s", name,
-                      strerror(errno));
-    }
-    if (fd < 0 || fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
-        if (fd >= 0) {
-            (void)close(fd);
-        }
+    if (errno == EINVAL || errno == ELOOP || errno == EISDIR || errno == ENXIO) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
                       "%s in the shared directory is no regular file", name);
     }
-    /* QEMU, which gets the descriptor, is to wait for its disk. */
-    if (fcntl(fd, F_SETFL, 0) != 0) {
-        (void)close(fd);
-        return STATUS_IO;
-    }
-    *ret_fd = fd;
-    return STATUS_OK;
+    return refuse(ret_refusal, REFUSAL_MALFORMED, "%s in the shared directory: %s", name,
+                  strerror(errno));
 }
 
 /* The VM runs all the same, and most migrations are slower than a cache is late. */
@@ -122,26 +93,22 @@ static void cache_warn(const char *folder, int fd)
     }
 }
 
-static void regular_remove(const struct folder *folder, const char *name)
+static void regular_remove(int folder, const char *name)
 {
     struct stat info;
 
-    if (fstatat(folder->fd, name, &info, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(info.st_mode) &&
-        unlinkat(folder->fd, name, 0) != 0) {
+    if (fstatat(folder, name, &info, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(info.st_mode) &&
+        unlinkat(folder, name, 0) != 0) {
         log_event(LOG_WARNING, "overlay-left", "file=%s error=\"%s\"", name, strerror(errno));
     }
 }
 
 /* Free, or a file that a start which came to nothing left. */
-static enum status name_check(const struct folder *folder, const char *name,
-                              struct refusal *ret_refusal)
+static enum status name_check(int folder, const char *name, struct refusal *ret_refusal)
 {
-    int fd;
+    OWN(fd) int fd = -1;
     enum status status = regular_open(folder, name, O_RDONLY, &fd, ret_refusal);
 
-    if (status == STATUS_OK) {
-        (void)close(fd);
-    }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
@@ -169,17 +136,13 @@ static bool is_older(const struct overlay_order *order, const char *name)
     return false;
 }
 
-static void older_remove(const struct folder *folder, const struct overlay_order *order)
+static void older_remove(int folder, const struct overlay_order *order)
 {
-    int fd = openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *files = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *files = fd_open_listing(folder);
     const struct dirent *file;
 
     if (!files) {
         log_event(LOG_WARNING, "overlay-left", "error=\"%s\"", strerror(errno));
-        if (fd >= 0) {
-            (void)close(fd);
-        }
         return;
     }
     while ((file = readdir(files))) {
@@ -195,17 +158,16 @@ static void older_remove(const struct folder *folder, const struct overlay_order
 static enum status private_open(const struct overlay_order *order, uint64_t disk_size, int *ret_fd,
                                 struct refusal *ret_refusal)
 {
-    char name[HEX_SIZE(SHA256_SIZE)], path[PATH_MAX];
+    char path[PATH_MAX];
 
-    hex_encode(digest_view(&order->vm), name);
-    TRY(path_print(order->folder, name, path, ret_refusal));
+    TRY(path_print(order->folder, hex_digest(&order->vm).text, path, ret_refusal));
     TRY(luks_image_create(path, disk_size, order->key, ret_refusal));
     *ret_fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     (void)unlink(path);
     return *ret_fd >= 0 ? STATUS_OK : STATUS_IO;
 }
 
-static enum status new_check(const struct overlay_order *order, const struct folder *folder,
+static enum status new_check(const struct overlay_order *order, int folder,
                              struct refusal *ret_refusal)
 {
     char name[NAME_SIZE];
@@ -217,10 +179,10 @@ static enum status new_check(const struct overlay_order *order, const struct fol
 }
 
 /* From the temporary name to the real one. */
-static enum status new_place(const struct folder *folder, const char *temporary, const char *name,
-                             int *ret_fd, struct refusal *ret_refusal)
+static enum status new_place(int folder, const char *temporary, const char *name, int *ret_fd,
+                             struct refusal *ret_refusal)
 {
-    int fd;
+    OWN(fd) int fd = -1;
     enum status status = regular_open(folder, temporary, O_RDWR, &fd, ret_refusal);
 
     if (status == STATUS_NOT_FOUND) {
@@ -228,20 +190,18 @@ static enum status new_place(const struct folder *folder, const char *temporary,
                       "%s went away from the shared directory while it was made", temporary);
     }
     TRY(status);
-    if (renameat(folder->fd, temporary, folder->fd, name) != 0) {
-        status = refuse(ret_refusal, REFUSAL_MALFORMED, "%s in the shared directory: %s", name,
-                        strerror(errno));
-        (void)close(fd);
-        return status;
+    if (renameat(folder, temporary, folder, name) != 0) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s in the shared directory: %s", name,
+                      strerror(errno));
     }
-    *ret_fd = fd;
+    *ret_fd = fd_take(&fd);
     return STATUS_OK;
 }
 
 static enum status new_open(const struct overlay_order *order, uint64_t disk_size, int *ret_fd,
                             struct refusal *ret_refusal)
 {
-    OWN(folder) struct folder folder = {-1};
+    OWN(fd) int folder = -1;
     char name[NAME_SIZE], temporary[NAME_SIZE], path[PATH_MAX];
     enum status status;
 
@@ -249,29 +209,29 @@ static enum status new_open(const struct overlay_order *order, uint64_t disk_siz
     name_print(&order->vm, order->start_generation, NEW_SUFFIX, temporary);
     TRY(path_print(order->folder, temporary, path, ret_refusal));
     TRY(folder_open(order, &folder, ret_refusal));
-    TRY(new_check(order, &folder, ret_refusal));
-    regular_remove(&folder, temporary);
+    TRY(new_check(order, folder, ret_refusal));
+    regular_remove(folder, temporary);
     TRY(luks_image_create(path, disk_size, order->key, ret_refusal));
-    status = new_place(&folder, temporary, name, ret_fd, ret_refusal);
+    status = new_place(folder, temporary, name, ret_fd, ret_refusal);
     if (status != STATUS_OK) {
-        regular_remove(&folder, temporary);
+        regular_remove(folder, temporary);
         return status;
     }
     cache_warn(order->folder, *ret_fd);
-    older_remove(&folder, order);
+    older_remove(folder, order);
     return STATUS_OK;
 }
 
 static enum status existing_find(const struct overlay_order *order, int *ret_fd,
                                  struct refusal *ret_refusal)
 {
-    OWN(folder) struct folder folder = {-1};
+    OWN(fd) int folder = -1;
     char name[NAME_SIZE];
     enum status status;
 
     name_print(&order->vm, order->start_generation, "", name);
     TRY(folder_open(order, &folder, ret_refusal));
-    status = regular_open(&folder, name, O_RDWR, ret_fd, ret_refusal);
+    status = regular_open(folder, name, O_RDWR, ret_fd, ret_refusal);
     return status == STATUS_NOT_FOUND
                ? refuse(ret_refusal, REFUSAL_NOT_FOUND,
                         "the VM's disk is not in this node's shared directory")
@@ -282,41 +242,34 @@ static enum status existing_open(const struct overlay_order *order, uint64_t dis
                                  struct refusal *ret_refusal)
 {
     uint64_t size = 0;
-    enum status status;
-    int fd;
+    OWN(fd) int fd = -1;
 
     TRY(existing_find(order, &fd, ret_refusal));
     cache_warn(order->folder, fd);
     /* What names other files must not come to QEMU. */
-    status = luks_image_inspect(fd, &size, ret_refusal);
-    if (status == STATUS_OK && size != disk_size) {
-        status = refuse(ret_refusal, REFUSAL_MALFORMED,
-                        "the VM's overlay is for a disk of %" PRIu64 " bytes, not %" PRIu64, size,
-                        disk_size);
+    TRY(luks_image_inspect(fd, &size, ret_refusal));
+    if (size != disk_size) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the VM's overlay is for a disk of %" PRIu64 " bytes, not %" PRIu64, size,
+                      disk_size);
     }
-    if (status != STATUS_OK) {
-        (void)close(fd);
-        return status;
-    }
-    *ret_fd = fd;
+    *ret_fd = fd_take(&fd);
     return STATUS_OK;
 }
 
 enum status image_overlay_check(const struct overlay_order *order, struct refusal *ret_refusal)
 {
-    OWN(folder) struct folder folder = {-1};
-    int fd;
+    OWN(fd) int folder = -1;
+    OWN(fd) int fd = -1;
 
     switch (order->mode) {
     case OVERLAY_PRIVATE:
         return STATUS_OK;
     case OVERLAY_SHARED_NEW:
         TRY(folder_open(order, &folder, ret_refusal));
-        return new_check(order, &folder, ret_refusal);
+        return new_check(order, folder, ret_refusal);
     case OVERLAY_SHARED_EXISTING:
-        TRY(existing_find(order, &fd, ret_refusal));
-        (void)close(fd);
-        return STATUS_OK;
+        return existing_find(order, &fd, ret_refusal);
     }
     return STATUS_UNSUPPORTED;
 }
@@ -339,7 +292,7 @@ void image_overlay_remove(const char *shared_folder, const struct digest *vm,
                           uint64_t start_generation)
 {
     static const char *const suffixes[] = {"", NEW_SUFFIX};
-    OWN(folder) struct folder folder = {-1};
+    OWN(fd) int folder = -1;
     char name[NAME_SIZE];
     const struct overlay_order order = {
         .folder = shared_folder, .vm = *vm, .start_generation = start_generation};
@@ -351,6 +304,6 @@ void image_overlay_remove(const char *shared_folder, const struct digest *vm,
     }
     for (size_t i = 0; i < ARRAY_SIZE(suffixes); i++) {
         name_print(vm, start_generation, suffixes[i], name);
-        regular_remove(&folder, name);
+        regular_remove(folder, name);
     }
 }

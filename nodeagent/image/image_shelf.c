@@ -1,5 +1,7 @@
 #include "nodeagent/image/image_shelf.h"
 
+#include "lib/base/descriptor.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -264,8 +266,5 @@ void shelf_close(struct shelf *shelf)
         free(table_remove(&shelf->files, &file->name));
     }
     table_free(&shelf->files);
-    if (shelf->folder_fd >= 0) {
-        (void)close(shelf->folder_fd);
-    }
-    shelf->folder_fd = -1;
+    fd_close(&shelf->folder_fd);
 }

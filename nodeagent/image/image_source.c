@@ -2,6 +2,7 @@
 
 #include "nodeagent/image/fetch_call.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm/launch_request.h"
@@ -78,8 +79,7 @@ static enum status folder_read(const char *folder, const struct image_blob *blob
                                const struct image_interest *interest, struct refusal *ret_refusal)
 {
     char path[PATH_MAX];
-    enum status status;
-    int source_fd;
+    OWN(fd) int source_fd = -1;
 
     if (snprintf(path, sizeof path, "%s/%s", folder, hex_digest(&blob->digest).text) >=
         (int)sizeof path) {
@@ -90,9 +90,7 @@ static enum status folder_read(const char *folder, const struct image_blob *blob
     if (source_fd < 0) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s: %s", path, strerror(errno));
     }
-    status = file_append(source_fd, path, blob, fd, interest, ret_refusal);
-    (void)close(source_fd);
-    return status;
+    return file_append(source_fd, path, blob, fd, interest, ret_refusal);
 }
 
 /* --- a server --- */

@@ -1,5 +1,7 @@
 #include "nodeagent/launcher/accelerator.h"
 
+#include "lib/base/descriptor.h"
+
 #include <fcntl.h>
 #include <linux/kvm.h>
 #include <stdlib.h>
@@ -38,14 +40,11 @@ static bool cpu_virtualizes(void)
 
 void accelerator_look(struct accelerator_evidence *ret_evidence)
 {
-    int fd = open("/dev/kvm", O_RDWR | O_CLOEXEC);
+    OWN(fd) int fd = open("/dev/kvm", O_RDWR | O_CLOEXEC);
 
     ret_evidence->cpu_virtualizes = cpu_virtualizes();
     ret_evidence->has_kvm_pvm = access("/sys/module/kvm_pvm", F_OK) == 0;
     ret_evidence->kvm_opens = fd >= 0;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
 }
 
 enum accelerator accelerator_decide(enum accelerator_choice choice,
@@ -96,7 +95,7 @@ static struct cpu_features kvm_features(void)
 #if defined(__x86_64__)
     enum { LEAVES_MAX = 256 };
     struct kvm_cpuid2 *all = calloc(1, sizeof *all + LEAVES_MAX * sizeof all->entries[0]);
-    int fd = open("/dev/kvm", O_RDWR | O_CLOEXEC);
+    OWN(fd) int fd = open("/dev/kvm", O_RDWR | O_CLOEXEC);
 
     if (all && fd >= 0) {
         all->nent = LEAVES_MAX;
@@ -109,9 +108,6 @@ static struct cpu_features kvm_features(void)
         features.ebx_7 |= leaf->function == 7 && leaf->index == 0 ? leaf->ebx : 0;
         features.ecx_80000001 |= leaf->function == 0x80000001 ? leaf->ecx : 0;
         features.eax_d_1 |= leaf->function == 0xd && leaf->index == 1 ? leaf->eax : 0;
-    }
-    if (fd >= 0) {
-        (void)close(fd);
     }
     free(all);
 #endif

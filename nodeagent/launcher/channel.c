@@ -1,5 +1,7 @@
 #include "nodeagent/launcher/channel.h"
 
+#include "lib/base/descriptor.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,11 +30,7 @@ enum status channel_message_new(struct channel_message *ret_message)
 
 void channel_message_close_fds(struct channel_message *message)
 {
-    for (unsigned i = 0; i < message->fd_count; i++) {
-        if (message->fds[i] >= 0) {
-            (void)close(message->fds[i]);
-        }
-    }
+    fd_close_all(message->fds, message->fd_count);
     message->fd_count = 0;
 }
 
@@ -77,9 +75,7 @@ enum status channel_send(int end, struct view message, const int *fds, unsigned 
         control.header.cmsg_len = CMSG_LEN(fd_count * sizeof(int));
         memcpy(CMSG_DATA(&control.header), fds, fd_count * sizeof(int));
     }
-    do {
-        size = sendmsg(end, &header, MSG_NOSIGNAL | MSG_DONTWAIT);
-    } while (size < 0 && errno == EINTR);
+    size = TEMP_FAILURE_RETRY(sendmsg(end, &header, MSG_NOSIGNAL | MSG_DONTWAIT));
     if (size == (ssize_t)message.size) {
         return STATUS_OK;
     }
@@ -124,9 +120,7 @@ enum status channel_receive(int end, struct channel_message *message)
     ssize_t size;
 
     ASSERT(message->fd_count == 0);
-    do {
-        size = recvmsg(end, &header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
-    } while (size < 0 && errno == EINTR);
+    size = TEMP_FAILURE_RETRY(recvmsg(end, &header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC));
     if (size < 0) {
         return errno == EAGAIN ? STATUS_BUSY : errno == ECONNRESET ? STATUS_CLOSED : STATUS_IO;
     }

@@ -1,5 +1,6 @@
 #include "nodeagent/launcher/firmware.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/launcher/command.h"
 #include "nodeagent/launcher/sealed_file.h"
 
@@ -87,7 +88,7 @@ const char *firmware_add_flash(const char *qemu, const struct guest_board *board
 
     /* QEMU takes a descriptor only if it was opened as it would open the file. */
     if (board->flash_code && (find(qemu, board->flash_code, &fd) != STATUS_OK ||
-                              !put(sealed_file_reader(fd), QEMU_FD_FLASH_CODE))) {
+                              !put(fd_reopen(fd, O_RDONLY), QEMU_FD_FLASH_CODE))) {
         return board->flash_code;
     }
     if (board->flash_variables &&

@@ -1,5 +1,6 @@
 #include "nodeagent/launcher/guest.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/launcher/channel.h"
 #include "nodeagent/launcher/guest_memory.h"
 #include "nodeagent/launcher/sealed_file.h"
@@ -28,14 +29,6 @@ enum {
      * this: a guest writes some 40 KiB before it has to wait for an agent. */
     CONSOLE_BUFFER_SIZE = 16 * 1024 * 1024,
 };
-
-static void close_fd(int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(*fd);
-    }
-    *fd = -1;
-}
 
 static enum status stream_pair(int *ret_ours, int *ret_theirs)
 {
@@ -84,7 +77,7 @@ static enum status descriptors_take(const struct guest_machine *machine, const i
         }
         inherited[QEMU_FD_CARD_FIRST + i] = fds[1 + i];
     }
-    inherited[QEMU_FD_BOOT_DATA] = sealed_file_reader(fds[0]);
+    inherited[QEMU_FD_BOOT_DATA] = fd_reopen(fds[0], O_RDONLY);
     return inherited[QEMU_FD_BOOT_DATA] >= 0 ? STATUS_OK : STATUS_IO;
 }
 
@@ -155,12 +148,12 @@ enum status guest_start(const struct guest_settings *settings,
                 settings->fence_ms);
     TRY(descriptors_take(&request->machine, fds, descriptors.inherited, ret_refusal));
     status = spawn(guest, settings, request, &descriptors);
-    close_fd(&descriptors.inherited[QEMU_FD_QMP]);
-    close_fd(&descriptors.inherited[QEMU_FD_WITNESS]);
-    close_fd(&descriptors.inherited[QEMU_FD_MEMORY]);
-    close_fd(&descriptors.inherited[QEMU_FD_CONSOLE]);
-    close_fd(&descriptors.inherited[QEMU_FD_FLASH_VARIABLES]);
-    close_fd(&descriptors.inherited[QEMU_FD_BOOT_DATA]);
+    fd_close(&descriptors.inherited[QEMU_FD_QMP]);
+    fd_close(&descriptors.inherited[QEMU_FD_WITNESS]);
+    fd_close(&descriptors.inherited[QEMU_FD_MEMORY]);
+    fd_close(&descriptors.inherited[QEMU_FD_CONSOLE]);
+    fd_close(&descriptors.inherited[QEMU_FD_FLASH_VARIABLES]);
+    fd_close(&descriptors.inherited[QEMU_FD_BOOT_DATA]);
     TRY(status);
     *ret_guest = TAKE(guest);
     return STATUS_OK;
@@ -172,16 +165,16 @@ void guest_free(struct guest *guest)
         guest_signal(guest, FENCE_KILL);
         (void)waitid(P_PIDFD, (id_t)guest->process.pidfd, NULL, WEXITED);
     }
-    close_fd(&guest->process.pidfd);
-    close_fd(&guest->process.output);
-    close_fd(&guest->qmp_fd);
-    close_fd(&guest->memory_fd);
-    close_fd(&guest->secrets_fd);
-    close_fd(&guest->console_fd);
-    close_fd(&guest->notes_fd);
-    close_fd(&guest->disk_fd);
-    close_fd(&guest->variables_fd);
-    close_fd(&guest->witness_fd);
+    fd_close(&guest->process.pidfd);
+    fd_close(&guest->process.output);
+    fd_close(&guest->qmp_fd);
+    fd_close(&guest->memory_fd);
+    fd_close(&guest->secrets_fd);
+    fd_close(&guest->console_fd);
+    fd_close(&guest->notes_fd);
+    fd_close(&guest->disk_fd);
+    fd_close(&guest->variables_fd);
+    fd_close(&guest->witness_fd);
     free(guest);
 }
 
@@ -241,7 +234,7 @@ bool guest_watch(struct guest *guest)
             break;
         } else if (size == 0 || errno != EINTR) {
             /* Unwatched is as bad as running. */
-            close_fd(&guest->witness_fd);
+            fd_close(&guest->witness_fd);
             runs = true;
         }
     }
@@ -294,6 +287,6 @@ bool guest_collect(struct guest *guest, char *ret_detail)
     (void)snprintf(ret_detail, EXIT_DETAIL_SIZE, "%s %d%s%.200s",
                    info.si_code == CLD_EXITED ? "exit status" : "signal", info.si_status,
                    *line ? ": " : "", line);
-    close_fd(&guest->process.pidfd);
+    fd_close(&guest->process.pidfd);
     return true;
 }

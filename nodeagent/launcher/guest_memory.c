@@ -1,5 +1,7 @@
 #include "nodeagent/launcher/guest_memory.h"
 
+#include "lib/base/descriptor.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -10,35 +12,26 @@
 enum status guest_memory_new(uint32_t size_mib, uid_t uid, gid_t gid, int *ret_fd,
                              int *ret_readable_fd)
 {
-    int fd = memfd_create("tccp-guest", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    int readable_fd = -1;
-    char path[64];
+    OWN(fd) int fd = memfd_create("tccp-guest", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    OWN(fd) int readable_fd = -1;
 
-    if (fd < 0) {
-        return STATUS_IO;
-    }
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    if (ftruncate(fd, (off_t)size_mib << 20) == 0 &&
+    if (fd >= 0 && ftruncate(fd, (off_t)size_mib << 20) == 0 &&
         fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) == 0 &&
         fchmod(fd, 0600) == 0) {
-        readable_fd = open(path, O_RDONLY | O_CLOEXEC);
+        readable_fd = fd_reopen(fd, O_RDONLY);
     }
     /* Last: afterwards not even its maker could open it again without privilege. */
     if (readable_fd < 0 || ((uid != geteuid() || gid != getegid()) && fchown(fd, uid, gid) != 0)) {
-        (void)close(fd);
-        if (readable_fd >= 0) {
-            (void)close(readable_fd);
-        }
         return STATUS_IO;
     }
-    *ret_fd = fd;
-    *ret_readable_fd = readable_fd;
+    *ret_fd = fd_take(&fd);
+    *ret_readable_fd = fd_take(&readable_fd);
     return STATUS_OK;
 }
 
 enum status secrets_folder_new(uid_t writer, gid_t reader, int *ret_fd)
 {
-    int context = fsopen("tmpfs", FSOPEN_CLOEXEC);
+    OWN(fd) int context = fsopen("tmpfs", FSOPEN_CLOEXEC);
     char uid[16], gid[16];
     int fd = -1;
 
@@ -57,26 +50,18 @@ enum status secrets_folder_new(uid_t writer, gid_t reader, int *ret_fd)
         fd = fsmount(context, FSMOUNT_CLOEXEC,
                      MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
     }
-    (void)close(context);
-    if (fd < 0) {
-        return STATUS_DENIED;
-    }
     *ret_fd = fd;
-    return STATUS_OK;
+    return fd >= 0 ? STATUS_OK : STATUS_DENIED;
 }
 
 enum status guest_notes_new(size_t size, int *ret_fd)
 {
-    int fd = memfd_create("tccp-notes", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    OWN(fd) int fd = memfd_create("tccp-notes", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 
-    if (fd < 0) {
-        return STATUS_IO;
-    }
-    if (ftruncate(fd, (off_t)size) != 0 || fchmod(fd, 0600) != 0 ||
+    if (fd < 0 || ftruncate(fd, (off_t)size) != 0 || fchmod(fd, 0600) != 0 ||
         fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
-        (void)close(fd);
         return STATUS_IO;
     }
-    *ret_fd = fd;
+    *ret_fd = fd_take(&fd);
     return STATUS_OK;
 }

@@ -1,5 +1,6 @@
 #include "nodeagent/launcher/helper_process.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "nodeagent/launcher/channel.h"
@@ -52,8 +53,7 @@ static enum status spawn(struct helper_process *helper, const struct guest_setti
     status = sandbox_start_helper(&sandbox, arguments, &descriptors, &helper->process);
     /* QEMU would wait for ever for a tccp-disk that has ended. */
     if (variables) {
-        (void)close(guest->variables_fd);
-        guest->variables_fd = -1;
+        fd_close(&guest->variables_fd);
     }
     return status;
 }
@@ -64,7 +64,8 @@ enum status helper_process_start(const struct guest_settings *settings, struct g
 {
     const char *program = kind == HELPER_DISK ? settings->disk_program : settings->monitor_program;
     OWN(helper_process) struct helper_process *helper = malloc(sizeof *helper);
-    int program_fd, ends[2] = {-1, -1};
+    OWN(fd) int program_fd = -1;
+    int ends[2];
     enum status status;
 
     if (!helper) {
@@ -77,13 +78,10 @@ enum status helper_process_start(const struct guest_settings *settings, struct g
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%s is not installed: %s: %s",
                       kinds[kind].name, program, strerror(errno));
     }
-    status = channel_pair(ends);
-    if (status == STATUS_OK) {
-        *ret_socket = ends[0];
-        status = spawn(helper, settings, guest, program, program_fd, ends[1]);
-        (void)close(ends[1]);
-    }
-    (void)close(program_fd);
+    TRY(channel_pair(ends));
+    *ret_socket = ends[0];
+    status = spawn(helper, settings, guest, program, program_fd, ends[1]);
+    (void)close(ends[1]);
     TRY(status);
     *ret_helper = TAKE(helper);
     return STATUS_OK;
@@ -135,7 +133,6 @@ bool helper_process_collect(struct helper_process *helper)
     log_event(is_expected ? LOG_INFO : LOG_WARNING, kinds[helper->kind].end_event, "vm=%s %s=%d",
               hex_short(digest_view(&helper->fence->record.vm)).text,
               info.si_code == CLD_EXITED ? "status" : "signal", info.si_status);
-    (void)close(helper->process.pidfd);
-    helper->process.pidfd = -1;
+    fd_close(&helper->process.pidfd);
     return true;
 }

@@ -1,6 +1,7 @@
 /* What the agent asks of the launcher, and what it is told. */
 #include "nodeagent/launcher/launcher_internal.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
@@ -470,7 +471,7 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
 static void request_answer(struct launcher *launcher, const struct launcher_request *request)
 {
     struct launcher_notice answer = {.kind = LAUNCHER_ANSWER, .tag = request->tag};
-    int fd = -1;
+    OWN(fd) int fd = -1;
 
     answer.status = request_do(launcher, request, &answer, &fd);
     if (answer.status != STATUS_OK) {
@@ -481,9 +482,6 @@ static void request_answer(struct launcher *launcher, const struct launcher_requ
         tell_with_fds(launcher, &answer, launcher->guests, true);
     } else {
         tell(launcher, &answer, &fd, answer.status == STATUS_OK && fd >= 0);
-    }
-    if (fd >= 0) {
-        (void)close(fd);
     }
 }
 

@@ -1,5 +1,7 @@
 #include "nodeagent/launcher/sealed_file.h"
 
+#include "lib/base/descriptor.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,20 +11,6 @@
 #include <unistd.h>
 
 enum { SEALS = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE };
-
-struct descriptor {
-    int fd; /* -1: none */
-};
-static void descriptor_close(struct descriptor *descriptor)
-{
-    int error = errno;
-
-    if (descriptor->fd >= 0) {
-        (void)close(descriptor->fd);
-    }
-    errno = error;
-}
-DEFINE_OWN_VALUE(descriptor, descriptor_close)
 
 /* The usual rules leave out what is read on a tmpfs, which somebody may have mounted over the file;
  * they leave out nothing that is mapped to be run. */
@@ -50,54 +38,36 @@ static enum status copy(int from, int to, size_t size_max)
 
 enum status sealed_file_new(const char *path, enum sealed_kind kind, size_t size_max, int *ret_fd)
 {
-    OWN(descriptor) struct descriptor file = {open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)};
-    OWN(descriptor) struct descriptor sealed = {-1};
-    struct stat about;
+    OWN(fd) int file = fd_open_regular(AT_FDCWD, path, O_RDONLY);
+    OWN(fd) int sealed = -1;
 
-    if (file.fd < 0) {
+    if (file < 0) {
         return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
     }
-    if (fstat(file.fd, &about) != 0) {
-        return STATUS_IO;
-    }
-    if (!S_ISREG(about.st_mode)) {
-        errno = EINVAL;
-        return STATUS_IO;
-    }
     if (kind == SEALED_CODE) {
-        TRY(measure_as_program(file.fd));
+        TRY(measure_as_program(file));
     }
-    sealed.fd = memfd_create("sealed", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    if (sealed.fd < 0) {
+    sealed = memfd_create("sealed", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    if (sealed < 0) {
         return STATUS_IO;
     }
-    TRY(copy(file.fd, sealed.fd, size_max));
-    if (lseek(sealed.fd, 0, SEEK_SET) != 0 || fcntl(sealed.fd, F_ADD_SEALS, SEALS) != 0) {
+    TRY(copy(file, sealed, size_max));
+    if (lseek(sealed, 0, SEEK_SET) != 0 || fcntl(sealed, F_ADD_SEALS, SEALS) != 0) {
         return STATUS_IO;
     }
-    *ret_fd = sealed.fd;
-    sealed.fd = -1;
+    *ret_fd = fd_take(&sealed);
     return STATUS_OK;
-}
-
-int sealed_file_reader(int fd)
-{
-    char path[32];
-
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    return open(path, O_RDONLY | O_CLOEXEC);
 }
 
 int sealed_file_draft(int fd, size_t size_max)
 {
-    struct descriptor draft = {memfd_create("draft", MFD_CLOEXEC | MFD_ALLOW_SEALING)};
+    int draft = memfd_create("draft", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 
-    if (draft.fd >= 0 && (copy(fd, draft.fd, size_max) != STATUS_OK ||
-                          fcntl(draft.fd, F_ADD_SEALS, SEALS & ~F_SEAL_WRITE) != 0)) {
-        descriptor_close(&draft);
-        return -1;
+    if (draft >= 0 && (copy(fd, draft, size_max) != STATUS_OK ||
+                       fcntl(draft, F_ADD_SEALS, SEALS & ~F_SEAL_WRITE) != 0)) {
+        fd_close(&draft);
     }
-    return draft.fd;
+    return draft;
 }
 
 enum status sealed_file_check(int fd)

@@ -20,9 +20,7 @@ enum sealed_kind {
 WARN_UNUSED enum status sealed_file_new(const char *path, enum sealed_kind kind, size_t size_max,
                                         int *ret_fd);
 
-/* Of a memfd: a descriptor that can only read, and a copy that can be written but keeps its size.
- * Both are closed on exec; -1 with errno. */
-int sealed_file_reader(int fd);
+/* A copy of a memfd that can be written but keeps its size. It is closed on exec; -1 with errno. */
 int sealed_file_draft(int fd, size_t size_max);
 
 /* STATUS_DENIED where somebody could still change what the descriptor holds: kernels and initrds

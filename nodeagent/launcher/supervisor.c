@@ -2,6 +2,7 @@
 
 #include "nodeagent/launcher/firmware.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 
 #include <errno.h>
@@ -190,9 +191,8 @@ bool child_collect(struct child *child, uint64_t now_ms)
         info.si_pid == 0) {
         return false;
     }
-    (void)close(child->pidfd);
-    (void)close(child->channel);
-    child->pidfd = child->channel = -1;
+    fd_close(&child->pidfd);
+    fd_close(&child->channel);
     if (now_ms - child->started_ms >= CHILD_STEADY_MS) {
         child->delay_ms = CHILD_RESTART_MIN_MS;
     }
@@ -236,7 +236,6 @@ void child_stop(struct child *child, unsigned patience_ms)
         child_kill(child);
     }
     (void)waitid(P_PIDFD, (id_t)child->pidfd, NULL, WEXITED);
-    (void)close(child->pidfd);
-    (void)close(child->channel);
-    child->pidfd = child->channel = -1;
+    fd_close(&child->pidfd);
+    fd_close(&child->channel);
 }

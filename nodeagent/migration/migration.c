@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/launcher/command.h"
 
 #include <errno.h>
@@ -68,14 +69,13 @@ static void migration_do(struct migration *migration, enum migration_action acti
 /* Files that the VM's group, which is QEMU's, may read. */
 static enum status secret_write(int secrets_fd, const char *name, const char *text, size_t size)
 {
-    int fd = openat(secrets_fd, name, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0640);
+    OWN(fd) int fd = openat(secrets_fd, name, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0640);
     bool is_whole;
 
     if (fd < 0) {
         return errno == EEXIST ? STATUS_EXISTS : STATUS_IO;
     }
     is_whole = write(fd, text, size) == (ssize_t)size && fchmod(fd, 0640) == 0;
-    (void)close(fd);
     if (!is_whole) {
         (void)unlinkat(secrets_fd, name, 0);
     }
@@ -108,13 +108,10 @@ static enum status key_write(const struct migration_request *request)
 void migration_forget_key(int secrets_fd)
 {
     static const char nothing[sizeof KEY_USER + 1 + HEX_SIZE(MIGRATION_KEY_SIZE)];
-    int fd = openat(secrets_fd, KEY_FILE, O_WRONLY | O_CLOEXEC);
+    OWN(fd) int fd = openat(secrets_fd, KEY_FILE, O_WRONLY | O_CLOEXEC);
 
     if (fd >= 0) {
-        ssize_t ignored = write(fd, nothing, sizeof nothing);
-
-        (void)ignored;
-        (void)close(fd);
+        (void)!write(fd, nothing, sizeof nothing);
     }
     (void)unlinkat(secrets_fd, KEY_FILE, 0);
 }

@@ -1,5 +1,6 @@
 #include "nodeagent/migration/migration_link.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/timer.h"
@@ -134,21 +135,6 @@ static void expect_nothing(struct migration_link *link)
 
     if (port) {
         migration_port_forget(port, &link->expected);
-    }
-}
-
-static int fd_take(int *fd)
-{
-    const int taken = *fd;
-
-    *fd = -1;
-    return taken;
-}
-
-static void fd_close(int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(fd_take(fd));
     }
 }
 
@@ -319,9 +305,7 @@ static void on_channel_connected(uv_connect_t *request, int error)
     channel_give_up(link);
     if (fd < 0 || say_greeting(link, fd) != STATUS_OK ||
         migration_channel_prepare(fd) != STATUS_OK) {
-        if (fd >= 0) {
-            (void)close(fd);
-        }
+        fd_close(&fd);
         attempt_over(link, "the channel cannot be used");
     } else if (next_channel(link) != CHANNEL_MEMORY) {
         link->fds[next_channel(link)] = fd;

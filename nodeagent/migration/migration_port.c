@@ -1,5 +1,6 @@
 #include "nodeagent/migration/migration_port.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/timer.h"
@@ -86,9 +87,7 @@ static void stranger_end(struct stranger *stranger)
     forget_stranger(stranger->port, stranger);
     timer_free(stranger->timer);
     poll_close(stranger);
-    if (stranger->fd >= 0) {
-        (void)close(stranger->fd);
-    }
+    fd_close(&stranger->fd);
     if (stranger->connection) {
         /* Not in order: a goodbye is a wait, and strangers may not make us wait. */
         connection_disown(stranger->connection);
@@ -144,8 +143,7 @@ static void take_channel(struct stranger *stranger)
         stranger_end(stranger);
         return;
     }
-    fd = stranger->fd;
-    stranger->fd = -1;
+    fd = fd_take(&stranger->fd);
     stranger_end(stranger);
     found->has_token[channel] = false;
     found->on_channel(found->argument, channel, fd);

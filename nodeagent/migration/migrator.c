@@ -1,5 +1,6 @@
 #include "nodeagent/migration/migrator.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -114,10 +115,7 @@ bool migrator_is_active(const struct migrator *migrator)
 
 static void memory_channel_close(struct vm_move *move)
 {
-    if (move->memory_fd >= 0) {
-        (void)close(move->memory_fd);
-    }
-    move->memory_fd = -1;
+    fd_close(&move->memory_fd);
     secret_free(&move->memory_key);
 }
 

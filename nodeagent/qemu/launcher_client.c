@@ -1,5 +1,6 @@
 #include "nodeagent/qemu/launcher_client.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/launcher/channel.h"
 
@@ -153,11 +154,7 @@ static void request_answer(struct launcher_client *client, struct request *reque
         on_reply(argument, reply);
         return;
     }
-    for (unsigned i = 0; i < VM_FD_COUNT; i++) {
-        if (reply->fds[i] >= 0) {
-            (void)close(reply->fds[i]);
-        }
-    }
+    fd_close_all(reply->fds, VM_FD_COUNT);
 }
 
 static void client_break(struct launcher_client *client, enum status status)

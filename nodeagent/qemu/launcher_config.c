@@ -2,6 +2,7 @@
  * part of the launcher's program. */
 #include "nodeagent/launcher/agent_config.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/launcher/sealed_file.h"
 
 #include <fcntl.h>
@@ -13,19 +14,16 @@ enum { FD_MAX = 1024 };
 static enum status sealed_read(int fd, struct bytes *ret_text)
 {
     OWN(writer) struct writer writer = writer_new(AGENT_CONFIG_SIZE_MAX);
-    uint8_t buffer[4096];
-    off_t at = 0;
-    ssize_t count;
 
     if (sealed_file_check(fd) != STATUS_OK) {
         return STATUS_UNTRUSTED;
     }
     /* From the beginning: whoever else holds the descriptor may have moved on. */
-    while ((count = pread(fd, buffer, sizeof buffer, at)) > 0) {
-        writer_view(&writer, (struct view){buffer, (size_t)count});
-        at += count;
+    if (lseek(fd, 0, SEEK_SET) != 0) {
+        return STATUS_IO;
     }
-    return count < 0 ? STATUS_IO : writer_take(&writer, ret_text);
+    TRY(fd_read_rest(fd, &writer));
+    return writer_take(&writer, ret_text);
 }
 
 enum status agent_config_take(struct bytes *ret_text, const char **ret_name)

@@ -1,5 +1,6 @@
 #include "nodeagent/qemu/registers.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "nodeagent/qmp/qmp_script.h"
 
@@ -107,31 +108,21 @@ void registers_wipe(struct registers *registers)
     (void)lseek(registers->writer, 0, SEEK_SET);
 }
 
-static int reopen(int fd, int mode)
-{
-    char path[32];
-
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    return open(path, mode | O_CLOEXEC);
-}
-
 enum status registers_new(struct qmp *qmp, const struct registers_handlers *handlers,
                           void *argument, struct registers **ret_registers)
 {
     struct registers *registers = malloc(sizeof *registers);
-    int fd;
+    OWN(fd) int fd = memfd_create("registers", MFD_CLOEXEC);
 
     if (!registers) {
         return STATUS_NO_MEMORY;
     }
-    fd = memfd_create("registers", MFD_CLOEXEC);
     /* QEMU takes from a set only a descriptor with the very mode that it asks for. */
     *registers = (struct registers){.qmp = qmp,
                                     .handlers = *handlers,
                                     .argument = argument,
-                                    .writer = reopen(fd, O_WRONLY),
-                                    .reader = reopen(fd, O_RDONLY)};
-    (void)close(fd);
+                                    .writer = fd_reopen(fd, O_WRONLY),
+                                    .reader = fd_reopen(fd, O_RDONLY)};
     if (registers->writer < 0 || registers->reader < 0) {
         registers_free(registers);
         return STATUS_IO;

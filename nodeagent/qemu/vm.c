@@ -1,5 +1,6 @@
 #include "nodeagent/qemu/vm.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/qemu/drive.h"
@@ -276,31 +277,17 @@ static void vm_run_script(struct vm_handle *vm, struct qmp_script *script, vm_on
 
 /* --- keys --- */
 
-/* The key as a memfd that goes to QEMU. The script empties it when it ends. */
-static enum status key_memfd(struct view key, int *ret_fd)
-{
-    int fd = memfd_create("key", MFD_CLOEXEC);
-
-    if (fd < 0) {
-        return STATUS_IO;
-    }
-    if (key.size == 0 || write(fd, key.data, key.size) != (ssize_t)key.size) {
-        (void)close(fd);
-        return STATUS_IO;
-    }
-    *ret_fd = fd;
-    return STATUS_OK;
-}
-
+/* The key goes to QEMU as a memfd, which the script empties when it ends. */
 static enum status script_add_key(struct qmp_script *script, const char *id, struct view key,
                                   unsigned fd_set, unsigned slot)
 {
     struct qmp_arguments *arguments;
-    int fd;
+    OWN(fd) int fd = key.size > 0 ? fd_of_view("key", key) : -1;
 
-    TRY(key_memfd(key, &fd));
+    if (fd < 0) {
+        return STATUS_IO;
+    }
     qmp_script_add_secret_fd(script, fd, fd_set, slot);
-    (void)close(fd);
     arguments = qmp_arguments_new();
     qmp_arguments_string(arguments, "qom-type", "secret");
     qmp_arguments_string(arguments, "id", id);

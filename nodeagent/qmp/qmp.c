@@ -1,5 +1,6 @@
 #include "nodeagent/qmp/qmp.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 
 #include <errno.h>
@@ -55,9 +56,7 @@ static void qmp_update(struct qmp *qmp);
 
 static void request_free(struct request *request)
 {
-    if (request->passed_fd >= 0) {
-        (void)close(request->passed_fd);
-    }
+    fd_close(&request->passed_fd);
     bytes_free(&request->line);
     free(request);
 }
@@ -194,10 +193,7 @@ static enum status qmp_flush(struct qmp *qmp)
                 return errno == EPIPE || errno == ECONNRESET ? STATUS_CLOSED : STATUS_IO;
             }
             request->sent += (size_t)size;
-            if (request->passed_fd >= 0) {
-                (void)close(request->passed_fd);
-                request->passed_fd = -1;
-            }
+            fd_close(&request->passed_fd);
         }
     }
     return STATUS_OK;

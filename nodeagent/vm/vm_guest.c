@@ -1,4 +1,5 @@
 /* What a VM of guest version 2 has beside its disk: boot data, cards and a console. */
+#include "lib/base/descriptor.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/cloudinit/boot_volume.h"
 #include "nodeagent/vm/vms_internal.h"
@@ -223,13 +224,8 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
 
 static void descriptors_close(struct entry_guest *guest)
 {
-    while (guest->tap_count > 0) {
-        (void)close(guest->taps[--guest->tap_count]);
-    }
-    if (guest->volume_fd >= 0) {
-        (void)close(guest->volume_fd);
-    }
-    guest->volume_fd = -1;
+    fd_close_all(guest->taps, TAKE(guest->tap_count));
+    fd_close(&guest->volume_fd);
 }
 
 enum status entry_guest_started(struct vm_entry *entry, int console_fd, int notes_fd)

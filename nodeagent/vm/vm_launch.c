@@ -1,4 +1,5 @@
 /* One VM's way from its order to its end. */
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "nodeagent/host/host_memory.h"
@@ -19,14 +20,6 @@ enum {
     PREPARE_MS_PER_MIB = 40,
     RUN_ATTEMPTS_MAX = 5, /* of a guest that there is something to lose of */
 };
-
-static void close_fd(int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(*fd);
-    }
-    *fd = -1;
-}
 
 static void log_entry(const struct vm_entry *entry, enum log_level level, const char *event,
                       const char *detail)
@@ -50,9 +43,9 @@ static void monitor_drop(struct vm_entry *entry)
     entry_power_close(entry);
     health_checker_free(TAKE(entry->health));
     vm_close(TAKE(entry->qemu.handle));
-    close_fd(&entry->qmp_fd);
-    close_fd(&entry->memory_fd);
-    close_fd(&entry->secrets_fd);
+    fd_close(&entry->qmp_fd);
+    fd_close(&entry->memory_fd);
+    fd_close(&entry->secrets_fd);
 }
 
 void entry_free(struct vm_entry *entry)
@@ -501,8 +494,8 @@ static void on_started(void *argument, const struct launcher_reply *reply)
 
     entry->calls--;
     /* QEMU has them. */
-    close_fd(&entry->images.kernel);
-    close_fd(&entry->images.initrd);
+    fd_close(&entry->images.kernel);
+    fd_close(&entry->images.initrd);
     if (reply->status != STATUS_OK) {
         entry_fail(entry, "the launcher does not start it", reply->status, reply->refusal);
         entry_consider(entry);

@@ -1,5 +1,6 @@
 #include "nodeagent/vm/vms.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -479,9 +480,7 @@ static void on_inventory(void *argument, const struct launcher_notice *notice,
         entry_adopt(entry, fds, notice->state);
         return;
     }
-    for (unsigned i = 0; i < VM_FD_COUNT && fds[i] >= 0; i++) {
-        (void)close(fds[i]);
-    }
+    fd_close_all(fds, VM_FD_COUNT);
     if (!is_whole) {
         /* Half-started, perhaps without its disk: it never ran, so nothing is lost. */
         launcher_client_request(vms->launcher, &destroy, NULL, NULL, NULL);

@@ -1,5 +1,6 @@
 #include "nodeagent/helpers/disk/disk_channel.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/crypto/aead_context.h"
 
 #include <endian.h>
@@ -56,9 +57,7 @@ void disk_channel_free(struct disk_channel *channel)
     if (!channel) {
         return;
     }
-    if (channel->fd >= 0) {
-        (void)close(channel->fd);
-    }
+    fd_close(&channel->fd);
     aead_context_free(channel->cipher);
     free(channel->queue);
     free(channel->input);

@@ -1,5 +1,6 @@
 #include "nodeagent/helpers/disk/disk_files.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/helpers/disk/disk_clock.h"
 
 #include <errno.h>
@@ -217,8 +218,7 @@ void disk_files_close(struct disk_files *files)
 {
     disk_queue_free(TAKE(files->queue));
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        (void)close(files->fds[i]);
-        files->fds[i] = -1;
+        fd_close(&files->fds[i]);
     }
 }
 

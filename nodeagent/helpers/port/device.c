@@ -1,5 +1,7 @@
 #include "nodeagent/helpers/port/device.h"
 
+#include "lib/base/descriptor.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <libmnl/libmnl.h>
@@ -97,20 +99,14 @@ enum status net_device_make_tap(const char *name, int *ret_fd)
 {
     struct ifreq request = {.ifr_flags =
                                 (short)(IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | IFF_TUN_EXCL)};
-    int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC), error;
+    OWN(fd) int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
 
     ASSERT(strlen(name) < sizeof request.ifr_name);
     memcpy(request.ifr_name, name, strlen(name));
-    if (fd < 0) {
+    if (fd < 0 || ioctl(fd, TUNSETIFF, &request) != 0) {
         return STATUS_IO;
     }
-    if (ioctl(fd, TUNSETIFF, &request) != 0) {
-        error = errno;
-        (void)close(fd);
-        errno = error;
-        return STATUS_IO;
-    }
-    *ret_fd = fd;
+    *ret_fd = fd_take(&fd);
     return STATUS_OK;
 }
 

@@ -4,6 +4,7 @@
 #include "nodeagent/helpers/port/privileges.h"
 #include "nodeagent/launcher/channel.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/transport/timer.h"
 
@@ -192,18 +193,10 @@ static bool socket_attach(int fd, uint32_t tap)
 
 enum status dhcp_responder_serve(int fd, uint32_t tap, const struct guest_card *card)
 {
-    const int packets = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    enum status status = STATUS_IO;
-    int error;
+    OWN(fd) int packets = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
-    if (packets < 0) {
+    if (packets < 0 || !socket_attach(packets, tap)) {
         return STATUS_IO;
     }
-    if (socket_attach(packets, tap)) {
-        status = channel_send(fd, (struct view){(const uint8_t *)card, sizeof *card}, &packets, 1);
-    }
-    error = errno;
-    (void)close(packets);
-    errno = error;
-    return status;
+    return channel_send(fd, (struct view){(const uint8_t *)card, sizeof *card}, &packets, 1);
 }

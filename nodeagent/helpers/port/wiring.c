@@ -3,6 +3,7 @@
 #include "nodeagent/helpers/port/card_rules.h"
 #include "nodeagent/helpers/port/dhcp_responder.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 
 #include <errno.h>
@@ -311,10 +312,6 @@ bool wiring_make(struct wiring *wiring, const struct port_host *host, int *ret_t
     if (!wiring->status.problem[0]) {
         return true;
     }
-    for (unsigned i = 0; i < count; i++) {
-        if (ret_taps[i] >= 0) {
-            (void)close(ret_taps[i]);
-        }
-    }
+    fd_close_all(ret_taps, count);
     return false;
 }
