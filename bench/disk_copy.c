@@ -116,14 +116,15 @@ static void store_copy(struct bench *bench, bool moves, bool writes)
     (moves ? move_begin : copy_begin)(bench);
     while (test_store_wait(source) == STATUS_OK && source->copy.state == DISK_COPY_UNDER_WAY) {
         guest_live(bench, writes);
-        disk_client_look(source->client, test_store_on_answer, source);
+        disk_client_ask(source->client, DISK_REQUEST_LOOK, test_store_on_answer, source);
     }
     in_step_ms = now_ms() - begin_ms;
     for (unsigned i = 0; i < WRITES_IN_STEP; i++) {
         guest_live(bench, writes);
     }
     begin_ms = now_ms();
-    (moves ? disk_client_release : disk_client_cut)(source->client, test_store_on_answer, source);
+    disk_client_ask(source->client, moves ? DISK_REQUEST_RELEASE : DISK_REQUEST_CUT,
+                    test_store_on_answer, source);
     assert_ok(test_store_wait(source));
     assert_int_equal(source->copy.state, moves ? DISK_COPY_ARRIVED : DISK_COPY_NONE);
     printf("%-12s %-15s %8.0f ms, end %6.1f ms\n", moves ? "over TCP," : "to files,",

@@ -22,7 +22,8 @@ nodeagent_launcher_liblauncher_a_SOURCES = \
 	%D%/launcher/supervisor.c %D%/launcher/supervisor.h \
 	%D%/launcher/trust.c %D%/launcher/trust.h \
 	%D%/launcher/witness.c %D%/launcher/witness.h \
-	%D%/qemu/launcher_config.c %D%/qemu/launcher_notice.c %D%/qemu/launcher_request.c
+	%D%/qemu/launcher_config.c %D%/qemu/launcher_notice.c %D%/qemu/launcher_request.c \
+	%D%/rpc/rpc.c %D%/rpc/rpc.h
 # Most of it needs no more than this; the program itself adds what verifies grants and reads its configuration.
 LINK_LAUNCHER = nodeagent/launcher/liblauncher.a lib/protocol/libprotocol.a $(LINK_BASE)
 LINK_LAUNCHER_PROGRAM = nodeagent/launcher/liblauncher.a $(LINK_DAEMON) $(LINK_PROTOCOL)

@@ -195,7 +195,7 @@ static void drop(struct attached_disk *disk)
     const bool may_be_open = disk->phase >= DISK_STORED;
 
     if (disk->store) {
-        disk_client_drop(disk->store, NULL, NULL);
+        disk_client_ask(disk->store, DISK_REQUEST_DROP, NULL, NULL);
     }
     disk_forget(disk);
     for (unsigned slot = 1; may_be_open && set->config.qemu->is_ready && slot < DISK_SLOT_COUNT;
@@ -467,8 +467,8 @@ static void on_listed(void *argument, const struct disk_answer *answer)
         disk->phase = DISK_FOUND;
         ASSERT(disk_client_open_second(set->boot.store, &disk->id, &disk->store) == STATUS_OK);
         set->survey_count++;
-        disk_client_cancel(disk->store, NULL, NULL);
-        disk_client_note(disk->store, on_surveyed, disk);
+        disk_client_ask(disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
+        disk_client_ask(disk->store, DISK_REQUEST_NOTE, on_surveyed, disk);
     }
     survey_answered(set);
 }
@@ -479,7 +479,7 @@ void disk_set_adopt(struct disk_set *set)
         return;
     }
     /* A copy that the earlier agent had under way would slow the guest for nothing. */
-    disk_client_cancel(set->boot.store, NULL, NULL);
+    disk_client_ask(set->boot.store, DISK_REQUEST_CANCEL, NULL, NULL);
     set->survey_count++;
-    disk_client_list(set->boot.store, on_listed, set);
+    disk_client_ask(set->boot.store, DISK_REQUEST_LIST, on_listed, set);
 }

@@ -1,35 +1,19 @@
 #include "nodeagent/disk/disk_client.h"
 
 #include "lib/crypto/entropy.h"
-#include "nodeagent/launcher/channel.h"
+#include "nodeagent/rpc/rpc.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
-
-struct waiting {
-    struct waiting *next;
-    const struct disk_client *client; /* who asked */
-    enum disk_request_kind kind;
-    uint64_t tag;
-    enum status unsent; /* why it never left; STATUS_OK: it did */
-    disk_on_answer on_answer;
-    void *argument;
-};
 
 /* The socket, which the clients of one tccp-disk share. */
 struct line {
-    uv_poll_t poll;
-    uv_timer_t timer; /* answers from the loop what could not be sent */
-    int fd;
+    struct rpc *rpc;
     void (*on_closed)(void *argument);
     void *argument;
     uint64_t last_tag; /* begins anywhere: no earlier agent has used the same */
-    struct waiting *first, **end;
-    struct channel_message message;
-    unsigned handles_open, client_count;
-    bool is_closing, has_ended;
+    unsigned client_count;
 };
 
 struct disk_client {
@@ -37,159 +21,63 @@ struct disk_client {
     struct digest disk; /* zeroes: the first */
 };
 
-static struct waiting waiting_take(struct line *line)
+static void call_answer(const struct rpc_call *call, const struct disk_reply *reply)
 {
-    const struct waiting waiting = *line->first;
-
-    free(line->first);
-    line->first = waiting.next;
-    if (!line->first) {
-        line->end = &line->first;
-    }
-    return waiting;
-}
-
-/* The loop calls this after whatever callback closed the line has returned. */
-static void on_handle_closed(uv_handle_t *handle)
-{
-    struct line *line = handle->data;
-
-    if (--line->handles_open > 0) {
-        return;
-    }
-    while (line->first) {
-        (void)waiting_take(line);
-    }
-    channel_message_free(&line->message);
-    free(line);
-}
-
-static void line_close(struct line *line)
-{
-    line->is_closing = true;
-    uv_close((uv_handle_t *)&line->poll, on_handle_closed);
-    uv_close((uv_handle_t *)&line->timer, on_handle_closed);
-    (void)close(line->fd);
-}
-
-static void first_answer(struct line *line, const struct disk_reply *reply)
-{
-    const struct waiting waiting = waiting_take(line);
     struct disk_answer answer = {reply->copy,  reply->status,  &reply->refusal,
                                  reply->state, reply->problem, &reply->seconds};
 
-    if ((waiting.kind == DISK_REQUEST_LIST || waiting.kind == DISK_REQUEST_CUT_ALL) &&
+    if ((call->kind == DISK_REQUEST_LIST || call->kind == DISK_REQUEST_CUT_ALL) &&
         answer.status == STATUS_MALFORMED) {
         answer.status = STATUS_UNSUPPORTED;
     }
-    if (waiting.on_answer) {
-        waiting.on_answer(waiting.argument, &answer);
-    }
+    ((disk_on_answer)call->callback)(call->argument, &answer);
 }
 
-/* Those at the head of the line for which no reply will come. */
-static void hopeless_answer(struct line *line)
+static void on_failed(const struct rpc_call *call, enum status status)
 {
-    /* Not those that the callbacks add: one that asks again would never let the loop go on. */
-    const uint64_t last_tag = line->last_tag;
-    bool was_last = false;
-
-    while (!was_last && !line->is_closing && line->first &&
-           (line->has_ended || line->first->unsent != STATUS_OK)) {
-        const struct disk_reply reply = {.status =
-                                             line->has_ended ? STATUS_CLOSED : line->first->unsent};
-
-        was_last = line->first->tag == last_tag;
-        first_answer(line, &reply);
-    }
+    call_answer(call, &(struct disk_reply){.status = status});
 }
 
-static void on_timer(uv_timer_t *timer)
+/* A store that talks nonsense is as good as none. */
+static enum status on_message(void *argument, struct channel_message *message)
 {
-    hopeless_answer(timer->data);
-}
-
-static enum status reply_take(struct line *line)
-{
-    struct channel_message *message = &line->message;
-    enum status status = channel_receive(line->fd, message);
+    struct line *line = argument;
     struct disk_reply reply;
+    struct rpc_call call;
 
-    /* Of a store that left requests unread, the end is told once before its last replies. */
-    if (status == STATUS_CLOSED) {
-        status = channel_receive(line->fd, message);
-    }
-    TRY(status);
-    channel_message_close_fds(message);
     TRY(disk_reply_parse((struct view){message->data, message->size}, &reply));
-    hopeless_answer(line);
-    if (!line->is_closing && line->first && line->first->tag == reply.tag) {
-        first_answer(line, &reply);
+    if (rpc_take_call(line->rpc, reply.tag, &call) && call.callback) {
+        call_answer(&call, &reply);
     }
     return STATUS_OK;
 }
 
-static void on_readable(uv_poll_t *poll, int error, UNUSED int events)
+static void on_end(void *argument, UNUSED enum status status)
 {
-    struct line *line = poll->data;
-    enum status status = STATUS_OK;
+    const struct line *line = argument;
 
-    while (status == STATUS_OK && !line->is_closing) {
-        status = reply_take(line);
-    }
-    if (line->is_closing) {
-        return;
-    }
-    /* A store that talks nonsense is as good as none. */
-    line->has_ended = status != STATUS_BUSY || error < 0;
-    if (line->has_ended) {
-        (void)uv_poll_stop(poll);
-    }
-    hopeless_answer(line);
-    if (line->has_ended && !line->is_closing && line->on_closed) {
+    if (line->on_closed) {
         line->on_closed(line->argument);
     }
-}
-
-static enum status line_open(struct uv_loop_s *loop, int fd, struct line **ret_line)
-{
-    OWN(channel_message) struct channel_message message = {0};
-    struct line *line;
-
-    TRY(channel_message_new(&message));
-    line = calloc(1, sizeof *line);
-    if (!line) {
-        return STATUS_NO_MEMORY;
-    }
-    if (uv_poll_init(loop, &line->poll, fd) != 0) {
-        free(line);
-        return STATUS_IO;
-    }
-    ASSERT(uv_timer_init(loop, &line->timer) == 0);
-    line->poll.data = line->timer.data = line;
-    line->handles_open = 2;
-    line->fd = fd;
-    line->end = &line->first;
-    line->message = TAKE(message);
-    entropy_fill(&line->last_tag, sizeof line->last_tag);
-    (void)uv_poll_start(&line->poll, UV_READABLE, on_readable);
-    *ret_line = line;
-    return STATUS_OK;
 }
 
 enum status disk_client_open(struct uv_loop_s *loop, int fd, void (*on_closed)(void *argument),
                              void *argument, struct disk_client **ret_client)
 {
     struct disk_client *client = calloc(1, sizeof *client);
-    const enum status status = client ? line_open(loop, fd, &client->line) : STATUS_NO_MEMORY;
+    struct line *line = malloc(sizeof *line);
+    struct rpc *rpc;
 
-    if (status != STATUS_OK) {
+    if (!client || !line ||
+        rpc_open(loop, fd, (struct rpc_handlers){on_message, on_failed, on_end}, line, &rpc) !=
+            STATUS_OK) {
+        free(line);
         free(client);
-        return status;
+        return STATUS_IO;
     }
-    client->line->on_closed = on_closed;
-    client->line->argument = argument;
-    client->line->client_count = 1;
+    *line = (struct line){rpc, on_closed, argument, .client_count = 1};
+    entropy_fill(&line->last_tag, sizeof line->last_tag);
+    client->line = line;
     *ret_client = client;
     return STATUS_OK;
 }
@@ -214,17 +102,13 @@ void disk_client_close(struct disk_client *client)
     if (!client) {
         return;
     }
-    for (struct waiting *waiting = client->line->first; waiting; waiting = waiting->next) {
-        if (waiting->client == client) {
-            waiting->client = NULL;
-            waiting->on_answer = NULL;
-        }
-    }
+    rpc_forget(client->line->rpc, client, NULL);
     if (digest_is_zero(&client->disk)) {
         client->line->on_closed = NULL;
     }
     if (--client->line->client_count == 0) {
-        line_close(client->line);
+        rpc_close(client->line->rpc);
+        free(client->line);
     }
     free(client);
 }
@@ -234,46 +118,30 @@ static enum status request_send(struct line *line, const struct disk_request *re
 {
     OWN(secret) struct secret message = {0};
 
-    if (line->has_ended) {
-        return STATUS_CLOSED;
-    }
     TRY(disk_request_encode(request, &message));
-    return channel_send(line->fd, secret_view(&message), fds, disk_request_fd_count(request->kind));
+    return rpc_send(line->rpc, secret_view(&message), fds, disk_request_fd_count(request->kind));
 }
 
 static void ask(struct disk_client *client, struct disk_request request, const int *fds,
                 disk_on_answer on_answer, void *argument)
 {
-    struct waiting *waiting = malloc(sizeof *waiting);
     struct line *line = client->line;
 
-    /* Without these few bytes nobody could be told of anything. */
-    ASSERT(waiting);
     request.tag = ++line->last_tag;
     if (request.kind != DISK_REQUEST_LIST) {
         request.disk = client->disk;
     }
-    *waiting = (struct waiting){.client = client,
-                                .kind = request.kind,
-                                .tag = request.tag,
-                                .unsent = request_send(line, &request, fds),
-                                .on_answer = on_answer,
-                                .argument = argument};
-    *line->end = waiting;
-    line->end = &waiting->next;
-    if (waiting->unsent != STATUS_OK) {
-        (void)uv_timer_start(&line->timer, on_timer, 1, 0);
-    }
+    rpc_add_call(
+        line->rpc,
+        (struct rpc_call){request.tag, request.kind, client, (void (*)(void))on_answer, argument},
+        request_send(line, &request, fds));
 }
 
-void disk_client_list(struct disk_client *client, disk_on_answer on_answer, void *argument)
+void disk_client_ask(struct disk_client *client, enum disk_request_kind kind,
+                     disk_on_answer on_answer, void *argument)
 {
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_LIST}, NULL, on_answer, argument);
-}
-
-void disk_client_drop(struct disk_client *client, disk_on_answer on_answer, void *argument)
-{
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_DROP}, NULL, on_answer, argument);
+    ASSERT(disk_request_fd_count(kind) == 0 && kind != DISK_REQUEST_RUN);
+    ask(client, (struct disk_request){.kind = kind}, NULL, on_answer, argument);
 }
 
 void disk_client_setup(struct disk_client *client, const struct disk_setup *setup,
@@ -300,40 +168,10 @@ void disk_client_run(struct disk_client *client, const struct disk_state *state,
         NULL, on_answer, argument);
 }
 
-void disk_client_note(struct disk_client *client, disk_on_answer on_answer, void *argument)
-{
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_NOTE}, NULL, on_answer, argument);
-}
-
-void disk_client_release(struct disk_client *client, disk_on_answer on_answer, void *argument)
-{
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_RELEASE}, NULL, on_answer, argument);
-}
-
 void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COUNT],
                       disk_on_answer on_answer, void *argument)
 {
     ask(client, (struct disk_request){.kind = DISK_REQUEST_COPY}, files, on_answer, argument);
-}
-
-void disk_client_look(struct disk_client *client, disk_on_answer on_answer, void *argument)
-{
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_LOOK}, NULL, on_answer, argument);
-}
-
-void disk_client_cut(struct disk_client *client, disk_on_answer on_answer, void *argument)
-{
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_CUT}, NULL, on_answer, argument);
-}
-
-void disk_client_cut_all(struct disk_client *client, disk_on_answer on_answer, void *argument)
-{
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_CUT_ALL}, NULL, on_answer, argument);
-}
-
-void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, void *argument)
-{
-    ask(client, (struct disk_request){.kind = DISK_REQUEST_CANCEL}, NULL, on_answer, argument);
 }
 
 void disk_client_add(struct disk_client *client, uint64_t number, const int files[STORE_FILE_COUNT],
@@ -359,9 +197,5 @@ void disk_client_receive(struct disk_client *client, int fd, struct view key,
 
 void disk_client_forget(struct disk_client *client, const void *argument)
 {
-    for (struct waiting *waiting = client->line->first; waiting; waiting = waiting->next) {
-        if (waiting->client == client && waiting->argument == argument) {
-            waiting->on_answer = NULL;
-        }
-    }
+    rpc_forget(client->line->rpc, client, argument);
 }

@@ -21,7 +21,7 @@ struct disk_answer {
     const struct refusal *refusal;   /* with STATUS_REFUSED */
     struct disk_state state;         /* with STATUS_OK; with a refusal what was found, or zeroes */
     const char *problem;             /* why it fails QEMU's requests at present; "": it does not */
-    const struct disk_list *seconds; /* of disk_client_list() */
+    const struct disk_list *seconds; /* of DISK_REQUEST_LIST */
 };
 typedef void (*disk_on_answer)(void *argument, const struct disk_answer *answer);
 
@@ -41,13 +41,24 @@ WARN_UNUSED enum status disk_client_open_second(struct disk_client *other, const
  * closed in any order, and the socket with the last. NULL is fine. */
 void disk_client_close(struct disk_client *client);
 
-/* Answers with the second disks that have a store. STATUS_UNSUPPORTED: this tccp-disk is of a
- * release that serves only the first disk, and goes on doing so. */
-void disk_client_list(struct disk_client *client, disk_on_answer on_answer, void *argument);
-/* Of a second disk: flushes, gives up its copy, and lets go of its key, its files and QEMU's
- * socket. Only a release before it closes the state. Fine where there is no store; on_answer may be
- * NULL. */
-void disk_client_drop(struct disk_client *client, disk_on_answer on_answer, void *argument);
+/*
+ * Sends a request that has no parameters. on_answer may be NULL.
+ * - LOOK only answers.
+ * - NOTE flushes, and answers with the state. RELEASE also refuses writes from now on, and its
+ *   state is closed; it works after QEMU's end, and more than once. Both answer STATUS_NOT_READY if
+ *   the store has not begun to write.
+ * - CUT ends a copy that is in step, or answers STATUS_NOT_READY. The copy is then durable, and
+ *   opens in the closed state of the answer. The store itself continues.
+ * - CUT_ALL ends the copies of all stores that are in step, with no request of QEMU between them.
+ *   Each is then DISK_COPY_NONE, and its CUT answers with the state in which it opens.
+ * - CANCEL gives up any copy.
+ * - LIST answers with the data disks that have a store.
+ * - DROP flushes a data disk's store, if there is one, and gives up its copy, its key, its files
+ *   and QEMU's socket. The state is closed only if a RELEASE came first.
+ * An older tccp-disk answers LIST and CUT_ALL with STATUS_UNSUPPORTED, and keeps serving.
+ */
+void disk_client_ask(struct disk_client *client, enum disk_request_kind kind,
+                     disk_on_answer on_answer, void *argument);
 
 struct disk_setup {
     struct view key;             /* vm_disk_key() */
@@ -73,11 +84,6 @@ void disk_client_setup(struct disk_client *client, const struct disk_setup *setu
  */
 void disk_client_run(struct disk_client *client, const struct disk_state *state, uint64_t size,
                      disk_on_answer on_answer, void *argument);
-/* Flushes, and answers with the state. STATUS_NOT_READY: it has not begun to write. */
-void disk_client_note(struct disk_client *client, disk_on_answer on_answer, void *argument);
-/* Flushes, refuses writes from now on, and answers with the closed state; also after QEMU's end,
- * and again. STATUS_NOT_READY: it has not begun to write. */
-void disk_client_release(struct disk_client *client, disk_on_answer on_answer, void *argument);
 
 /*
  * Begins to copy the store's files to these, which are empty and stay the caller's, while QEMU goes
@@ -86,24 +92,13 @@ void disk_client_release(struct disk_client *client, disk_on_answer on_answer, v
  */
 void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COUNT],
                       disk_on_answer on_answer, void *argument);
-/* Only answers; flushes nothing. */
-void disk_client_look(struct disk_client *client, disk_on_answer on_answer, void *argument);
-/* Ends a copy that is in step (else STATUS_NOT_READY): it is durable, and opens in the closed state
- * of the answer. The store itself goes on. */
-void disk_client_cut(struct disk_client *client, disk_on_answer on_answer, void *argument);
-/* Ends the copies of all stores that are in step, with no request of QEMU between them. Each is
- * DISK_COPY_NONE then, and its disk_client_cut() answers with the state in which it opens.
- * STATUS_UNSUPPORTED: this tccp-disk is of a release that cannot. */
-void disk_client_cut_all(struct disk_client *client, disk_on_answer on_answer, void *argument);
-/* Gives up whatever copy there is. on_answer may be NULL. */
-void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, void *argument);
 
 /*
  * A disk that moves, as a copy like the above. At either end: the files of each snapshot that goes
  * along, by rising numbers; then the stream socket to the other end, and a key of DISK_KEY_SIZE
  * bytes that serves once. Descriptors stay the caller's. A cancel forgets what was added.
  *
- * At the source disk_client_release() ends it, and answers when it has failed, or with
+ * At the source DISK_REQUEST_RELEASE ends it, and answers when it has failed, or with
  * DISK_COPY_ARRIVED. Releases that are asked for in a row wait side by side; any other request
  * waits for those before it. The destination's store was set up for a migration, all its files are
  * empty, and it refuses to run (DISK_CHANGED) unless they have arrived.

@@ -133,7 +133,7 @@ static void store_begin_copy(struct part *part, const struct opening *opening)
     const int fd = part->channel_fd;
 
     /* A snapshot that was being taken is not wanted any more. */
-    disk_client_cancel(store, NULL, NULL);
+    disk_client_ask(store, DISK_REQUEST_CANCEL, NULL, NULL);
     for (unsigned i = 0; i < opening->count; i++) {
         disk_client_add(store, opening->order.snapshots[i], opening->files[i], on_added, part);
     }
@@ -244,7 +244,7 @@ static void on_timer(void *argument)
     } else if (!part->disk->store) {
         store_failed(part, STATUS_IO);
     } else if (store_has_channel(part)) {
-        disk_client_look(part->disk->store, on_looked, part);
+        disk_client_ask(part->disk->store, DISK_REQUEST_LOOK, on_looked, part);
     } else if (!knows_snapshots(config) || opening_start(part) != STATUS_OK) {
         timer_start(part->timer, LOOK_MS);
     }
@@ -288,7 +288,7 @@ static void part_end(struct part *part)
         (void)close(part->channel_fd);
     } else if (part->disk->store) {
         disk_client_forget(part->disk->store, part);
-        disk_client_cancel(part->disk->store, NULL, NULL);
+        disk_client_ask(part->disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
     }
     secret_free(&part->key);
     if (part->timer) {

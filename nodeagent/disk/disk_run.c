@@ -56,7 +56,7 @@ void disk_set_on_event(struct disk_set *set, const char *name, const struct qmp_
     timer_start(disk->timer, RETRY_MS);
     if (!disk->asks_why) {
         disk->asks_why = true;
-        disk_client_note(disk->store, on_problem, disk);
+        disk_client_ask(disk->store, DISK_REQUEST_NOTE, on_problem, disk);
     }
 }
 

@@ -94,7 +94,7 @@ static void notes_ask(struct disk_set *set, bool is_new_connection)
         }
         if (disk->store && !disk->asks_state) {
             disk->asks_state = true;
-            disk_client_note(disk->store, on_noted, disk);
+            disk_client_ask(disk->store, DISK_REQUEST_NOTE, on_noted, disk);
         }
     }
 }

@@ -408,7 +408,7 @@ unsigned disk_set_release(struct disk_set *set, disk_on_released on_released, vo
     set->on_released = on_released;
     set->released_argument = argument;
     for (struct attached_disk *disk = &set->boot; disk; disk = disk->next, count++) {
-        disk_client_release(disk->store, on_store_released, disk);
+        disk_client_ask(disk->store, DISK_REQUEST_RELEASE, on_store_released, disk);
     }
     return count;
 }
@@ -440,7 +440,7 @@ bool disk_set_close(struct disk_set *set)
     for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
         if (disk->store) {
             set->job_count++;
-            disk_client_release(disk->store, on_last_state, disk);
+            disk_client_ask(disk->store, DISK_REQUEST_RELEASE, on_last_state, disk);
         }
     }
     if (set->job_count > 0) {

@@ -127,7 +127,7 @@ bool disk_set_is_busy(const struct disk_set *set);
 const char *disk_set_migration_obstacle(const struct disk_set *set);
 /* Gives up the snapshots that are being taken. Accepts NULL. */
 void disk_set_drop_snapshots(struct disk_set *set);
-/* Has every store stop writing, as disk_client_release(). Returns how many answers will come, which
+/* Has every store stop writing, as DISK_REQUEST_RELEASE. Returns how many answers will come, which
  * is 0 if tccp-disk has ended. `argument` has to live as long as the set. */
 typedef void (*disk_on_released)(void *argument, const struct digest *disk,
                                  const struct disk_answer *answer);

@@ -57,7 +57,7 @@ void disk_snapshot_drop(struct attached_disk *disk, uint64_t bound)
         return;
     }
     if (snapshot->phase == SNAPSHOT_PHASE_COPYING && disk->store) {
-        disk_client_cancel(disk->store, NULL, NULL);
+        disk_client_ask(disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
     }
     snapshot->phase = SNAPSHOT_PHASE_NONE;
     timer_stop(snapshot->timer);
@@ -171,12 +171,12 @@ static void on_looked(void *argument, const struct disk_answer *answer)
     }
     if (waits_for_others(snapshot) && all_are_in_step(disk)) {
         snapshot->asked++;
-        disk_client_cut_all(disk->store, on_looked, disk);
+        disk_client_ask(disk->store, DISK_REQUEST_CUT_ALL, on_looked, disk);
     } else if (waits_for_others(snapshot) || answer->copy.state == DISK_COPY_UNDER_WAY) {
         timer_start(snapshot->timer, LOOK_MS);
     } else {
         snapshot->asked++;
-        disk_client_cut(disk->store, on_cut, disk);
+        disk_client_ask(disk->store, DISK_REQUEST_CUT, on_cut, disk);
     }
 }
 
@@ -186,7 +186,7 @@ static void on_timer(void *argument)
 
     if (goes_on(disk, SNAPSHOT_PHASE_COPYING)) {
         disk->snapshot->asked++;
-        disk_client_look(disk->store, on_looked, disk);
+        disk_client_ask(disk->store, DISK_REQUEST_LOOK, on_looked, disk);
     }
 }
 
@@ -207,7 +207,7 @@ void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum statu
     snapshot->copy = (struct disk_copy){0};
     snapshot->asked++;
     /* An earlier agent may have left one. */
-    disk_client_cancel(disk->store, NULL, NULL);
+    disk_client_ask(disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
     disk_client_copy(disk->store, files, on_looked, disk);
 }
 

@@ -59,12 +59,11 @@ enum status channel_pair(int ret_ends[2])
     return STATUS_OK;
 }
 
-enum status channel_send(int end, struct view message, const int *fds, unsigned fd_count)
+ssize_t channel_send_some(int end, struct view message, const int *fds, unsigned fd_count)
 {
     union control control = {0};
     struct iovec vector = {(void *)(uintptr_t)message.data, message.size};
     struct msghdr header = {.msg_iov = &vector, .msg_iovlen = 1};
-    ssize_t size;
 
     ASSERT(fd_count <= LAUNCHER_FDS_MAX);
     if (fd_count) {
@@ -75,8 +74,12 @@ enum status channel_send(int end, struct view message, const int *fds, unsigned 
         control.header.cmsg_len = CMSG_LEN(fd_count * sizeof(int));
         memcpy(CMSG_DATA(&control.header), fds, fd_count * sizeof(int));
     }
-    size = TEMP_FAILURE_RETRY(sendmsg(end, &header, MSG_NOSIGNAL | MSG_DONTWAIT));
-    if (size == (ssize_t)message.size) {
+    return TEMP_FAILURE_RETRY(sendmsg(end, &header, MSG_NOSIGNAL | MSG_DONTWAIT));
+}
+
+enum status channel_send(int end, struct view message, const int *fds, unsigned fd_count)
+{
+    if (channel_send_some(end, message, fds, fd_count) == (ssize_t)message.size) {
         return STATUS_OK;
     }
     if (errno == EAGAIN || errno == ENOBUFS) {

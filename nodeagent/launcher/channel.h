@@ -7,6 +7,8 @@
 
 #include "nodeagent/launcher/message.h"
 
+#include <sys/types.h>
+
 /* Room for what a stopped reader leaves behind; the kernel may grant less. */
 enum { CHANNEL_BUFFER_SIZE = 4 * 1024 * 1024 };
 
@@ -34,6 +36,8 @@ WARN_UNUSED enum status channel_pair(int ret_ends[2]);
 /* STATUS_BUSY when the other side does not read; STATUS_CLOSED when it is gone. */
 WARN_UNUSED enum status channel_send(int end, struct view message, const int *fds,
                                      unsigned fd_count);
+/* The same for a stream socket, which may accept only a part. Returns what sendmsg() does. */
+ssize_t channel_send_some(int end, struct view message, const int *fds, unsigned fd_count);
 /* STATUS_BUSY when there is nothing; STATUS_CLOSED; STATUS_MALFORMED when the message or its
  * descriptors were too many and were dropped. */
 WARN_UNUSED enum status channel_receive(int end, struct channel_message *message);

@@ -1,7 +1,8 @@
 #include "nodeagent/net/port_client.h"
 
-#include "nodeagent/launcher/channel.h"
+#include "nodeagent/rpc/rpc.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/table.h"
 #include "lib/crypto/entropy.h"
@@ -9,20 +10,15 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
-enum {
-    REPEAT_MS = 2000,      /* until a request without an answer is sent again */
-    ANSWERS_AT_ONCE = 256, /* before the loop's other work has its turn */
-};
+enum { REPEAT_MS = 2000 }; /* until a request without an answer is sent again */
 #define SILENT "the node's service for network cards does not answer"
 
 _Static_assert((int)LAUNCHER_FDS_MAX >= (int)GUEST_CARD_COUNT_MAX, "all taps go in one message");
 
 struct port_client {
-    uv_poll_t poll;
-    int fd;
-    struct channel_message message;
+    struct uv_loop_s *loop;
+    struct rpc *rpc;
     uint64_t life; /* of the tccp-port that spoke last; 0: none has */
     uint64_t last_tag;
     uint64_t served_count; /* requests that were answered with taps */
@@ -49,7 +45,7 @@ static void request_send(struct port_client *client, struct port_request *reques
     request->life = client->life;
     status = port_request_build(request, &bytes);
     if (status == STATUS_OK) {
-        status = channel_send(client->fd, bytes_view(&bytes), NULL, 0);
+        status = rpc_send(client->rpc, bytes_view(&bytes), NULL, 0);
     }
     if (status != STATUS_OK) {
         log_event(LOG_WARNING, "port-not-asked", "status=\"%s\"", status_text(status));
@@ -104,13 +100,12 @@ static void on_silence(void *argument)
     }
 }
 
-static void taps_take(struct port_cards *cards, const struct port_answer *answer)
+static void taps_take(struct port_cards *cards, const struct port_answer *answer,
+                      struct channel_message *message)
 {
     struct port_client *client = cards->client;
-    int taps[GUEST_CARD_COUNT_MAX];
 
-    memcpy(taps, client->message.fds, cards->request.card_count * sizeof *taps);
-    client->message.fd_count = 0;
+    message->fd_count = 0;
     client->served_count++;
     cards->request.kind = PORT_KEEP;
     cards->unanswered = 0;
@@ -118,7 +113,7 @@ static void taps_take(struct port_cards *cards, const struct port_answer *answer
     if (answer->status.allow_number != cards->request.allow_number) {
         cards_ask(cards);
     }
-    cards->events.on_taps(cards->events.argument, taps, NULL);
+    cards->events.on_taps(cards->events.argument, message->fds, NULL);
     cards = table_find(&client->handles, &answer->tag);
     if (cards) {
         cards_tell(cards, answer->status);
@@ -151,7 +146,8 @@ static void life_take(struct port_client *client, uint64_t life)
     }
 }
 
-static void answer_take(struct port_client *client, const struct port_answer *answer)
+static void answer_take(struct port_client *client, const struct port_answer *answer,
+                        struct channel_message *message)
 {
     struct port_cards *cards = table_find(&client->handles, &answer->tag);
     const bool is_making = cards && !cards->is_refused && cards->request.kind == PORT_MAKE;
@@ -163,8 +159,8 @@ static void answer_take(struct port_client *client, const struct port_answer *an
         }
         break;
     case PORT_TAPS:
-        if (is_making && client->message.fd_count == cards->request.card_count) {
-            taps_take(cards, answer);
+        if (is_making && message->fd_count == cards->request.card_count) {
+            taps_take(cards, answer, message);
         }
         break;
     case PORT_REFUSED:
@@ -180,64 +176,39 @@ static void answer_take(struct port_client *client, const struct port_answer *an
     }
 }
 
-static void on_readable(uv_poll_t *poll, UNUSED int error, UNUSED int events)
+static enum status on_message(void *argument, struct channel_message *message)
 {
-    struct port_client *client = poll->data;
+    struct port_answer answer;
+    const enum status status =
+        port_answer_parse((struct view){message->data, message->size}, &answer);
 
-    for (unsigned i = 0; i < ANSWERS_AT_ONCE; i++) {
-        struct channel_message *message = &client->message;
-        enum status status = channel_receive(client->fd, message);
-        struct port_answer answer;
-
-        if (status == STATUS_BUSY) {
-            return;
-        }
-        /* Only without a launcher, which the agent does not outlive. */
-        if (status == STATUS_CLOSED) {
-            (void)uv_poll_stop(poll);
-            return;
-        }
-        if (status == STATUS_OK) {
-            status = port_answer_parse((struct view){message->data, message->size}, &answer);
-        }
-        if (status == STATUS_OK) {
-            answer_take(client, &answer);
-        } else {
-            log_event(LOG_WARNING, "port-not-understood", "status=\"%s\"", status_text(status));
-        }
-        /* Taps that nobody waits for end here. */
-        channel_message_close_fds(message);
+    if (status == STATUS_OK) {
+        answer_take(argument, &answer, message);
+    } else {
+        log_event(LOG_WARNING, "port-not-understood", "status=\"%s\"", status_text(status));
     }
+    /* The socket outlives each tccp-port, and ends only with the launcher. */
+    return STATUS_OK;
 }
 
 enum status port_client_new(struct uv_loop_s *loop, int fd, struct port_client **ret_client)
 {
-    OWN(channel_message) struct channel_message message = {0};
-    struct port_client *client;
+    struct port_client *client = calloc(1, sizeof *client);
+    int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 
-    TRY(channel_message_new(&message));
-    client = calloc(1, sizeof *client);
-    if (!client) {
-        return STATUS_NO_MEMORY;
-    }
-    if (uv_poll_init(loop, &client->poll, fd) != 0) {
+    if (!client || copy < 0 ||
+        rpc_open(loop, copy, (struct rpc_handlers){.on_message = on_message}, client,
+                 &client->rpc) != STATUS_OK) {
+        fd_close(&copy);
         free(client);
         return STATUS_IO;
     }
-    client->poll.data = client;
-    client->fd = fd;
-    client->message = TAKE(message);
+    client->loop = loop;
     entropy_fill(&client->last_tag, sizeof client->last_tag);
     TABLE_INIT(&client->handles, struct port_cards, request.tag);
-    (void)uv_poll_start(&client->poll, UV_READABLE, on_readable);
     request_send(client, &(struct port_request){.kind = PORT_ASK_HELLO});
     *ret_client = client;
     return STATUS_OK;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle->data);
 }
 
 void port_client_free(struct port_client *client)
@@ -245,8 +216,8 @@ void port_client_free(struct port_client *client)
     if (client) {
         ASSERT(client->handles.count == 0);
         table_free(&client->handles);
-        channel_message_free(&client->message);
-        uv_close((uv_handle_t *)&client->poll, on_closed);
+        rpc_close(client->rpc);
+        free(client);
     }
 }
 
@@ -257,7 +228,7 @@ enum status port_cards_new(struct port_client *client, const struct port_plan *p
 
     ASSERT(plan->card_count > 0 && plan->card_count <= GUEST_CARD_COUNT_MAX);
     cards = calloc(1, sizeof *cards);
-    if (!cards || timer_new(client->poll.loop, on_silence, cards, &cards->timer) != STATUS_OK) {
+    if (!cards || timer_new(client->loop, on_silence, cards, &cards->timer) != STATUS_OK) {
         free(cards);
         return STATUS_NO_MEMORY;
     }

@@ -14,7 +14,7 @@ struct uv_loop_s;
 struct port_client;
 struct port_cards; /* of one VM */
 
-/* The descriptor stays the caller's, and open for as long as the client lives. */
+/* The descriptor stays the caller's. */
 WARN_UNUSED enum status port_client_new(struct uv_loop_s *loop, int fd,
                                         struct port_client **ret_client);
 /* After all its handles. The memory is freed by the loop's next turn. */

@@ -2,7 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "nodeagent/launcher/agent_config.h"
-#include "nodeagent/launcher/channel.h"
+#include "nodeagent/rpc/rpc.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,28 +10,12 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <uv.h>
-
-struct request {
-    struct request *next;
-    uint32_t tag;
-    bool wants_one_fd;
-    enum status preset; /* what came out before anything was sent */
-    launcher_on_reply on_reply;
-    void *argument;
-};
 
 struct launcher_client {
-    uv_poll_t poll;
-    uv_timer_t timer; /* answers what failed at once, from the loop */
-    int fd;
+    struct rpc *rpc;
     struct launcher_client_handlers handlers;
     void *argument;
     uint32_t last_tag;
-    struct request *requests;
-    struct channel_message message;
-    unsigned handles_open, calls;
-    bool closing, broken;
 };
 
 enum status launcher_client_inherited(int *ret_fd)
@@ -99,102 +83,57 @@ static bool fds_take(struct channel_message *message, int ret_fds[VM_FD_COUNT])
     return true;
 }
 
-static void client_maybe_free(struct launcher_client *client)
-{
-    if (!client->closing || client->handles_open || client->calls) {
-        return;
-    }
-    while (client->requests) {
-        struct request *request = client->requests;
-
-        client->requests = request->next;
-        free(request);
-    }
-    channel_message_free(&client->message);
-    (void)close(client->fd);
-    free(client);
-}
-
-static void handle_closed(uv_handle_t *handle)
-{
-    struct launcher_client *client = handle->data;
-
-    client->handles_open--;
-    client_maybe_free(client);
-}
-
 void launcher_client_close(struct launcher_client *client)
 {
-    if (!client || client->closing) {
-        return;
+    if (client) {
+        rpc_close(client->rpc);
+        free(client);
     }
-    client->closing = true;
-    uv_close((uv_handle_t *)&client->poll, handle_closed);
-    uv_close((uv_handle_t *)&client->timer, handle_closed);
 }
 
-static struct request *request_take(struct launcher_client *client, struct request **at)
-{
-    struct request *request = *at;
-
-    (void)client;
-    *at = request->next;
-    return request;
-}
-
-/* Frees the request. */
-static void request_answer(struct launcher_client *client, struct request *request,
-                           const struct launcher_reply *reply)
-{
-    launcher_on_reply on_reply = request->on_reply;
-    void *argument = request->argument;
-
-    free(request);
-    if (on_reply && !client->closing) {
-        on_reply(argument, reply);
-        return;
-    }
-    fd_close_all(reply->fds, VM_FD_COUNT);
-}
-
-static void client_break(struct launcher_client *client, enum status status)
+static void on_failed(const struct rpc_call *call, enum status status)
 {
     const struct launcher_reply reply = reply_of(status, NULL);
 
-    client->broken = true;
-    (void)uv_poll_stop(&client->poll);
-    while (client->requests && !client->closing) {
-        request_answer(client, request_take(client, &client->requests), &reply);
-    }
-    if (!client->closing && client->handlers.on_closed) {
+    ((launcher_on_reply)call->callback)(call->argument, &reply);
+}
+
+static void on_end(void *argument, enum status status)
+{
+    const struct launcher_client *client = argument;
+
+    if (client->handlers.on_closed) {
         client->handlers.on_closed(client->argument, status);
     }
 }
 
-static enum status take_answer(struct launcher_client *client, const struct launcher_notice *notice)
+static enum status take_answer(struct launcher_client *client, const struct launcher_notice *notice,
+                               struct channel_message *message)
 {
     struct launcher_reply reply = reply_of(notice->status, &notice->refusal);
-    struct request **at = &client->requests;
-    struct channel_message *message = &client->message;
+    struct rpc_call call;
 
-    while (*at && (*at)->tag != notice->tag) {
-        at = &(*at)->next;
+    if (!rpc_take_call(client->rpc, notice->tag, &call)) {
+        return STATUS_MALFORMED;
     }
-    if (*at && (*at)->wants_one_fd && message->fd_count == 1) {
-        reply.fds[0] = message->fds[0];
-        message->fd_count = 0;
+    if (!call.callback) {
+        return STATUS_OK;
     }
-    if (!*at || (message->fd_count != 0 && !fds_take(message, reply.fds))) {
+    if (message->fd_count == 1 && (call.kind == LAUNCHER_INSPECT || call.kind == LAUNCHER_MONITOR ||
+                                   call.kind == LAUNCHER_SWITCHES)) {
+        reply.fds[0] = fd_take(&message->fds[0]);
+    } else if (message->fd_count != 0 && !fds_take(message, reply.fds)) {
+        on_failed(&call, STATUS_MALFORMED);
         return STATUS_MALFORMED;
     }
     reply.reset_count = notice->reset_count;
-    request_answer(client, request_take(client, at), &reply);
+    ((launcher_on_reply)call.callback)(call.argument, &reply);
     return STATUS_OK;
 }
 
-static enum status take_notice(struct launcher_client *client)
+static enum status on_message(void *argument, struct channel_message *message)
 {
-    struct channel_message *message = &client->message;
+    struct launcher_client *client = argument;
     struct launcher_notice notice;
     int fds[VM_FD_COUNT];
 
@@ -204,7 +143,7 @@ static enum status take_notice(struct launcher_client *client)
     }
     switch (notice.kind) {
     case LAUNCHER_ANSWER:
-        return take_answer(client, &notice);
+        return take_answer(client, &notice, message);
     case LAUNCHER_INVENTORY:
         if (!client->handlers.on_inventory) {
             return STATUS_OK;
@@ -224,81 +163,28 @@ static enum status take_notice(struct launcher_client *client)
     return STATUS_MALFORMED;
 }
 
-static void on_poll(uv_poll_t *handle, int status, int events)
-{
-    struct launcher_client *client = handle->data;
-    enum status result = status < 0 ? STATUS_IO : STATUS_OK;
-
-    (void)events;
-    client->calls++;
-    while (result == STATUS_OK && !client->closing) {
-        result = channel_receive(client->fd, &client->message);
-        if (result == STATUS_OK) {
-            result = take_notice(client);
-            channel_message_close_fds(&client->message);
-        }
-    }
-    if (result != STATUS_OK && result != STATUS_BUSY && !client->closing) {
-        client_break(client, result);
-    }
-    client->calls--;
-    client_maybe_free(client);
-}
-
-static void on_timer(uv_timer_t *timer)
-{
-    struct launcher_client *client = timer->data;
-    struct request **at = &client->requests;
-
-    client->calls++;
-    while (*at && !client->closing) {
-        struct launcher_reply reply = reply_of((*at)->preset, NULL);
-
-        if (reply.status == STATUS_OK) {
-            at = &(*at)->next;
-            continue;
-        }
-        request_answer(client, request_take(client, at), &reply);
-        at = &client->requests;
-    }
-    client->calls--;
-    client_maybe_free(client);
-}
-
 void launcher_client_request(struct launcher_client *client, struct launcher_request *request,
                              const int *fds, launcher_on_reply on_reply, void *argument)
 {
-    struct request *waiting = calloc(1, sizeof *waiting), **at = &client->requests;
     OWN(bytes) struct bytes message = {0};
+    enum status status;
 
-    /* Without these few bytes nobody could be told of anything. */
-    ASSERT(waiting);
     request->tag = ++client->last_tag;
     request->knows_setup = launcher_client_guest_version() >= GUEST_VERSION_SETUP;
-    *waiting = (struct request){.tag = request->tag, .on_reply = on_reply, .argument = argument};
-    waiting->wants_one_fd = request->kind == LAUNCHER_INSPECT ||
-                            request->kind == LAUNCHER_MONITOR || request->kind == LAUNCHER_SWITCHES;
-    while (*at) {
-        at = &(*at)->next;
+    status = launcher_request_encode(request, &message);
+    if (status == STATUS_OK) {
+        status =
+            rpc_send(client->rpc, bytes_view(&message), fds, launcher_request_fd_count(request));
     }
-    *at = waiting;
-    waiting->preset = client->broken ? STATUS_CLOSED : launcher_request_encode(request, &message);
-    if (waiting->preset == STATUS_OK) {
-        waiting->preset =
-            channel_send(client->fd, bytes_view(&message), fds, launcher_request_fd_count(request));
-    }
-    if (waiting->preset != STATUS_OK) {
-        (void)uv_timer_start(&client->timer, on_timer, 0, 0);
-    }
+    rpc_add_call(
+        client->rpc,
+        (struct rpc_call){request->tag, request->kind, client, (void (*)(void))on_reply, argument},
+        status);
 }
 
 void launcher_client_forget(struct launcher_client *client, const void *argument)
 {
-    for (struct request *request = client->requests; request; request = request->next) {
-        if (request->argument == argument) {
-            request->on_reply = NULL;
-        }
-    }
+    rpc_forget(client->rpc, client, argument);
 }
 
 enum status launcher_client_open(struct uv_loop_s *loop, int fd,
@@ -307,23 +193,13 @@ enum status launcher_client_open(struct uv_loop_s *loop, int fd,
 {
     struct launcher_client *client = calloc(1, sizeof *client);
 
-    if (!client) {
-        return STATUS_NO_MEMORY;
-    }
-    client->fd = fd;
-    client->handlers = *handlers;
-    client->argument = argument;
-    if (channel_message_new(&client->message) != STATUS_OK ||
-        uv_poll_init(loop, &client->poll, fd) != 0) {
-        channel_message_free(&client->message);
+    if (!client || rpc_open(loop, fd, (struct rpc_handlers){on_message, on_failed, on_end}, client,
+                            &client->rpc) != STATUS_OK) {
         free(client);
         return STATUS_IO;
     }
-    client->poll.data = client;
-    ASSERT(uv_timer_init(loop, &client->timer) == 0);
-    client->timer.data = client;
-    client->handles_open = 2;
-    (void)uv_poll_start(&client->poll, UV_READABLE, on_poll);
+    client->handlers = *handlers;
+    client->argument = argument;
     *ret_client = client;
     return STATUS_OK;
 }

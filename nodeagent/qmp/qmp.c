@@ -2,6 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
+#include "nodeagent/launcher/channel.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,8 +46,8 @@ struct qmp {
     unsigned outstanding;
     bool ready, broken, closing;
     enum status broken_status;
-    unsigned handles_open, calls; /* freed when both reach 0 and it is closing */
-    struct request *requests;     /* sent or to be sent, oldest first */
+    unsigned handles_open;
+    struct request *requests; /* sent or to be sent, oldest first */
     uint8_t *received;
     size_t received_size, received_capacity;
     bool skipping; /* QMP_RESUMED: before the reply that tells us where we are */
@@ -61,9 +62,12 @@ static void request_free(struct request *request)
     free(request);
 }
 
-static void qmp_maybe_free(struct qmp *qmp)
+/* The loop calls this only after the handler that called qmp_close() has returned. */
+static void handle_closed(uv_handle_t *handle)
 {
-    if (!qmp->closing || qmp->handles_open || qmp->calls) {
+    struct qmp *qmp = handle->data;
+
+    if (--qmp->handles_open > 0) {
         return;
     }
     while (qmp->requests) {
@@ -124,14 +128,6 @@ static void qmp_break(struct qmp *qmp, enum status status)
     }
 }
 
-static void handle_closed(uv_handle_t *handle)
-{
-    struct qmp *qmp = handle->data;
-
-    qmp->handles_open--;
-    qmp_maybe_free(qmp);
-}
-
 void qmp_close(struct qmp *qmp)
 {
     if (!qmp || qmp->closing) {
@@ -143,28 +139,6 @@ void qmp_close(struct qmp *qmp)
 }
 
 /* --- sending --- */
-
-static ssize_t send_with_fd(int socket_fd, struct view data, int passed_fd)
-{
-    union {
-        struct cmsghdr header;
-        char space[CMSG_SPACE(sizeof(int))];
-    } control = {0};
-    struct iovec vector = {(void *)(uintptr_t)data.data, data.size};
-    struct msghdr message = {.msg_iov = &vector, .msg_iovlen = 1};
-
-    if (passed_fd >= 0) {
-        struct cmsghdr *header = &control.header;
-
-        message.msg_control = control.space;
-        message.msg_controllen = sizeof control.space;
-        header->cmsg_level = SOL_SOCKET;
-        header->cmsg_type = SCM_RIGHTS;
-        header->cmsg_len = CMSG_LEN(sizeof(int));
-        memcpy(CMSG_DATA(header), &passed_fd, sizeof(int));
-    }
-    return sendmsg(socket_fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
-}
 
 /* Only the negotiation itself goes out before the connection is ready. */
 static bool request_may_go(const struct qmp *qmp, const struct request *request)
@@ -178,19 +152,13 @@ static enum status qmp_flush(struct qmp *qmp)
 {
     for (struct request *request = qmp->requests; request; request = request->next) {
         while (request_may_go(qmp, request)) {
-            ssize_t size = send_with_fd(qmp->fd,
-                                        (struct view){request->line.data + request->sent,
-                                                      request->line.size - request->sent},
-                                        request->passed_fd);
+            ssize_t size = channel_send_some(qmp->fd,
+                                             (struct view){request->line.data + request->sent,
+                                                           request->line.size - request->sent},
+                                             &request->passed_fd, request->passed_fd >= 0);
 
             if (size < 0) {
-                if (errno == EINTR) {
-                    continue;
-                }
-                if (errno == EAGAIN || errno == EWOULDBLOCK) {
-                    return STATUS_BUSY;
-                }
-                return errno == EPIPE || errno == ECONNRESET ? STATUS_CLOSED : STATUS_IO;
+                return errno == EAGAIN ? STATUS_BUSY : STATUS_IO;
             }
             request->sent += (size_t)size;
             fd_close(&request->passed_fd);
@@ -414,7 +382,6 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     struct qmp *qmp = handle->data;
     enum status result = STATUS_OK;
 
-    qmp->calls++;
     /* A QEMU that ends with a command unread leaves an error on the socket, behind its last events.
      */
     if (status < 0 || (events & UV_READABLE)) {
@@ -423,9 +390,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     if (result != STATUS_OK) {
         qmp_break(qmp, result == STATUS_TOO_LARGE ? STATUS_MALFORMED : result);
     }
-    qmp->calls--;
     qmp_update(qmp);
-    qmp_maybe_free(qmp);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -434,7 +399,6 @@ static void on_timer(uv_timer_t *timer)
     uint64_t now = uv_now(timer->loop);
     struct request *request;
 
-    qmp->calls++;
     if (qmp->last_number == 0) {
         qmp_break(qmp, STATUS_TIMEOUT);
     }
@@ -461,9 +425,7 @@ static void on_timer(uv_timer_t *timer)
             }
         }
     } while (request && !qmp->closing);
-    qmp->calls--;
     qmp_update(qmp);
-    qmp_maybe_free(qmp);
 }
 
 /* Sends what can be sent, and asks the loop for exactly what is waited for. */

@@ -369,10 +369,10 @@ TEST(a_new_agent_overlooks_the_answers_to_the_old_one)
     assert_int_equal(kill(store->pid, SIGSTOP), 0);
     process_wait_state(store->loop, store->pid, "T", DISK_PATIENCE_MS);
     for (unsigned i = 0; i < 5; i++) {
-        disk_client_note(store->client, test_store_on_answer, store);
+        disk_client_ask(store->client, DISK_REQUEST_NOTE, test_store_on_answer, store);
     }
     test_store_replace_client(store);
-    disk_client_release(store->client, test_store_on_answer, store);
+    disk_client_ask(store->client, DISK_REQUEST_RELEASE, test_store_on_answer, store);
     assert_int_equal(kill(store->pid, SIGCONT), 0);
     assert_ok(test_store_wait(store));
     assert_true(store->state.closed);

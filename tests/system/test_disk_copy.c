@@ -176,10 +176,9 @@ static void folder_make_small(struct fixture *fixture, unsigned folder)
     fixture->mounted = fixture->folders[folder];
 }
 
-static enum status ask(struct test_store *store,
-                       void (*request)(struct disk_client *, disk_on_answer, void *))
+static enum status ask(struct test_store *store, enum disk_request_kind kind)
 {
-    request(store->client, test_store_on_answer, store);
+    disk_client_ask(store->client, kind, test_store_on_answer, store);
     return test_store_wait(store);
 }
 
@@ -187,7 +186,7 @@ static enum disk_copy_state look(struct test_store *store)
 {
     const struct disk_copy before = store->copy;
 
-    assert_ok(ask(store, disk_client_look));
+    assert_ok(ask(store, DISK_REQUEST_LOOK));
     assert_true(store->copy.copied_size <= store->copy.size);
     assert_true(store->copy.copied_size >= before.copied_size && store->copy.size >= before.size);
     return store->copy.state;
@@ -217,7 +216,7 @@ static struct disk_state snapshot_take(struct fixture *fixture, unsigned folder)
 {
     assert_ok(copy_begin(fixture, folder));
     assert_int_equal(outlast(&fixture->source, DISK_COPY_UNDER_WAY), DISK_COPY_IN_STEP);
-    assert_ok(ask(&fixture->source, disk_client_cut));
+    assert_ok(ask(&fixture->source, DISK_REQUEST_CUT));
     return fixture->source.state;
 }
 
@@ -243,7 +242,7 @@ TEST(a_copy_under_writes_opens_in_the_state_of_its_cut)
     guest_fill(fixture, 16);
     assert_ok(copy_begin(fixture, COPY_FOLDER));
     scribble_until_in_step(fixture);
-    assert_ok(ask(&fixture->source, disk_client_cut));
+    assert_ok(ask(&fixture->source, DISK_REQUEST_CUT));
     assert_int_equal(fixture->source.copy.state, DISK_COPY_NONE);
     cut = fixture->source.state;
     at_cut = fixture->contents;
@@ -275,7 +274,7 @@ TEST(a_copy_without_room_fails_and_costs_the_guest_nothing)
     assert_ok(copy_begin(fixture, COPY_FOLDER));
     assert_int_equal(outlast(source, DISK_COPY_UNDER_WAY), DISK_COPY_IN_STEP);
     guest_fill(fixture, 4);
-    assert_int_equal(ask(source, disk_client_cut), STATUS_NOT_READY);
+    assert_int_equal(ask(source, DISK_REQUEST_CUT), STATUS_NOT_READY);
     assert_int_equal(source->copy.state, DISK_COPY_FAILED);
     assert_int_equal(source->copy.failure, STATUS_FULL);
     assert_string_equal(source->problem, "");
@@ -288,13 +287,13 @@ TEST(there_is_one_copy_at_a_time_and_only_to_empty_files)
     struct fixture *fixture = *state;
     struct test_store *source = &fixture->source;
 
-    assert_int_equal(ask(source, disk_client_cut), STATUS_NOT_READY);
+    assert_int_equal(ask(source, DISK_REQUEST_CUT), STATUS_NOT_READY);
     assert_int_equal(copy_begin(fixture, OWN_FOLDER), STATUS_EXISTS);
     assert_ok(copy_begin(fixture, COPY_FOLDER));
     assert_int_equal(copy_begin(fixture, SNAPSHOT_FOLDER), STATUS_BUSY);
-    assert_ok(ask(source, disk_client_cancel));
+    assert_ok(ask(source, DISK_REQUEST_CANCEL));
     assert_int_equal(source->copy.state, DISK_COPY_NONE);
-    assert_int_equal(ask(source, disk_client_cut), STATUS_NOT_READY);
+    assert_int_equal(ask(source, DISK_REQUEST_CUT), STATUS_NOT_READY);
 }
 
 TEST(a_released_store_does_not_go_on_in_files_that_a_later_writer_has_marked)
@@ -410,7 +409,7 @@ TEST(a_disk_and_its_snapshot_move_under_writes)
     assert_ok(snapshot_add(fixture, destination, SNAPSHOT_COPY_FOLDER, SNAPSHOT_NUMBER));
     move_begin(fixture);
     scribble_until_in_step(fixture);
-    assert_int_equal(ask(source, disk_client_cut), STATUS_NOT_READY);
+    assert_int_equal(ask(source, DISK_REQUEST_CUT), STATUS_NOT_READY);
 
     assert_ok(test_store_release(source));
     assert_int_equal(source->copy.state, DISK_COPY_ARRIVED);
@@ -466,7 +465,7 @@ TEST(files_whose_sender_was_killed_are_not_run)
     last = fixture->source.state;
     kill_and_collect(&fixture->source);
     assert_fails(destination, STATUS_CLOSED);
-    assert_ok(ask(destination, disk_client_cancel));
+    assert_ok(ask(destination, DISK_REQUEST_CANCEL));
     assert_int_equal(test_store_run(destination, last, 2, SIZE), STATUS_REFUSED);
     assert_int_equal(destination->refusal.code, REFUSAL_DISK_CHANGED);
 }
@@ -480,7 +479,8 @@ TEST(a_stalled_destination_holds_up_neither_guest_nor_release_for_long)
 
     move_until_in_step(fixture);
     assert_int_equal(kill(fixture->destination.pid, SIGSTOP), 0);
-    disk_client_release(fixture->source.client, test_store_on_answer, &fixture->source);
+    disk_client_ask(fixture->source.client, DISK_REQUEST_RELEASE, test_store_on_answer,
+                    &fixture->source);
 
     test_store_start(other, &fixture->loop);
     assert_ok(test_store_setup(other, fixture->folders[SNAPSHOT_FOLDER], SIZE, &untaken));

@@ -137,10 +137,9 @@ static struct test_store *begin(struct node *node, unsigned count)
     return node->stores;
 }
 
-static enum status ask(struct test_store *store,
-                       void (*request)(struct disk_client *, disk_on_answer, void *))
+static enum status ask(struct test_store *store, enum disk_request_kind kind)
 {
-    request(store->client, test_store_on_answer, store);
+    disk_client_ask(store->client, kind, test_store_on_answer, store);
     return test_store_wait(store);
 }
 
@@ -149,7 +148,7 @@ static void copy_wait(struct test_store *store, enum disk_copy_state wanted)
     for (unsigned waited_ms = 0; store->copy.state != wanted; waited_ms += 5) {
         assert_true(waited_ms < DISK_PATIENCE_MS && store->copy.state != DISK_COPY_FAILED);
         (void)usleep(5000);
-        assert_ok(ask(store, disk_client_look));
+        assert_ok(ask(store, DISK_REQUEST_LOOK));
     }
 }
 
@@ -161,12 +160,12 @@ TEST(eight_disks_are_served_and_a_ninth_only_in_the_place_of_one)
     assert_status(setup(node, DISK_COUNT, &untaken), STATUS_REFUSED);
     assert_int_equal(stores[DISK_COUNT].refusal.code, REFUSAL_LIMIT);
     assert_status(setup(node, 3, &untaken), STATUS_CONFLICT);
-    assert_status(ask(&stores[0], disk_client_drop), STATUS_MALFORMED);
+    assert_status(ask(&stores[0], DISK_REQUEST_DROP), STATUS_MALFORMED);
     for (unsigned disk = 0; disk < DISK_COUNT; disk++) {
         assert_block(&stores[disk], disk + 1);
     }
-    assert_ok(ask(&stores[3], disk_client_drop));
-    assert_ok(ask(&stores[3], disk_client_drop));
+    assert_ok(ask(&stores[3], DISK_REQUEST_DROP));
+    assert_ok(ask(&stores[3], DISK_REQUEST_DROP));
     assert_int_equal(fill(&stores[3], BLOCK, 0), -1);
     assert_status(test_store_note(&stores[3]), STATUS_NOT_READY);
     assert_ok(setup(node, DISK_COUNT, &untaken));
@@ -190,7 +189,7 @@ TEST(a_run_a_release_and_a_refusal_concern_one_disk)
     assert_true(stores[0].state.writer == 1 && !stores[0].state.closed);
     assert_string_equal(stores[0].problem, "");
 
-    assert_ok(ask(&stores[1], disk_client_drop));
+    assert_ok(ask(&stores[1], DISK_REQUEST_DROP));
     (void)test_store_end(&stores[1]);
     store_of(node, 1)->key = key_of(0);
     assert_status(test_store_setup(&stores[1], node->folders[1], SIZE, &closed), STATUS_REFUSED);
@@ -225,17 +224,17 @@ TEST(copies_that_are_cut_off_together_have_no_later_write)
         copy_begin(&stores[disk], folder_of(&fixture->there, disk));
         assert_int_equal(fill(&stores[disk], BLOCK, 10 + disk), 0);
     }
-    assert_ok(ask(&stores[1], disk_client_cut_all));
+    assert_ok(ask(&stores[1], DISK_REQUEST_CUT_ALL));
     for (unsigned disk = 0; disk < 2; disk++) {
         assert_int_equal(fill(&stores[disk], BLOCK, 20), 0);
-        assert_ok(ask(&stores[disk], disk_client_cut));
+        assert_ok(ask(&stores[disk], DISK_REQUEST_CUT));
         assert_ok(setup(&fixture->there, disk, &stores[disk].state));
         assert_block(&fixture->there.stores[disk], 10 + disk);
     }
     /* One that was given up, and one that had no copy. */
-    assert_ok(ask(&stores[2], disk_client_cancel));
-    assert_status(ask(&stores[2], disk_client_cut), STATUS_NOT_READY);
-    assert_status(ask(&stores[3], disk_client_cut), STATUS_NOT_READY);
+    assert_ok(ask(&stores[2], DISK_REQUEST_CANCEL));
+    assert_status(ask(&stores[2], DISK_REQUEST_CUT), STATUS_NOT_READY);
+    assert_status(ask(&stores[3], DISK_REQUEST_CUT), STATUS_NOT_READY);
 }
 
 TEST(a_new_agent_finds_the_second_disks)
@@ -244,15 +243,15 @@ TEST(a_new_agent_finds_the_second_disks)
     struct test_store *stores = node->stores;
     const struct digest id = id_of(2);
 
-    assert_ok(ask(&stores[0], disk_client_list));
+    assert_ok(ask(&stores[0], DISK_REQUEST_LIST));
     assert_int_equal(stores[0].seconds.count, 0);
     (void)begin(node, 3);
-    disk_client_drop(stores[1].client, NULL, NULL);
+    disk_client_ask(stores[1].client, DISK_REQUEST_DROP, NULL, NULL);
     disk_client_close(TAKE(stores[2].client));
     (void)test_store_end(&stores[1]);
     test_store_replace_client(&stores[0]);
 
-    assert_ok(ask(&stores[0], disk_client_list));
+    assert_ok(ask(&stores[0], DISK_REQUEST_LIST));
     assert_int_equal(stores[0].seconds.count, 1);
     assert_true(digest_equal(&stores[0].seconds.ids[0], &id));
     assert_ok(disk_client_open_second(stores[0].client, &id, &stores[2].client));
@@ -315,11 +314,12 @@ TEST(disks_move_side_by_side_and_their_releases_are_answered_in_order)
     assert_int_equal(kill(slow.pid, SIGSTOP), 0);
     process_wait_state(&fixture->loop, slow.pid, "T", DISK_PATIENCE_MS);
     for (unsigned disk = 0; disk < MOVED_COUNT; disk++) {
-        disk_client_release(sources[disk].client, test_store_on_answer, &sources[disk]);
+        disk_client_ask(sources[disk].client, DISK_REQUEST_RELEASE, test_store_on_answer,
+                        &sources[disk]);
     }
     /* Neither may be carried out before the release of disk 0 is answered. */
-    disk_client_release(sources[0].client, NULL, NULL);
-    disk_client_cancel(sources[0].client, NULL, NULL);
+    disk_client_ask(sources[0].client, DISK_REQUEST_RELEASE, NULL, NULL);
+    disk_client_ask(sources[0].client, DISK_REQUEST_CANCEL, NULL, NULL);
     for (unsigned disk = 1; disk < MOVED_COUNT; disk++) {
         copy_wait(&arrived[disk], DISK_COPY_ARRIVED);
         assert_false(sources[disk].is_answered);

@@ -136,7 +136,7 @@ TEST(a_store_stops_with_its_grant_and_goes_on_with_the_next)
 
     grant_shortly(world, ON_LOST_LEASE_PAUSE);
     expect_state(world, pid, "T");
-    disk_client_note(store.client, test_store_on_answer, &store);
+    disk_client_ask(store.client, DISK_REQUEST_NOTE, test_store_on_answer, &store);
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
     assert_ok(test_store_wait(&store));
 }
@@ -148,7 +148,7 @@ TEST(a_store_that_was_stopped_is_killed_with_its_qemu_and_answers_nothing)
 
     grant_shortly(world, ON_LOST_LEASE_PAUSE);
     expect_state(world, pid, "T");
-    disk_client_release(store.client, test_store_on_answer, &store);
+    disk_client_ask(store.client, DISK_REQUEST_RELEASE, test_store_on_answer, &store);
     assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
     assert_ok(node_lease(&world->node, NODE_REGISTRATION));
     assert_status(test_store_wait(&store), STATUS_CLOSED);

@@ -219,13 +219,13 @@ enum status test_store_run(struct test_store *store, struct disk_state state, ui
 
 enum status test_store_note(struct test_store *store)
 {
-    disk_client_note(store->client, test_store_on_answer, store);
+    disk_client_ask(store->client, DISK_REQUEST_NOTE, test_store_on_answer, store);
     return test_store_wait(store);
 }
 
 enum status test_store_release(struct test_store *store)
 {
-    disk_client_release(store->client, test_store_on_answer, store);
+    disk_client_ask(store->client, DISK_REQUEST_RELEASE, test_store_on_answer, store);
     return test_store_wait(store);
 }
 

@@ -139,8 +139,8 @@ TEST(a_reply_lists_no_more_disks_than_there_can_be)
 
 TEST(a_store_that_does_not_know_the_list_serves_only_the_first_disk)
 {
-    disk_client_list(agent.client, on_answer, NULL);
-    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_LIST, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
     store_answer(STATUS_MALFORMED);
     store_answer(STATUS_OK);
     wait_for(2);
@@ -153,11 +153,11 @@ TEST(a_client_outlives_the_others_and_gets_none_of_their_answers)
     struct disk_client *second;
 
     assert_ok(disk_client_open_second(agent.client, &(struct digest){{1}}, &second));
-    disk_client_note(agent.client, on_answer, NULL);
-    disk_client_note(second, on_answer, NULL);
-    disk_client_note(second, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
+    disk_client_ask(second, DISK_REQUEST_NOTE, on_answer, NULL);
+    disk_client_ask(second, DISK_REQUEST_NOTE, on_answer, NULL);
     disk_client_forget(agent.client, NULL);
-    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
     disk_client_close(agent.client);
     agent.client = second;
     store_answer(STATUS_BUSY);
@@ -171,12 +171,12 @@ TEST(a_client_outlives_the_others_and_gets_none_of_their_answers)
 
 TEST(the_last_answer_of_a_store_counts_and_its_end_comes_after_all)
 {
-    disk_client_release(agent.client, on_answer, NULL);
-    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_RELEASE, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
     store_answer(STATUS_OK);
     (void)close(agent.store_fd);
     agent.store_fd = -1;
-    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
     assert_int_equal(agent.count, 0);
     loop_wait(&agent.loop, &agent.is_closed, DISK_PATIENCE_MS);
     assert_int_equal(agent.count, 3);
@@ -189,9 +189,9 @@ TEST(a_request_that_cannot_be_sent_is_answered_in_its_turn)
 {
     const struct disk_setup setup = {.key = view_string(TEST_DISK_KEY), .nbd_fd = -1};
 
-    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
     disk_client_setup(agent.client, &setup, on_answer, NULL);
-    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
     loop_run_for(&agent.loop, 10);
     assert_int_equal(agent.count, 0);
     store_answer(STATUS_NOT_READY);
@@ -204,7 +204,7 @@ TEST(a_request_that_cannot_be_sent_is_answered_in_its_turn)
 
 TEST(a_store_that_talks_nonsense_has_ended)
 {
-    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
     assert_ok(channel_send(agent.store_fd, view_string("?"), NULL, 0));
     loop_wait(&agent.loop, &agent.is_closed, DISK_PATIENCE_MS);
     assert_status(agent.answers[0], STATUS_CLOSED);
@@ -214,7 +214,7 @@ TEST(nothing_comes_after_a_close_from_inside_an_answer)
 {
     agent.closes = true;
     for (unsigned i = 0; i < 2; i++) {
-        disk_client_note(agent.client, on_answer, NULL);
+        disk_client_ask(agent.client, DISK_REQUEST_NOTE, on_answer, NULL);
         store_answer(STATUS_OK);
     }
     assert_int_equal(shutdown(agent.store_fd, SHUT_RDWR), 0);
