@@ -238,7 +238,7 @@ static void machine_run(struct by_hand *hand, struct machine *machine, bool was_
     const struct vm_keys keys = keys_of(hand);
 
     machine->is_done = false;
-    vm_run(machine->vm, was_moved ? &keys : NULL, on_done, machine);
+    vm_run(machine->vm, was_moved ? &keys : NULL, &(struct vm_origin_keys){0}, on_done, machine);
     wait_for(hand, &machine->is_done, "that the guest runs");
 }
 

@@ -16,9 +16,7 @@ enum { BARE_VALIDITY_S = 600 };
 
 void identity_free(struct identity *identity)
 {
-    if (identity->key) {
-        private_key_free(identity->key);
-    }
+    private_key_free(identity->key);
     bytes_free(&identity->certificate);
 }
 

@@ -423,12 +423,8 @@ enum exit_code console_stream_open(const struct console_stream_config *config,
 
 void console_stream_close(struct console_stream *stream)
 {
-    if (stream->ticker) {
-        timer_free(stream->ticker);
-    }
-    if (stream->pause) {
-        timer_free(stream->pause);
-    }
+    timer_free(stream->ticker);
+    timer_free(stream->pause);
     console_tunnel_free(&stream->tunnel);
     tls_context_release(stream->tls);
     secret_free(&stream->key);

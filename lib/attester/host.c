@@ -452,15 +452,9 @@ const char *host_report_error(enum status status)
 
 static void host_free(struct host *host)
 {
-    if (host->retry) {
-        timer_free(host->retry);
-    }
-    if (host->deadline) {
-        timer_free(host->deadline);
-    }
-    if (host->silence) {
-        timer_free(host->silence);
-    }
+    timer_free(host->retry);
+    timer_free(host->deadline);
+    timer_free(host->silence);
     if (host->tpm) {
         tpm_close(host->tpm);
     }

@@ -202,12 +202,13 @@ static enum status addresses_copy(struct registrar *registrar,
     return STATUS_OK;
 }
 
+DEFINE_OWN_POINTER(registrar, registrar_close)
+
 enum status registrar_open(const struct registrar_config *config, struct registrar **ret_registrar)
 {
     static const char *const protocols[] = {ALPN_NODE, NULL};
-    struct registrar *registrar = calloc(1, sizeof *registrar);
+    OWN(registrar) struct registrar *registrar = calloc(1, sizeof *registrar);
     struct tls_config tls = {.role = TLS_CLIENT, .alpn = protocols, .verify = verify_coordinator};
-    enum status status;
 
     if (!registrar) {
         return STATUS_NO_MEMORY;
@@ -215,28 +216,18 @@ enum status registrar_open(const struct registrar_config *config, struct registr
     registrar->config = *config;
     registrar->backoff = (struct backoff){.base_ms = RETRY_BASE_MS, .max_ms = RETRY_MAX_MS};
     tls.verify_argument = registrar;
-    status = addresses_copy(registrar, config);
-    if (status == STATUS_OK) {
-        status = tls_context_new(&tls, &registrar->tls);
-    }
-    if (status == STATUS_OK) {
-        status = timer_new(config->loop, start, registrar, &registrar->retry);
-    }
-    if (status != STATUS_OK) {
-        registrar_close(registrar);
-        return status;
-    }
+    TRY(addresses_copy(registrar, config));
+    TRY(tls_context_new(&tls, &registrar->tls));
+    TRY(timer_new(config->loop, start, registrar, &registrar->retry));
     start(registrar);
-    *ret_registrar = registrar;
+    *ret_registrar = TAKE(registrar);
     return STATUS_OK;
 }
 
 void registrar_close(struct registrar *registrar)
 {
     drop_client(registrar);
-    if (registrar->retry) {
-        timer_free(registrar->retry);
-    }
+    timer_free(registrar->retry);
     tls_context_release(registrar->tls);
     for (size_t i = 0; i < CLIENT_ADDRESS_MAX; i++) {
         free(registrar->addresses[i]);

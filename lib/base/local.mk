@@ -1,6 +1,7 @@
 # PURE: no I/O, clock or randomness; of OpenSSL only SHA-256 and the secure heap.
 noinst_LIBRARIES += lib/base/libbase.a
 lib_base_libbase_a_SOURCES = \
+	%D%/arithmetic.h \
 	%D%/bytes.c %D%/bytes.h \
 	%D%/canonical.c %D%/canonical.h \
 	%D%/character.c %D%/character.h \

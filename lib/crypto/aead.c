@@ -13,11 +13,7 @@ enum status aead_seal(struct view key, const uint8_t nonce[AEAD_NONCE_SIZE], str
     if (plaintext.size > AEAD_SIZE_MAX) {
         return STATUS_TOO_LARGE;
     }
-    sealed.size = plaintext.size + AEAD_TAG_SIZE;
-    sealed.data = malloc(sealed.size);
-    if (!sealed.data) {
-        return STATUS_NO_MEMORY;
-    }
+    TRY(bytes_new(plaintext.size + AEAD_TAG_SIZE, &sealed));
     TRY(gcm_seal(key, nonce, aad, plaintext, sealed.data));
     *ret_sealed = TAKE(sealed);
     return STATUS_OK;
@@ -35,11 +31,7 @@ enum status aead_open(struct view key, const uint8_t nonce[AEAD_NONCE_SIZE], str
     if (sealed.size - AEAD_TAG_SIZE > AEAD_SIZE_MAX) {
         return STATUS_TOO_LARGE;
     }
-    plaintext.size = sealed.size - AEAD_TAG_SIZE;
-    plaintext.data = malloc(plaintext.size ? plaintext.size : 1);
-    if (!plaintext.data) {
-        return STATUS_NO_MEMORY;
-    }
+    TRY(bytes_new(sealed.size - AEAD_TAG_SIZE, &plaintext));
     TRY(gcm_open(key, nonce, aad, sealed, plaintext.data));
     *ret_plaintext = TAKE(plaintext);
     return STATUS_OK;

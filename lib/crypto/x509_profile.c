@@ -1,5 +1,7 @@
 #include "lib/crypto/x509_profile.h"
 
+#include "lib/base/time_text.h"
+
 /* 2.25.185190498647057040837749881351092901984, the arc of our extensions. */
 #define ARC                                                                                        \
     0x69, 0x82, 0x96, 0xd2, 0xb2, 0xa1, 0xcd, 0xab, 0x8a, 0xa4, 0xe3, 0xab, 0x9f, 0xab, 0xbd,      \
@@ -32,110 +34,52 @@ struct view x509_signature_algorithm(enum key_algorithm algorithm)
 
 /* ---- times ---- */
 
-enum { SECONDS_A_DAY = 86400, YEAR_GENERALIZED = 2050 };
+/* RFC 5280, section 4.1.2.5: a time has its century only from the year 2050 on. */
+#define GENERALIZED_FROM_S UINT64_C(2524608000)
+enum { CENTURY_LENGTH = 2 };
 
-static bool year_is_leap(unsigned year)
+/* Both forms are the text of time_print() without its separators. */
+static bool is_separator(char character)
 {
-    return (year % 4 == 0 && year % 100 != 0) || year % 400 == 0;
-}
-
-static unsigned days_of_month(unsigned year, unsigned month)
-{
-    static const uint8_t days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-
-    return month == 2 && year_is_leap(year) ? 29 : days[month - 1];
-}
-
-/* Days from 1970 to the first of January of the year. */
-static uint64_t days_before_year(unsigned year)
-{
-    uint64_t past = year - 1;
-
-    return (past * 365 + past / 4 - past / 100 + past / 400) - 719162;
-}
-
-static char *put_two_digits(char *at, unsigned value)
-{
-    *at++ = (char)('0' + value / 10);
-    *at++ = (char)('0' + value % 10);
-    return at;
+    return character == '-' || character == 'T' || character == ':';
 }
 
 struct x509_time x509_time_of(uint64_t seconds)
 {
-    struct x509_time time = {.text = ""};
-    char *at;
-    uint64_t days = seconds / SECONDS_A_DAY;
-    unsigned in_day = (unsigned)(seconds % SECONDS_A_DAY);
-    unsigned year = 1970 + (unsigned)(days / 366), month = 1;
-    unsigned day, hour = in_day / 3600, minute = in_day / 60 % 60, second = in_day % 60;
+    const bool is_utc = seconds < GENERALIZED_FROM_S;
+    struct x509_time time = {.tag = is_utc ? DER_UTC_TIME : DER_GENERALIZED_TIME, .text = ""};
+    char text[TIME_TEXT_SIZE], *to = time.text;
 
-    ASSERT(seconds <= X509_TIME_MAX_S);
-    /* The first guess is never late, and at most some years early. */
-    while (days_before_year(year + 1) <= days) {
-        year++;
+    time_print(seconds, text);
+    for (const char *at = text + (is_utc ? CENTURY_LENGTH : 0); *at; at++) {
+        if (!is_separator(*at)) {
+            *to++ = *at;
+        }
     }
-    day = (unsigned)(days - days_before_year(year));
-    while (day >= days_of_month(year, month)) {
-        day -= days_of_month(year, month);
-        month++;
-    }
-    time.tag = year < YEAR_GENERALIZED ? DER_UTC_TIME : DER_GENERALIZED_TIME;
-    at = time.text;
-    if (time.tag == DER_GENERALIZED_TIME) {
-        at = put_two_digits(at, year / 100);
-    }
-    at = put_two_digits(at, year % 100);
-    at = put_two_digits(at, month);
-    at = put_two_digits(at, day + 1);
-    at = put_two_digits(at, hour);
-    at = put_two_digits(at, minute);
-    at = put_two_digits(at, second);
-    *at = 'Z';
     return time;
-}
-
-static unsigned read_digits(struct reader *reader, unsigned count)
-{
-    unsigned value = 0;
-
-    for (unsigned i = 0; i < count; i++) {
-        uint8_t digit = reader_u8(reader);
-
-        reader_require(reader, digit >= '0' && digit <= '9');
-        value = value * 10 + (unsigned)(digit - '0');
-    }
-    return reader->bad ? 0 : value;
 }
 
 uint64_t x509_read_time(struct reader *reader)
 {
-    bool utc = der_next_is(reader, DER_UTC_TIME);
-    struct reader text = der_enter(reader, utc ? DER_UTC_TIME : DER_GENERALIZED_TIME);
-    unsigned year = read_digits(&text, utc ? 2 : 4), month, day, hour, minute, second;
-    uint64_t days;
+    const bool is_utc = der_next_is(reader, DER_UTC_TIME);
+    struct reader given = der_enter(reader, is_utc ? DER_UTC_TIME : DER_GENERALIZED_TIME);
+    uint8_t text[] = "20yy-mm-ddThh:mm:ssZ";
+    uint64_t seconds = 0;
 
-    if (utc) {
-        year += year < 50 ? 2000 : 1900;
+    for (size_t i = is_utc ? CENTURY_LENGTH : 0; i < sizeof text - 1; i++) {
+        if (!is_separator((char)text[i])) {
+            text[i] = reader_u8(&given);
+        }
     }
-    month = read_digits(&text, 2);
-    day = read_digits(&text, 2);
-    hour = read_digits(&text, 2);
-    minute = read_digits(&text, 2);
-    second = read_digits(&text, 2);
-    reader_require(&text, reader_u8(&text) == 'Z');
-    reader_require(reader, reader_done(&text) && year >= (utc ? 1970 : YEAR_GENERALIZED) &&
-                               month >= 1 && month <= 12 && day >= 1 && hour < 24 && minute < 60 &&
-                               second < 60);
-    reader_require(reader, !reader->bad && day <= days_of_month(year, month));
-    if (reader->bad) {
-        return 0;
+    if (is_utc && text[CENTURY_LENGTH] >= '5') {
+        text[0] = '1';
+        text[1] = '9';
     }
-    days = days_before_year(year) + day - 1;
-    for (unsigned before = 1; before < month; before++) {
-        days += days_of_month(year, before);
-    }
-    return days * SECONDS_A_DAY + hour * 3600 + minute * 60 + second;
+    reader_require(reader,
+                   reader_done(&given) &&
+                       time_parse((struct view){text, sizeof text - 1}, &seconds) == STATUS_OK &&
+                       is_utc == (seconds < GENERALIZED_FROM_S));
+    return reader->bad ? 0 : seconds;
 }
 
 /* ---- names ---- */

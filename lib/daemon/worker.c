@@ -162,21 +162,12 @@ enum status worker_open(struct uv_loop_s *loop, unsigned thread_count, size_t qu
     worker->queue_max = queue_max;
     worker->long_max = thread_count > 1 ? thread_count - 1 : 1;
     worker->finished_signal.data = worker;
-    if (uv_mutex_init(&worker->mutex) != 0) {
-        free(worker);
-        return STATUS_IO;
-    }
-    if (uv_cond_init(&worker->wake) != 0) {
-        uv_mutex_destroy(&worker->mutex);
-        free(worker);
-        return STATUS_IO;
-    }
     if (uv_async_init(loop, &worker->finished_signal, on_finished) != 0) {
-        uv_cond_destroy(&worker->wake);
-        uv_mutex_destroy(&worker->mutex);
         free(worker);
         return STATUS_IO;
     }
+    /* On Linux, neither needs a resource that could run out. */
+    ASSERT(uv_mutex_init(&worker->mutex) == 0 && uv_cond_init(&worker->wake) == 0);
     while (worker->thread_count < thread_count) {
         if (uv_thread_create(&worker->threads[worker->thread_count], thread_main, worker) != 0) {
             worker_close(worker);

@@ -2,6 +2,8 @@
  * "Opening"). */
 #include "lib/disk/store_internal.h"
 
+#include "lib/base/arithmetic.h"
+
 #include <stdlib.h>
 
 enum {
@@ -10,16 +12,6 @@ enum {
     SHORT_RECORD_BLOCKS = 9,
     READ_AHEAD_BLOCKS = 64,
 };
-
-static uint64_t smaller(uint64_t left, uint64_t right)
-{
-    return left < right ? left : right;
-}
-
-static uint64_t larger(uint64_t left, uint64_t right)
-{
-    return left > right ? left : right;
-}
 
 static struct view buffer_blocks(const struct store *store, size_t first, size_t count)
 {
@@ -38,7 +30,7 @@ static enum status take_as_empty(struct store *store, uint64_t log_size)
     if (!view_is_zero(buffer_blocks(store, 0, STORE_HEAD_PLACES))) {
         return STATUS_UNTRUSTED;
     }
-    store->head.log_blocks = smaller(larger(blocks, STORE_LOG_BLOCKS_MIN), STORE_LOG_BLOCKS_MAX);
+    store->head.log_blocks = min_u64(max_u64(blocks, STORE_LOG_BLOCKS_MIN), STORE_LOG_BLOCKS_MAX);
     layout = store_layout_of(store->head.log_blocks);
     for (size_t i = 0; i < layout.spare_count; i++) {
         store->head.spares[i] = i * layout.chunk_blocks;
@@ -82,7 +74,7 @@ static enum status follow_headers(struct store *store, const struct disk_state *
 
     *ret_synced = log->history.sequence;
     while (log->end.blocks < limit) {
-        uint64_t header_to = smaller(log->end.blocks + STORE_HEADER_BLOCKS_MAX, limit);
+        uint64_t header_to = min_u64(log->end.blocks + STORE_HEADER_BLOCKS_MAX, limit);
         struct store_record record;
         enum status status;
 
@@ -90,7 +82,7 @@ static enum status follow_headers(struct store *store, const struct disk_state *
             read_from = log->end.blocks;
             read_to = blocks > SHORT_RECORD_BLOCKS
                           ? header_to
-                          : smaller(log->end.blocks + READ_AHEAD_BLOCKS, limit);
+                          : min_u64(log->end.blocks + READ_AHEAD_BLOCKS, limit);
             TRY(store_log_read(log, read_from, store->buffer, read_to - read_from));
         }
         status = store_record_parse(
@@ -106,7 +98,7 @@ static enum status follow_headers(struct store *store, const struct disk_state *
             return STATUS_MALFORMED;
         }
         store_log_add(log, &record);
-        *ret_synced = larger(*ret_synced, record.synced);
+        *ret_synced = max_u64(*ret_synced, record.synced);
         if (record.kind == STORE_RECORD_MARK || digest_equal(&record.mac, &store->head.vouched) ||
             store_history_is_at(&log->history, remembered)) {
             *ret_synced = log->history.sequence;

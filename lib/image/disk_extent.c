@@ -1,5 +1,7 @@
 #include "lib/image/disk_extent.h"
 
+#include "lib/base/arithmetic.h"
+
 #include <inttypes.h>
 
 enum { SECTOR_SIZE = DISK_FORMAT_SECTOR_SIZE, HEADER_SIZE = 512, CHUNK_SIZE = 4096 };
@@ -22,11 +24,6 @@ struct walk {
 /* `index` counts the clusters, or the tables, of the whole disk. `entry` starts at that entry. */
 typedef enum status (*entry_visitor)(struct walk *walk, uint64_t index, struct reader entry);
 
-static uint64_t smaller(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
-
 static uint64_t parts_of(uint64_t size, uint64_t part_size)
 {
     return size / part_size + (size % part_size != 0);
@@ -48,13 +45,13 @@ static enum status table_visit(struct walk *walk, uint64_t offset, size_t entry_
 {
     uint8_t chunk[CHUNK_SIZE];
 
-    TRY(require(walk, offset, smaller(count, UINT64_MAX / entry_size) * entry_size));
+    TRY(require(walk, offset, min_u64(count, UINT64_MAX / entry_size) * entry_size));
     if (count * entry_size > walk->budget) {
         return refuse(walk->refusal, REFUSAL_NO_DISK_IMAGE, "damaged: its tables overlap");
     }
     walk->budget -= count * entry_size;
     for (uint64_t done = 0; done < count;) {
-        const size_t size = (size_t)smaller((count - done) * entry_size, sizeof chunk);
+        const size_t size = (size_t)min_u64((count - done) * entry_size, sizeof chunk);
 
         if (!walk->file->read(walk->file->context, offset + done * entry_size, size, chunk)) {
             return STATUS_IO;
@@ -74,7 +71,7 @@ static uint64_t cluster_count(const struct walk *walk)
 /* The disk's last cluster may be stored only as far as the disk goes. */
 static uint64_t stored_size(const struct walk *walk, uint64_t cluster)
 {
-    return smaller(walk->cluster_size, walk->disk_size - cluster * walk->cluster_size);
+    return min_u64(walk->cluster_size, walk->disk_size - cluster * walk->cluster_size);
 }
 
 static enum status directory_visit(struct walk *walk, uint64_t offset, size_t entry_size,
@@ -93,7 +90,7 @@ static enum status clusters_visit(struct walk *walk, uint64_t table, uint64_t of
     return offset == 0
                ? STATUS_OK
                : table_visit(walk, offset, walk->entry_size, first,
-                             smaller(walk->table_entries, cluster_count(walk) - first), visit);
+                             min_u64(walk->table_entries, cluster_count(walk) - first), visit);
 }
 
 static uint64_t number_at(struct view header, size_t offset, size_t size, bool is_big_endian)
@@ -130,7 +127,7 @@ static enum status qcow2_cluster(struct walk *walk, uint64_t cluster, struct rea
         const unsigned count =
             allocated ? SUBCLUSTER_COUNT - (unsigned)__builtin_clz(allocated) : 0;
 
-        size = smaller(size, walk->cluster_size / SUBCLUSTER_COUNT * count);
+        size = min_u64(size, walk->cluster_size / SUBCLUSTER_COUNT * count);
     }
     return offset == 0 || size == 0 ? STATUS_OK : require(walk, offset, size);
 }
@@ -253,7 +250,7 @@ static enum status parallels_walk(struct walk *walk, struct view header)
     return walk->cluster_size == 0
                ? STATUS_OK
                : table_visit(walk, TABLE_OFFSET, 4, 0,
-                             smaller(cluster_count(walk), number_at(header, 32, 4, false)),
+                             min_u64(cluster_count(walk), number_at(header, 32, 4, false)),
                              parallels_cluster);
 }
 

@@ -1,5 +1,6 @@
 #include "lib/image/disk_layout.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/image/disk_format.h"
 
 enum { SECTOR_SIZE = DISK_FORMAT_SECTOR_SIZE, LARGE_SECTOR_SIZE = 4096 };
@@ -26,11 +27,6 @@ static uint64_t size_of(uint64_t count, uint64_t unit)
     return __builtin_mul_overflow(count, unit, &size) ? UINT64_MAX : size;
 }
 
-static uint64_t larger(uint64_t one, uint64_t other)
-{
-    return one > other ? one : other;
-}
-
 /* UEFI 2.10, section 5.3. */
 static struct disk_layout gpt_read(struct view head)
 {
@@ -48,7 +44,7 @@ static struct disk_layout gpt_read(struct view head)
 
         if (!view_is_zero(reader_view(&type, TYPE_SIZE))) {
             layout.data_size =
-                larger(layout.data_size, size_of(reader_u64_le(&last) + 1, SECTOR_SIZE));
+                max_u64(layout.data_size, size_of(reader_u64_le(&last) + 1, SECTOR_SIZE));
         }
     }
     return layout;
@@ -70,7 +66,7 @@ static uint64_t mbr_data_size(struct view head)
             return 0;
         }
         if (type != 0 && type != PROTECTIVE) {
-            size = larger(size, (first + count) * SECTOR_SIZE);
+            size = max_u64(size, (first + count) * SECTOR_SIZE);
         }
     }
     return size;

@@ -277,12 +277,8 @@ enum status console_set_keys(struct console *console, const struct console_keys 
 
 static void console_release(struct console *console)
 {
-    if (console->pace) {
-        timer_free(console->pace);
-    }
-    if (console->patience) {
-        timer_free(console->patience);
-    }
+    timer_free(console->pace);
+    timer_free(console->patience);
     fd_close(&console->fd);
     secret_free(&console->key);
 }

@@ -336,8 +336,6 @@ void disk_exports_close(struct disk_exports *exports)
     }
     queue_close(&exports->to_directory);
     queue_close(&exports->to_store);
-    if (exports->sweep_timer) {
-        timer_free(exports->sweep_timer);
-    }
+    timer_free(exports->sweep_timer);
     free(exports);
 }

@@ -227,8 +227,6 @@ void disk_labels_close(struct disk_labels *labels)
         return;
     }
     worker_close(labels->worker);
-    if (labels->patience) {
-        timer_free(labels->patience);
-    }
+    timer_free(labels->patience);
     free(labels);
 }

@@ -291,9 +291,7 @@ static void part_end(struct part *part)
         disk_client_ask(part->disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
     }
     secret_free(&part->key);
-    if (part->timer) {
-        timer_free(part->timer);
-    }
+    timer_free(part->timer);
 }
 
 void disk_move_end(struct disk_move *move)

@@ -311,9 +311,7 @@ void disk_service_free(struct disk_service *service)
     if (!service) {
         return;
     }
-    if (service->notes_timer) {
-        timer_free(service->notes_timer);
-    }
+    timer_free(service->notes_timer);
     disk_tasks_free(service->tasks);
     table_free(&service->sets);
     free(service);

@@ -99,9 +99,7 @@ static void disk_empty(struct attached_disk *disk)
     disk_origin_free(&disk->origin);
     image_set_close(&disk->files);
     disk_snapshot_free(disk);
-    if (disk->timer) {
-        timer_free(TAKE(disk->timer));
-    }
+    timer_free(TAKE(disk->timer));
 }
 
 void disk_forget(struct attached_disk *disk)

@@ -275,9 +275,7 @@ void disk_restore_follow(struct attached_disk *disk)
 
 void disk_snapshot_free(struct attached_disk *disk)
 {
-    if (disk->restore_timer) {
-        timer_free(TAKE(disk->restore_timer));
-    }
+    timer_free(TAKE(disk->restore_timer));
     if (disk->snapshot) {
         timer_free(disk->snapshot->timer);
         free(TAKE(disk->snapshot));

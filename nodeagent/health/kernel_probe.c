@@ -166,26 +166,21 @@ static bool may_stop(void *argument)
     return probe->vm.may_stop(probe->vm.argument);
 }
 
+DEFINE_OWN_POINTER(kernel_probe, kernel_probe_free)
+
 enum status kernel_probe_new(const struct probed_vm *vm, kernel_probe_on_done on_done,
                              void *argument, struct kernel_probe **ret_probe)
 {
     static const struct registers_handlers handlers = {may_stop, on_saved};
-    struct kernel_probe *probe = malloc(sizeof *probe);
-    enum status status;
+    OWN(kernel_probe) struct kernel_probe *probe = malloc(sizeof *probe);
 
     if (!probe) {
         return STATUS_NO_MEMORY;
     }
     *probe = (struct kernel_probe){.vm = *vm, .on_done = on_done, .argument = argument};
-    status = timer_new(vm->loop, on_late, probe, &probe->timer);
-    if (status == STATUS_OK) {
-        status = registers_new(vm->qmp, &handlers, probe, &probe->registers);
-    }
-    if (status != STATUS_OK) {
-        kernel_probe_free(probe);
-        return status;
-    }
-    *ret_probe = probe;
+    TRY(timer_new(vm->loop, on_late, probe, &probe->timer));
+    TRY(registers_new(vm->qmp, &handlers, probe, &probe->registers));
+    *ret_probe = TAKE(probe);
     return STATUS_OK;
 }
 
@@ -197,8 +192,6 @@ void kernel_probe_free(struct kernel_probe *probe)
     launcher_client_forget(probe->vm.launcher, probe);
     monitor_client_close(probe->monitor);
     registers_free(probe->registers);
-    if (probe->timer) {
-        timer_free(probe->timer);
-    }
+    timer_free(probe->timer);
     free(probe);
 }

@@ -272,12 +272,13 @@ bool vm_probe_stops_guest(const struct vm_probe *probe)
     return kernel_probe_stops_guest(probe->kernel);
 }
 
+DEFINE_OWN_POINTER(vm_probe, vm_probe_free)
+
 enum status vm_probe_new(const struct probed_vm *vm, struct profile_copy *profile,
                          struct switch_recorder *switches, vm_probe_on_done on_done,
                          struct vm_probe **ret_probe)
 {
-    struct vm_probe *probe = calloc(1, sizeof *probe);
-    enum status status;
+    OWN(vm_probe) struct vm_probe *probe = calloc(1, sizeof *probe);
 
     if (!probe) {
         return STATUS_NO_MEMORY;
@@ -287,15 +288,9 @@ enum status vm_probe_new(const struct probed_vm *vm, struct profile_copy *profil
     probe->switches = switches;
     probe->on_done = on_done;
     probe->threads_fd = -1;
-    status = timer_new(vm->loop, on_timer, probe, &probe->timer);
-    if (status == STATUS_OK) {
-        status = kernel_probe_new(vm, on_scanned, probe, &probe->kernel);
-    }
-    if (status != STATUS_OK) {
-        vm_probe_free(probe);
-        return status;
-    }
-    *ret_probe = probe;
+    TRY(timer_new(vm->loop, on_timer, probe, &probe->timer));
+    TRY(kernel_probe_new(vm, on_scanned, probe, &probe->kernel));
+    *ret_probe = TAKE(probe);
     return STATUS_OK;
 }
 
@@ -311,9 +306,7 @@ void vm_probe_free(struct vm_probe *probe)
         switch_recorder_unwatch(probe->switches, probe->intervals);
         free(probe->intervals);
     }
-    if (probe->timer) {
-        timer_free(probe->timer);
-    }
+    timer_free(probe->timer);
     fd_close(&probe->threads_fd);
     free(probe);
 }

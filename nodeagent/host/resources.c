@@ -1,5 +1,6 @@
 #include "nodeagent/host/resources.h"
 
+#include "lib/base/arithmetic.h"
 #include "nodeagent/qemu/launcher_client.h"
 
 #include <stdio.h>
@@ -18,17 +19,12 @@ enum {
     HOST_PART_MAX = 4,
 };
 
-static uint64_t smaller(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
-
 uint64_t resources_memory(uint64_t total, uint64_t mib_max)
 {
-    uint64_t least = smaller((uint64_t)HOST_MIB << 20, total / HOST_PART_MAX);
+    uint64_t least = min_u64((uint64_t)HOST_MIB << 20, total / HOST_PART_MAX);
     uint64_t own = total / HOST_PART > least ? total / HOST_PART : least;
 
-    return mib_max && mib_max < UINT64_MAX >> 20 ? smaller(total - own, mib_max << 20)
+    return mib_max && mib_max < UINT64_MAX >> 20 ? min_u64(total - own, mib_max << 20)
                                                  : total - own;
 }
 
@@ -79,7 +75,7 @@ static void read_platform(struct resources *resources)
 
     resources->guest_version = launcher_client_guest_version();
     resources->cpu_level =
-        (enum cpu_level)smaller(number_said(AGENT_CPU_LEVEL_ENVIRONMENT), CPU_LEVEL_COUNT - 1);
+        (enum cpu_level)min_u64(number_said(AGENT_CPU_LEVEL_ENVIRONMENT), CPU_LEVEL_COUNT - 1);
     resources->firmwares =
         1U << FIRMWARE_BIOS |
         (unsigned)(number_said(AGENT_FIRMWARES_ENVIRONMENT) & ((1U << FIRMWARE_COUNT) - 1));

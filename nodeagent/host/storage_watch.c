@@ -130,11 +130,12 @@ static void on_timer(void *argument)
     timer_start(watch->timer, CHECK_INTERVAL_MS);
 }
 
+DEFINE_OWN_POINTER(storage_watch, storage_watch_close)
+
 enum status storage_watch_open(const struct storage_watch_config *config,
                                struct storage_watch **ret_watch)
 {
-    struct storage_watch *watch = calloc(1, sizeof *watch);
-    enum status status;
+    OWN(storage_watch) struct storage_watch *watch = calloc(1, sizeof *watch);
 
     if (!watch) {
         return STATUS_NO_MEMORY;
@@ -143,19 +144,15 @@ enum status storage_watch_open(const struct storage_watch_config *config,
     (void)snprintf(watch->exports_marked_path, PATH_MAX, "%s/" EXPORTS_MARKED_NAME,
                    config->state_directory);
     watch->exports_need_mark = access(watch->exports_marked_path, F_OK) == 0;
-    status = timer_new(config->loop, on_timer, watch, &watch->timer);
-    for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT && status == STATUS_OK; role++) {
+    TRY(timer_new(config->loop, on_timer, watch, &watch->timer));
+    for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
         watch->watched[role] = (struct watched){.watch = watch, .role = role};
         if (config->directories[role].path) {
-            status = worker_open(config->loop, 1, 1, &watch->watched[role].worker);
+            TRY(worker_open(config->loop, 1, 1, &watch->watched[role].worker));
         }
     }
-    if (status != STATUS_OK) {
-        storage_watch_close(watch);
-        return status;
-    }
     on_timer(watch);
-    *ret_watch = watch;
+    *ret_watch = TAKE(watch);
     return STATUS_OK;
 }
 
@@ -164,13 +161,9 @@ void storage_watch_close(struct storage_watch *watch)
     if (!watch) {
         return;
     }
-    if (watch->timer) {
-        timer_free(TAKE(watch->timer));
-    }
+    timer_free(TAKE(watch->timer));
     for (unsigned role = 0; role < STORAGE_ROLE_COUNT; role++) {
-        if (watch->watched[role].worker) {
-            worker_close(watch->watched[role].worker);
-        }
+        worker_close(watch->watched[role].worker);
     }
     free(watch);
 }

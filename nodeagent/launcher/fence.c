@@ -1,5 +1,7 @@
 #include "nodeagent/launcher/fence.h"
 
+#include "lib/base/arithmetic.h"
+
 void fence_start(struct fence *fence, const struct digest *vm, uint64_t generation,
                  uint64_t prepare_until_ms, uint64_t fence_ms)
 {
@@ -142,11 +144,6 @@ uint64_t fence_next_ms(const struct fence *fence)
         break;
     }
     return UINT64_MAX;
-}
-
-static uint64_t add_saturating(uint64_t left, uint64_t right)
-{
-    return left > UINT64_MAX - right ? UINT64_MAX : left + right;
 }
 
 enum fence_signal fence_tick(struct fence *fence, uint64_t now_ms)

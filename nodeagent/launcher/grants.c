@@ -1,11 +1,8 @@
 #include "nodeagent/launcher/grants.h"
 
-#include <inttypes.h>
+#include "lib/base/arithmetic.h"
 
-static uint64_t add_saturating(uint64_t left, uint64_t right)
-{
-    return left > UINT64_MAX - right ? UINT64_MAX : left + right;
-}
+#include <inttypes.h>
 
 enum status grant_check(const struct grant_record *record, const struct run_grant *grant,
                         const struct lease_mark *lease, uint64_t now_ms,

@@ -1,5 +1,6 @@
 #include "nodeagent/launcher/launcher_internal.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 
 #include <errno.h>
@@ -56,11 +57,6 @@ void launcher_open_switches(struct launcher_settings *settings)
 
 /* --- time --- */
 
-static uint64_t earlier(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
-
 /* Starts it if that is due. Returns when it has to be called again. */
 static uint64_t child_tick(struct launcher *launcher, struct child *child, uint64_t now)
 {
@@ -108,10 +104,10 @@ static uint64_t shutdown_tick(struct launcher *launcher, uint64_t now)
         launcher->button_at_ms = now + SHUTDOWN_BUTTON_MS;
     }
     if (launcher->agent.pidfd < 0) {
-        return earlier(launcher->end_at_ms, launcher->button_at_ms);
+        return min_u64(launcher->end_at_ms, launcher->button_at_ms);
     }
     if (now < agent_until) {
-        return earlier(launcher->end_at_ms, agent_until);
+        return min_u64(launcher->end_at_ms, agent_until);
     }
     child_kill(&launcher->agent);
     return launcher->end_at_ms;
@@ -122,7 +118,7 @@ static void set_timer(struct launcher *launcher, uint64_t next)
     struct itimerspec when = {0};
 
     for (const struct guest *guest = launcher->guests; guest; guest = guest->next) {
-        next = earlier(next, fence_next_ms(&guest->fence));
+        next = min_u64(next, fence_next_ms(&guest->fence));
     }
     if (next != UINT64_MAX) {
         /* Zero would disarm it. */
@@ -141,16 +137,16 @@ static void tick(struct launcher *launcher)
         guest_enforce(guest, fence_tick(&guest->fence, now));
     }
     for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
-        next = earlier(next, helper_process_tick(helper, now));
+        next = min_u64(next, helper_process_tick(helper, now));
     }
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         launcher_tell_fenced(launcher, guest);
     }
     if (launcher->is_stopping) {
-        next = earlier(next, shutdown_tick(launcher, now));
+        next = min_u64(next, shutdown_tick(launcher, now));
     } else {
-        next = earlier(next, child_tick(launcher, &launcher->agent, now));
-        next = earlier(next, child_tick(launcher, &launcher->port, now));
+        next = min_u64(next, child_tick(launcher, &launcher->agent, now));
+        next = min_u64(next, child_tick(launcher, &launcher->port, now));
     }
     set_timer(launcher, next);
 }

@@ -16,7 +16,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <uv.h>
 
 /* gnutls reads the keys from a file of this name; QEMU finds the folder under this number. */
 #define KEY_FILE "keys.psk"
@@ -54,7 +53,7 @@ struct migration {
     struct migration_steps steps;
     struct qmp *qmp;
     int socket_fd;
-    uv_timer_t timer;
+    struct timer *timer;
     struct qmp_script *script; /* the one that runs */
     void (*on_finished)(void *argument, const struct migration_result *result);
     void *argument;
@@ -203,9 +202,9 @@ static bool was_abandoned(struct migration *migration, uint64_t now)
     return now - migration->hung_up_ms >= HANG_UP_GRACE_MS;
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *argument)
 {
-    struct migration *migration = timer->data;
+    struct migration *migration = argument;
     const struct migration_input input = {.kind = MIGRATION_TIME};
 
     if (was_abandoned(migration, time_boot_ms())) {
@@ -217,19 +216,6 @@ static void on_timer(uv_timer_t *timer)
 
 /* --- actions --- */
 
-static void add_command(struct qmp_script *script, const char *command, const char *key,
-                        const char *value, bool is_cleanup)
-{
-    struct qmp_arguments *arguments = qmp_arguments_new();
-
-    qmp_arguments_string(arguments, key, value);
-    if (is_cleanup) {
-        qmp_script_add_cleanup(script, command, arguments);
-    } else {
-        qmp_script_add(script, command, arguments);
-    }
-}
-
 static struct qmp_script *script_prepare(const struct migration *migration)
 {
     const bool is_source = migration->request.side == SIDE_SOURCE;
@@ -237,11 +223,10 @@ static struct qmp_script *script_prepare(const struct migration *migration)
     struct qmp_arguments *arguments;
 
     /* What an earlier attempt may have left. */
-    add_command(script, "object-del", "id", CREDENTIALS, true);
-    add_command(script, "closefd", "fdname", SOCKET_NAME, true);
+    qmp_script_add_cleanup(script, "object-del", qmp_arguments_of("id", CREDENTIALS));
+    qmp_script_add_cleanup(script, "closefd", qmp_arguments_of("fdname", SOCKET_NAME));
 
-    arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "qom-type", "tls-creds-psk");
+    arguments = qmp_arguments_of("qom-type", "tls-creds-psk");
     qmp_arguments_string(arguments, "id", CREDENTIALS);
     qmp_arguments_string(arguments, "endpoint", is_source ? "client" : "server");
     qmp_arguments_format(arguments, "dir", "/proc/self/fd/%d", QEMU_FD_SECRETS);
@@ -251,8 +236,7 @@ static struct qmp_script *script_prepare(const struct migration *migration)
     }
     qmp_script_add(script, "object-add", arguments);
 
-    arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "tls-creds", CREDENTIALS);
+    arguments = qmp_arguments_of("tls-creds", CREDENTIALS);
     if (is_source) {
         qmp_arguments_number(arguments, "max-bandwidth", BANDWIDTH_MAX);
         qmp_arguments_number(arguments, "downtime-limit", DOWNTIME_LIMIT_MS);
@@ -278,9 +262,9 @@ static struct qmp_script *script_clean_up(void)
 {
     struct qmp_script *script = qmp_script_new(COMMAND_TIMEOUT_MS);
 
-    add_command(script, "closefd", "fdname", SOCKET_NAME, true);
-    add_command(script, "migrate-set-parameters", "tls-creds", "", true);
-    add_command(script, "object-del", "id", CREDENTIALS, true);
+    qmp_script_add_cleanup(script, "closefd", qmp_arguments_of("fdname", SOCKET_NAME));
+    qmp_script_add_cleanup(script, "migrate-set-parameters", qmp_arguments_of("tls-creds", ""));
+    qmp_script_add_cleanup(script, "object-del", qmp_arguments_of("id", CREDENTIALS));
     return script;
 }
 
@@ -293,12 +277,8 @@ static void run_script(struct migration *migration, struct qmp_script *script)
 static void run_command(struct migration *migration, const char *command, const char *key,
                         const char *value)
 {
-    struct qmp_arguments *arguments = NULL;
+    struct qmp_arguments *arguments = key ? qmp_arguments_of(key, value) : NULL;
 
-    if (key) {
-        arguments = qmp_arguments_new();
-        qmp_arguments_string(arguments, key, value);
-    }
     qmp_execute(migration->qmp, command, arguments, -1, COMMAND_TIMEOUT_MS, command_done,
                 migration);
 }
@@ -320,9 +300,7 @@ static void hang_up(const struct migration *migration)
 /* No answer comes any more. */
 static void forget(struct migration *migration)
 {
-    if (migration->script) {
-        qmp_script_cancel(TAKE(migration->script));
-    }
+    qmp_script_cancel(TAKE(migration->script));
     qmp_forget(migration->qmp, migration);
     launcher_client_forget(migration->request.launcher, migration);
 }
@@ -343,7 +321,7 @@ static void finish(struct migration *migration)
         hang_up(migration);
     }
     migration_forget_key(migration->request.secrets_fd);
-    (void)uv_timer_stop(&migration->timer);
+    timer_stop(migration->timer);
     migration->on_finished(migration->argument, &result);
 }
 
@@ -352,11 +330,10 @@ static void set_timer(struct migration *migration)
     uint64_t next = migration_steps_next_ms(&migration->steps), now = time_boot_ms();
 
     if (next == UINT64_MAX) {
-        (void)uv_timer_stop(&migration->timer);
+        timer_stop(migration->timer);
         return;
     }
-    uv_update_time(migration->timer.loop);
-    (void)uv_timer_start(&migration->timer, on_timer, next > now ? next - now : 0, 0);
+    timer_start(migration->timer, next > now ? next - now : 0);
 }
 
 static void migration_do(struct migration *migration, enum migration_action action)
@@ -459,39 +436,29 @@ enum status migration_start(struct uv_loop_s *loop, const struct migration_reque
                                                 const struct migration_result *result),
                             void *argument, struct migration **ret_migration)
 {
+    OWN(fd) int socket_fd = fcntl(request->socket_fd, F_DUPFD_CLOEXEC, 0);
     struct migration *migration;
-    enum status status;
 
     ASSERT(request->key.size == MIGRATION_KEY_SIZE);
     TRY(key_write(request));
     migration = calloc(1, sizeof *migration);
-    status = migration ? STATUS_OK : STATUS_NO_MEMORY;
-    if (status == STATUS_OK) {
-        migration->socket_fd = fcntl(request->socket_fd, F_DUPFD_CLOEXEC, 0);
-        status = migration->socket_fd >= 0 ? STATUS_OK : STATUS_IO;
-    }
-    if (status != STATUS_OK) {
+    if (!migration || socket_fd < 0 ||
+        timer_new(loop, on_timer, migration, &migration->timer) != STATUS_OK) {
         migration_forget_key(request->secrets_fd);
         free(migration);
-        return status;
+        return socket_fd < 0 ? STATUS_IO : STATUS_NO_MEMORY;
     }
     migration->request = *request;
     migration->request.key = (struct view){0};
     migration->qmp = vm_qmp(request->vm);
     migration->on_finished = on_finished;
     migration->argument = argument;
-    ASSERT(uv_timer_init(loop, &migration->timer) == 0);
-    migration->timer.data = migration;
+    migration->socket_fd = fd_take(&socket_fd);
     migration_do(migration, migration_steps_start(&migration->steps, request->side,
                                                   !vm_tracks_memory(request->vm),
                                                   request->lifetime_ms, time_boot_ms()));
     *ret_migration = migration;
     return STATUS_OK;
-}
-
-static void timer_closed(uv_handle_t *handle)
-{
-    free(handle->data);
 }
 
 void migration_free(struct migration *migration)
@@ -507,5 +474,6 @@ void migration_free(struct migration *migration)
      * QEMU is gone. */
     hang_up(migration);
     (void)close(migration->socket_fd);
-    uv_close((uv_handle_t *)&migration->timer, timer_closed);
+    timer_free(migration->timer);
+    free(migration);
 }

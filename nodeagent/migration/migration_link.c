@@ -1,5 +1,6 @@
 #include "nodeagent/migration/migration_link.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/protocol/migration/migration_session.h"
@@ -601,7 +602,6 @@ static enum status link_new(const struct migration_link_config *config, enum mig
                             struct migration_link **ret_link)
 {
     OWN(migration_link) struct migration_link *link = calloc(1, sizeof *link);
-    uint64_t lifetime_ms = config->ticket->lifetime_ms;
 
     if (!link) {
         return STATUS_NO_MEMORY;
@@ -617,9 +617,7 @@ static enum status link_new(const struct migration_link_config *config, enum mig
     link->console = config->console;
     link->callbacks = config->callbacks;
     link->argument = config->argument;
-    link->deadline_ms = lifetime_ms > UINT64_MAX - config->received_ms
-                            ? UINT64_MAX
-                            : config->received_ms + lifetime_ms;
+    link->deadline_ms = add_saturating(config->received_ms, config->ticket->lifetime_ms);
     TRY(public_key_parse(config->tc_sign, &link->tc_sign));
     TRY(timer_new(config->loop, on_timer, link, &link->timer));
     TRY(timer_new(config->loop, on_lifetime_timer, link, &link->lifetime_timer));
@@ -697,12 +695,8 @@ void migration_link_close(struct migration_link *link)
     session_drop(link, "closed");
     secret_free(&link->secret);
     expect_nothing(link);
-    if (link->timer) {
-        timer_free(link->timer);
-    }
-    if (link->lifetime_timer) {
-        timer_free(link->lifetime_timer);
-    }
+    timer_free(link->timer);
+    timer_free(link->lifetime_timer);
     tls_context_release(link->tls);
     public_key_free(link->tc_sign);
     free(link);

@@ -53,8 +53,7 @@ void drive_script_open(struct qmp_script *script, const struct guest_machine *ma
     drive_add_discard(arguments, machine);
     qmp_script_add(script, "blockdev-add", arguments);
 
-    arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "node-name", name.text);
+    arguments = qmp_arguments_of("node-name", name.text);
     qmp_arguments_string(arguments, "driver", "qcow2");
     qmp_arguments_format(arguments, "file", "%s-file", name.text);
     drive_add_discard(arguments, machine);
@@ -88,9 +87,8 @@ static struct qmp_arguments *device_of(const struct guest_machine *machine, unsi
                                        bool has_store)
 {
     const struct guest_board board = guest_machine_board(machine);
-    struct qmp_arguments *arguments = qmp_arguments_new();
+    struct qmp_arguments *arguments = qmp_arguments_of("driver", board.disk_driver);
 
-    qmp_arguments_string(arguments, "driver", board.disk_driver);
     qmp_arguments_string(arguments, "drive", drive_name(slot).text);
     if (board.disk_bus) {
         qmp_arguments_string(arguments, "bus", board.disk_bus);

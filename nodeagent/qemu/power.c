@@ -26,11 +26,9 @@ static void on_reply(void *argument, const struct qmp_reply *reply)
 /* at_shutdown: the one argument that any of them has, or NULL. */
 static void command_send(struct power *power, const char *command, const char *at_shutdown)
 {
-    struct qmp_arguments *arguments = at_shutdown ? qmp_arguments_new() : NULL;
+    struct qmp_arguments *arguments =
+        at_shutdown ? qmp_arguments_of("shutdown", at_shutdown) : NULL;
 
-    if (at_shutdown) {
-        qmp_arguments_string(arguments, "shutdown", at_shutdown);
-    }
     qmp_execute(power->qmp, command, arguments, -1, VM_COMMAND_TIMEOUT_MS, on_reply, power);
 }
 

@@ -1,20 +1,17 @@
 #include "nodeagent/qemu/power_steps.h"
 
-#include <string.h>
+#include "lib/base/arithmetic.h"
 
-static uint64_t earlier(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
+#include <string.h>
 
 /* Asked for again, its grace can only get shorter. */
 static void goal_set(struct power_state *state, enum power_goal goal, uint64_t grace_ms,
                      uint64_t now_ms)
 {
-    const uint64_t until_ms = now_ms + earlier(grace_ms, UINT64_MAX - now_ms);
+    const uint64_t until_ms = now_ms + min_u64(grace_ms, UINT64_MAX - now_ms);
 
     if (state->goal == goal) {
-        state->until_ms = earlier(state->until_ms, until_ms);
+        state->until_ms = min_u64(state->until_ms, until_ms);
     } else if (state->goal < goal) {
         state->goal = goal;
         state->until_ms = until_ms;
@@ -157,15 +154,15 @@ static uint64_t if_ahead(uint64_t time_ms, uint64_t now_ms)
 
 uint64_t power_state_next_ms(const struct power_state *state, uint64_t now_ms)
 {
-    uint64_t next_ms = earlier(if_ahead(state->retry_at_ms, now_ms),
+    uint64_t next_ms = min_u64(if_ahead(state->retry_at_ms, now_ms),
                                state->owes_panic ? state->panic_at_ms : UINT64_MAX);
 
     if (state->goal != GOAL_NONE && state->goal != GOAL_STOPPED) {
-        next_ms = earlier(next_ms, if_ahead(state->until_ms, now_ms));
+        next_ms = min_u64(next_ms, if_ahead(state->until_ms, now_ms));
     }
     /* Nobody says when a guest may run again. */
     if (state->goal == GOAL_REBOOT || state->goal == GOAL_STOP) {
-        next_ms = earlier(next_ms, now_ms + POWER_RETRY_MS);
+        next_ms = min_u64(next_ms, now_ms + POWER_RETRY_MS);
     }
     return next_ms;
 }

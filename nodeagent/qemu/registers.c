@@ -81,8 +81,6 @@ static void on_handed_over(void *argument, enum status status, const char *error
 
 void registers_save(struct registers *registers)
 {
-    struct qmp_arguments *arguments;
-
     if (registers->is_handed_over) {
         qmp_execute(registers->qmp, "query-status", NULL, -1, COMMAND_TIMEOUT_MS, on_status,
                     registers);
@@ -90,9 +88,7 @@ void registers_save(struct registers *registers)
     }
     registers->script = qmp_script_new(COMMAND_TIMEOUT_MS);
     /* That of an earlier agent. */
-    arguments = qmp_arguments_new();
-    qmp_arguments_number(arguments, "fdset-id", FD_SET);
-    qmp_script_add_cleanup(registers->script, "remove-fd", arguments);
+    qmp_script_remove_fds(registers->script, FD_SET);
     qmp_script_add_fd(registers->script, registers->writer, FD_SET, 0);
     qmp_script_run(registers->script, registers->qmp, on_handed_over, registers);
 }

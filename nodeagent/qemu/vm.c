@@ -47,8 +47,6 @@ struct question {
     struct vm_handle *vm;
     enum status refusal; /* of a sequence that was refused at once */
     vm_on_done on_done;
-    void (*on_status)(void *argument, enum status status, const char *state);
-    void (*on_text)(void *argument, enum status status, struct view text);
     void (*on_size)(void *argument, enum status status, const char *error, uint64_t size);
     unsigned slot;             /* of a disk, */
     uint64_t size;             /* which is to be so large */
@@ -182,30 +180,22 @@ void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argume
     qmp_execute(vm->qmp, "migrate_cancel", NULL, -1, VM_COMMAND_TIMEOUT_MS, cancel_answer, vm);
 }
 
+DEFINE_OWN_POINTER(vm_handle, vm_close)
+
 enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
                     const struct vm_handlers *handlers, void *argument, struct vm_handle **ret_vm)
 {
     static const struct qmp_handlers qmp_handlers = {on_ready, on_event, on_closed};
-    struct vm_handle *vm = calloc(1, sizeof *vm);
-    enum status status;
+    OWN(vm_handle) struct vm_handle *vm = calloc(1, sizeof *vm);
 
     if (!vm) {
         return STATUS_NO_MEMORY;
     }
     vm->handlers = *handlers;
     vm->argument = argument;
-    status = timer_new(loop, ask_again, vm, &vm->abandon_timer);
-    if (status == STATUS_OK) {
-        status = qmp_open(loop, qmp_fd, start, &qmp_handlers, vm, &vm->qmp);
-    }
-    if (status != STATUS_OK) {
-        if (vm->abandon_timer) {
-            timer_free(vm->abandon_timer);
-        }
-        free(vm);
-        return status;
-    }
-    *ret_vm = vm;
+    TRY(timer_new(loop, ask_again, vm, &vm->abandon_timer));
+    TRY(qmp_open(loop, qmp_fd, start, &qmp_handlers, vm, &vm->qmp));
+    *ret_vm = TAKE(vm);
     return STATUS_OK;
 }
 
@@ -288,14 +278,11 @@ static enum status script_add_key(struct qmp_script *script, const char *id, str
         return STATUS_IO;
     }
     qmp_script_add_secret_fd(script, fd, fd_set, slot);
-    arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "qom-type", "secret");
+    arguments = qmp_arguments_of("qom-type", "secret");
     qmp_arguments_string(arguments, "id", id);
     qmp_script_add(script, "object-add", arguments);
     qmp_script_use_slot(script, "file", slot);
-    arguments = qmp_arguments_new();
-    qmp_arguments_number(arguments, "fdset-id", fd_set);
-    qmp_script_add_cleanup(script, "remove-fd", arguments);
+    qmp_script_remove_fds(script, fd_set);
     return STATUS_OK;
 }
 
@@ -338,10 +325,7 @@ static enum status script_add_keys(struct qmp_script *script, const struct vm_ke
 
 static void script_remove_key(struct qmp_script *script, const char *id)
 {
-    struct qmp_arguments *arguments = qmp_arguments_new();
-
-    qmp_arguments_string(arguments, "id", id);
-    qmp_script_add_cleanup(script, "object-del", arguments);
+    qmp_script_add_cleanup(script, "object-del", qmp_arguments_of("id", id));
 }
 
 static void script_remove_keys(struct qmp_script *script)
@@ -405,8 +389,7 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
     }
     qmp_script_add(script, "blockdev-add", arguments);
 
-    arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "node-name", name);
+    arguments = qmp_arguments_of("node-name", name);
     qmp_arguments_string(arguments, "driver", "qcow2");
     qmp_arguments_format(arguments, "file", "%s-file", name);
     qmp_arguments_flag(arguments, "read-only", !writable);
@@ -471,12 +454,9 @@ static void disk_script_run(struct vm_handle *vm, struct qmp_script *script, vm_
 /* With what an agent may have left that ended in the middle of opening it. */
 static void script_close_second(struct qmp_script *script, unsigned slot)
 {
-    struct qmp_arguments *arguments = qmp_arguments_new();
-
     drive_script_close(script, slot);
     script_remove_key(script, origin_key_id(slot).text);
-    qmp_arguments_number(arguments, "fdset-id", FD_SET_IMAGE_ORIGIN + slot);
-    qmp_script_add_cleanup(script, "remove-fd", arguments);
+    qmp_script_remove_fds(script, FD_SET_IMAGE_ORIGIN + slot);
 }
 
 void vm_open_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
@@ -522,13 +502,8 @@ void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machi
     disk_script_run(vm, script, on_done, argument);
 }
 
-void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument)
-{
-    vm_run_with_origins(vm, keys, &(struct vm_origin_keys){0}, on_done, argument);
-}
-
-void vm_run_with_origins(struct vm_handle *vm, const struct vm_keys *keys,
-                         const struct vm_origin_keys *origins, vm_on_done on_done, void *argument)
+void vm_run(struct vm_handle *vm, const struct vm_keys *keys, const struct vm_origin_keys *origins,
+            vm_on_done on_done, void *argument)
 {
     OWN(qmp_script) struct qmp_script *script = NULL;
 
@@ -551,48 +526,11 @@ void vm_run_with_origins(struct vm_handle *vm, const struct vm_keys *keys,
     vm_run_script(vm, TAKE(script), on_done, argument);
 }
 
-void vm_pause(struct vm_handle *vm, vm_on_done on_done, void *argument)
-{
-    struct qmp_script *script;
-
-    if (vm->script) {
-        vm_refuse(vm, STATUS_BUSY, on_done, argument);
-        return;
-    }
-    script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
-    qmp_script_add(script, "stop", NULL);
-    vm_run_script(vm, script, on_done, argument);
-}
-
 /* --- questions --- */
-
-static void status_answer(void *argument, const struct qmp_reply *reply)
-{
-    const struct question question = question_take(argument);
-    const char *state = qmp_value_string(reply->value, "status");
-    enum status status = reply->status == STATUS_OK && !state ? STATUS_MALFORMED : reply->status;
-
-    question.on_status(question.argument, status, status == STATUS_OK ? state : reply->error);
-}
-
-void vm_status(struct vm_handle *vm,
-               void (*on_status)(void *argument, enum status status, const char *state),
-               void *argument)
-{
-    struct question *question = question_new(vm, argument);
-
-    question->on_status = on_status;
-    qmp_execute(vm->qmp, "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, status_answer, question);
-}
-
-static void unheard_answer(void *argument, const struct qmp_reply *reply)
-{
-    (void)argument, (void)reply;
-}
 
 void vm_retry_disk(struct vm_handle *vm)
 {
-    qmp_execute(vm->qmp, "cont", NULL, -1, VM_COMMAND_TIMEOUT_MS, unheard_answer, NULL);
+    qmp_execute(vm->qmp, "cont", NULL, -1, VM_COMMAND_TIMEOUT_MS, NULL, NULL);
 }
 
 static void resize_answer(void *argument, const struct qmp_reply *reply)
@@ -632,8 +570,7 @@ static void drives_answer(void *argument, const struct qmp_reply *reply)
         question->size = size;
         resize_answer(question, reply);
     } else {
-        arguments = qmp_arguments_new();
-        qmp_arguments_string(arguments, "node-name", drive_name(question->slot).text);
+        arguments = qmp_arguments_of("node-name", drive_name(question->slot).text);
         qmp_arguments_number(arguments, "size", (int64_t)question->size);
         qmp_execute(question->vm->qmp, "block_resize", arguments, -1, VM_COMMAND_TIMEOUT_MS,
                     resize_answer, question);
@@ -651,33 +588,4 @@ void vm_grow_disk(struct vm_handle *vm, unsigned slot, uint64_t size,
     question->slot = slot;
     question->size = size;
     qmp_execute(vm->qmp, "query-block", NULL, -1, VM_COMMAND_TIMEOUT_MS, drives_answer, question);
-}
-
-static void console_answer(void *argument, const struct qmp_reply *reply)
-{
-    const struct question question = question_take(argument);
-    const char *text = qmp_value_string(reply->value, "");
-    OWN(bytes) struct bytes decoded = {0};
-    enum status status = reply->status;
-
-    if (status == STATUS_OK) {
-        status = text ? base64_decode(view_string(text), VM_CONSOLE_READ_MAX, &decoded)
-                      : STATUS_MALFORMED;
-    }
-    question.on_text(question.argument, status, bytes_view(&decoded));
-}
-
-void vm_console_read(struct vm_handle *vm,
-                     void (*on_text)(void *argument, enum status status, struct view text),
-                     void *argument)
-{
-    struct question *question = question_new(vm, argument);
-    struct qmp_arguments *arguments = qmp_arguments_new();
-
-    question->on_text = on_text;
-    qmp_arguments_string(arguments, "device", "console");
-    qmp_arguments_number(arguments, "size", VM_CONSOLE_READ_MAX);
-    qmp_arguments_string(arguments, "format", "base64");
-    qmp_execute(vm->qmp, "ringbuf-read", arguments, -1, VM_COMMAND_TIMEOUT_MS, console_answer,
-                question);
 }

@@ -1,7 +1,6 @@
 /*
- * A VM as the agent works with it over QMP: its disks and their keys go in by descriptor, it is let
- * run, paused, read. That it may run is the launcher's word: ask for the grant first, then
- * vm_run().
+ * A VM as the agent works with it over QMP: its disks and their keys go in by descriptor, and it is
+ * let run. That it may run is the launcher's word: ask for the grant first, then vm_run().
  *
  * One sequence at a time: a second one that is asked for before the first has ended fails with
  * STATUS_BUSY.
@@ -19,7 +18,6 @@ struct vm_handle;
 enum {
     VM_COMMAND_TIMEOUT_MS = 20000,
     VM_ABANDON_TIMEOUT_MS = 10000,
-    VM_CONSOLE_READ_MAX = 48 * 1024, /* bytes at a time */
 };
 
 struct vm_handlers {
@@ -84,12 +82,10 @@ void vm_close_second_disk(struct vm_handle *vm, unsigned slot);
  * Lets the guest run: `cont`. keys are needed (not NULL) where its images were given away or have
  * not been taken over yet, that is after a migration, at both ends, aborted or not: QEMU opens
  * them again then. A guest that is down in the middle of a reboot (power.h) is reset first. Ends
- * when the guest runs.
+ * when the guest runs. `origins` are needed whenever `keys` are.
  */
-void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument);
-/* The same of a guest that may have second disks; `origins` are needed whenever `keys` are. */
-void vm_run_with_origins(struct vm_handle *vm, const struct vm_keys *keys,
-                         const struct vm_origin_keys *origins, vm_on_done on_done, void *argument);
+void vm_run(struct vm_handle *vm, const struct vm_keys *keys, const struct vm_origin_keys *origins,
+            vm_on_done on_done, void *argument);
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
  * none. Ends when QEMU says that it has given up, in VM_ABANDON_TIMEOUT_MS at the latest. */
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);
@@ -101,22 +97,9 @@ void vm_grow_disk(struct vm_handle *vm, unsigned slot, uint64_t size,
                   void (*on_size)(void *argument, enum status status, const char *error,
                                   uint64_t size),
                   void *argument);
-/* Stops the guest. */
-void vm_pause(struct vm_handle *vm, vm_on_done on_done, void *argument);
 
 /* Whether QEMU sees every write of the guest while it runs: with KVM, and not when it emulates the
  * CPU. False until QEMU has said so. */
 bool vm_tracks_memory(const struct vm_handle *vm);
-
-/* "running", "paused", "inmigrate" ... (QEMU's RunState), or the reason why not in `error`. */
-void vm_status(struct vm_handle *vm,
-               void (*on_status)(void *argument, enum status status, const char *state),
-               void *argument);
-
-/* Of guest version 1: what the guest wrote to its console since the last call, at most
- * VM_CONSOLE_READ_MAX bytes of it; older output than QEMU's ring holds is lost. */
-void vm_console_read(struct vm_handle *vm,
-                     void (*on_text)(void *argument, enum status status, struct view text),
-                     void *argument);
 
 #endif

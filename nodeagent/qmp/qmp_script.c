@@ -121,12 +121,17 @@ void qmp_script_add_secret_fd(struct qmp_script *script, int fd, unsigned fd_set
     script->steps[script->count - 1].is_secret = true;
 }
 
-void qmp_script_get_fd(struct qmp_script *script, int fd, const char *name)
+void qmp_script_remove_fds(struct qmp_script *script, unsigned fd_set)
 {
     struct qmp_arguments *arguments = qmp_arguments_new();
 
-    qmp_arguments_string(arguments, "fdname", name);
-    step_pass(script, script_append(script, "getfd", arguments), fd);
+    qmp_arguments_number(arguments, "fdset-id", fd_set);
+    qmp_script_add_cleanup(script, "remove-fd", arguments);
+}
+
+void qmp_script_get_fd(struct qmp_script *script, int fd, const char *name)
+{
+    step_pass(script, script_append(script, "getfd", qmp_arguments_of("fdname", name)), fd);
 }
 
 void qmp_script_use_slot(struct qmp_script *script, const char *path, unsigned slot)

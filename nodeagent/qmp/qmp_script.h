@@ -37,6 +37,8 @@ void qmp_script_add_fd(struct qmp_script *script, int fd, unsigned fd_set, unsig
 /* The same for a memfd that holds a secret. It is emptied when the script is freed, however that
  * ends: QEMU 7.2 can keep a descriptor open after `remove-fd`, for as long as it runs. */
 void qmp_script_add_secret_fd(struct qmp_script *script, int fd, unsigned fd_set, unsigned slot);
+/* `remove-fd` of a whole set, as a cleanup. */
+void qmp_script_remove_fds(struct qmp_script *script, unsigned fd_set);
 /* `getfd`: a named descriptor, for migration. */
 void qmp_script_get_fd(struct qmp_script *script, int fd, const char *name);
 /* The last command added gets {path: "/proc/self/fd/<number in the slot>"} before it is sent. */

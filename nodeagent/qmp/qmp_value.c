@@ -103,6 +103,14 @@ struct qmp_arguments *qmp_arguments_new(void)
     return arguments;
 }
 
+struct qmp_arguments *qmp_arguments_of(const char *path, const char *value)
+{
+    struct qmp_arguments *arguments = qmp_arguments_new();
+
+    qmp_arguments_string(arguments, path, value);
+    return arguments;
+}
+
 void qmp_arguments_free(struct qmp_arguments *arguments)
 {
     if (arguments) {

@@ -12,7 +12,6 @@
 
 enum {
     QMP_PATH_SIZE_MAX = 128, /* characters, with the NUL */
-    QMP_ARRAY_SIZE_MAX = 1024,
 };
 
 /* Something that QEMU said; lives as long as the message that holds it. */
@@ -35,6 +34,8 @@ const struct qmp_value *qmp_value_item(const struct qmp_value *value, const char
 struct qmp_arguments;
 
 struct qmp_arguments *qmp_arguments_new(void); /* NULL counts as bad, everywhere below */
+/* New arguments that begin with one string. */
+struct qmp_arguments *qmp_arguments_of(const char *path, const char *value);
 void qmp_arguments_free(struct qmp_arguments *arguments);
 DEFINE_OWN_POINTER(qmp_arguments, qmp_arguments_free)
 void qmp_arguments_string(struct qmp_arguments *arguments, const char *path, const char *value);

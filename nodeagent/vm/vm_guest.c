@@ -258,9 +258,7 @@ void entry_guest_ending(struct vm_entry *entry)
     if (!guest) {
         return;
     }
-    if (guest->port) {
-        port_cards_free(TAKE(guest->port));
-    }
+    port_cards_free(TAKE(guest->port));
     descriptors_close(guest);
     console_keys_drop(guest);
 }

@@ -74,11 +74,6 @@ static void work_remove(void *argument)
     image_overlay_remove(removal->folder, &removal->vm, removal->start_generation);
 }
 
-static void done_remove(void *argument)
-{
-    free(argument);
-}
-
 static void overlay_remove(const struct vm_entry *entry)
 {
     struct removal *removal = malloc(sizeof *removal);
@@ -88,7 +83,7 @@ static void overlay_remove(const struct vm_entry *entry)
     }
     *removal = (struct removal){entry->vms->config.shared_folder, entry->record.vm,
                                 entry->start_generation};
-    if (worker_submit(entry->vms->worker, work_remove, done_remove, removal) != STATUS_OK) {
+    if (worker_submit(entry->vms->worker, work_remove, free, removal) != STATUS_OK) {
         log_entry(entry, LOG_WARNING, "overlay-left", "too much else is to be done");
         free(removal);
     }
@@ -251,8 +246,7 @@ void entry_let_run(struct vm_entry *entry)
     if (entry->disks && entry->needs_keys) {
         origins = disk_set_origin_keys(entry->disks);
     }
-    vm_run_with_origins(entry->qemu.handle, entry->needs_keys ? &keys : NULL, &origins, on_run,
-                        entry);
+    vm_run(entry->qemu.handle, entry->needs_keys ? &keys : NULL, &origins, on_run, entry);
 }
 
 /* The launcher has the grant. */

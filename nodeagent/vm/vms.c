@@ -602,10 +602,11 @@ static enum status console_identity(void *argument, struct registrant_identity *
     return config->callbacks.identity(config->argument, ret_identity);
 }
 
+DEFINE_OWN_POINTER(vms, vms_close)
+
 enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char *ret_error)
 {
-    struct vms *vms = calloc(1, sizeof *vms);
-    enum status status = STATUS_NO_MEMORY;
+    OWN(vms) struct vms *vms = calloc(1, sizeof *vms);
     char why[HOST_MEMORY_WHY_SIZE];
 
     ret_error[0] = '\0';
@@ -619,35 +620,23 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
     vms->searches = file_searches_new(config->loop, &vms->uplink);
     vms->folder = strdup(config->folder);
-    if (vms->folder) {
-        status = worker_open(config->loop, REMOVAL_THREADS, REMOVAL_QUEUE_MAX, &vms->worker);
+    if (!vms->folder) {
+        return STATUS_NO_MEMORY;
     }
-    if (status == STATUS_OK) {
-        status = consoles_new(
-            &(struct consoles_config){config->loop, console_send, console_identity, &vms->config},
-            &vms->consoles);
-    }
-    if (status == STATUS_OK) {
-        status = disks_open(vms);
-    }
-    if (status == STATUS_OK) {
-        status = port_open(vms, ret_error);
-    }
-    if (status == STATUS_OK) {
-        status = launcher_open(vms);
-    }
-    if (status == STATUS_OK && config->launcher_fd >= 0 && config->must_keep_memory &&
-        !host_memory_stays_here(why)) {
+    TRY(worker_open(config->loop, REMOVAL_THREADS, REMOVAL_QUEUE_MAX, &vms->worker));
+    TRY(consoles_new(
+        &(struct consoles_config){config->loop, console_send, console_identity, &vms->config},
+        &vms->consoles));
+    TRY(disks_open(vms));
+    TRY(port_open(vms, ret_error));
+    TRY(launcher_open(vms));
+    if (config->launcher_fd >= 0 && config->must_keep_memory && !host_memory_stays_here(why)) {
         /* For the operator, before a customer hears of it. */
         log_event(LOG_WARNING, "no-vm-will-start", "detail=\"%s\"", why);
     }
-    if (status != STATUS_OK) {
-        vms_close(vms);
-        return status;
-    }
     vms->health = health_service_new(&(struct health_service_config){
         config->loop, &vms->uplink, vms->launcher, vms->image_jobs});
-    *ret_vms = vms;
+    *ret_vms = TAKE(vms);
     return STATUS_OK;
 }
 
@@ -666,9 +655,7 @@ void vms_close(struct vms *vms)
     while ((entry = table_first(&vms->table))) {
         entry_forget(entry);
     }
-    if (vms->cards) {
-        port_client_free(vms->cards);
-    }
+    port_client_free(vms->cards);
     consoles_free(vms->consoles);
     health_service_free(vms->health);
     launcher_client_close(vms->launcher);

@@ -1,15 +1,12 @@
 #include "lib/protocol/console/console_log.h"
 
+#include "lib/base/arithmetic.h"
+
 #include <stdatomic.h>
 #include <string.h>
 
 /* Far from where sums of offsets overflow, and beyond what a serial line ever carries. */
 #define OFFSET_MAX (UINT64_MAX / 2)
-
-static uint64_t smaller(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
 
 /* The next agent finds these in the order in which they stand in the code. */
 static void store(uint64_t *field, uint64_t value)
@@ -21,9 +18,9 @@ static void store(uint64_t *field, uint64_t value)
 
 uint64_t console_log_begin(const struct console_log *log)
 {
-    const uint64_t oldest = log->end - smaller(log->end, CONSOLE_LOG_SIZE);
+    const uint64_t oldest = log->end - min_u64(log->end, CONSOLE_LOG_SIZE);
 
-    return log->floor > oldest ? smaller(log->floor, log->end) : oldest;
+    return log->floor > oldest ? min_u64(log->floor, log->end) : oldest;
 }
 
 struct view console_log_view(const struct console_log *log, uint64_t offset, size_t size_max)
@@ -34,7 +31,7 @@ struct view console_log_view(const struct console_log *log, uint64_t offset, siz
         return (struct view){0};
     }
     return (struct view){log->ring + at,
-                         smaller(size_max, smaller(log->end - offset, CONSOLE_LOG_SIZE - at))};
+                         min_u64(size_max, min_u64(log->end - offset, CONSOLE_LOG_SIZE - at))};
 }
 
 uint64_t console_log_tail(const struct console_log *log, uint64_t count)
@@ -74,7 +71,7 @@ static void append(struct console_log *log, struct view data)
         size_t size;
         uint8_t *room = console_log_room(log, &size);
 
-        size = smaller(size, data.size);
+        size = min_u64(size, data.size);
         if (log->end + size > log->floor + CONSOLE_LOG_SIZE) {
             store(&log->floor, log->end + size - CONSOLE_LOG_SIZE);
         }

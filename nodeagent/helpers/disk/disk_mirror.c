@@ -1,5 +1,7 @@
 #include "nodeagent/helpers/disk/disk_mirror.h"
 
+#include "lib/base/arithmetic.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,11 +16,6 @@ struct disk_mirror {
     uint64_t data_to;                          /* in that one: no hole is known before this */
     uint8_t *buffer;                           /* DISK_MIRROR_STEP_SIZE bytes, aligned */
 };
-
-static uint64_t smaller(uint64_t left, uint64_t right)
-{
-    return left < right ? left : right;
-}
 
 enum status disk_mirror_new(struct disk_files *source, const struct store_files *sink,
                             uint64_t *copied_size, struct disk_mirror **ret_mirror)
@@ -79,7 +76,7 @@ static void next_foresee(struct disk_mirror *mirror, enum store_file file, uint6
 
     if (offset < mirror->data_to) {
         source.foresee(source.argument, file, offset,
-                       (size_t)smaller(mirror->data_to - offset, DISK_MIRROR_STEP_SIZE));
+                       (size_t)min_u64(mirror->data_to - offset, DISK_MIRROR_STEP_SIZE));
     }
 }
 
@@ -120,7 +117,7 @@ static enum status advance(struct disk_mirror *mirror, size_t *room)
         mirror->data_to = 0;
         return STATUS_OK;
     }
-    size = (size_t)smaller(mirror->data_to - ahead->from, *room);
+    size = (size_t)min_u64(mirror->data_to - ahead->from, *room);
     TRY(copy_all_but_zeroes(mirror, file, ahead->from, size));
     ahead->from += size;
     *mirror->copied_size += size;
@@ -147,10 +144,10 @@ enum status disk_mirror_write(struct disk_mirror *mirror, enum store_file file, 
     const uint64_t end = offset + data.size;
 
     if (offset < ahead->from) {
-        TRY(sink_write(mirror, file, offset, data.data, smaller(end, ahead->from) - offset));
+        TRY(sink_write(mirror, file, offset, data.data, min_u64(end, ahead->from) - offset));
     }
     if (end > ahead->to) {
-        const size_t size = (size_t)smaller(end - ahead->to, data.size);
+        const size_t size = (size_t)min_u64(end - ahead->to, data.size);
 
         TRY(sink_write(mirror, file, end - size, data.data + data.size - size, size));
     }
@@ -161,7 +158,7 @@ enum status disk_mirror_reread(struct disk_mirror *mirror, enum store_file file,
                                size_t size)
 {
     for (size_t done = 0, part; done < size; done += part) {
-        part = (size_t)smaller(size - done, DISK_MIRROR_STEP_SIZE);
+        part = (size_t)min_u64(size - done, DISK_MIRROR_STEP_SIZE);
         TRY(source_read(mirror, file, offset + done, part));
         TRY(disk_mirror_write(mirror, file, offset + done, (struct view){mirror->buffer, part}));
     }

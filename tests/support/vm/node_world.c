@@ -3,6 +3,7 @@
 #include "nodeagent/launcher/agent_config.h"
 
 #include "lib/base/bytes.h"
+#include "lib/base/text.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -331,24 +332,25 @@ enum status node_vm_attach(struct node_vm *vm, const struct guest_machine *machi
 enum status node_vm_run(struct node_vm *vm, const struct vm_keys *keys)
 {
     vm->done = false;
-    vm_run(vm->vm, keys, on_vm_done, vm);
+    vm_run(vm->vm, keys, &(struct vm_origin_keys){0}, on_vm_done, vm);
     loop_wait(vm->node->loop, &vm->done, NODE_PATIENCE_MS);
     return vm->status;
 }
 
-static void on_state(void *argument, enum status status, const char *state)
+static void on_state(void *argument, const struct qmp_reply *reply)
 {
     struct node_vm *vm = argument;
 
     vm->done = true;
-    (void)snprintf(vm->state, sizeof vm->state, "%s", status == STATUS_OK ? state : "");
+    (void)snprintf(vm->state, sizeof vm->state, "%s",
+                   qmp_value_string(reply->value, "status") ?: "");
 }
 
 const char *node_vm_state(struct node_vm *vm)
 {
     vm->done = false;
     vm->state[0] = '\0';
-    vm_status(vm->vm, on_state, vm);
+    qmp_execute(vm_qmp(vm->vm), "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, on_state, vm);
     (void)loop_turn(vm->node->loop, &vm->done, 2000);
     return vm->state;
 }
@@ -401,12 +403,28 @@ unsigned node_vm_first_count(const struct node_vm *vm)
     return count_at(vm->console, false);
 }
 
+enum { RING_READ_SIZE = 48 * 1024 };
+
+static void on_ring_read(void *argument, const struct qmp_reply *reply)
+{
+    const char *encoded = qmp_value_string(reply->value, "") ?: "";
+    OWN(bytes) struct bytes text = {0};
+    const enum status status = base64_decode(view_string(encoded), RING_READ_SIZE, &text);
+
+    on_console(argument, text.size > 0 ? status : STATUS_NOT_READY, bytes_view(&text));
+}
+
 unsigned node_vm_last_count(struct node_vm *vm)
 {
     /* A reader that is stuck (QEMU is stopped) must not be asked again. */
     if (!vm->reading && !vm->closed) {
+        struct qmp_arguments *arguments = qmp_arguments_of("device", "console");
+
         vm->reading = true;
-        vm_console_read(vm->vm, on_console, vm);
+        qmp_arguments_number(arguments, "size", RING_READ_SIZE);
+        qmp_arguments_string(arguments, "format", "base64");
+        qmp_execute(vm_qmp(vm->vm), "ringbuf-read", arguments, -1, VM_COMMAND_TIMEOUT_MS,
+                    on_ring_read, vm);
     }
     loop_run_for(vm->node->loop, 4 * TICK_MS);
     return node_vm_printed_count(vm);
