@@ -7,7 +7,6 @@
 #include "cli/common/wire.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
-#include "cli/perimeter/perimeter.h"
 #include "cli/policy/policy_ends.h"
 #include "cli/policy/policy_store.h"
 
@@ -18,7 +17,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 enum { POLL_MS = 100 };

@@ -6,7 +6,6 @@
 #include "lib/perimeter/root.h"
 
 #include <limits.h>
-#include <stdio.h>
 #include <string.h>
 
 static enum exit_code path_of(const struct cli *cli, const struct digest *perimeter_id,

@@ -2,6 +2,7 @@
 #include "cli/common/cli.h"
 #include "cli/common/value.h"
 #include "cli/common/wire.h"
+#include "lib/base/format.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -72,11 +73,8 @@ enum exit_code report(const struct cli *cli, enum exit_code exit_code, const cha
                       const char *format, ...)
 {
     char message[MESSAGE_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(message, sizeof message, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(message, sizeof message, format);
     failure_print(cli, exit_code_name(exit_code), message, hint);
     return exit_code;
 }
@@ -171,11 +169,8 @@ enum exit_code report_text(const struct cli *cli, const char *path, const struct
 enum exit_code report_usage(const struct cli *cli, const char *format, ...)
 {
     char message[MESSAGE_SIZE], hint[128] = "see `tccpctl help`";
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(message, sizeof message, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(message, sizeof message, format);
     if (cli->command) {
         (void)snprintf(hint, sizeof hint, "see `tccpctl help %s%s%s`", cli->command->noun,
                        cli->command->verb ? " " : "", cli->command->verb ? cli->command->verb : "");

@@ -9,8 +9,6 @@
 
 #include "lib/base/text.h"
 
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 enum { CONSOLE_LINE_COUNT = 20, NOTICE_SIZE = 256 };

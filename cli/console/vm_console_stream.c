@@ -1,10 +1,10 @@
 #include "cli/console/vm_console_stream.h"
 
+#include "lib/base/format.h"
 #include "lib/transport/console_tunnel.h"
 #include "lib/transport/timer.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -46,11 +46,8 @@ static void notice(const struct console_stream *stream, enum stream_loss loss, c
                    ...)
 {
     char text[TEXT_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(text, sizeof text, format);
     stream->config.on_notice(stream->config.argument, text, loss);
 }
 

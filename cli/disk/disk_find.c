@@ -1,7 +1,6 @@
 #include "cli/disk/disk_find.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
 #include "lib/protocol/disk/second_disk_name.h"
 
 #include <stdio.h>

@@ -6,7 +6,6 @@
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_disk_text.h"
 
-#include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
 
 #include <stdio.h>

@@ -3,20 +3,16 @@
 #include "cli/common/size_text.h"
 #include "cli/common/wire.h"
 
+#include "lib/base/format.h"
 #include "lib/base/text.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 
 PRINTF_LIKE(1, 2) static struct disk_text text_make(const char *format, ...)
 {
     struct disk_text made;
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(made.text, sizeof made.text, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(made.text, sizeof made.text, format);
     return made;
 }
 

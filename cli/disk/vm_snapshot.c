@@ -7,7 +7,6 @@
 #include "cli/vm/vm_hints.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
 
 #include <stdio.h>
 

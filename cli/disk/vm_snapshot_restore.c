@@ -7,7 +7,6 @@
 #include "cli/common/output.h"
 #include "cli/disk/vm_snapshot.h"
 
-#include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 

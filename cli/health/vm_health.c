@@ -11,8 +11,6 @@
 #include "lib/base/time_text.h"
 #include "lib/crypto/entropy.h"
 
-#include <stdio.h>
-
 /* What the command line asks for. */
 struct question {
     unsigned property_count; /* 0: the usual ones; with --stop, all */

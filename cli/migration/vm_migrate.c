@@ -13,7 +13,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 enum outcome { OUTCOME_OPEN, OUTCOME_MOVED, OUTCOME_ABORTED, OUTCOME_OVERTAKEN };
 

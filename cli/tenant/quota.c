@@ -3,7 +3,6 @@
 #include "cli/common/output.h"
 #include "cli/common/session.h"
 #include "cli/common/size_text.h"
-#include "cli/perimeter/perimeter.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"

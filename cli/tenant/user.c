@@ -7,7 +7,6 @@
 #include "cli/common/session.h"
 #include "cli/common/settings.h"
 #include "cli/common/wire.h"
-#include "cli/perimeter/perimeter.h"
 #include "cli/tenant/user_remove.h"
 
 #include "lib/base/protobuf.h"
@@ -16,7 +15,6 @@
 
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 
 static enum exit_code user_new(struct cli *cli)
 {

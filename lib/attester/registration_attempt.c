@@ -1,5 +1,6 @@
 #include "lib/attester/registration_attempt.h"
 
+#include "lib/base/format.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
@@ -7,7 +8,6 @@
 #include "lib/transport/address.h"
 #include "lib/transport/timer.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -33,11 +33,8 @@ static void fail(struct registration_attempt *attempt, enum status reason,
                  const struct refusal *refusal, const char *format, ...)
 {
     char detail[DETAIL_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(detail, sizeof detail, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(detail, sizeof detail, format);
     attempt->config.callbacks.on_failure(attempt->config.argument, reason, refusal, detail);
 }
 

@@ -7,7 +7,9 @@ lib_base_libbase_a_SOURCES = \
 	%D%/character.c %D%/character.h \
 	%D%/descriptor.h \
 	%D%/envelope.c %D%/envelope.h \
+	%D%/fields.h \
 	%D%/firewall.c %D%/firewall.h \
+	%D%/format.h \
 	%D%/ip.c %D%/ip.h \
 	%D%/ip_range.c %D%/ip_range.h \
 	%D%/log.c %D%/log.h \

@@ -1,22 +1,17 @@
 #include "lib/base/statement.h"
 
 #include "lib/base/character.h"
+#include "lib/base/format.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 enum status statement_fail(const struct statement_reader *reader, unsigned column,
                            const char *format, ...)
 {
-    va_list arguments;
-
     reader->error->line = reader->line;
     reader->error->column = column;
-    va_start(arguments, format);
-    (void)vsnprintf(reader->error->message, sizeof reader->error->message, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(reader->error->message, sizeof reader->error->message, format);
     return STATUS_MALFORMED;
 }
 

@@ -1,10 +1,8 @@
 #include "lib/base/typed.h"
 
 #include "lib/base/character.h"
+#include "lib/base/format.h"
 #include "lib/base/time_text.h"
-
-#include <stdarg.h>
-#include <stdio.h>
 
 static const char *const rules[] = {
     [TYPED_NAME] = "a name has 1 to 63 letters (a-z, A-Z), digits, '-', '_', '.', '@'",
@@ -17,12 +15,8 @@ _Static_assert(NAME_LENGTH_MAX == 63, "as the rules say");
 
 PRINTF_LIKE(2, 3) static bool fault(struct typed_fault *ret_fault, const char *format, ...)
 {
-    va_list arguments;
-
     if (ret_fault) {
-        va_start(arguments, format);
-        (void)vsnprintf(ret_fault->text, sizeof ret_fault->text, format, arguments);
-        va_end(arguments);
+        FORMAT_ARGUMENTS(ret_fault->text, sizeof ret_fault->text, format);
     }
     return false;
 }

@@ -2,8 +2,6 @@
 
 #include "lib/crypto/gcm.h"
 
-#include <stdlib.h>
-
 enum status aead_seal(struct view key, const uint8_t nonce[AEAD_NONCE_SIZE], struct view aad,
                       struct view plaintext, struct bytes *ret_sealed)
 {

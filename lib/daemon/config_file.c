@@ -2,6 +2,7 @@
 
 #include "lib/base/character.h"
 #include "lib/base/descriptor.h"
+#include "lib/base/format.h"
 #include "lib/base/plain_text.h"
 
 #include <confuse.h>
@@ -11,8 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum { KEY_COUNT_MAX = 128 };
 
@@ -419,11 +418,8 @@ enum status config_error(const struct config_file *config, const char *name, cha
                          const char *format, ...)
 {
     char message[CONFIG_ERROR_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(message, sizeof message, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(message, sizeof message, format);
     return error_of(STATUS_MALFORMED, config->path, option_line(cfg_getopt(config->parsed, name)),
                     ret_error, "%s: %s", name, message);
 }

@@ -1,5 +1,6 @@
 #include "lib/daemon/daemon.h"
 
+#include "lib/base/format.h"
 #include "lib/base/secret.h"
 
 #include <dirent.h>
@@ -7,8 +8,6 @@
 #include <fcntl.h>
 #include <linux/capability.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -23,11 +22,7 @@ enum { FIRST_SOCKET_FD = 3 }; /* SD_LISTEN_FDS_START */
 PRINTF_LIKE(3, 4)
 static enum status failed(enum status status, char *ret_error, const char *format, ...)
 {
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(ret_error, DAEMON_ERROR_SIZE, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(ret_error, DAEMON_ERROR_SIZE, format);
     return status;
 }
 

@@ -2,9 +2,9 @@
  */
 #include "lib/daemon/daemon.h"
 
-#include <stdarg.h>
+#include "lib/base/format.h"
+
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -56,11 +56,8 @@ void notify_status(const char *format, ...)
 {
     char message[MESSAGE_SIZE_MAX] = "STATUS=";
     size_t used = strlen(message);
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(message + used, sizeof message - used, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(message + used, sizeof message - used, format);
     /* A second line would be a second message. */
     message[strcspn(message, "\n")] = 0;
     send_message(message);

@@ -1,6 +1,7 @@
 #include "lib/image/disk_format.h"
 
 #include "lib/base/character.h"
+#include "lib/base/fields.h"
 #include "lib/image/qcow2.h"
 
 #include <string.h>
@@ -250,18 +251,16 @@ static enum status vmdk_check(struct view head, struct refusal *ret_refusal)
 static bool vhd_is_differencing(struct view footer)
 {
     enum { TYPE_OFFSET = 60, DIFFERENCING = 4 };
-    struct reader reader = reader_of(footer);
+    struct reader reader = reader_from(footer, TYPE_OFFSET);
 
-    (void)reader_view(&reader, TYPE_OFFSET);
     return view_begins_with(footer, formats[DISK_VHD].magic) && reader_u32(&reader) == DIFFERENCING;
 }
 
 static enum status qed_check(struct view head, struct refusal *ret_refusal)
 {
     enum { FEATURES_OFFSET = 16, BACKING_FILE = 1 };
-    struct reader reader = reader_of(head);
+    struct reader reader = reader_from(head, FEATURES_OFFSET);
 
-    (void)reader_view(&reader, FEATURES_OFFSET);
     return reader_u64_le(&reader) & BACKING_FILE ? refuse_resting(ret_refusal) : STATUS_OK;
 }
 
@@ -344,9 +343,8 @@ static enum disk_format format_of_head(struct view head)
 static bool ends_as_raw_disk(struct view tail, uint64_t size)
 {
     enum { OWN_SECTOR_OFFSET = 24 };
-    struct reader reader = reader_of(tail);
+    struct reader reader = reader_from(tail, OWN_SECTOR_OFFSET);
 
-    (void)reader_view(&reader, OWN_SECTOR_OFFSET);
     return view_begins_with(tail, "EFI PART") &&
            reader_u64_le(&reader) + 1 == size / DISK_FORMAT_SECTOR_SIZE;
 }

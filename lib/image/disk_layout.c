@@ -1,21 +1,14 @@
 #include "lib/image/disk_layout.h"
 
 #include "lib/base/arithmetic.h"
+#include "lib/base/fields.h"
 #include "lib/image/disk_format.h"
 
 enum { SECTOR_SIZE = DISK_FORMAT_SECTOR_SIZE, LARGE_SECTOR_SIZE = 4096 };
 
-static struct reader reader_at(struct view head, uint64_t offset)
-{
-    struct reader reader = reader_of(head);
-
-    (void)reader_view(&reader, offset > head.size ? head.size + 1 : (size_t)offset);
-    return reader;
-}
-
 static bool has_mark(struct view head, size_t offset, const char *mark)
 {
-    struct reader reader = reader_at(head, offset);
+    struct reader reader = reader_from(head, offset);
 
     return view_begins_with(reader_rest(&reader), mark);
 }
@@ -31,8 +24,8 @@ static uint64_t size_of(uint64_t count, uint64_t unit)
 static struct disk_layout gpt_read(struct view head)
 {
     enum { BACKUP_FIELD = 32, TABLE_FIELDS = 72, TYPE_SIZE = 16, LAST_FIELD = 40, ENTRY_MIN = 128 };
-    struct reader backup = reader_at(head, SECTOR_SIZE + BACKUP_FIELD);
-    struct reader table = reader_at(head, SECTOR_SIZE + TABLE_FIELDS);
+    struct reader backup = reader_from(head, SECTOR_SIZE + BACKUP_FIELD);
+    struct reader table = reader_from(head, SECTOR_SIZE + TABLE_FIELDS);
     struct disk_layout layout = {.is_certain = true,
                                  .table_size = size_of(reader_u64_le(&backup) + 1, SECTOR_SIZE)};
     uint64_t at = size_of(reader_u64_le(&table), SECTOR_SIZE);
@@ -40,7 +33,7 @@ static struct disk_layout gpt_read(struct view head)
     const uint32_t entry_size = reader_u32_le(&table);
 
     for (; count > 0 && entry_size >= ENTRY_MIN && at < head.size; count--, at += entry_size) {
-        struct reader type = reader_at(head, at), last = reader_at(head, at + LAST_FIELD);
+        struct reader type = reader_from(head, at), last = reader_from(head, at + LAST_FIELD);
 
         if (!view_is_zero(reader_view(&type, TYPE_SIZE))) {
             layout.data_size =
@@ -54,7 +47,7 @@ static struct disk_layout gpt_read(struct view head)
 static uint64_t mbr_data_size(struct view head)
 {
     enum { TABLE = 446, ENTRY_COUNT = 4, BOOTABLE = 0x80, PROTECTIVE = 0xee };
-    struct reader reader = reader_at(head, TABLE);
+    struct reader reader = reader_from(head, TABLE);
     uint64_t size = 0;
 
     for (unsigned i = 0; i < ENTRY_COUNT; i++) {
@@ -76,8 +69,8 @@ static uint64_t mbr_data_size(struct view head)
 static uint64_t ext_data_size(struct view head)
 {
     enum { BLOCK_COUNT_FIELD = 1028, BLOCK_SHIFT_FIELD = 1048, BLOCK_SHIFT_MAX = 6 };
-    struct reader count = reader_at(head, BLOCK_COUNT_FIELD);
-    struct reader shift_field = reader_at(head, BLOCK_SHIFT_FIELD);
+    struct reader count = reader_from(head, BLOCK_COUNT_FIELD);
+    struct reader shift_field = reader_from(head, BLOCK_SHIFT_FIELD);
     const uint32_t shift = reader_u32_le(&shift_field);
 
     return shift > BLOCK_SHIFT_MAX ? 0 : size_of(reader_u32_le(&count), UINT64_C(1024) << shift);
@@ -85,7 +78,7 @@ static uint64_t ext_data_size(struct view head)
 
 static uint64_t xfs_data_size(struct view head)
 {
-    struct reader reader = reader_at(head, 4);
+    struct reader reader = reader_from(head, 4);
     const uint32_t block_size = reader_u32(&reader);
 
     return size_of(reader_u64(&reader), block_size);

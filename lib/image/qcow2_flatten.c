@@ -1,5 +1,7 @@
 #include "lib/image/qcow2_flatten.h"
 
+#include "lib/base/fields.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,19 +27,12 @@ static void flat_image_free(struct flat_image *image)
 }
 DEFINE_OWN_POINTER(flat_image, flat_image_free)
 
-static void entry_put(uint8_t *place, uint64_t entry)
-{
-    for (size_t i = 0; i < QCOW2_ENTRY_SIZE; i++) {
-        place[i] = (uint8_t)(entry >> (8 * (QCOW2_ENTRY_SIZE - 1 - i)));
-    }
-}
-
 static enum status entry_write(const struct flat_image *image, uint64_t table_offset,
                                uint64_t index, uint64_t entry)
 {
     uint8_t bytes[QCOW2_ENTRY_SIZE];
 
-    entry_put(bytes, entry);
+    big_endian_put(bytes, QCOW2_ENTRY_SIZE, entry);
     return image->job->write(image->job->argument, table_offset + index * QCOW2_ENTRY_SIZE,
                              VIEW_OF_ARRAY(bytes));
 }
@@ -98,8 +93,8 @@ static enum status cluster_copy(struct flat_image *image, uint64_t cluster)
         return STATUS_OK;
     }
     offset = cluster_take(image);
-    entry_put(image->table + cluster % QCOW2_SPAN_CLUSTERS * QCOW2_ENTRY_SIZE,
-              offset | QCOW2_ENTRY_COPIED);
+    big_endian_put(image->table + cluster % QCOW2_SPAN_CLUSTERS * QCOW2_ENTRY_SIZE,
+                   QCOW2_ENTRY_SIZE, offset | QCOW2_ENTRY_COPIED);
     TRY(luks1_cipher_apply(image->cipher, offset / LUKS1_SECTOR_SIZE, image->data,
                            sizeof image->data));
     return cluster_write(image, offset, image->data);

@@ -1,5 +1,7 @@
 #include "lib/image/qcow2_reader.h"
 
+#include "lib/base/fields.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -179,9 +181,8 @@ uint64_t qcow2_reader_disk_size(const struct qcow2_reader *reader)
 /* Without the flag that only writers need; 0 behind the table's end. */
 static uint64_t entry_at(struct view table, uint64_t index)
 {
-    struct reader reader = reader_of(table);
+    struct reader reader = reader_from(table, index * QCOW2_ENTRY_SIZE);
 
-    (void)reader_view(&reader, index * QCOW2_ENTRY_SIZE);
     return reader_u64(&reader) & ~QCOW2_ENTRY_COPIED;
 }
 

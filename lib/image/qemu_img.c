@@ -5,8 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #define SECRET_OBJECT "secret,id=key,file=" TOOL_SECRET_PATH
 #define TARGET_OPTIONS                                                                             \

@@ -6,7 +6,6 @@
 #include <lz4.h>
 #include <lzma.h>
 #include <stdlib.h>
-#include <string.h>
 #define ZLIB_CONST
 #include <zlib.h>
 #include <zstd.h>

@@ -23,6 +23,7 @@
 #ifndef TCCP_PROFILE_PROFILE_FORMAT_H
 #define TCCP_PROFILE_PROFILE_FORMAT_H
 
+#include "lib/base/fields.h"
 #include "lib/profile/kernel_profile.h"
 
 #include <endian.h>
@@ -50,13 +51,6 @@ enum relocation_kind { RELOCATION_32, RELOCATION_32_INVERSE, RELOCATION_64, RELO
 static inline uint64_t kernel_address(uint32_t low)
 {
     return (uint64_t)(int64_t)(int32_t)low;
-}
-
-/* A reader of all from an offset on; bad where that lies behind the end. */
-static inline struct reader reader_from(struct view view, uint64_t offset)
-{
-    return offset < view.size ? (struct reader){view.data + offset, view.size - offset, false}
-                              : (struct reader){.bad = true};
 }
 
 /* A field of 4 bytes, or 0 where it does not lie in the table. A first scan reads half a million

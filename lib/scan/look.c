@@ -1,6 +1,7 @@
 #include "lib/scan/look.h"
 
-#include <stdarg.h>
+#include "lib/base/format.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -303,23 +304,17 @@ void look_suspect(struct look *look, enum health_finding finding, enum suspicion
                   uint64_t key, const char *format, ...)
 {
     char *subject = sighting_add(look->sighting, finding, kind, key);
-    va_list arguments;
 
     if (subject) {
-        va_start(arguments, format);
-        (void)vsnprintf(subject, HEALTH_SUBJECT_LENGTH_MAX + 1, format, arguments);
-        va_end(arguments);
+        FORMAT_ARGUMENTS(subject, HEALTH_SUBJECT_LENGTH_MAX + 1, format);
     }
 }
 
 void look_list(struct look *look, enum health_finding finding, const char *format, ...)
 {
     char subject[HEALTH_SUBJECT_LENGTH_MAX + 1];
-    va_list arguments;
 
     look->steps_left -= look->steps_left < SAYING_STEPS ? 0 : SAYING_STEPS;
-    va_start(arguments, format);
-    (void)vsnprintf(subject, sizeof subject, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(subject, sizeof subject, format);
     health_findings_add(&look->sighting->listed, finding, subject);
 }

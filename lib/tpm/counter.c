@@ -1,8 +1,6 @@
 #include "lib/base/log.h"
 #include "lib/tpm/device.h"
 
-#include <string.h>
-
 enum { COUNTER_SIZE = 8 };
 
 /* In the owner's range of NV indexes. */

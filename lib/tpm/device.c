@@ -1,9 +1,9 @@
 #include "lib/tpm/device.h"
 
+#include "lib/base/format.h"
 #include "lib/base/log.h"
 #include "lib/tpm/templates.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,11 +81,8 @@ static bool is_password_refused(TSS2_RC answer)
 void tpm_failed(struct tpm *tpm, const char *hint, const char *format, ...)
 {
     char text[TPM_FAILURE_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(text, sizeof text, format);
     if (tpm->logs) {
         log_event(LOG_WARNING, "tpm-failed", "tcti=\"%s\" error=\"%s\" hint=\"%s\"", tpm->name,
                   text, hint);
@@ -158,9 +155,7 @@ void tpm_slot_free(struct tpm_slot *slot)
     if (old.tpm) {
         /* Nothing more can be done here about a failure than to keep it: what was left behind goes
          * with the connection. */
-        enum status status =
-            TPM_CALL(old.tpm, "FlushContext", Esys_FlushContext(old.tpm->esys, old.handle));
-        (void)status;
+        (void)!TPM_CALL(old.tpm, "FlushContext", Esys_FlushContext(old.tpm->esys, old.handle));
     }
 }
 
@@ -210,9 +205,8 @@ enum status tpm_session(struct tpm *tpm, TPM2_SE type, ESYS_TR key, TPMA_SESSION
 void tpm_overwrite_buffer(struct tpm *tpm)
 {
     OWN(bytes) struct bytes values = {0};
-    enum status status = tpm_pcr_read(tpm, OVERWRITE_PCR_MASK, &values);
 
-    (void)status;
+    (void)!tpm_pcr_read(tpm, OVERWRITE_PCR_MASK, &values);
 }
 
 /* On a raw socket nobody else starts the TPM; that it is started already is no failure. */
@@ -340,9 +334,7 @@ void tpm_disconnect(struct tpm *tpm)
     }
     /* After a failure there may be more, and nobody behind a raw socket to look after it. */
     if (tpm->esys && tpm->failure[0] && tcti_is_raw(tpm->name)) {
-        enum status status = leftovers_flush(tpm);
-
-        (void)status;
+        (void)!leftovers_flush(tpm);
     }
     Esys_Finalize(&tpm->esys);
     Tss2_TctiLdr_Finalize(&tpm->tcti);

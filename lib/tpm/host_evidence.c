@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 enum { QUOTE_ATTEMPTS = 5 };
 

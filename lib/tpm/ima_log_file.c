@@ -3,10 +3,7 @@
 #include "lib/attest/ima.h"
 #include "lib/base/descriptor.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum status log_open(const char *path, int *ret_fd)
 {

@@ -1,7 +1,5 @@
 #include "lib/tpm/tcti.h"
 
-#include "lib/base/bytes.h"
-
 #include <string.h>
 
 enum { DEVICE_DIGITS_MAX = 4, PORT_DIGITS_MAX = 5 };

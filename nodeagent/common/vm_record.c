@@ -1,7 +1,6 @@
 #include "nodeagent/common/vm_record.h"
 
-#include <stdarg.h>
-#include <stdio.h>
+#include "lib/base/format.h"
 
 /* Where a step leads, one more than the state; 0: it is not one of that state's. */
 #define TO(state) (1 + (state))
@@ -103,15 +102,11 @@ bool record_move(struct vm_record *record, enum record_step step)
 
 bool record_end(struct vm_record *record, enum record_outcome outcome, const char *format, ...)
 {
-    va_list arguments;
-
     if (!record_move(record, RECORD_END)) {
         return false;
     }
     record->outcome = outcome;
-    va_start(arguments, format);
-    (void)vsnprintf(record->detail, sizeof record->detail, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(record->detail, sizeof record->detail, format);
     return true;
 }
 

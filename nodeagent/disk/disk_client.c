@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* The socket, which the clients of one tccp-disk share. */
 struct line {

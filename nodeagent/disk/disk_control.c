@@ -1,17 +1,11 @@
 #include "nodeagent/disk/disk_control.h"
 
+#include "lib/base/fields.h"
+
 #include <string.h>
 
 enum { REFUSAL_NAME_SIZE = 64 };
 enum { KIND_OF_SECOND = 0x80 }; /* added to a request's kind: a disk's id follows the tag */
-
-static bool bool_read(struct reader *reader)
-{
-    const uint8_t value = reader_u8(reader);
-
-    reader_require(reader, value <= 1);
-    return value;
-}
 
 static struct disk_state state_read(struct reader *reader)
 {
@@ -20,7 +14,7 @@ static struct disk_state state_read(struct reader *reader)
     state.writer = reader_u64(reader);
     state.sequence = reader_u64(reader);
     reader_copy(reader, state.chain.bytes, sizeof state.chain.bytes);
-    state.closed = bool_read(reader);
+    state.closed = reader_bool(reader);
     return state;
 }
 
@@ -42,21 +36,11 @@ static void text_read(struct reader *reader, char *ret_text, size_t size)
     ret_text[text.size] = '\0';
 }
 
-static enum status status_read(struct reader *reader)
-{
-    const uint8_t status = reader_u8(reader);
-
-    reader_require(reader, status < STATUS_COUNT);
-    return (enum status)status;
-}
-
 static struct disk_copy copy_read(struct reader *reader)
 {
-    const uint8_t state = reader_u8(reader);
-    struct disk_copy copy = {.state = (enum disk_copy_state)state};
+    struct disk_copy copy = {.state = reader_u8_below(reader, DISK_COPY_ARRIVED + 1)};
 
-    reader_require(reader, state <= DISK_COPY_ARRIVED);
-    copy.failure = status_read(reader);
+    copy.failure = reader_u8_below(reader, STATUS_COUNT);
     copy.copied_size = reader_u64(reader);
     copy.size = reader_u64(reader);
     return copy;
@@ -121,7 +105,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
         reader_require(&reader, disk_size_is_good(request.size));
     }
     if (request.kind == DISK_REQUEST_SETUP) {
-        request.is_incoming = bool_read(&reader);
+        request.is_incoming = reader_bool(&reader);
     }
     if (request.kind == DISK_REQUEST_ADD) {
         request.number = reader_u64(&reader);
@@ -183,7 +167,7 @@ enum status disk_reply_parse(struct view message, struct disk_reply *ret_reply)
     struct disk_reply reply = {.tag = reader_u64(&reader)};
     char name[REFUSAL_NAME_SIZE];
 
-    reply.status = status_read(&reader);
+    reply.status = reader_u8_below(&reader, STATUS_COUNT);
     reply.state = state_read(&reader);
     reply.copy = copy_read(&reader);
     text_read(&reader, reply.problem, sizeof reply.problem);

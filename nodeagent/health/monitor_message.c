@@ -1,22 +1,13 @@
 #include "nodeagent/health/monitor_message.h"
 
+#include "lib/base/fields.h"
 #include "lib/protocol/vm/guest_machine.h"
-
-#include <string.h>
 
 enum {
     MESSAGE_SIZE_MAX = 16 * 1024, /* bytes */
     FINDING_NAME_SIZE = 48,       /* characters, with the NUL */
     LEFT_OUT_MAX = 1000000,
 };
-
-static bool flag_read(struct reader *reader)
-{
-    const uint8_t value = reader_u8(reader);
-
-    reader_require(reader, value <= 1);
-    return value;
-}
 
 /* --- requests --- */
 
@@ -46,7 +37,7 @@ enum status monitor_request_parse(struct view message, struct monitor_request *r
         request.cpu_count = reader_u16(&reader);
         reader_require(&reader, request.cpu_count >= 1 && request.cpu_count <= GUEST_VCPUS_MAX);
     } else if (kind == MONITOR_SCAN) {
-        request.is_overdue = flag_read(&reader);
+        request.is_overdue = reader_bool(&reader);
     }
     if (!reader_done(&reader)) {
         return STATUS_MALFORMED;
@@ -89,20 +80,9 @@ enum status monitor_answer_encode(const struct monitor_answer *answer, struct by
     return writer_take(&writer, ret_message);
 }
 
-static void text_read(struct reader *reader, char *ret_text, size_t size)
-{
-    const struct view text = reader_sized16(reader, size - 1);
-
-    if (text.size > 0) {
-        memcpy(ret_text, text.data, text.size);
-    }
-    ret_text[text.size] = '\0';
-    reader_require(reader, strlen(ret_text) == text.size);
-}
-
 static void result_read(struct reader *reader, struct scan_result *result)
 {
-    result->has_boot = flag_read(reader);
+    result->has_boot = reader_bool(reader);
     reader_copy(reader, result->place.bytes, sizeof result->place.bytes);
     reader_copy(reader, result->constants.bytes, sizeof result->constants.bytes);
     result->look_count = reader_u32(reader);
@@ -112,8 +92,8 @@ static void result_read(struct reader *reader, struct scan_result *result)
         char name[FINDING_NAME_SIZE], subject[HEALTH_SUBJECT_LENGTH_MAX + 1];
         enum health_finding finding = FOUND_NO_MONITOR;
 
-        text_read(reader, name, sizeof name);
-        text_read(reader, subject, sizeof subject);
+        reader_text16(reader, name, sizeof name);
+        reader_text16(reader, subject, sizeof subject);
         /* A guest that has taken its monitor over must not be able to accuse its host. */
         reader_require(reader,
                        health_finding_by_name(name, &finding) && finding >= FOUND_FIRST_OF_SCANS);

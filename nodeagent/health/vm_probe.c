@@ -6,7 +6,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 enum { COMMAND_TIMEOUT_MS = 10000, ASK_AGAIN_MS = 20 };
 

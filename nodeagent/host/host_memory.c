@@ -32,8 +32,7 @@ static struct view swap_find(struct view swaps)
         while (length < line.size && line.data[length] > ' ') {
             length++;
         }
-        if (length > 0 && (length < strlen(COMPRESSED_MEMORY) ||
-                           memcmp(line.data, COMPRESSED_MEMORY, strlen(COMPRESSED_MEMORY)) != 0)) {
+        if (length > 0 && !view_begins_with(line, COMPRESSED_MEMORY)) {
             return (struct view){line.data, length};
         }
     }

@@ -5,7 +5,6 @@
 #include "lib/image/luks_image.h"
 
 #include <inttypes.h>
-#include <unistd.h>
 
 /* By how much a sealed disk's file can be larger than the disk, generously. */
 enum { TABLES_SHARE = 64, HEADERS_SIZE_MAX = 16 << 20 };

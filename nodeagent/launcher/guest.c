@@ -127,9 +127,7 @@ enum status guest_start(const struct guest_settings *settings,
     struct qemu_descriptors descriptors;
     enum status status;
 
-    for (int i = 0; i < QEMU_FD_END; i++) {
-        descriptors.inherited[i] = -1;
-    }
+    memset(descriptors.inherited, -1, sizeof descriptors.inherited);
     if (request->machine.platform.cpu > settings->cpu_level) {
         return refuse(ret_refusal, REFUSAL_LIMIT, "this node's processor is no %s",
                       cpu_level_name(request->machine.platform.cpu));

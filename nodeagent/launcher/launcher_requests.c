@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/epoll.h>
-#include <unistd.h>
 
 /* --- what is remembered of VMs that are not here any more --- */
 

@@ -1,6 +1,5 @@
 #include "nodeagent/launcher/message.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static const char *const state_names[GUEST_STATE_COUNT] = {

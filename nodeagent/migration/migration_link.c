@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
+#include "lib/base/format.h"
 #include "lib/base/log.h"
 #include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/timer.h"
@@ -9,7 +10,6 @@
 
 #include <fcntl.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -168,11 +168,8 @@ static void session_drop(struct migration_link *link, const char *reason)
 PRINTF_LIKE(2, 3) static void fail(struct migration_link *link, const char *format, ...)
 {
     char reason[REASON_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(reason, sizeof reason, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(reason, sizeof reason, format);
     (void)snprintf(link->reason, sizeof link->reason, "%s", reason);
     session_drop(link, link->reason);
     expect_nothing(link);
@@ -184,11 +181,7 @@ PRINTF_LIKE(2, 3) static void fail(struct migration_link *link, const char *form
 /* Nothing is lost yet: the other side may be a moment late, or somebody came in between. */
 PRINTF_LIKE(2, 3) static void attempt_over(struct migration_link *link, const char *format, ...)
 {
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(link->reason, sizeof link->reason, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(link->reason, sizeof link->reason, format);
     log_event(LOG_DEBUG, "migration-link-attempt", "migration=%llu reason=\"%s\"",
               (unsigned long long)link->ticket.migration, link->reason);
     session_drop(link, link->reason);

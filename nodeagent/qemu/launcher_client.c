@@ -4,10 +4,8 @@
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/rpc/rpc.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 

@@ -2,50 +2,22 @@
  * launcher's program. */
 #include "nodeagent/launcher/message.h"
 
-#include <string.h>
-
-static void read_text(struct reader *reader, char *ret_text, size_t size)
-{
-    struct view text = reader_sized16(reader, size - 1);
-
-    if (text.size) {
-        memcpy(ret_text, text.data, text.size);
-    }
-    ret_text[text.size] = '\0';
-}
+#include "lib/base/fields.h"
 
 static void parse_answer(struct reader *reader, struct launcher_notice *notice)
 {
     char name[64];
-    uint8_t status;
 
     notice->tag = reader_u32(reader);
-    status = reader_u8(reader);
-    read_text(reader, name, sizeof name);
-    read_text(reader, notice->refusal.detail, sizeof notice->refusal.detail);
+    notice->status = reader_u8_below(reader, STATUS_COUNT);
+    reader_text16(reader, name, sizeof name);
+    reader_text16(reader, notice->refusal.detail, sizeof notice->refusal.detail);
     notice->refusal.code = refusal_of_name(name);
-    reader_require(reader, status < STATUS_COUNT && notice->refusal.code < REFUSAL_CODE_COUNT);
-    notice->status = (enum status)status;
+    reader_require(reader, notice->refusal.code < REFUSAL_CODE_COUNT);
     if (!reader_done(reader)) {
         notice->reset_count = reader_u64(reader);
         reader_require(reader, notice->reset_count != 0);
     }
-}
-
-static void read_state(struct reader *reader, enum guest_state *ret_state)
-{
-    uint8_t state = reader_u8(reader);
-
-    reader_require(reader, state < GUEST_STATE_COUNT);
-    *ret_state = (enum guest_state)state;
-}
-
-static bool read_bool(struct reader *reader)
-{
-    uint8_t value = reader_u8(reader);
-
-    reader_require(reader, value <= 1);
-    return value;
 }
 
 enum status launcher_notice_parse(struct view message, struct launcher_notice *ret_notice)
@@ -72,17 +44,17 @@ enum status launcher_notice_parse(struct view message, struct launcher_notice *r
     case LAUNCHER_ANSWER:
         break;
     case LAUNCHER_INVENTORY:
-        read_state(&reader, &notice.state);
+        notice.state = reader_u8_below(&reader, GUEST_STATE_COUNT);
         notice.deadline_ms = reader_u64(&reader);
         notice.memory_mib = reader_u32(&reader);
-        notice.has_run = read_bool(&reader);
+        notice.has_run = reader_bool(&reader);
         break;
     case LAUNCHER_STATE:
-        read_state(&reader, &notice.state);
+        notice.state = reader_u8_below(&reader, GUEST_STATE_COUNT);
         break;
     case LAUNCHER_GONE:
-        notice.was_killed = read_bool(&reader);
-        read_text(&reader, notice.detail, sizeof notice.detail);
+        notice.was_killed = reader_bool(&reader);
+        reader_text16(&reader, notice.detail, sizeof notice.detail);
         break;
     }
     if (!reader_done(&reader)) {

@@ -1,7 +1,6 @@
 #include "nodeagent/qemu/vm.h"
 
 #include "lib/base/descriptor.h"
-#include "lib/base/text.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/qemu/drive.h"
 
@@ -9,8 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 /* Sets of descriptors in QEMU, and slots of scripts. */
 enum {
@@ -438,7 +435,9 @@ static void disk_script_done(void *argument, enum status status, const char *err
 {
     const struct question question = question_take(argument);
 
-    question.on_done(question.argument, status, error);
+    if (question.on_done) {
+        question.on_done(question.argument, status, error);
+    }
 }
 
 static void disk_script_run(struct vm_handle *vm, struct qmp_script *script, vm_on_done on_done,
@@ -479,17 +478,12 @@ void vm_open_second_disk(struct vm_handle *vm, const struct guest_machine *machi
     disk_script_run(vm, TAKE(script), on_done, argument);
 }
 
-static void unheard_done(void *argument, enum status status, const char *error)
-{
-    (void)argument, (void)status, (void)error;
-}
-
 void vm_close_second_disk(struct vm_handle *vm, unsigned slot)
 {
     struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
 
     script_close_second(script, slot);
-    disk_script_run(vm, script, unheard_done, NULL);
+    disk_script_run(vm, script, NULL, NULL);
 }
 
 void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,

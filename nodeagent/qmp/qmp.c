@@ -1,7 +1,6 @@
 #include "nodeagent/qmp/qmp.h"
 
 #include "lib/base/descriptor.h"
-#include "lib/base/log.h"
 #include "nodeagent/launcher/channel.h"
 
 #include <errno.h>

@@ -100,31 +100,18 @@ enum status qmp_command_encode(const char *command, const char *id,
                                const struct qmp_arguments *arguments, struct bytes *ret_line)
 {
     const json_t *json = qmp_arguments_json(arguments);
-    json_t *root;
-    size_t size;
-    uint8_t *line;
+    json_auto_t *root =
+        json_pack("{s:s, s:s, s:O*}", "execute", command, "id", id, "arguments", json);
+    const size_t size = root ? json_dumpb(root, NULL, 0, JSON_COMPACT) : 0;
 
-    if (arguments && !json) {
+    if (size == 0 || (arguments && !json)) {
         return STATUS_NO_MEMORY;
     }
-    root = json_pack("{s:s, s:s}", "execute", command, "id", id);
-    if (!root) {
-        return STATUS_NO_MEMORY;
+    if (size >= QMP_LINE_SIZE_MAX) {
+        return STATUS_TOO_LARGE;
     }
-    if (json && json_object_set(root, "arguments", (json_t *)(uintptr_t)json) != 0) {
-        json_decref(root);
-        return STATUS_NO_MEMORY;
-    }
-    size = json_dumpb(root, NULL, 0, JSON_COMPACT);
-    line = size && size < QMP_LINE_SIZE_MAX ? malloc(size + 1) : NULL;
-    if (line) {
-        ASSERT(json_dumpb(root, (char *)line, size, JSON_COMPACT) == size);
-        line[size] = '\n';
-        *ret_line = (struct bytes){line, size + 1};
-    }
-    json_decref(root);
-    if (line) {
-        return STATUS_OK;
-    }
-    return size >= QMP_LINE_SIZE_MAX ? STATUS_TOO_LARGE : STATUS_NO_MEMORY;
+    TRY(bytes_new(size + 1, ret_line));
+    ASSERT(json_dumpb(root, (char *)ret_line->data, size, JSON_COMPACT) == size);
+    ret_line->data[size] = '\n';
+    return STATUS_OK;
 }

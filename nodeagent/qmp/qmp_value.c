@@ -135,19 +135,12 @@ static void arguments_put(struct qmp_arguments *arguments, const char *path, jso
         return;
     }
     for (const char *rest = path_next(path, key); rest; rest = path_next(rest, key)) {
-        json_t *below = json_object_get(at, key);
-
-        if (!below) {
-            below = json_object();
-            if (json_object_set_new(at, key, below) != 0) {
-                arguments->bad = true;
-                json_decref(value);
-                return;
-            }
+        if (!json_object_get(at, key)) {
+            (void)json_object_set_new(at, key, json_object());
         }
-        at = below;
+        at = json_object_get(at, key);
     }
-    /* Takes the value even where it fails; fails where the value is NULL. */
+    /* Takes the value even where it fails; fails where the object or the value is NULL. */
     if (json_object_set_new(at, key, value) != 0) {
         arguments->bad = true;
     }
@@ -196,14 +189,10 @@ void qmp_arguments_capability(struct qmp_arguments *arguments, const char *path,
     if (!arguments || arguments->bad) {
         return;
     }
-    array = json_object_get(arguments->object, path);
-    if (!array) {
-        array = json_array();
-        if (json_object_set_new(arguments->object, path, array) != 0) {
-            arguments->bad = true;
-            return;
-        }
+    if (!json_object_get(arguments->object, path)) {
+        arguments_put(arguments, path, json_array());
     }
+    array = json_object_get(arguments->object, path);
     item = json_pack("{s:s, s:b}", "capability", name, "state", (int)state);
     if (json_array_append_new(array, item) != 0) {
         arguments->bad = true;

@@ -1,5 +1,6 @@
 /* One VM's way from its order to its end. */
 #include "lib/base/descriptor.h"
+#include "lib/base/format.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "nodeagent/host/host_memory.h"
@@ -7,11 +8,9 @@
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 enum {
     /* QEMU waits so long for a grant before the launcher takes it down; one that waits for a
@@ -152,11 +151,8 @@ static void entry_take_down(struct vm_entry *entry)
 void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *format, ...)
 {
     char detail[RECORD_DETAIL_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(detail, sizeof detail, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(detail, sizeof detail, format);
     /* What a migration was to bring here is with its source still. */
     if (outcome == RECORD_FAILED && entry->record.migration != 0 && !entry->record.is_whole) {
         outcome = RECORD_NOT_MOVED;

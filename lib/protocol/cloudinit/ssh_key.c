@@ -5,7 +5,6 @@
 #include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/vm/vm_keys.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 

@@ -1,10 +1,10 @@
 #include "lib/protocol/cluster/problems.h"
 
 #include "lib/attest/ek_certificate.h"
+#include "lib/base/format.h"
 #include "lib/base/refusal.h"
 #include "lib/base/time_text.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -21,11 +21,8 @@ static void tell(const struct finder *finder, const char *code, const char *subj
                  const char *next, const char *format, ...)
 {
     struct problem problem = {.code = code, .subject = subject};
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(problem.text, sizeof problem.text, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(problem.text, sizeof problem.text, format);
     (void)snprintf(problem.next, sizeof problem.next, "%s", next);
     finder->found(finder->argument, &problem);
 }

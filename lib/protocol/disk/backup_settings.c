@@ -1,6 +1,6 @@
 #include "lib/protocol/disk/backup_settings.h"
 
-#include <string.h>
+#include "lib/base/fields.h"
 
 enum { FORMAT = 1 };
 
@@ -25,17 +25,6 @@ enum status backup_settings_seal(const struct backup_settings *settings, struct 
     return vm_box_seal(secret_view(&key), nonce, bytes_view(&plaintext), ret_box);
 }
 
-static void text_read(struct reader *reader, char *ret_text, size_t length_max)
-{
-    const struct view text = reader_sized16(reader, length_max);
-
-    if (text.size > 0) {
-        memcpy(ret_text, text.data, text.size);
-    }
-    ret_text[text.size] = '\0';
-    reader_require(reader, strlen(ret_text) == text.size);
-}
-
 enum status backup_settings_parse(struct view bytes, struct backup_settings *ret_settings)
 {
     struct reader reader = reader_of(bytes);
@@ -46,11 +35,11 @@ enum status backup_settings_parse(struct view bytes, struct backup_settings *ret
 
     reader_require(&reader, reader_u8(&reader) == FORMAT);
     policy = reader_sized16(&reader, POLICY_SIZE_MAX);
-    text_read(&reader, allow, FIREWALL_TEXT_LENGTH_MAX);
+    reader_text16(&reader, allow, sizeof allow);
     settings.network_count = reader_u8(&reader);
     reader_require(&reader, settings.network_count <= GUEST_CARD_COUNT_MAX);
     for (unsigned i = 0; !reader.bad && i < settings.network_count; i++) {
-        text_read(&reader, settings.networks[i], NAME_LENGTH_MAX);
+        reader_text16(&reader, settings.networks[i], sizeof settings.networks[i]);
         reader_require(&reader, typed_is_valid(TYPED_NAME, settings.networks[i], NULL));
     }
     if (!reader_done(&reader) ||

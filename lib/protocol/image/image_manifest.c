@@ -5,7 +5,6 @@
 
 #include "proto/vm.pb-c.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 enum { FORMAT = 1 };

@@ -1,5 +1,6 @@
 #include "lib/protocol/image/image_store.h"
 
+#include "lib/base/character.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/secret.h"
 
@@ -20,11 +21,9 @@ static bool text_take(struct view text, const char *punctuation, size_t length_m
     }
     for (size_t i = 0; i < text.size; i++) {
         const uint8_t byte = text.data[i];
-        const bool is_alphanumeric = (byte >= '0' && byte <= '9') || (byte >= 'a' && byte <= 'z') ||
-                                     (byte >= 'A' && byte <= 'Z');
 
         if (byte <= ' ' || byte > '~' ||
-            (punctuation && !is_alphanumeric && !strchr(punctuation, byte))) {
+            (punctuation && !character_is_alphanumeric(byte) && !strchr(punctuation, byte))) {
             return false;
         }
     }

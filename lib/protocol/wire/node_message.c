@@ -1,7 +1,8 @@
 #include "lib/protocol/wire/node_message.h"
 
+#include "lib/protocol/wire/message.h"
+
 #include <stdint.h>
-#include <stdio.h>
 
 enum status node_message_pack(Tccp__NodeMessageKind kind, struct view payload,
                               struct bytes *ret_frame)
@@ -52,22 +53,17 @@ enum status node_message_not_leader(const char *leader_address, struct bytes *re
 
 struct refusal node_message_read_refused(struct view payload)
 {
-    struct refusal refusal = {.code = REFUSAL_MALFORMED};
+    OWN(message)
     Tccp__Refused *message = (Tccp__Refused *)protobuf_unpack(&tccp__refused__descriptor, payload,
                                                               NODE_MESSAGE_SIZE_MAX);
+    enum refusal_code code;
 
     if (!message) {
-        (void)snprintf(refusal.detail, sizeof refusal.detail, "Refused");
-        return refusal;
+        return refusal_make(REFUSAL_MALFORMED, "Refused");
     }
-    refusal.code = refusal_of_name(message->reason);
-    if (refusal.code == REFUSAL_CODE_COUNT) {
-        refusal.code = REFUSAL_MALFORMED;
-        (void)snprintf(refusal.detail, sizeof refusal.detail, "refused for an unknown reason: %s",
-                       message->reason);
-    } else {
-        (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", message->detail);
-    }
-    tccp__refused__free_unpacked(message, NULL);
-    return refusal;
+    code = refusal_of_name(message->reason);
+    return code == REFUSAL_CODE_COUNT
+               ? refusal_make(REFUSAL_MALFORMED, "refused for an unknown reason: %s",
+                              message->reason)
+               : refusal_make(code, "%s", message->detail);
 }

@@ -1,5 +1,6 @@
 #include "nodeagent/helpers/disk/disk_frame.h"
 
+#include "lib/base/fields.h"
 #include "lib/disk/store_format.h"
 
 enum {
@@ -46,24 +47,16 @@ enum status disk_frame_parse(struct view head, struct disk_frame *ret_frame)
     return STATUS_OK;
 }
 
-static uint8_t *number_put(uint8_t *at, uint64_t number, unsigned size)
-{
-    while (size > 0) {
-        *at++ = (uint8_t)(number >> 8 * --size);
-    }
-    return at;
-}
-
 void disk_frame_pack(const struct disk_frame *frame, uint8_t ret_head[DISK_FRAME_HEAD_SIZE])
 {
     uint8_t *at = ret_head;
 
     ASSERT(fields_fit_kind(frame));
-    at = number_put(at, frame->kind, 1);
-    at = number_put(at, frame->file, 1);
-    at = number_put(at, frame->size, 4);
-    at = number_put(at, frame->number, 8);
-    (void)number_put(at, frame->offset, 8);
+    at = big_endian_put(at, 1, frame->kind);
+    at = big_endian_put(at, 1, frame->file);
+    at = big_endian_put(at, 4, frame->size);
+    at = big_endian_put(at, 8, frame->number);
+    (void)big_endian_put(at, 8, frame->offset);
 }
 
 /* docs/internals/disk-engine.md, "Files". */

@@ -1,5 +1,7 @@
 #include "nodeagent/helpers/fetch/download.h"
 
+#include "lib/base/format.h"
+
 #include <config.h>
 
 #include <curl/curl.h>
@@ -8,7 +10,6 @@
 #include <ifaddrs.h>
 #include <inttypes.h>
 #include <netinet/in.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -63,13 +64,9 @@ static time_t seconds_now(void)
 static PRINTF_LIKE(3, 4) void attempt_end(struct download *download, enum outcome outcome,
                                           const char *format, ...)
 {
-    va_list arguments;
-
     if (download->outcome == OUTCOME_OPEN) {
         download->outcome = outcome;
-        va_start(arguments, format);
-        (void)vsnprintf(download->why, DOWNLOAD_WHY_SIZE, format, arguments);
-        va_end(arguments);
+        FORMAT_ARGUMENTS(download->why, DOWNLOAD_WHY_SIZE, format);
     }
 }
 

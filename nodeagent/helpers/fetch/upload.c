@@ -1,5 +1,6 @@
 #include "nodeagent/helpers/fetch/upload.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/disk/store_archive.h"
 #include "lib/objects/objects.h"
 
@@ -79,11 +80,6 @@ static const struct placed_extent *extent_at(const struct archive_upload *upload
     return &upload->extents[low];
 }
 
-static size_t size_within(size_t size, uint64_t limit)
-{
-    return size < limit ? size : (size_t)limit;
-}
-
 /* Reads up to the end of the magic, head or extent at that position. Returns -1 on failure. */
 static ssize_t piece_read(const struct archive_upload *upload, uint64_t position, uint8_t *data,
                           size_t size)
@@ -93,7 +89,7 @@ static ssize_t piece_read(const struct archive_upload *upload, uint64_t position
     ssize_t count;
 
     if (position < STORE_ARCHIVE_MAGIC_SIZE) {
-        size = size_within(size, STORE_ARCHIVE_MAGIC_SIZE - position);
+        size = min_u64(size, STORE_ARCHIVE_MAGIC_SIZE - position);
         memcpy(data, &STORE_ARCHIVE_MAGIC[position], size);
         return (ssize_t)size;
     }
@@ -101,12 +97,12 @@ static ssize_t piece_read(const struct archive_upload *upload, uint64_t position
     position -= placed->position;
     if (position < sizeof head) {
         store_archive_head(&placed->extent, head);
-        size = size_within(size, sizeof head - position);
+        size = min_u64(size, sizeof head - position);
         memcpy(data, head + position, size);
         return (ssize_t)size;
     }
     position -= sizeof head;
-    size = size_within(size, placed->extent.size - position);
+    size = min_u64(size, placed->extent.size - position);
     count = pread(FIRST_FILE_FD + (int)placed->extent.file, data, size,
                   (off_t)(placed->extent.offset + position));
     if (count == 0) { /* The file ends within its last block. */

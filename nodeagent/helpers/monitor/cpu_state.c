@@ -1,5 +1,7 @@
 #include "nodeagent/helpers/monitor/cpu_state.h"
 
+#include "lib/base/fields.h"
+
 #include <string.h>
 
 /* A section: its kind (u8), a number (u32), the name with its length, instance (u32), version
@@ -28,9 +30,8 @@ enum { HFLAG_SMM = 1 << 19, HFLAG_NESTED_GUEST = 1 << 21 };
 
 static uint64_t field(struct view fields, size_t offset)
 {
-    struct reader reader = reader_of(fields);
+    struct reader reader = reader_from(fields, offset);
 
-    (void)reader_view(&reader, offset);
     return reader_u64(&reader);
 }
 

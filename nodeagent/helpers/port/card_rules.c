@@ -11,9 +11,6 @@
 
 #include "lib/base/text.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #define ETHER_TO "@ll,0,48"
 #define ETHER_FROM "@ll,48,48"
 #define IS_IP4 "@ll,96,16 0x0800"

@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 /* A limited device may send 10 ms of its rate at once, and holds 50 ms more; in bytes, within: */
 enum { BURSTS_A_SECOND = 100, QUEUES_A_SECOND = 20 };

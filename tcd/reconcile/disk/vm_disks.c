@@ -4,7 +4,6 @@
  */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
 #include "lib/protocol/disk/second_disk_message.h"
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/disk/disk_moves.h"

@@ -1,7 +1,6 @@
 #include "tcd/reconcile/disk/vm_storage.h"
 
 #include "lib/protocol/disk/storage_role.h"
-#include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 
 #include <string.h>

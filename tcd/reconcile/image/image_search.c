@@ -2,7 +2,6 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
-#include "lib/transport/timer.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdlib.h>

@@ -2,7 +2,6 @@
  * decision (docs/internals/protocol.md, section 5). See vm_orders.h. */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/migration/migration_report.h"
 #include "lib/transport/address.h"
