@@ -2,6 +2,7 @@
 
 #include "cli/common/size_text.h"
 #include "cli/common/table.h"
+#include "cli/common/value_tree.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -28,9 +29,9 @@ static bool print_structured(const struct cli *cli, const struct value *value)
 }
 
 /* The caller frees. */
-static char *cell(const struct value *object, const struct column *column)
+static char *cell(const struct value *value, const struct column *column)
 {
-    char *text = value_text(value_get(object, column->key)), *with_unit;
+    char *text = value_text(value), *with_unit;
     uint64_t size;
 
     if (column->flags & COLUMN_BYTES && number_parse(text, &size) == STATUS_OK) {
@@ -47,7 +48,7 @@ static char *cell(const struct value *object, const struct column *column)
 
 static void print_name(const struct value *object, const struct column *columns)
 {
-    char *text = cell(object, &columns[0]);
+    char *text = cell(value_get(object, columns[0].key), &columns[0]);
 
     (void)printf("%s\n", text);
     free(text);
@@ -96,14 +97,27 @@ void output_rows_narrow(const struct output_rows *rows, struct answer_plan *plan
     }
 }
 
+static void add_cell(struct table_view *table, const struct value *value,
+                     const struct column *column)
+{
+    char *text;
+
+    /* Most cells of a long list need no copy. */
+    if (!value ||
+        (value->kind == VALUE_STRING && !(column->flags & (COLUMN_BYTES | COLUMN_SECONDS)))) {
+        table_view_cell(table, value ? value->text : "");
+        return;
+    }
+    text = cell(value, column);
+    table_view_cell(table, text);
+    free(text);
+}
+
 static void add_cells(const struct output_rows *rows, const struct value *object)
 {
     for (const struct column *column = rows->columns; column->title; column++) {
         if (is_shown(rows->cli, column)) {
-            char *text = cell(object, column);
-
-            table_view_cell(rows->table, text);
-            free(text);
+            add_cell(rows->table, value_get(object, column->key), column);
         }
     }
 }
@@ -159,7 +173,7 @@ static void print_field(const struct value *object, const struct column *column,
     size_t count = value_count(value);
 
     for (size_t i = 0; i < (count ? count : 1); i++) {
-        char *text = count ? value_text(value_at(value, i)) : cell(object, column);
+        char *text = count ? value_text(value_at(value, i)) : cell(value, column);
 
         (void)printf("%-*s  %s\n", width, i ? "" : column->title, text);
         free(text);

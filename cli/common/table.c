@@ -1,5 +1,6 @@
 #include "cli/common/table.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/bytes.h"
 #include "lib/base/text.h"
 
@@ -46,23 +47,19 @@ void table_view_cell(struct table_view *table, const char *text)
 {
     size_t *width = &table->widths[table->cell_count++ % table->column_count];
     const size_t start = table->cells.size;
+    size_t length = 0;
 
-    for (text = *text ? text : "-"; *text;) {
-        size_t length = 0;
-
-        while (is_plain(text + length)) {
+    for (text = *text ? text : "-"; text[length];) {
+        if (is_plain(text + length)) {
             length++;
-        }
-        writer_view(&table->cells, (struct view){(const uint8_t *)text, length});
-        text += length;
-        if (*text) {
-            writer_format(&table->cells, "\\x%02x", (uint8_t)*text++);
+        } else {
+            writer_view(&table->cells, (struct view){(const uint8_t *)text, length});
+            writer_format(&table->cells, "\\x%02x", (uint8_t)text[length]);
+            text += TAKE(length) + 1;
         }
     }
-    if (table->cells.size - start > *width) {
-        *width = table->cells.size - start;
-    }
-    writer_u8(&table->cells, 0);
+    *width = max_u64(*width, table->cells.size - start + length);
+    writer_view(&table->cells, (struct view){(const uint8_t *)text, length + 1});
     ASSERT(table->cells.status == STATUS_OK);
 }
 

@@ -7,6 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A row of a table fits without a second allocation. */
+enum { FIRST_ENTRY_COUNT = 16, FIRST_KEYS_SIZE = 192 };
+
 /* These take no memory. */
 static const struct value null_value = {VALUE_NULL, .number = 0};
 static const struct value false_value = {VALUE_BOOL, .number = 0};
@@ -142,7 +145,7 @@ static struct value_entry *entry_add(struct value *container, struct value *valu
     }
     if (parts->count == parts->capacity) {
         ASSERT(parts->capacity <= UINT32_MAX / 8);
-        parts->capacity = parts->capacity ? 8 * parts->capacity : 4;
+        parts->capacity = parts->capacity ? 4 * parts->capacity : FIRST_ENTRY_COUNT;
         parts->entries = resized(parts->entries, parts->capacity * sizeof *parts->entries);
     }
     parts->entries[parts->count] = (struct value_entry){.value = value};
@@ -188,7 +191,7 @@ void value_set(struct value *object, const char *key, struct value *value)
     entry = entry_add(object, value);
     parts = object->parts;
     if (parts->keys_size + length >= parts->keys_capacity) {
-        parts->keys_capacity = 8 * (parts->keys_size + length + 1);
+        parts->keys_capacity = 4 * (parts->keys_size + length) + FIRST_KEYS_SIZE;
         parts->keys = resized(parts->keys, parts->keys_capacity);
     }
     memcpy(parts->keys + parts->keys_size, key, length + 1);

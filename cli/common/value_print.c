@@ -180,10 +180,15 @@ void value_print_json_end(size_t count, FILE *file)
 static void yaml_key_print(const char *key, FILE *file)
 {
     static const char *const words[] = {"yes", "no", "on", "off", "true", "false", "null"};
-    bool is_plain = *key >= 'a' && *key <= 'z' &&
-                    key[strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789_-")] == '\0';
+    bool is_plain = *key >= 'a' && *key <= 'z';
+    size_t length = 0;
 
-    for (size_t i = 0; is_plain && i < ARRAY_SIZE(words); i++) {
+    for (; is_plain && key[length]; length++) {
+        const char at = key[length];
+
+        is_plain = (at >= 'a' && at <= 'z') || (at >= '0' && at <= '9') || at == '_' || at == '-';
+    }
+    for (size_t i = 0; is_plain && length < sizeof "false" && i < ARRAY_SIZE(words); i++) {
         is_plain = strcmp(key, words[i]) != 0;
     }
     (is_plain ? put : put_string)(key, file);

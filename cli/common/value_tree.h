@@ -1,4 +1,4 @@
-/* Inside cli/common/value.h: how a value is kept, for value.c and value_print.c. */
+/* Inside cli/common/value.h: how a value is kept, for value.c, value_print.c and output.c. */
 #ifndef TCCP_CLI_VALUE_TREE_H
 #define TCCP_CLI_VALUE_TREE_H
 

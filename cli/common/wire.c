@@ -8,7 +8,7 @@
 /* The index of `name` among `names`, or 0. The first entry stands for all other names. */
 static unsigned name_index(const char *const *names, size_t count, const char *name)
 {
-    for (unsigned i = 1; i < count; i++) {
+    for (unsigned i = 1; *name && i < count; i++) {
         if (strcmp(names[i], name) == 0) {
             return i;
         }

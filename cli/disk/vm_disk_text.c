@@ -16,11 +16,6 @@ PRINTF_LIKE(1, 2) static struct disk_text text_make(const char *format, ...)
     return made;
 }
 
-static bool is_in(const struct listed_disk *disk, enum wire_disk_condition condition)
-{
-    return wire_disk_condition_of(disk->condition) == condition;
-}
-
 static bool state_is(const struct listed_disk *disk, enum wire_vm_state state)
 {
     return disk->vm && wire_vm_state_of(disk->vm->state) == state;
@@ -111,72 +106,65 @@ static const char *next_after_node_gone(const struct listed_disk *disk)
     return "it is usable again once an operator brings that node back or replaces it";
 }
 
-/* What the VM's detail would add nothing to. "": the disk is in no such condition. */
-static struct disk_text remark_alone(const struct listed_disk *disk)
+/* Returns "" for a condition that this release does not know. */
+static struct disk_text condition_remark(const struct listed_disk *disk,
+                                         enum wire_disk_condition condition)
 {
-    if (is_in(disk, WIRE_DISK_WAITS_FOR_DISK)) {
+    struct refusal refusal;
+
+    switch (condition) {
+    case WIRE_DISK_WAITS_FOR_DISK:
         return text_make(
             "is paused: %s%s%s; it resumes automatically once an operator has fixed that",
             disk->name, *disk->name ? ": " : "", disk->problem);
-    }
-    if (is_in(disk, WIRE_DISK_ERASING)) {
+    case WIRE_DISK_ERASING:
         return text_make("its %sfiles are erased as soon as a node reaches them",
                          disk->vm ? "disk's " : "");
-    }
-    if (is_in(disk, WIRE_DISK_MOVING)) {
+    case WIRE_DISK_MOVING:
         return copying_remark(disk, !disk->vm                  ? "it is being copied"
                                     : disk->vm->n_second_disks ? "its disks are being copied"
                                                                : "its disk is being copied");
-    }
-    /* Only of a start that failed does the detail say more than that. */
-    return is_in(disk, WIRE_DISK_RESTORING) && !state_is(disk, WIRE_VM_LOST)
-               ? restore_remark(disk)
-               : (struct disk_text){""};
-}
-
-/* What follows the VM's detail. Likewise. */
-static struct disk_text remark_behind(const struct listed_disk *disk)
-{
-    const struct disk_text subject = subject_of(disk);
-    struct refusal refusal;
-
-    if (is_in(disk, WIRE_DISK_WAITS_FOR_NODE)) {
+    case WIRE_DISK_WAITS_FOR_NODE:
         return text_make("waits for a node that reaches %s: an operator has to bring one back",
-                         subject.text);
-    }
-    if (is_in(disk, WIRE_DISK_NODE_GONE)) {
-        return text_make("%s is on a node that has left the perimeter: %s", subject.text,
+                         subject_of(disk).text);
+    case WIRE_DISK_NODE_GONE:
+        return text_make("%s is on a node that has left the perimeter: %s", subject_of(disk).text,
                          next_after_node_gone(disk));
-    }
-    if (is_in(disk, WIRE_DISK_ATTACHING)) {
-        return text_make("%s is being attached to the guest", subject.text);
-    }
-    if (is_in(disk, WIRE_DISK_GROWING)) {
-        return text_make("%s is growing to %s", subject.text, size_show(disk->size).text);
-    }
-    if (is_in(disk, WIRE_DISK_TAKING_SNAPSHOT)) {
+    case WIRE_DISK_ATTACHING:
+        return text_make("%s is being attached to the guest", subject_of(disk).text);
+    case WIRE_DISK_GROWING:
+        return text_make("%s is growing to %s", subject_of(disk).text, size_show(disk->size).text);
+    case WIRE_DISK_TAKING_SNAPSHOT:
         return copying_remark(disk, "a snapshot is being taken");
-    }
-    if (is_in(disk, WIRE_DISK_RESTORING)) {
+    case WIRE_DISK_RESTORING:
         return restore_remark(disk);
-    }
-    if (is_in(disk, WIRE_DISK_SNAPSHOT_FAILED)) {
+    case WIRE_DISK_SNAPSHOT_FAILED:
         return text_make("a snapshot has failed: see `tccpctl vm snapshot list%s`",
                          listed_disk_option(disk).text);
+    case WIRE_DISK_REFUSED:
+        return disk_refusal(disk, &refusal) ? next_after(disk, refusal.code)
+                                            : (struct disk_text){""};
+    case WIRE_DISK_OTHER:
+        break;
     }
-    return disk_refusal(disk, &refusal) ? next_after(disk, refusal.code) : (struct disk_text){""};
+    return (struct disk_text){""};
 }
 
 bool disk_remark(const struct listed_disk *disk, struct disk_text *ret_remark)
 {
+    const enum wire_disk_condition condition = wire_disk_condition_of(disk->condition);
     const char *detail = disk->vm ? disk->vm->detail : disk->status->detail;
-    const struct disk_text behind = remark_behind(disk);
+    /* During a restore, the detail says more than the remark only if the start has failed. */
+    const bool replaces_detail =
+        condition == WIRE_DISK_WAITS_FOR_DISK || condition == WIRE_DISK_ERASING ||
+        condition == WIRE_DISK_MOVING ||
+        (condition == WIRE_DISK_RESTORING && !state_is(disk, WIRE_VM_LOST));
+    const struct disk_text remark = condition_remark(disk, condition);
 
-    *ret_remark = remark_alone(disk);
-    if (!*ret_remark->text && *behind.text) {
-        *ret_remark = text_make("%s%s%s", detail, *detail ? "; " : "", behind.text);
-    } else if (!*ret_remark->text && !disk->vm) {
-        *ret_remark = text_make("%s", detail);
+    if (*remark.text && *detail && !replaces_detail) {
+        *ret_remark = text_make("%s; %s", detail, remark.text);
+    } else {
+        *ret_remark = *remark.text || disk->vm ? remark : text_make("%s", detail);
     }
     return *ret_remark->text != '\0';
 }

@@ -78,9 +78,17 @@ struct ip_text ip_address_show(const struct ip_address *address)
 {
     struct ip_text shown = {""};
 
-    if (address->size > 0) {
-        ASSERT(inet_ntop(address->size == IP6_SIZE ? AF_INET6 : AF_INET, address->bytes, shown.text,
-                         sizeof shown.text));
+    /* inet_ntop() calls sprintf(), which would take much of the time that a list of VMs needs. */
+    for (size_t i = 0, at = 0; address->size == IP4_SIZE && i < IP4_SIZE; i++) {
+        const unsigned byte = address->bytes[i];
+
+        for (unsigned unit = byte >= 100 ? 100 : byte >= 10 ? 10 : 1; unit > 0; unit /= 10) {
+            shown.text[at++] = (char)('0' + byte / unit % 10);
+        }
+        shown.text[at++] = i + 1 < IP4_SIZE ? '.' : '\0';
+    }
+    if (address->size == IP6_SIZE) {
+        ASSERT(inet_ntop(AF_INET6, address->bytes, shown.text, sizeof shown.text));
     }
     return shown;
 }
