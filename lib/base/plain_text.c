@@ -134,7 +134,7 @@ static enum status convert(struct view saved, uint8_t *text, size_t *ret_size,
                            "%s in the file is not printable ASCII: %s",
                            character_name(character).text,
                            character ? "take it out, if this is a text"
-                                     : "this is no text, or a part of it was added in UTF-16");
+                                     : "this is not text, or a part of it was added in UTF-16");
             return STATUS_MALFORMED;
         }
         size += character_to_utf8(character, text ? text + size : unused);

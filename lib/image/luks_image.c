@@ -23,14 +23,15 @@ static enum status passphrase_check(struct view passphrase, struct refusal *ret_
         good = passphrase.data[i] > 0x20 && passphrase.data[i] < 0x7f;
     }
     return good ? STATUS_OK
-                : refuse(ret_refusal, REFUSAL_MALFORMED, "the passphrase is no text of %d to %d",
+                : refuse(ret_refusal, REFUSAL_MALFORMED,
+                         "the passphrase is not a text of %d to %d characters",
                          IMAGE_PASSPHRASE_SIZE_MIN, IMAGE_PASSPHRASE_SIZE_MAX);
 }
 
 static enum status path_check(const char *path, struct refusal *ret_refusal)
 {
     if (path[0] != '/') {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "%.200s is no absolute path", path);
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%.200s is not an absolute path", path);
     }
     return STATUS_OK;
 }

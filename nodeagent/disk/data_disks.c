@@ -305,7 +305,7 @@ static void on_stored(void *argument, const struct disk_answer *answer)
         disk->opened = answer->state;
         step_done(disk, DISK_STORED);
     } else if (answer->status == STATUS_MALFORMED) {
-        fail(disk, "the VM's tccp-disk is of a release without second disks: stop the VM first");
+        fail(disk, "the VM's tccp-disk is of a release without data disks: stop the VM first");
     } else {
         disk->found = answer->status == STATUS_REFUSED ? answer->state : disk->found;
         fail_with(disk, answer->status, answer->refusal);

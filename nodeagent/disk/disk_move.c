@@ -51,7 +51,7 @@ static bool store_has_channel(const struct part *part)
 const char *disk_move_failure_text(enum migration_side side, enum status failure)
 {
     if (failure == STATUS_FULL) {
-        return "the destination's folder of disks is full";
+        return "the destination's disk directory is full";
     }
     if (failure == STATUS_TIMEOUT) {
         return "the destination does not take the disk's data in time";

@@ -58,7 +58,7 @@ static enum status missing(const char *what, struct refusal *ret_refusal)
 
 static const char *own_words(const struct disk_folders *folders)
 {
-    return folders->is_export ? "the export's folder" : "the disk's folder";
+    return folders->is_export ? "the export's directory" : "the disk's directory";
 }
 
 static enum status all_open(const struct disk_place *place, struct disk_folders *folders,
@@ -92,7 +92,7 @@ static enum status file_open(int folder, struct file_name name, enum disk_openin
 
     *ret_fd = fd_open_regular(folder, name.text, O_RDWR | O_NOFOLLOW | flags[opening]);
     if (*ret_fd < 0 && errno == EINVAL) {
-        return refuse(ret_refusal, REFUSAL_DISK_MISSING, "%s is no regular file", name.text);
+        return refuse(ret_refusal, REFUSAL_DISK_MISSING, "%s is not a regular file", name.text);
     }
     return *ret_fd >= 0 ? STATUS_OK : missing(name.text, ret_refusal);
 }

@@ -49,7 +49,7 @@ static enum status location_check(const struct image_order *order, struct refusa
 {
     if (!image_location_folder(order->location) && !image_location_is_url(order->location)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "the image's location is none of /FOLDER, file:///FOLDER, http://... and "
+                      "the image's location is none of /DIR, file:///DIR, http://... and "
                       "https://...");
     }
     return STATUS_OK;

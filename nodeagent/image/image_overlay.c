@@ -39,7 +39,8 @@ static enum status path_print(const char *folder, const char *name, char ret_pat
 {
     return snprintf(ret_path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX
                ? STATUS_OK
-               : refuse(ret_refusal, REFUSAL_MALFORMED, "the overlay's folder has too long a name");
+               : refuse(ret_refusal, REFUSAL_MALFORMED,
+                        "the overlay's directory has too long a name");
 }
 
 /* --- the shared folder --- */
@@ -75,7 +76,7 @@ static enum status regular_open(int folder, const char *name, int access_mode, i
     }
     if (errno == EINVAL || errno == ELOOP || errno == EISDIR || errno == ENXIO) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "%s in the shared directory is no regular file", name);
+                      "%s in the shared directory is not a regular file", name);
     }
     return refuse(ret_refusal, REFUSAL_MALFORMED, "%s in the shared directory: %s", name,
                   strerror(errno));

@@ -51,7 +51,7 @@ static enum status file_append(int source_fd, const char *path, const struct ima
     uint64_t size;
 
     if (fstat(source_fd, &info) != 0 || !S_ISREG(info.st_mode)) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s is no regular file", path);
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s is not a regular file", path);
     }
     size = (uint64_t)info.st_size;
     if (size < blob->size || size > image_blob_size_max(blob)) {
@@ -83,7 +83,7 @@ static enum status folder_read(const char *folder, const struct image_blob *blob
 
     if (snprintf(path, sizeof path, "%s/%s", folder, hex_digest(&blob->digest).text) >=
         (int)sizeof path) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image's folder has too long a name");
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image's directory has too long a name");
     }
     /* A pipe or a device with that name would hold us up. */
     source_fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);

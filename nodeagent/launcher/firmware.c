@@ -136,7 +136,7 @@ const char *firmware_add(const char *qemu, const struct guest_board *board, cons
 
     (void)snprintf(path, sizeof path, "%s" FIRMWARE_FOLDER, root);
     if (mkdir(path, 0755) != 0) {
-        return "folder of the firmware";
+        return "directory of the firmware";
     }
     for (size_t i = 0; i < guest_board.firmware_count; i++) {
         if (!rom_add(qemu, root, guest_board.firmware[i], fd_min)) {

@@ -73,7 +73,7 @@ static enum status descriptors_take(const struct guest_machine *machine, const i
     }
     for (unsigned i = 0; i < machine->card_count; i++) {
         if (!is_tap(fds[1 + i])) {
-            return refuse(ret_refusal, REFUSAL_MALFORMED, "card %u must be a tap", i);
+            return refuse(ret_refusal, REFUSAL_MALFORMED, "NIC %u must be a tap", i);
         }
         inherited[QEMU_FD_CARD_FIRST + i] = fds[1 + i];
     }

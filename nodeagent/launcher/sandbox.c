@@ -56,7 +56,7 @@ static const char *root_add_library_folder(const char *path)
     if (stat(path, &info) != 0) {
         return NULL;
     }
-    return mkdir(target, 0755) != 0 ? "library folder" : mount_read_only(path, target);
+    return mkdir(target, 0755) != 0 ? "library directory" : mount_read_only(path, target);
 }
 
 static const char *root_add_file(const char *path)
@@ -91,7 +91,7 @@ static const char *enter_root(const struct sandbox *sandbox, const char *program
     }
     for (unsigned i = 0; i < ARRAY_SIZE(folders); i++) {
         if (mkdir(folders[i], 0755) != 0) {
-            return "folder in the new root";
+            return "directory in the new root";
         }
     }
     if ((failed = mount_read_only("/usr", NEW_ROOT "/usr")) ||

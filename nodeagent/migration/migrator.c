@@ -611,7 +611,7 @@ static void ticket_accept(struct migrator *migrator, const struct migration_tick
         move_expect(migrator, identity);
     } else if (!vm.can_move) {
         move_fail(migrator,
-                  "its disk is not in a folder that other nodes share (shared-directory)");
+                  "its disk is not in a directory that other nodes share (shared-directory)");
     } else if (obstacle) {
         move_fail(migrator, obstacle);
     }

@@ -12,7 +12,7 @@
 #include <string.h>
 
 enum { REPEAT_MS = 2000 }; /* until a request without an answer is sent again */
-#define SILENT "the node's service for network cards does not answer"
+#define SILENT "the node's service for NICs does not answer"
 
 _Static_assert((int)LAUNCHER_FDS_MAX >= (int)GUEST_CARD_COUNT_MAX, "all taps go in one message");
 

@@ -118,7 +118,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
         status = entry_guest_ordered(entry, order, secret->key, &refusal);
     }
     if (status != STATUS_OK) {
-        entry_fail(entry, "its keys, boot data or cards", status, &refusal);
+        entry_fail(entry, "its keys, boot data or NICs", status, &refusal);
         return;
     }
     log_event(LOG_NOTICE, "vm-ordered", "vm=%s generation=%" PRIu64 " migration=%" PRIu64,

@@ -264,7 +264,7 @@ TEST(a_full_folder_costs_only_the_writes_that_meet_it)
     }
     assert_int_equal(error, ENOSPC);
     assert_ok(test_store_note(store));
-    assert_string_equal(store->problem, "the folder of the disk is full");
+    assert_string_equal(store->problem, "the disk's directory is full");
     assert_block(store, AT + count * MIB, 0);
     folder_resize(fixture, "size=64m");
     assert_int_equal(fill(store, AT + count * MIB, MIB, (uint8_t)(count + 1)), 0);
@@ -299,7 +299,7 @@ TEST(a_write_that_fails_behind_its_answer_is_kept_and_holds_up_the_flush)
     }
     assert_ok(test_store_note(store));
     assert_same_writes(&store->state, &before);
-    assert_string_equal(store->problem, "the folder of the disk is full");
+    assert_string_equal(store->problem, "the disk's directory is full");
 
     limit.rlim_cur = RLIM_INFINITY;
     assert_int_equal(prlimit(store->pid, RLIMIT_FSIZE, &limit, NULL), 0);

@@ -289,7 +289,7 @@ TEST(a_full_folder_holds_up_the_disk_until_it_has_taken_the_variables)
     folder_overfill();
     assert_int_equal(test_store_ask(&store, NBD_FLUSH, 0, NULL, 0), ENOSPC);
     before = noted();
-    assert_string_equal(store.problem, "the folder of the disk is full");
+    assert_string_equal(store.problem, "the disk's directory is full");
     in_folder("rm filler");
     (void)noted();
     assert_string_equal(store.problem, "");

@@ -82,21 +82,20 @@ TEST(a_card_without_a_fit_bridge_is_refused_and_leaves_nothing)
 
     strcpy(card.network, "other");
     assert_is_refused(world->nodes, card,
-                      "the card on network other is not connected: this node does not have the "
+                      "the NIC on network other is not connected: this node does not have the "
                       "network");
     strcpy(card.network, "dmz");
     HOST("ip link add br1 up type veth");
-    assert_is_refused(
-        world->nodes, card,
-        "the card on network dmz is not connected: the network's bridge is missing on "
-        "this node");
+    assert_is_refused(world->nodes, card,
+                      "the NIC on network dmz is not connected: the network's bridge is missing on "
+                      "this node");
     HOST("ip link del br1; ip link add br1 mtu 1450 type bridge");
     assert_is_refused(world->nodes, card,
-                      "the card on network dmz is not connected: the network's bridge is down on "
+                      "the NIC on network dmz is not connected: the network's bridge is down on "
                       "this node");
     HOST("ip link set br1 up");
     assert_is_refused(world->nodes, card,
-                      "the card on network dmz has a larger MTU than the network's bridge on this "
+                      "the NIC on network dmz has a larger MTU than the network's bridge on this "
                       "node");
     HOST_WAIT(NOTHING_IS_LEFT);
 }
@@ -478,8 +477,7 @@ LONG_TEST(silence_refuses_a_new_card_and_is_a_problem_of_a_running_one)
     running = test_vm_make(world->nodes, test_card(10), "none");
     test_node_freeze_port(world->nodes);
     test_vm_allow(running, "all", 1);
-    assert_is_refused(world->nodes, test_card(11),
-                      "the node's service for network cards does not answer");
+    assert_is_refused(world->nodes, test_card(11), "the node's service for NICs does not answer");
     PORT_WAIT(world, strstr(running->status.problem, "does not answer"));
     assert_int_equal(running->status.allow_number, 0);
     assert_int_equal(kill(world->nodes->port, SIGCONT), 0);

@@ -60,7 +60,7 @@ TEST(a_card_that_is_no_tap_is_refused)
 
         assert_refused(node_request(&world->node, &request, fds), world->node.refusal,
                        REFUSAL_MALFORMED);
-        assert_string_equal(world->node.refusal.detail, "card 0 must be a tap");
+        assert_string_equal(world->node.refusal.detail, "NIC 0 must be a tap");
         (void)close(volume);
         (void)close(others[i]);
     }

@@ -153,7 +153,7 @@ enum status health_file_parse(struct view bytes, struct health_file *ret_file,
 
     if (!message || message->format != FILE_FORMAT || message->n_items == 0 ||
         message->n_items > HEALTH_FILE_ITEM_COUNT_MAX) {
-        return refuse(refusal, REFUSAL_MALFORMED, "it is no file of health reports");
+        return refuse(refusal, REFUSAL_MALFORMED, "it is not a file of health reports");
     }
     *ret_file = (struct health_file){.bundle = protobuf_take(&message->bundle),
                                      .kept_at_s = message->kept_at_s,

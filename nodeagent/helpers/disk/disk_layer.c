@@ -43,7 +43,7 @@ uint64_t disk_layer_limit(uint64_t size)
 static const char *problem_text(enum access access, enum status status)
 {
     if (status == STATUS_FULL) {
-        return "the folder of the disk is full";
+        return "the disk's directory is full";
     }
     if (status == STATUS_UNTRUSTED) {
         return "a block of the disk was changed or damaged";

@@ -91,7 +91,7 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
     struct disk_unit_config config = {.name = name, .variables_fd = -1};
 
     if (!slot) {
-        return refuse(&reply->refusal, REFUSAL_LIMIT, "a VM has at most %d second disks",
+        return refuse(&reply->refusal, REFUSAL_LIMIT, "a VM has at most %d data disks",
                       DISK_SECOND_STORES_MAX);
     }
     if (digest_is_zero(&request->disk)) {

@@ -103,7 +103,7 @@ static enum fetch_exit run(struct fetch_job *job, char ret_why[DOWNLOAD_WHY_SIZE
 
     if (fstat(order->fd, &output) != 0 || !S_ISREG(output.st_mode) ||
         (uint64_t)output.st_size > order->size) {
-        (void)snprintf(ret_why, DOWNLOAD_WHY_SIZE, "the output is no file, or beyond --size");
+        (void)snprintf(ret_why, DOWNLOAD_WHY_SIZE, "the output is not a file, or is beyond --size");
         return FETCH_USAGE;
     }
     order->present = (uint64_t)output.st_size;
@@ -124,7 +124,7 @@ int main(int argc, char **argv)
         .options = option_list,
         .parser = option_parse,
         .args_doc = "NAME",
-        .doc = "Appends what it lacks of the blob NAME, in the folder at the URL "
+        .doc = "Appends what it lacks of the blob NAME, in the directory at the URL "
                "$" FETCH_LOCATION_ENVIRONMENT ", to the file that is standard output."
                "\vThe agent starts it; see tccp-fetch(8).",
     };

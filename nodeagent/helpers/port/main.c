@@ -158,11 +158,11 @@ static int run(const struct options *options, int agent_fd, pid_t parent)
 
 int main(int argc, char **argv)
 {
-    const struct argp parser = {
-        .options = option_list,
-        .parser = option_parse,
-        .args_doc = "NAME=BRIDGE...",
-        .doc = "Makes and filters the network cards of VMs. tccp-launcher starts it."};
+    const struct argp parser = {.options = option_list,
+                                .parser = option_parse,
+                                .args_doc = "NAME=BRIDGE...",
+                                .doc =
+                                    "Makes and filters the NICs of VMs. tccp-launcher starts it."};
     const pid_t parent = getppid();
     const char *fd_text = getenv(AGENT_PORT_ENVIRONMENT);
     const int agent_fd = fd_text ? (int)number_of(fd_text, INT_MAX) : 0;

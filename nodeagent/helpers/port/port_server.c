@@ -221,7 +221,7 @@ static void request_serve(struct port_server *server, const struct port_request 
             server,
             (struct port_answer){.kind = request->kind == PORT_MAKE ? PORT_REFUSED : PORT_STATUS,
                                  .tag = request->tag,
-                                 .status.problem = "this node has no room for more cards"},
+                                 .status.problem = "this node has no room for more NICs"},
             NULL, 0);
         return;
     }

@@ -47,7 +47,7 @@ static void job_complain(const struct job *job, const char *problem)
     char *text = job->wiring->status.problem;
 
     if (!text[0]) {
-        (void)snprintf(text, sizeof job->wiring->status.problem, "the card on network %s %s",
+        (void)snprintf(text, sizeof job->wiring->status.problem, "the NIC on network %s %s",
                        job->card->network, problem);
     }
 }

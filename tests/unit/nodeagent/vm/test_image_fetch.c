@@ -153,10 +153,10 @@ TEST(a_missing_blob_a_pipe_and_a_folder_are_refused)
     assert_int_equal(unlink(path), 0);
     expect_refused(fixture, fixture->place, REFUSAL_NOT_FOUND, "initrd");
     assert_int_equal(mkfifo(path, 0600), 0);
-    expect_refused(fixture, fixture->place, REFUSAL_NOT_FOUND, "no regular file");
+    expect_refused(fixture, fixture->place, REFUSAL_NOT_FOUND, "not a regular file");
     assert_int_equal(unlink(path), 0);
     assert_int_equal(mkdir(path, 0700), 0);
-    expect_refused(fixture, fixture->place, REFUSAL_NOT_FOUND, "no regular file");
+    expect_refused(fixture, fixture->place, REFUSAL_NOT_FOUND, "not a regular file");
 }
 
 TEST(a_disk_that_is_not_encrypted_and_a_kernel_alone_are_refused)

@@ -192,19 +192,19 @@ TEST(a_link_is_not_followed)
     overlay_make(target, DISK_SIZE);
     assert_int_equal(symlink(target, path_of(fixture, ".7", path)), 0);
     fixture->order.mode = OVERLAY_SHARED_EXISTING;
-    expect_refused_at_once(fixture, REFUSAL_MALFORMED, "no regular file");
+    expect_refused_at_once(fixture, REFUSAL_MALFORMED, "not a regular file");
     assert_int_equal(unlink(path), 0);
     file_write(target, "precious");
     fixture->order.mode = OVERLAY_SHARED_NEW;
     for (unsigned i = 0; i < ARRAY_SIZE(rests); i++) {
         assert_int_equal(symlink(target, path_of(fixture, rests[i], path)), 0);
-        expect_refused_at_once(fixture, REFUSAL_MALFORMED, "no regular file");
+        expect_refused_at_once(fixture, REFUSAL_MALFORMED, "not a regular file");
         assert_int_equal(unlink(path), 0);
     }
     /* One that leads nowhere would be made by whoever follows it. */
     assert_int_equal(unlink(target), 0);
     assert_int_equal(symlink(target, path_of(fixture, ".7", path)), 0);
-    expect_refused_at_once(fixture, REFUSAL_MALFORMED, "no regular file");
+    expect_refused_at_once(fixture, REFUSAL_MALFORMED, "not a regular file");
     assert_false(exists(target));
 }
 
@@ -216,10 +216,10 @@ TEST(a_pipe_and_a_folder_are_refused)
     for (unsigned i = 0; i < ARRAY_SIZE(shared_modes); i++) {
         fixture->order.mode = shared_modes[i];
         assert_int_equal(mkfifo(path_of(fixture, ".7", path), 0600), 0);
-        expect_refused_at_once(fixture, REFUSAL_MALFORMED, "no regular file");
+        expect_refused_at_once(fixture, REFUSAL_MALFORMED, "not a regular file");
         assert_int_equal(unlink(path), 0);
         assert_int_equal(mkdir(path, 0700), 0);
-        expect_refused_at_once(fixture, REFUSAL_MALFORMED, "no regular file");
+        expect_refused_at_once(fixture, REFUSAL_MALFORMED, "not a regular file");
         assert_int_equal(rmdir(path), 0);
     }
 }
