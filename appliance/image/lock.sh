@@ -25,7 +25,7 @@ END
 #clear APT::Architectures;
 #clear APT::Default-Release;
 APT { Architecture "amd64"; Install-Recommends "false"; Install-Suggests "false"; };
-Acquire::Languages "none";
+Acquire { Languages "none"; GzipIndexes "false"; };
 Dir::State "$apt" { lists "$apt/lists"; status "$apt/status"; };
 Dir::Cache "$apt" { pkgcache "packages.bin"; };
 Dir::Etc { sourcelist "$apt/sources.list"; sourceparts "$apt/empty"; };

@@ -45,7 +45,6 @@ def own_package($id; $name):
     creationInfo: {created: ($time | todate), creators: ["Tool: tccp-appliance-build"]},
     packages: [
         own_package("SPDXRef-image"; $name) + {
-            primaryPackagePurpose: "OPERATING-SYSTEM",
             comment: (["Authenticode SHA-256: \($digest)", "Added with --add: \($ARGS.positional[])"] | join("\n"))
         },
         own_package("SPDXRef-tccp"; "tccp") + {

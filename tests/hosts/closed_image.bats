@@ -1,0 +1,245 @@
+#!/usr/bin/env bats
+# What appliance/build puts into the images of closed hosts, what it refuses, and that others get the same digest.
+# Nothing boots here. Each test can run alone.
+# shellcheck disable=SC2154  # bats sets stderr
+
+setup_file() {
+    export images=$BATS_FILE_TMPDIR/images cache=${XDG_CACHE_HOME:-$HOME/.cache}/tccp/appliance
+    export id=tccp1-aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa lock=$TOP_SRCDIR/appliance/packages.lock
+
+    cd "$BATS_FILE_TMPDIR" || return
+    build --allow-newer --out "$images" >"$images.txt" 2>log || {
+        cat log
+        return 1
+    }
+    lock=$(grep -om 1 '/.*/newer-.*\.lock' log || echo "$lock")
+}
+
+setup() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/support/claims.sh
+    . "$TOP_SRCDIR/tests/support/claims.sh"
+    cd "$BATS_TEST_TMPDIR" || return
+}
+
+build() {
+    "$TOP_SRCDIR/appliance/build" --perimeter "$id" --programs "$TOP_BUILDDIR" --lock "$lock" --out out "$@"
+}
+
+# digest_of ROLE: reads the output of a build.
+digest_of() {
+    grep "/$1.efi " | grep -oE '[0-9a-f]{64}$'
+}
+
+# predict DIRECTORY ROLE
+predict() {
+    "$TOP_BUILDDIR/cli/tccpctl" policy predict --image "$1/$2.efi" --root "$1/$2.root" \
+        --like "$TOP_SRCDIR/tests/vectors/boots/secure-boot-off"
+}
+
+# Writes other.lock, which pins a version of chrony that no cache has, and points the build to an empty mirror.
+other_lock_make() {
+    awk '$2 == "chrony" { $4 = sprintf("%064d", 0); $6 = "chrony.deb" } 1' "$lock" >other.lock
+    mkdir mirror
+    export TCCP_DEBIAN_MIRROR=file:$PWD/mirror TCCP_SECURITY_MIRROR=file:$PWD/mirror
+}
+
+# Gives the mirror unsigned lists of the pinned packages. One package of each set depends on the rest of that set.
+mirror_lists_make() {
+    local suite component list
+
+    awk 'BEGIN { head["ovmf"] = "base"; head["erofs-utils"] = "tools"; head["bash"] = "compiler"
+            head["linux-image-cloud-amd64"] = "virtual"; head["linux-image-amd64"] = "server" }
+        /^#/ { next }
+        NR == FNR { for (i = split($1, sets, ","); i > 0; i--) members[sets[i]] = members[sets[i]] ", " $2; next }
+        { printf "Package: %s\nVersion: %s\nArchitecture: amd64\nSHA256: %s\nFilename: %s\nSize: 1\n", $2, $3, $4, $6 }
+        $2 in head { print "Depends:" substr(members[head[$2]], 2) }
+        { print "" }' "$lock" "$lock" >Packages
+    for suite in bookworm{,-backports,-security}; do
+        mkdir -p "mirror/dists/$suite"
+        printf 'Codename: %s\nDate: %s\nSHA256:\n' "$suite" "$(date -Ru)" >"mirror/dists/$suite/Release"
+        for component in main non-free-firmware; do
+            list=$component/binary-amd64/Packages
+            install -D Packages "mirror/dists/$suite/$list"
+            echo " $(sha256sum <Packages | cut -c 1-64) $(stat -c %s Packages) $list" >>"mirror/dists/$suite/Release"
+        done
+    done
+}
+
+@test "a package with a wrong digest is refused, even with --allow-newer" {
+    other_lock_make
+    cp "$cache/debs/$(awk '$2 == "chrony" { print $4 }' "$lock").deb" mirror/chrony.deb
+    run -1 build --lock other.lock --allow-newer member
+    [[ $output == *"The package chrony has the SHA-256 digest "*" but other.lock pins 0000"* ]]
+    [ ! -e out/member.efi ]
+}
+
+@test "a package that was damaged in the cache is refused" {
+    local first
+
+    first=$(awk '$1 ~ /^base/ { print $4; exit }' "$lock").deb
+    mkdir -p cache/debs
+    ln -s "$cache"/debs/* cache/debs/
+    rm "cache/debs/$first"
+    { cat "$cache/debs/$first" && echo; } >"cache/debs/$first"
+    run -1 build --cache cache member
+    [[ $output == *"Delete "*"/cache/debs/$first"* ]]
+}
+
+@test "a package that is gone stops the build, unless --allow-newer finds a successor in trusted lists" {
+    other_lock_make
+    cp other.lock before
+    mirror_lists_make
+    mkdir cache
+    ln -s "$cache/debs" cache/
+    run -1 build --cache cache --lock other.lock member
+    [[ $output == *"Cannot download chrony "*"--refresh-lock"*"--allow-newer"* ]]
+    run -1 build --cache cache --lock other.lock --allow-newer member
+    [[ $output == *"is not signed"* ]]
+
+    echo 'Acquire::AllowInsecureRepositories "true";' >apt.conf
+    APT_CONFIG=$PWD/apt.conf run -0 build --cache cache --lock other.lock --allow-newer member
+    [ "$(digest_of member <<<"$output")" = "$(digest_of member <"$images.txt")" ]
+    diff "$lock" cache/newer-*.lock
+    cmp other.lock before
+    run -1 build --cache cache --lock other.lock member
+}
+
+@test "options cannot add words to the command line or write outside the root" {
+    run -2 build --perimeter "$id init=/x"
+    run -2 build --epoch '1 lockdown=none'
+    run -2 build --version $'1\nID=other'
+    run -2 build --add "/../outside=$lock"
+    run -2 build --key "$lock"
+    [ ! -e out ]
+}
+
+@test "the virtual images keep their size limits" {
+    [ "$(stat -c %s "$images/node.efi")" -le 50000000 ]
+    [ "$(stat -c %s "$images/member.efi")" -le 30000000 ]
+}
+
+@test "the roots have no shell, script or program beyond the known ones" {
+    local common=(chronyd e2fsck ip mke2fs modprobe tccp-host tccp-init)
+
+    programs_of() { find "$images/$1.root" -type f -perm /111 ! -name '*.so' ! -name '*.so.*' -printf '%f\n' | sort; }
+    diff <(programs_of member) <(printf '%s\n' "${common[@]}" tcd | sort)
+    diff <(programs_of node) \
+        <(printf '%s\n' "${common[@]}" nodeagent qemu-system-x86_64 tccp-{disk,fetch,launcher,monitor,port} | sort)
+    refute grep -rIl '^#!' "$images"/*.root
+    [ -z "$(find "$images"/*.root -perm /6000 -o -name '*pstore*')" ]
+    [ "$(stat -c %a "$images/node.root/usr/bin/qemu-system-x86_64")" = 711 ]
+}
+
+@test "each program finds its libraries in its root" {
+    local root program
+
+    for root in "$images"/*.root; do
+        for program in $(cd "$root" && find usr/bin usr/sbin -type f); do
+            unshare --map-root-user --root="$root" /lib64/ld-linux-x86-64.so.2 --list "/$program" >/dev/null
+        done
+    done
+}
+
+@test "policy predict reads both archives of the initrd, and misses no file that a node needs" {
+    objcopy -O binary -j .osrel "$images/node.efi" os-release
+    grep -x ID=tccp-node os-release
+    run -0 --separate-stderr predict "$images" node
+    grep "$(sha256sum <os-release | cut -c 1-64) = /os-release" <<<"$output"
+    grep ' = /root.erofs' <<<"$output"
+    # The recorded boot had Secure Boot off, so that it accepts any image.
+    refute grep -i warning <(grep -v 'Secure Boot' <<<"$stderr")
+}
+
+@test "a signed image has the digest of the unsigned one, and the firmware will measure that digest" {
+    local digest
+
+    digest=$(digest_of member <"$images.txt")
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=signer -keyout key -out cert 2>/dev/null
+    [ "$(build --key key --cert cert member | digest_of member)" = "$digest" ]
+    sbverify --cert cert out/member.efi
+    predict out member | grep "$digest"
+    predict "$images" member | grep "$digest"
+}
+
+@test "perimeter, epoch and version change the digest without packing the root again" {
+    local option
+
+    digest_of member <"$images.txt" >digests
+    for option in "--perimeter=${id/aaa/bbb}" --epoch=2 --version=2; do
+        build "$option" member 2>>log | digest_of member >>digests
+    done
+    [ "$(sort -u digests | wc -l)" = 4 ]
+    refute grep Packing log
+}
+
+@test "--add brings a program's libraries, and a changed file is not taken from the cache" {
+    [ ! -e "$images/member.root/usr/lib/x86_64-linux-gnu/libnftables.so.1" ]
+    cp "$images/node.root/usr/sbin/tccp-port" program
+    build --add /usr/sbin/tcd=program member
+    [ -f out/member.root/usr/lib/x86_64-linux-gnu/libnftables.so.1 ]
+    echo >>program
+    build --add /usr/sbin/tcd=program member
+    cmp program out/member.root/usr/sbin/tcd
+}
+
+@test "the bill of materials names what each image contains, with the pinned digests" {
+    contained() {
+        jq -r '(.relationships[] | select(.relationshipType == "CONTAINS").relatedSpdxElement) as $id
+            | .packages[] | select(.SPDXID == $id and .checksums)
+            | "\(.name) \(.versionInfo) \(.checksums[0].checksumValue)"' "$images/$1.spdx.json"
+    }
+    contained node >node
+    contained member >member
+    [ "$(grep -cE '^(qemu-system-x86|ovmf|libc6|systemd-boot-efi|linux-image-[^ ]*) ' node)" = 5 ]
+    grep '^libssl3 ' member
+    refute grep qemu member
+    refute grep -vxFf <(cut -d ' ' -f 2-4 "$lock") node member
+    jq -e '[.SPDXID, .packages[].SPDXID] as $ids | ($ids | sort == unique and all(test("^SPDXRef-[A-Za-z0-9.-]+$")))
+        and [.relationships[] | .spdxElementId, .relatedSpdxElement] - $ids == []' "$images/node.spdx.json"
+}
+
+@test "the server image fits a slot, and has microcode and the firmware that its network drivers ask for" {
+    local name
+
+    build --allow-newer --variant server node
+    [ "$(stat -c %s out/node.efi)" -le $((124 << 20)) ]
+    objcopy -O binary -j .initrd out/node.efi initrd
+    [ "$(cpio -t <initrd | grep -cE '^kernel/x86/microcode/(GenuineIntel|AuthenticAMD).bin$')" = 2 ]
+    grep -rahozP '^firmware=\K.+' out/node.root/lib/modules/*/kernel/drivers/net >wanted
+    while read -rd '' name; do
+        ls "out/node.root/lib/firmware/$name"
+    done <wanted
+}
+
+# The second build has no git, another umask and time zone, and its cache on another kind of file system. The two share
+# only the downloaded packages. A package of our own carries the later clock into the compiler's root directory.
+@test "two whole builds in two directories on two dates give the same images" {
+    local digest second="$PWD/second build"
+
+    mkdir -p cache "$second"/{source,cache} clock/{DEBIAN,etc}
+    "$TOP_SRCDIR/build-aux/copy-sources" "$TOP_SRCDIR" "$second/source"
+    ln -s "$cache/debs" cache/
+    "$TOP_SRCDIR/appliance/build" --perimeter "$id" --lock "$lock" --allow-newer --cache cache --out out
+
+    gcc -shared -fPIC -o clock/etc/later.so "$TOP_SRCDIR/tests/hosts/later_clock.c"
+    echo /etc/later.so >clock/etc/ld.so.preload
+    printf '%s\n' 'Package: clock' 'Version: 1' 'Architecture: amd64' >clock/DEBIAN/control
+    dpkg-deb --build --nocheck clock clock.deb
+    digest=$(sha256sum <clock.deb | cut -c 1-64)
+    cp "$(compgen -G 'cache/newer-*.lock' || echo "$lock")" later.lock
+    echo "compiler clock 1 $digest debian pool/clock/clock_1_amd64.deb" >>later.lock
+    second=$second digest=$digest TZ=Pacific/Auckland unshare --mount bash -e <<'END'
+        next_year=$(date -d '1 year' +%s)
+        mount -t overlay -o lowerdir=clock/etc:/etc overlay /etc
+        mount -t tmpfs tmpfs "$second/cache"
+        cp -rs "$cache/debs" "$second/cache/"
+        cp clock.deb "$second/cache/debs/$digest.deb"
+        umask 077
+        "$second/source/appliance/build" --perimeter "$id" --lock later.lock --cache "$second/cache" \
+            --out "$second/out" </dev/null
+        [ "$(env -i date +%s)" -gt "$next_year" ]
+        [ "$(unshare --root="$(dirname "$second"/cache/trees/*/etc/later.so)/.." date +%s)" -gt "$next_year" ]
+END
+    diff -r --no-dereference -x '*.json' out "$second/out"
+}
