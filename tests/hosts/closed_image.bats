@@ -81,7 +81,7 @@ mirror_lists_make() {
     mkdir -p cache/debs
     ln -s "$cache"/debs/* cache/debs/
     rm "cache/debs/$first"
-    { cat "$cache/debs/$first" && echo; } >"cache/debs/$first"
+    echo | cat "$cache/debs/$first" - >"cache/debs/$first"
     run -1 build --cache cache member
     [[ $output == *"Delete "*"/cache/debs/$first"* ]]
 }
