@@ -38,16 +38,30 @@ enum status levels_load(struct levels *levels)
     return STATUS_OK;
 }
 
-enum status levels_hold(struct levels *levels)
+static enum status held_store(struct levels *levels, uint32_t level)
 {
-    uint32_t level = registry_level(consensus_registry(levels->consensus));
     char path[PATH_SIZE], text[HELD_SIZE_MAX];
 
     (void)snprintf(text, sizeof text, "%u", level);
     TRY(path_of(levels, path));
     TRY(file_replace(path, view_string(text)));
     levels->held = level;
-    log_event(LOG_NOTICE, "level-held", "level=%u", level);
+    return STATUS_OK;
+}
+
+enum status levels_hold(struct levels *levels)
+{
+    TRY(held_store(levels, registry_level(consensus_registry(levels->consensus))));
+    log_event(LOG_NOTICE, "level-held", "level=%u", levels->held);
+    return STATUS_OK;
+}
+
+enum status levels_release(struct levels *levels)
+{
+    const uint32_t level = levels->held;
+
+    TRY(held_store(levels, 0));
+    log_event(LOG_NOTICE, "level-released", "level=%u", level);
     return STATUS_OK;
 }
 

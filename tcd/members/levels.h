@@ -20,6 +20,7 @@ struct levels {
  * where it is, over its restarts, and says so to the others. The next level is not held.
  */
 WARN_UNUSED enum status levels_hold(struct levels *levels);
+WARN_UNUSED enum status levels_release(struct levels *levels);
 bool levels_is_held(const struct levels *levels);
 /* When the member starts. STATUS_OK also where nothing was held. */
 WARN_UNUSED enum status levels_load(struct levels *levels);
