@@ -10,7 +10,12 @@ cli_libcli_a_SOURCES += \
 	cli/host/host_inspect.c \
 	cli/host/host_power.c \
 	cli/host/host_uki.c cli/host/host_uki.h \
-	cli/host/known_hosts.c cli/host/known_hosts.h
+	cli/host/host_update.c \
+	cli/host/known_hosts.c cli/host/known_hosts.h \
+	cli/host/update_boot.c cli/host/update_boot.h \
+	cli/host/update_check.c \
+	cli/host/update_job.c cli/host/update_job.h \
+	cli/host/update_roles.c
 
 noinst_LIBRARIES += appliance/host/libhost.a
 appliance_host_libhost_a_SOURCES = \
@@ -31,3 +36,18 @@ appliance_host_tccp_host_LDADD = $(LINK_HOST)
 check_PROGRAMS += tests/support/tools/init_end
 tests_support_tools_init_end_LDADD = lib/predict/libpredict.a $(LINK_HOST)
 TESTS += tests/system/host.bats
+LONG_TESTS += tests/system/host_update.bats
+check_PROGRAMS += tests/unit/appliance/test_diagnosis
+TESTS += tests/unit/appliance/test_diagnosis
+tests_unit_appliance_test_diagnosis_LDADD = $(LINK_TEST) $(LINK_HOST)
+
+FUZZ_TARGETS += fuzz/fuzz_host_settings
+fuzz_fuzz_host_settings_SOURCES = fuzz/fuzz_host_settings.c $(FUZZ_DRIVER)
+fuzz_fuzz_host_settings_LDADD = $(LINK_APPLIANCE)
+fuzz_fuzz_host_settings_LDFLAGS = $(LINK_FLAGS_FUZZ)
+FUZZ_TARGETS += fuzz/fuzz_host_history
+fuzz_fuzz_host_history_SOURCES = fuzz/fuzz_host_history.c $(FUZZ_DRIVER)
+fuzz_fuzz_host_history_LDADD = $(LINK_HOST)
+fuzz_fuzz_host_history_LDFLAGS = $(LINK_FLAGS_FUZZ)
+
+dist_man_MANS += docs/man/tccp-host.8 docs/man/tccp-host.conf.5

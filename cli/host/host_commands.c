@@ -3,7 +3,7 @@
 #include "cli/commands.h"
 
 OPTIONS(image_options) = {
-    {"config", 0, "FILE", "the host's configuration; see host.conf(5)"},
+    {"config", 0, "FILE", "the host's configuration; see tccp-host.conf(5)"},
     {"out", 0, "FILE", "write the drive image to this new file"},
     {"size", 0, "SIZE", "the size of the sparse file (default: 1G)"},
     {"sector-size", 0, "SIZE", "the drive's logical sector size: 512 (default) or 4096"},
@@ -22,6 +22,12 @@ OPTIONS(log_options) = {
 OPTIONS(configure_options) = {
     {"dry-run", 0, NULL, "only show which keys would change"},
     {"reach", 0, "ADDRESS", "where this machine will reach the host after its next boot"},
+    OPTIONS_END,
+};
+OPTIONS(update_options) = {
+    {"image", 0, "FILE", "the new node.efi or member.efi; repeatable"},
+    {"all", 0, NULL, "update all known hosts for whose role an image is given"},
+    {"dry-run", 0, NULL, "only check the hosts and their policies"},
     OPTIONS_END,
 };
 OPTIONS(reboot_options) = {
@@ -65,12 +71,25 @@ const struct cli_command host_commands[] = {
      "DIR must be new or empty. It is the input for `policy predict --like` and `policy try`.",
      NULL, host_evidence_run},
     {"host", "configure", "HOST FILE", 2, 2, "replace a closed host's configuration",
-     "FILE is the whole configuration; see host.conf(5). The command lists the keys that have "
+     "FILE is the whole configuration; see tccp-host.conf(5). The command lists the keys that have "
      "changed, and those that take effect only after `host reboot`.\n"
      "The host refuses a file that has another name, lacks your own key, or names a NIC that does "
      "not exist. If no operator connects within 10 minutes of the first boot with a changed "
      "network, the host restores the previous network and reboots.",
      configure_options, host_configure_run},
+    {"host", "update", "[HOST]", 0, 1, "boot closed hosts into a new image",
+     "The manifest must already allow the new image. The command checks that for all hosts, and "
+     "then updates one host at a time, members first. It writes the image to the host's other "
+     "slot, drains a node or makes sure that the other members have a majority, and reboots the "
+     "host. The image is kept only once the node has registered or the member votes. Otherwise the "
+     "host returns to its previous image.\n"
+     "The command stops at the first failure, and at a VM that cannot move. Repeat it to continue, "
+     "also after an interruption. A host's result is updated, current, pending, failed, or unknown "
+     "if it is not in `host list`. Each step may take up to --timeout, which here is 20 minutes by "
+     "default.\n"
+     "Example:\n"
+     "  tccpctl host update --all --image member.efi --image node.efi",
+     update_options, host_update_run},
     {"host", "reboot", "HOST", 1, 1, "reboot a closed host",
      "The command asks for confirmation if VMs would stop, or if the coordinator would lose its "
      "majority. It then waits up to 10 minutes for the host. An image that is on trial is given "

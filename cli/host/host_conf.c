@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HINT "see host.conf(5)"
+#define HINT "see tccp-host.conf(5)"
 
 enum { PEM_LINE_BYTES = 48 };
 

@@ -1,4 +1,4 @@
-/* Reads host.conf(5), and packs it together with the files that it names. */
+/* Reads tccp-host.conf(5), and packs it together with the files that it names. */
 #ifndef TCCP_CLI_HOST_CONF_H
 #define TCCP_CLI_HOST_CONF_H
 

@@ -39,6 +39,7 @@ static const struct column columns[] = {
     {"DISK SPACE", "disk_space", COLUMN_WIDE | COLUMN_BYTES},
     {"DISK TAKEN", "disk_taken", COLUMN_WIDE | COLUMN_BYTES},
     {"ATTRIBUTES", "attributes", COLUMN_WIDE},
+    {"TRAITS", "traits", COLUMN_WIDE},
     {NULL, NULL, 0},
 };
 static const struct column detail_columns[] = {

@@ -15,6 +15,9 @@ enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_respons
 enum exit_code node_set_cordoned(struct cli_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response);
 
+/* Moves all running VMs away from a cordoned node, or reports those that cannot move. */
+enum exit_code node_empty(const struct cli *cli, struct cli_session *session, const char *node);
+
 /* "current" or "older", than the policy that is in force for it; NULL: it never registered. */
 const char *node_appraised_by(const Tccp__NodeStatus *node);
 

@@ -302,10 +302,40 @@ static enum exit_code drain_answer(const struct drain *drain)
     return report(drain->cli, EXIT_FAILED, hint, "%s is not empty: %s", drain->node, names);
 }
 
-enum exit_code node_drain(struct cli *cli)
+static enum exit_code drain_wait(struct drain *drain)
 {
     static const char hint[] = "the migrations under way continue: repeat the command to wait for "
                                "them and move the other VMs";
+    enum exit_code exit_code;
+
+    session_set_waiting(drain->session, drain->waiting, hint);
+    progress_tell_interrupt(drain->cli, hint);
+    exit_code = drain_run(drain);
+    progress_hide(&drain->progress);
+    progress_tell_interrupt(drain->cli, NULL);
+    session_set_waiting(drain->session, NULL, NULL);
+    return exit_code;
+}
+
+enum exit_code node_empty(const struct cli *cli, struct cli_session *session, const char *node)
+{
+    struct drain drain = {.cli = cli, .session = session, .node = node};
+    enum exit_code exit_code = drain_wait(&drain);
+    char names[NAMES_SIZE];
+
+    if (exit_code == EXIT_DONE && count_of(&drain, DRAIN_LEFT) > 0) {
+        names_of(&drain, sizeof names, names);
+        exit_code = report(cli, EXIT_FAILED,
+                           "ask their owners to stop them, or run `tccpctl vm stop NAME`, which "
+                           "only a persistent disk survives; then repeat the command",
+                           "%s has VMs that cannot move: %s", node, names);
+    }
+    free(drain.vms);
+    return exit_code;
+}
+
+enum exit_code node_drain(struct cli *cli)
+{
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *cordoned = NULL;
     struct drain drain = {.cli = cli, .node = argument_at(cli, 0)};
@@ -317,12 +347,7 @@ enum exit_code node_drain(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(node_set_cordoned(session, drain.node, true, &cordoned));
     drain.session = session;
-    session_set_waiting(session, drain.waiting, hint);
-    progress_tell_interrupt(cli, hint);
-    exit_code = drain_run(&drain);
-    progress_hide(&drain.progress);
-    progress_tell_interrupt(cli, NULL);
-    session_set_waiting(session, NULL, NULL);
+    exit_code = drain_wait(&drain);
     if (exit_code == EXIT_DONE) {
         exit_code = drain_answer(&drain);
     }

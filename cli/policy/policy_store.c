@@ -234,16 +234,15 @@ static enum exit_code piece_get(const struct cli *cli, struct cli_session *sessi
     return EXIT_DONE;
 }
 
-static enum exit_code download(const struct cli *cli, const char *name, const struct digest *digest,
-                               struct bytes *ret_content)
+enum exit_code policy_store_download(const struct cli *cli, struct cli_session *session,
+                                     const char *name, const struct digest *digest,
+                                     struct bytes *ret_content)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
     OWN(writer) struct writer content = writer_new(MANIFEST_REFERENCE_SIZE_MAX);
     enum exit_code exit_code = EXIT_DONE;
     uint64_t size = 1;
     struct digest seen;
 
-    CLI_TRY(cli_session_open(cli, false, &session));
     while (exit_code == EXIT_DONE && content.size < size) {
         exit_code = piece_get(cli, session, digest, &content, &size);
         if (content.status != STATUS_OK) {
@@ -266,6 +265,7 @@ static enum exit_code download(const struct cli *cli, const char *name, const st
 
 enum exit_code policy_download(struct cli *cli)
 {
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes content = {0};
     const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
@@ -277,7 +277,8 @@ enum exit_code policy_download(struct cli *cli)
     if (hex_decode(name, digest.bytes, sizeof digest.bytes) != STATUS_OK) {
         return report_usage(cli, "not a digest: 64 hexadecimal digits");
     }
-    CLI_TRY(download(cli, name, &digest, &content));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(policy_store_download(cli, session, name, &digest, &content));
     CLI_TRY(file_store_message(cli, out, &tccp__reference_set__descriptor, bytes_view(&content)));
     value_set_hex(object, "digest", digest_view(&digest));
     value_set_number(object, "size", content.size);

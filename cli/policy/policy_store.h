@@ -13,4 +13,9 @@ enum exit_code policy_store_upload(const struct cli *cli, struct cli_session *se
 /* The sets that the coordinator has or that the manifest names (ReferencesReply). */
 enum exit_code policy_store_list(struct cli_session *session, Tccp__AdminResponse **ret_response);
 
+/* Reads a set and checks its digest. `name` is shown with the progress. */
+enum exit_code policy_store_download(const struct cli *cli, struct cli_session *session,
+                                     const char *name, const struct digest *digest,
+                                     struct bytes *ret_content);
+
 #endif

@@ -1,6 +1,6 @@
 /*
- * A closed host's configuration as it is stored on the drive (docs/man/host.conf.5). tccpctl reads
- * the operator's text and the files that it names, so that init has to parse only this. Pure.
+ * A closed host's configuration as it is stored on the drive (docs/man/tccp-host.conf.5). tccpctl
+ * reads the operator's text and the files that it names, so that init has to parse only this. Pure.
  *
  *     "TCCPCFG1" | any number of: u16 size | the key's name | u32 size | value
  *

@@ -91,3 +91,12 @@ hosted_is()
 {
     [ "$(perimeter_json "$2" host status "$1")" = true ]
 }
+
+# hosted_fails STATUS TEXT COMMAND...
+hosted_fails()
+{
+    run "${@:3}"
+    echo "$output"
+    [ "$status" = "$1" ] || return
+    [[ $output == *"$2"* ]]
+}

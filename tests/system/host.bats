@@ -41,14 +41,6 @@ use_relay() {
     }
 }
 
-# fails STATUS TEXT COMMAND...
-fails() {
-    run "${@:3}"
-    echo "$output"
-    [ "$status" = "$1" ] || return
-    [[ $output == *"$2"* ]]
-}
-
 # configure NAME SED-SCRIPT [OPTIONS...]
 configure() {
     sed "$2" "$1/host.conf" >"$1/next.conf"
@@ -70,17 +62,17 @@ diagnosed() {
 }
 
 @test "host image refuses an existing drive, a foreign image and a foreign bundle" {
-    fails 1 'exists' perimeter_tool host image node-1.efi --config n1/host.conf --out n1/drive
-    fails 1 'not the image of a closed host' perimeter_tool host image bundle --config n1/host.conf --out new
+    hosted_fails 1 'exists' perimeter_tool host image node-1.efi --config n1/host.conf --out n1/drive
+    hosted_fails 1 'not the image of a closed host' perimeter_tool host image bundle --config n1/host.conf --out new
     hosted_uki member 2 "$other_perimeter"
     sed '$a bundle = "../bundle"' tc1/host.conf >tc1/next.conf
-    fails 1 'next.conf:4: bundle:' perimeter_tool host image member-2.efi --config tc1/next.conf --out new
+    hosted_fails 1 'next.conf:4: bundle:' perimeter_tool host image member-2.efi --config tc1/next.conf --out new
     [ ! -e new ]
 }
 
 @test "a node that reaches no coordinator says so, and still gives its identity, evidence and log" {
     diagnosed n1 wrong-network 'no coordinator can be reached'
-    fails 2 'no coordinator' perimeter_ctl host status n1 --check
+    hosted_fails 2 'no coordinator' perimeter_ctl host status n1 --check
     perimeter_ctl host identity n1 | diff - <(sed s/NAME/n1/ n1/identity)
     perimeter_ctl host evidence n1 evidence
     diff -r evidence n1/run/evidence/saved
@@ -89,18 +81,18 @@ diagnosed() {
 }
 
 @test "each side refuses a key that it does not know" {
-    fails 5 'does not accept your key' perimeter_tool host reboot n1 --identity bob.key --yes --wait
-    fails 5 'does not accept your key' perimeter_tool cluster status --addr relay:tc1 --identity bob.key --wait
+    hosted_fails 5 'does not accept your key' perimeter_tool host reboot n1 --identity bob.key --yes --wait
+    hosted_fails 5 'does not accept your key' perimeter_tool cluster status --addr relay:tc1 --identity bob.key --wait
     TCCP_HOSTS=other perimeter_tool host trust n1 "$(cat n1/listen)"
-    TCCP_HOSTS=other fails 3 'does not have the pinned key' configure n1 '' --wait
+    TCCP_HOSTS=other hosted_fails 3 'does not have the pinned key' configure n1 '' --wait
     TCCP_HOSTS=other perimeter_tool host trust n1 "$(cat n1/listen)" "$(sed -n 's/.* listening .*key=//p' "$run/n1.log")"
     TCCP_HOSTS=other perimeter_ctl host status n1
 }
 
 @test "a cluster is founded through the relay" {
     use_relay
-    fails 2 'tcd does not run' perimeter_local tc1 cluster status
-    fails 2 'only a member' perimeter_local n1 cluster status
+    hosted_fails 2 'tcd does not run' perimeter_local tc1 cluster status
+    hosted_fails 2 'only a member' perimeter_local n1 cluster status
     rm tc1/hold
     diagnosed tc1 not-joined 'cluster bootstrap --addr relay:tc1'
     perimeter_bootstrap
@@ -109,12 +101,12 @@ diagnosed() {
 }
 
 @test "configure refuses the slips that would lock the operator out" {
-    fails 1 "another host's name" configure n1 's/"n1"/"n2"/'
-    fails 1 'lacks your own key' configure n1 's/operator.key/bob.key/'
-    fails 1 'no NIC eth3' configure n1 '$a nic = "eth3.7"'
-    fails 1 'next.conf:4: gateway:' configure n1 '$a gateway = "192.0.3.1"'
-    fails 1 "bridge's port" configure n1 '$a bridges = {"br0=eth0"}'
-    fails 1 'development' configure n1 '$a development = true'
+    hosted_fails 1 "another host's name" configure n1 's/"n1"/"n2"/'
+    hosted_fails 1 'lacks your own key' configure n1 's/operator.key/bob.key/'
+    hosted_fails 1 'no NIC eth3' configure n1 '$a nic = "eth3.7"'
+    hosted_fails 1 'next.conf:4: gateway:' configure n1 '$a gateway = "192.0.3.1"'
+    hosted_fails 1 "bridge's port" configure n1 '$a bridges = {"br0=eth0"}'
+    hosted_fails 1 'development' configure n1 '$a development = true'
     [ "$(configure n1 '' -o json | jq -c .changed)" = '[]' ]
 }
 
@@ -127,7 +119,7 @@ diagnosed() {
     perimeter_tool host status tc1 --identity bob.key
     configure tc1 '$a verifier-threads = 3' -o json | jq -e '.after_reboot == ["verifier-threads"]'
     hosted_is tc1 .reboot_needed
-    fails 5 'does not accept' perimeter_tool host status tc1 --identity bob.key
+    hosted_fails 5 'does not accept' perimeter_tool host status tc1 --identity bob.key
 }
 
 @test "ip accepts the rendered network, and the guests' bridge gets no address" {
@@ -182,11 +174,11 @@ diagnosed() {
 }
 
 @test "wipe and poweroff say what is lost, and need a confirmation" {
-    fails 64 'lost for good' perimeter_ctl host wipe n1 </dev/null
-    fails 64 'has no majority without tc1' perimeter_ctl host reboot tc1 </dev/null
+    hosted_fails 64 'lost for good' perimeter_ctl host wipe n1 </dev/null
+    hosted_fails 64 'has no majority without tc1' perimeter_ctl host reboot tc1 </dev/null
     [ ! -e n1/wiped ]
     perimeter_ctl host wipe n1 --yes
     [ -e n1/wiped ]
     perimeter_ctl host poweroff n1 --yes
-    fails 2 'cannot be reached' perimeter_ctl host status n1
+    hosted_fails 2 'cannot be reached' perimeter_ctl host status n1
 }

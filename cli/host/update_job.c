@@ -1,0 +1,250 @@
+#include "cli/host/update_job.h"
+
+#include "cli/common/files.h"
+#include "cli/common/meter.h"
+#include "cli/common/progress.h"
+#include "cli/common/settings.h"
+#include "cli/host/drive_format.h"
+#include "cli/host/update_boot.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/transport/timer.h"
+
+#include <glob.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+enum { PIECE_SIZE = 2 << 20 };
+
+/* --- marks --- */
+
+#define MARK_BEGUN "begun"
+#define MARK_HELD "held"
+
+struct mark_path {
+    char text[PATH_MAX];
+};
+
+static struct mark_path mark_of(const struct digest *perimeter_id, const char *name,
+                                const char *kind)
+{
+    struct mark_path path;
+    char file[NAME_MAX];
+
+    (void)snprintf(file, sizeof file, "updates/%s.%.63s.%s",
+                   hex_short(digest_view(perimeter_id)).text, name, kind);
+    return path_of_state(file, sizeof path.text, path.text) ? path : (struct mark_path){""};
+}
+
+bool update_is_unfinished(const struct digest *perimeter_id, const char *name)
+{
+    glob_t found = {0};
+    const bool exists = glob(mark_of(perimeter_id, name, MARK_BEGUN).text, 0, NULL, &found) == 0;
+
+    globfree(&found);
+    return exists;
+}
+
+static enum exit_code mark_write(const struct update_job *job, const char *kind)
+{
+    const struct mark_path path = mark_of(&job->manifest->perimeter_id, job->name, kind);
+
+    if (!*path.text) {
+        return report(job->cli, EXIT_FAILED, "set HOME",
+                      "there is no directory for the update's progress");
+    }
+    folders_make(path.text);
+    return file_store(job->cli, path.text, 0600, view_string("\n"));
+}
+
+static enum exit_code hold_begin(struct update_job *job, const struct update_role *role)
+{
+    bool is_held = false;
+
+    CLI_TRY(mark_write(job, MARK_BEGUN));
+    CLI_TRY(role->is_held(job, &is_held));
+    if (is_held) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(mark_write(job, MARK_HELD));
+    return role->hold(job, true);
+}
+
+static enum exit_code hold_end(struct update_job *job, const struct update_role *role)
+{
+    const struct mark_path held = mark_of(&job->manifest->perimeter_id, job->name, MARK_HELD);
+
+    if (file_exists(held.text)) {
+        CLI_TRY(role->hold(job, false));
+        (void)unlink(held.text);
+    }
+    (void)unlink(mark_of(&job->manifest->perimeter_id, job->name, MARK_BEGUN).text);
+    return EXIT_DONE;
+}
+
+/* --- before the reboot --- */
+
+static enum exit_code slot_send(struct update_job *job, struct view slot)
+{
+    struct host_question question = {.verb = TCCP__HOST_VERB__HOST_SLOT_WRITE,
+                                     .what = "write the image to"};
+    enum exit_code exit_code = EXIT_DONE;
+    const struct image_progress *progress;
+    struct meter meter = {0};
+
+    note(job->cli, "%s: writing version %s to slot %u", job->name, job->uki->identity.version,
+         !job->host.state->slot);
+    progress = meter_begin(job->cli, &meter);
+    for (struct reader reader = reader_of(slot); exit_code == EXIT_DONE && reader.left > 0;) {
+        question.number = slot.size - reader.left;
+        question.data = reader_view(&reader, MIN(reader.left, PIECE_SIZE));
+        exit_code = host_client_ask(&job->host, &question, NULL);
+        image_progress_tell(progress, slot.size - reader.left, slot.size);
+    }
+    meter_end(&meter);
+    return exit_code;
+}
+
+/* The slot is written first, because that disturbs nobody. */
+static enum exit_code trial_prepare(struct update_job *job, const struct update_role *role)
+{
+    OWN(bytes) struct bytes slot = {0};
+    const enum status status =
+        drive_format_slot(bytes_view(&job->uki->content), job->host.state->sector_size, &slot);
+    const struct digest digest = sha256(bytes_view(&slot));
+    const struct host_question question = {.verb = TCCP__HOST_VERB__HOST_SLOT_TRY,
+                                           .what = "try the image on",
+                                           .number = slot.size,
+                                           .data = digest_view(&digest)};
+
+    if (status != STATUS_OK) {
+        return report_status(job->cli, "make a file system for the host's drive", status);
+    }
+    CLI_TRY(slot_send(job, bytes_view(&slot)));
+    CLI_TRY(hold_begin(job, role));
+    CLI_TRY(role->relieve(job));
+    return host_client_ask(&job->host, &question, NULL);
+}
+
+static enum exit_code reboot(struct update_job *job, const char *which)
+{
+    static const struct host_question question = {
+        .verb = TCCP__HOST_VERB__HOST_REBOOT, .what = "reboot", .tolerates_reboot = true};
+
+    progress_tell_interrupt(job->cli, UPDATE_RESUME_HINT);
+    note(job->cli, "%s: rebooting into the %s image", job->name, which);
+    CLI_TRY(host_client_ask(&job->host, &question, NULL));
+    return host_client_await_boot(&job->host);
+}
+
+/* --- the trial --- */
+
+struct trial_outcome {
+    bool is_accepted;
+    char why[1024];
+};
+
+/* Waits until the coordinator accepts the host in this slot, or until that is hopeless. */
+static enum exit_code trial_await(struct update_job *job, const struct update_role *role,
+                                  unsigned slot, struct trial_outcome *outcome)
+{
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)job->cli->timeout_s * 1000;
+
+    while (job->host.state->slot == slot && time_boot_ms() < deadline_ms) {
+        const Tccp__HostState *state = job->host.state;
+
+        (void)snprintf(outcome->why, sizeof outcome->why, "%s",
+                       state->serving ? "the coordinator did not confirm that it works"
+                                      : state->text);
+        if (state->serving) {
+            CLI_TRY(role->is_accepted(job, &outcome->is_accepted));
+        }
+        if (outcome->is_accepted || strcmp(state->code, "boot-refused") == 0) {
+            break;
+        }
+        CLI_TRY(host_client_poll(&job->host));
+    }
+    return EXIT_DONE;
+}
+
+/* Another update may have written the slot since this one has. */
+static enum exit_code image_keep(struct update_job *job)
+{
+    static const struct host_question question = {.verb = TCCP__HOST_VERB__HOST_SLOT_KEEP,
+                                                  .what = "keep the image on"};
+    OWN(evidence_folder) struct evidence_folder evidence = {0};
+
+    CLI_TRY(host_client_evidence(&job->host, &evidence));
+    if (!event_log_shows_image(bytes_view(&evidence.event_log), &job->uki->digest)) {
+        return report(job->cli, EXIT_FAILED, "check whether someone else is updating it",
+                      "%s has booted another image than %s", job->name, job->uki->path);
+    }
+    return host_client_ask(&job->host, &question, NULL);
+}
+
+static enum exit_code trial_finish(struct update_job *job, const struct update_role *role,
+                                   unsigned slot)
+{
+    struct trial_outcome outcome = {.why = "it did not start, or the host lost power"};
+
+    note(job->cli, "%s: waiting until the coordinator accepts it", job->name);
+    CLI_TRY(trial_await(job, role, slot, &outcome));
+    if (outcome.is_accepted) {
+        CLI_TRY(image_keep(job));
+        note(job->cli, "%s: keeps version %s", job->name, job->uki->identity.version);
+        job->result = "updated";
+        return hold_end(job, role);
+    }
+    /* The reason comes first, because the way back may fail too. */
+    (void)report(job->cli, EXIT_FAILED,
+                 "the host returns to its previous image; fix the cause, and repeat the command",
+                 "the new image has failed on %s: %s", job->name, outcome.why);
+    if (job->host.state->slot == slot) {
+        CLI_TRY(reboot(job, "previous"));
+    }
+    CLI_TRY(hold_end(job, role));
+    return EXIT_FAILED;
+}
+
+/* Hours may have passed since the host was checked. */
+static enum exit_code check_renew(struct update_job *job)
+{
+    const struct hex_short boot = hex_short(protobuf_view(job->host.state->boot));
+
+    job->host.waits = true;
+    CLI_TRY(host_client_refresh(&job->host));
+    return strcmp(boot.text, hex_short(protobuf_view(job->host.state->boot)).text) == 0
+               ? EXIT_DONE
+               : update_job_check(job);
+}
+
+enum exit_code update_job_run(struct update_job *job)
+{
+    const struct update_role *role = update_role_of(job->uki->identity.role);
+    enum exit_code exit_code;
+    unsigned slot;
+
+    job->result = "failed";
+    CLI_TRY(check_renew(job));
+    slot = job->host.state->slot;
+    if (job->runs_image && job->host.state->trial_left_s == 0) {
+        job->result = "current";
+        return hold_end(job, role);
+    }
+    if (job->runs_image) {
+        /* If the update was begun on another machine, the hold is taken to be that update's. */
+        if (!update_is_unfinished(&job->manifest->perimeter_id, job->name)) {
+            CLI_TRY(mark_write(job, MARK_HELD));
+        }
+        return trial_finish(job, role, slot);
+    }
+    exit_code = trial_prepare(job, role);
+    if (exit_code != EXIT_DONE) {
+        (void)hold_end(job, role);
+        return exit_code;
+    }
+    CLI_TRY(reboot(job, "new"));
+    return trial_finish(job, role, !slot);
+}

@@ -1,0 +1,53 @@
+/*
+ * The update of one closed host (docs/adr/0156-host-updates.md).
+ *
+ * Invariants:
+ * - An image is kept only in the very boot in which the coordinator was seen to accept the host.
+ * - Each run finds out from the host and the coordinator which step comes next.
+ * - A mark in the user's state directory is written before a node is cordoned or a level is held,
+ *   and is removed after that was undone. What the operator had cordoned or held stays so.
+ */
+#ifndef TCCP_CLI_UPDATE_JOB_H
+#define TCCP_CLI_UPDATE_JOB_H
+
+#include "cli/common/session.h"
+#include "cli/host/host_client.h"
+#include "cli/host/host_uki.h"
+
+#define UPDATE_RESUME_HINT "repeat the command to finish the update"
+
+struct update_job {
+    struct cli *cli;
+    struct cli_session *session;
+    const struct manifest *manifest;
+    const char *name;
+    const struct host_uki *uki;
+    struct host_client host;
+    bool runs_image;
+    const char *result;
+};
+
+/* How a node and a member differ. */
+struct update_role {
+    /* Whether the node is cordoned, or the member holds the level. */
+    enum exit_code (*is_held)(struct update_job *job, bool *ret_is_held);
+    enum exit_code (*hold)(struct update_job *job, bool holds);
+    /* Makes sure that nobody depends on the host. */
+    enum exit_code (*relieve)(struct update_job *job);
+    /* Whether the coordinator has accepted the boot that job->host.state shows. */
+    enum exit_code (*is_accepted)(struct update_job *job, bool *ret_is_accepted);
+};
+const struct update_role *update_role_of(enum image_role role);
+
+/* Like session_ask(), with a fresh timeout, and with patience for a member that is starting. */
+enum exit_code update_ask(const struct cli *cli, struct cli_session *session,
+                          enum session_kind kind, const char *what, Tccp__AdminRequest *request,
+                          Tccp__AdminResponse **ret_response);
+
+/* Sets runs_image. Unless that is true, checks that the image fits the host and its policy. */
+enum exit_code update_job_check(struct update_job *job);
+/* Whether an earlier run has begun to update this host. The name "*" means any host. */
+bool update_is_unfinished(const struct digest *perimeter_id, const char *name);
+enum exit_code update_job_run(struct update_job *job);
+
+#endif

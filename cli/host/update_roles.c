@@ -1,0 +1,247 @@
+/* The steps of an update that involve the coordinator, for a node and for a member. */
+#include "cli/common/wire.h"
+#include "cli/host/update_job.h"
+#include "cli/node/node.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/protocol/cluster/problems.h"
+#include "lib/transport/timer.h"
+
+#include <string.h>
+#include <sys/param.h>
+#include <uv.h>
+
+/* SETTLE_S is how long the cluster may take to settle after the previous member or manifest. */
+enum { RETRY_MS = 300, SETTLE_S = 30 };
+
+enum exit_code update_ask(const struct cli *cli, struct cli_session *session,
+                          enum session_kind kind, const char *what, Tccp__AdminRequest *request,
+                          Tccp__AdminResponse **ret_response)
+{
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->timeout_s * 1000;
+    enum exit_code exit_code;
+    bool is_starting;
+
+    session_begin_anew(session);
+    session_set_waiting(session, "the coordinator does not answer", UPDATE_RESUME_HINT);
+    do {
+        exit_code = session_ask(session, kind, what, request, ret_response);
+        is_starting = exit_code == EXIT_NOT_READY && session_refusal(session) == REFUSAL_NOT_READY;
+        uv_sleep(is_starting ? RETRY_MS : 0);
+    } while (is_starting && time_boot_ms() < deadline_ms);
+    session_set_waiting(session, NULL, NULL);
+    return is_starting
+               ? report_refusal_with(cli, what, session_refusal_said(session), UPDATE_RESUME_HINT)
+               : exit_code;
+}
+
+/* --- a node --- */
+
+static enum exit_code node_fetch(const struct update_job *job, Tccp__AdminResponse **ret_response)
+{
+    Tccp__NodeGet get = TCCP__NODE_GET__INIT;
+
+    get.node = protobuf_string(job->name);
+    CLI_TRY(update_ask(job->cli, job->session, SESSION_READ, "get the node",
+                       ADMIN_REQUEST(node_get, &get), ret_response));
+    return (*ret_response)->node->status
+               ? EXIT_DONE
+               : report_status(job->cli, "get the node", STATUS_MALFORMED);
+}
+
+static enum exit_code node_is_held(struct update_job *job, bool *ret_is_held)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLI_TRY(node_fetch(job, &response));
+    *ret_is_held = response->node->status->cordoned;
+    return EXIT_DONE;
+}
+
+static enum exit_code node_hold(struct update_job *job, bool holds)
+{
+    Tccp__NodeCordon cordon = TCCP__NODE_CORDON__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    cordon.node = protobuf_string(job->name);
+    cordon.cordoned = holds;
+    return update_ask(job->cli, job->session, SESSION_CHANGE,
+                      holds ? "cordon the node" : "uncordon the node",
+                      ADMIN_REQUEST(node_cordon, &cordon), &response);
+}
+
+static enum exit_code node_relieve(struct update_job *job)
+{
+    CLI_TRY(host_client_refresh(&job->host));
+    /* Without its volume, a node has started no VM. */
+    if (!job->host.state->volume_mounted) {
+        return EXIT_DONE;
+    }
+    session_begin_anew(job->session);
+    return node_empty(job->cli, job->session, job->name);
+}
+
+static enum exit_code node_is_accepted(struct update_job *job, bool *ret_is_accepted)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__NodeStatus *node;
+
+    CLI_TRY(node_fetch(job, &response));
+    node = response->node->status;
+    /* The next node's VMs can move here only after this one has reported its resources. */
+    *ret_is_accepted = wire_node_state_of(node->state) == WIRE_NODE_LIVE &&
+                       node->registration_id == job->host.state->registration &&
+                       node->memory_size > 0;
+    return EXIT_DONE;
+}
+
+/* --- a member --- */
+
+struct member_standing {
+    bool votes, leads, holds_level;
+    bool is_dispensable; /* A majority without this member has the log up to the given index. */
+};
+
+static enum exit_code standing_fetch(const struct update_job *job, uint64_t index,
+                                     struct member_standing *ret_standing)
+{
+    unsigned others = 0;
+    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLI_TRY(update_ask(job->cli, job->session, SESSION_READ, "list the members",
+                       ADMIN_REQUEST(members_list, &list), &response));
+    *ret_standing = (struct member_standing){0};
+    for (size_t i = 0; i < response->members->n_members; i++) {
+        const Tccp__MemberStatus *member = response->members->members[i];
+        const bool votes = strcmp(member->role, "voter") == 0 && wire_member_answers(member);
+
+        if (strcmp(member->name, job->name) == 0) {
+            ret_standing->votes = votes;
+            ret_standing->leads = member->leader;
+            ret_standing->holds_level = member->level_held;
+        } else {
+            others += votes && member->last_index >= index;
+        }
+    }
+    ret_standing->is_dispensable = others > quorum_of(response->members).voters / 2;
+    return EXIT_DONE;
+}
+
+static enum exit_code member_is_held(struct update_job *job, bool *ret_is_held)
+{
+    struct member_standing standing;
+
+    CLI_TRY(standing_fetch(job, 0, &standing));
+    /* A member that does not run can neither be asked to hold the level nor to release it. */
+    *ret_is_held = standing.holds_level || !(standing.votes || job->host.state->serving);
+    return EXIT_DONE;
+}
+
+/* The member itself holds the level, so it never reports a newer level without the hold. */
+static enum exit_code member_hold(struct update_job *job, bool holds)
+{
+    Tccp__LevelHold hold = TCCP__LEVEL_HOLD__INIT;
+    OWN(cli_session) struct cli_session *relay = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    hold.release = !holds;
+    CLI_TRY(
+        cli_session_open_relay(job->cli, job->name, session_identity(job->session)->key, &relay));
+    return update_ask(job->cli, relay, SESSION_READ,
+                      holds ? "hold the command level" : "release the command level",
+                      ADMIN_REQUEST(level_hold, &hold), &response);
+}
+
+static const char *member_obstacle(const struct update_job *job,
+                                   const struct member_standing *standing)
+{
+    if (!standing->votes) {
+        return NULL;
+    }
+    if (job->host.state->sealed_manifest < job->manifest->version) {
+        return "it has not sealed its seed for the boots that the manifest allows";
+    }
+    /* With fewer than three members in the manifest, the operator has agreed to an outage. */
+    if (!standing->is_dispensable && job->manifest->member_count >= 3) {
+        return "the other members would have no majority";
+    }
+    return NULL;
+}
+
+/* If no other member is as fit to lead, the request is refused, and the reboot causes an election.
+ */
+static enum exit_code leadership_pass(const struct update_job *job)
+{
+    Tccp__StepDown step_down = TCCP__STEP_DOWN__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const bool kept = session_keep_refusals(job->session, true);
+    enum exit_code exit_code;
+
+    note(job->cli, "%s: handing over the leadership", job->name);
+    exit_code = session_ask(job->session, SESSION_ONCE, "make the leader step down",
+                            ADMIN_REQUEST(step_down, &step_down), &response);
+    (void)session_keep_refusals(job->session, kept);
+    return session_refusal(job->session) == REFUSAL_NONE ? exit_code : EXIT_DONE;
+}
+
+/* For some seconds, the leader still says that a member answers which has just failed. Such a
+ * member cannot have an entry that is committed now, and opening a session commits one. */
+static enum exit_code entry_commit(const struct update_job *job, uint64_t *ret_index)
+{
+    Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+    OWN(admin_response) Tccp__AdminResponse *opened = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLI_TRY(update_ask(job->cli, job->session, SESSION_READ, "open a session",
+                       ADMIN_REQUEST(session_open, &open), &opened));
+    CLI_TRY(update_ask(job->cli, job->session, SESSION_READ, "ask for the status",
+                       ADMIN_REQUEST(status, &status), &response));
+    *ret_index = response->status->applied_index;
+    return EXIT_DONE;
+}
+
+static enum exit_code member_relieve(struct update_job *job)
+{
+    const uint64_t deadline_ms =
+        time_boot_ms() + (uint64_t)MIN(SETTLE_S, job->cli->timeout_s) * 1000;
+    struct member_standing standing;
+    const char *obstacle;
+    uint64_t index = 0;
+
+    CLI_TRY(entry_commit(job, &index));
+    for (;;) {
+        CLI_TRY(standing_fetch(job, index, &standing));
+        obstacle = member_obstacle(job, &standing);
+        if (!obstacle) {
+            return standing.leads && standing.is_dispensable ? leadership_pass(job) : EXIT_DONE;
+        }
+        if (time_boot_ms() >= deadline_ms) {
+            return report(
+                job->cli, EXIT_NOT_READY,
+                "see `tccpctl status` and `tccpctl host log`, and then repeat the command",
+                "%s cannot reboot now: %s", job->name, obstacle);
+        }
+        CLI_TRY(host_client_poll(&job->host));
+    }
+}
+
+static enum exit_code member_is_accepted(struct update_job *job, bool *ret_is_accepted)
+{
+    struct member_standing standing;
+
+    CLI_TRY(standing_fetch(job, 0, &standing));
+    *ret_is_accepted = standing.votes;
+    return EXIT_DONE;
+}
+
+const struct update_role *update_role_of(enum image_role role)
+{
+    static const struct update_role roles[] = {
+        [IMAGE_NODE] = {node_is_held, node_hold, node_relieve, node_is_accepted},
+        [IMAGE_MEMBER] = {member_is_held, member_hold, member_relieve, member_is_accepted},
+    };
+
+    return &roles[role];
+}

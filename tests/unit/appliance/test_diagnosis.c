@@ -1,0 +1,97 @@
+/* What a closed host says is wrong with it. tests/system/host.bats uses the programs' real lines.
+ */
+#include "appliance/host/diagnosis.h"
+#include "tests/support/base/test.h"
+
+#include <string.h>
+
+#define LINE(program, rest) program ": 2026-01-01T00:00:00.000Z warning " rest "\n"
+#define LOST(why) LINE("nodeagent", "coordinator-connection-lost reason=\"x\" detail=\"" why "\"")
+#define REGISTERED(program) LINE(program, "registered node=n1 registration=5")
+
+enum { NOW_S = 1800000000 };
+
+static struct host_facts facts_of(const char *lines)
+{
+    struct host_facts facts = {.init.service = SERVICE_RUNNING, .now_s = NOW_S};
+
+    service_history_parse(&facts.history, view_string(lines), 0);
+    return facts;
+}
+
+static void expect(const struct host_facts *facts, uint64_t caller_s, const char *code,
+                   const char *part)
+{
+    const struct host_diagnosis diagnosis = host_diagnose(facts, caller_s);
+
+    assert_string_equal(diagnosis.code, code);
+    assert_non_null(strstr(diagnosis.text, part));
+}
+
+TEST(a_refused_event_is_named_until_only_the_network_has_failed_for_a_while)
+{
+    struct host_facts facts = facts_of(LINE(
+        "nodeagent",
+        "refused-by-coordinator reason=event-unexpected detail=\"event 9 \"a b\" c\" hint=\"h\""));
+
+    service_history_parse(
+        &facts.history,
+        view_string(LINE("nodeagent", "refused-by-coordinator reason=rate detail=\"d\"")), 1);
+    service_history_parse(&facts.history, view_string(LOST("b:1: timed out")), 2);
+    expect(&facts, 0, "boot-refused", "(event 9 \"a b\" c)");
+    service_history_parse(&facts.history, view_string(LOST("a:1: timed out")), 200);
+    expect(&facts, 0, "wrong-network", "a:1: timed out");
+}
+
+TEST(a_volume_stays_locked_through_further_registrations_until_it_is_mounted)
+{
+    struct host_facts facts =
+        facts_of(LINE("nodeagent", "volume-locked text=\"another TPM\"") REGISTERED("nodeagent"));
+
+    expect(&facts, 0, "volume-locked", "another TPM");
+    service_history_parse(&facts.history, view_string(LINE("init", "volume-mounted formatted=no")),
+                          1);
+    expect(&facts, 0, "starting", "node");
+}
+
+TEST(the_callers_clock_tells_a_wrong_clock_from_an_expired_endorsement)
+{
+    const struct host_facts facts = facts_of(LOST("a:1: the certificate has expired: long ago"));
+
+    expect(&facts, 0, "wrong-clock", "or renew the endorsement");
+    expect(&facts, NOW_S - 86400, "wrong-clock", "but yours says");
+    expect(&facts, NOW_S + 5, "endorsement-expired", "relay:");
+}
+
+TEST(a_clock_that_init_has_set_forward_is_wrong_until_it_is_set_again)
+{
+    struct host_facts facts = facts_of(REGISTERED("tccp-launcher"));
+
+    facts.init.was_clock_behind = true;
+    facts.init.image.time_s = NOW_S;
+    expect(&facts, 0, "wrong-clock", "older than its image");
+    facts.now_s += 86400;
+    expect(&facts, 0, "ok", "registered");
+}
+
+TEST(a_full_disk_is_reported_even_by_a_registered_node)
+{
+    struct host_facts facts = facts_of(REGISTERED("tccp-launcher"));
+
+    facts.volume_size = 1000 << 20;
+    facts.volume_free = 49 << 20;
+    expect(&facts, 0, "disk-full", "49 of 1000 MiB");
+    facts.volume_free = 50 << 20;
+    expect(&facts, 0, "ok", "registered");
+}
+
+TEST(a_registration_ends_with_the_service_but_not_with_chronyd)
+{
+    struct host_facts facts =
+        facts_of(REGISTERED("tccp-launcher") LINE("init", "service-ended program=chronyd"));
+
+    expect(&facts, 0, "ok", "registered");
+    service_history_parse(&facts.history,
+                          view_string(LINE("init", "service-ended program=tccp-launcher")), 1);
+    expect(&facts, 0, "service-failed", "tccp-launcher");
+}
