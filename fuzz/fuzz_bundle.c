@@ -4,6 +4,7 @@
  * was seen. The first byte chooses the parser.
  */
 #include "lib/perimeter/bundle.h"
+#include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
 #include "lib/perimeter/recovery.h"
 
@@ -36,10 +37,12 @@ static void document_try(struct view input)
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     struct endorsement endorsement;
     struct perimeter_root root;
+    struct closed_members statement;
     struct recovery recovery;
 
     (void)!signed_document_parse(input, &document, NULL);
     (void)!endorsement_parse(input, &endorsement, NULL);
+    (void)!closed_members_parse(input, &statement, NULL);
     (void)!root_parse(input, &root, NULL);
     (void)!recovery_parse(input, &recovery, NULL);
 }

@@ -178,6 +178,13 @@ static enum exit_code ete_new_key(struct cli *cli)
     {                                                                                              \
         "key", 'k', "FILE", "the private key to sign with"                                         \
     }
+/* clang-format off */
+#define REVIEW_OPTIONS                                                                             \
+    {"with", 0, "FILE",                                                                            \
+     "review this reference set or policy text, which the manifest names; repeatable"},            \
+    {"image", 0, "FILE", "check the policies against this closed host's image; repeatable"},       \
+    {"closed", 0, "FILE", "a complete statement on closed members, if this key has signed none"}
+/* clang-format on */
 OPTIONS(ete_init_options) = {
     {"name", 0, "NAME", "the perimeter's display name"},
     {"keys", 0, "NUMBER", "the number of keys (default: 3)"},
@@ -190,8 +197,7 @@ OPTIONS(ete_sign_options) = {
     KEY_OPTION,
     ROOT_OPTION,
     {"previous", 0, "FILE", "show the changes from this manifest, which is the current one"},
-    {"with", 0, "FILE",
-     "review this reference set or policy text, which the manifest names; repeatable"},
+    REVIEW_OPTIONS,
     {"out", 0, "FILE", "write the signed manifest to this file (default: MANIFEST.signed)"},
     OPTIONS_END,
 };
@@ -200,6 +206,7 @@ OPTIONS(ete_endorse_options) = {
     ROOT_OPTION,
     {"manifest", 0, "FILE", "the signed manifest of this epoch"},
     {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
+    REVIEW_OPTIONS,
     {"validity", 0, "DURATION", "how long the endorsement is valid (default: 30d)"},
     {"out", 0, "FILE", "write the endorsement to this file (default: REQUEST.endorsement)"},
     OPTIONS_END,
@@ -245,6 +252,9 @@ const struct cli_command ete_commands[] = {
      "command shows what changes, asks for confirmation, and adds one signature.\n"
      "A key never signs two different manifests with the same version. The file KEY.ledger "
      "records what the key has signed.\n"
+     "In an epoch with closed members, give each new reference set as --with and its image as "
+     "--image. If the members' policy changes, give all their images. The command then also signs "
+     "the statement on closed members, whose file name is the output's with .closed added.\n"
      "Examples:\n"
      "  tccpctl ete sign manifest --key ete/key-1.pem\n"
      "  tccpctl ete sign manifest.signed --key ete/key-2.pem",
@@ -261,6 +271,9 @@ const struct cli_command ete_commands[] = {
      "and then adds one signature. Without --challenge, the quote can be of any age.\n"
      "A key never endorses two different seeds for the same epoch. The file KEY.ledger records "
      "what the key has signed.\n"
+     "To found an epoch with closed members, give every image that members may boot as --image. "
+     "The command then also signs the statement on closed members, whose file name is the output's "
+     "with .closed added. An epoch that began without it cannot get it later.\n"
      "Example:\n"
      "  tccpctl ete endorse request --manifest manifest.signed --key ete/key-1.pem",
      ete_endorse_options, ete_endorse},

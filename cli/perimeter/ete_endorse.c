@@ -3,11 +3,13 @@
 #include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
+#include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
+#include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
 
 #include <inttypes.h>
@@ -83,14 +85,15 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "make the endorsement", status);
 }
 
-static enum exit_code answer(const struct cli *cli, const struct signing *signing,
+static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
                              const struct signing_job *job, const char *member, size_t count)
 {
     OWN(value) struct value *object = value_object();
     struct endorsement endorsement;
 
     ASSERT(endorsement_parse(job->document, &endorsement, NULL) == STATUS_OK);
-    signing_describe(object, signing, job, count);
+    signing_describe(object, review->signing, job, count);
+    closed_review_describe(review, object);
     value_set_perimeter(object, "perimeter", &endorsement.perimeter_id);
     value_set_number(object, "epoch", endorsement.epoch);
     value_set_string(object, "member", member);
@@ -100,13 +103,19 @@ static enum exit_code answer(const struct cli *cli, const struct signing *signin
 
 /* All but the first step: the request was appraised. */
 static enum exit_code endorse(const struct cli *cli, const struct signing *signing,
+                              const struct manifest *manifest,
                               const struct endorsement_request *request, const char *out_path)
 {
+    OWN(closed_review)
+    struct closed_review review = {.cli = cli,
+                                   .signing = signing,
+                                   .manifest = manifest,
+                                   .request = request,
+                                   .out_path = out_path};
     struct signing_job job = {.kind = DOCUMENT_ENDORSEMENT, .out_path = out_path};
     OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
     OWN(bytes) struct bytes document = {0};
-    struct digest seed = sha256_two(perimeter_key_view(&request->endorsement.tc_sign),
-                                    VIEW_OF_ARRAY(request->endorsement.tc_kem));
+    struct digest seed = endorsement_seed(&request->endorsement);
     char question[160];
     size_t count = 0;
 
@@ -114,6 +123,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     job.scope = (struct scope){signing->files.root.id, request->endorsement.epoch};
     job.document = bytes_view(&document);
     CLI_TRY(signing_look(cli, signing, &job, &so_far));
+    CLI_TRY(closed_review_run(&review));
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
     note(cli,
@@ -123,10 +133,12 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     (void)snprintf(question, sizeof question, "Endorse the seed of %s for epoch %" PRIu64,
                    request->member->name, request->endorsement.epoch);
     CLI_TRY(confirm(cli, question));
+    /* This comes first, or a kill in between would leave the epoch recorded as open. */
+    CLI_TRY(closed_review_commit(&review));
     CLI_TRY(
         ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT, request->endorsement.epoch, &seed));
     CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
-    return answer(cli, signing, &job, request->member->name, count);
+    return answer(cli, &review, &job, request->member->name, count);
 }
 
 enum exit_code ete_endorse(struct cli *cli)
@@ -155,5 +167,5 @@ enum exit_code ete_endorse(struct cli *cli)
     if (status != STATUS_OK) {
         return report_either(cli, what, status, &refusal);
     }
-    return endorse(cli, &signing, &request, out_path);
+    return endorse(cli, &signing, manifest, &request, out_path);
 }

@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/common/files.h"
 #include "cli/common/output.h"
+#include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
 #include "cli/policy/policy_review.h"
@@ -131,7 +132,7 @@ static enum exit_code changes_find(const struct cli *cli, const struct manifest 
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "compare the manifests", status);
 }
 
-static enum exit_code answer(const struct cli *cli, const struct signing *signing,
+static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
                              const struct signing_job *job, const struct manifest *manifest,
                              size_t count, struct view changes, struct value *warnings)
 {
@@ -139,7 +140,8 @@ static enum exit_code answer(const struct cli *cli, const struct signing *signin
     char *text = strndup(changes.size ? (const char *)changes.data : "", changes.size);
 
     ASSERT(text);
-    signing_describe(object, signing, job, count);
+    signing_describe(object, review->signing, job, count);
+    closed_review_describe(review, object);
     value_set_perimeter(object, "perimeter", &manifest->perimeter_id);
     manifest_describe(object, manifest);
     value_set_string(object, "changes", text);
@@ -158,6 +160,8 @@ enum exit_code ete_sign(struct cli *cli)
     OWN(value) struct value *warnings = value_list();
     struct signing_job job = {.kind = DOCUMENT_MANIFEST};
     char out_path[PATH_MAX], question[128];
+    OWN(closed_review)
+    struct closed_review review = {.cli = cli, .signing = &signing, .out_path = out_path};
     size_t count = 0;
 
     CLI_TRY(manifest_file_load(cli, argument_at(cli, 0), &file));
@@ -185,11 +189,14 @@ enum exit_code ete_sign(struct cli *cli)
                   "manifest in force as --previous");
     }
     warnings_note(cli, warnings);
+    review.manifest = file.manifest;
+    CLI_TRY(closed_review_run(&review));
     (void)snprintf(question, sizeof question, "Sign version %" PRIu64 " of epoch %" PRIu64,
                    file.manifest->version, file.manifest->epoch);
     CLI_TRY(confirm(cli, question));
     CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_MANIFEST, file.manifest->version,
                         &file.manifest->digest));
+    CLI_TRY(closed_review_commit(&review));
     CLI_TRY(signing_end(cli, &signing, &job, so_far, &count));
-    return answer(cli, &signing, &job, file.manifest, count, bytes_view(&changes), TAKE(warnings));
+    return answer(cli, &review, &job, file.manifest, count, bytes_view(&changes), TAKE(warnings));
 }

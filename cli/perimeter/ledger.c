@@ -16,25 +16,66 @@ static const struct {
     [LEDGER_MANIFEST] = {"manifest", "sign this manifest", REFUSAL_VERSION_SIGNED},
     [LEDGER_ENDORSEMENT] = {"endorsement", "endorse this seed", REFUSAL_EPOCH_ENDORSED},
     [LEDGER_RECOVERY] = {"recovery", "order this recovery", REFUSAL_ERA_BEGUN},
+    [LEDGER_CLOSED] = {"closed", "state that the members are closed", REFUSAL_EPOCH_ENDORSED},
+    [LEDGER_CHECKED] = {"checked", NULL, REFUSAL_NONE},
+    [LEDGER_UNCHECKED] = {"unchecked", NULL, REFUSAL_NONE},
 };
 
-/* What the ledger says of this number: a line "KIND NUMBER HEX". */
-static bool ledger_find(struct view text, const char *prefix, struct view *ret_hex)
+/* An entry is a line "KIND NUMBER HEX". */
+bool ledger_next(struct reader *text, enum ledger_kind kind, uint64_t number,
+                 struct digest *ret_what)
+{
+    char prefix[64], hex[HEX_SIZE(SHA256_SIZE)] = "";
+    const size_t prefix_size =
+        (size_t)snprintf(prefix, sizeof prefix, "%s %" PRIu64 " ", kinds[kind].name, number);
+
+    while (text->left) {
+        const uint8_t *end = memchr(text->at, '\n', text->left);
+        struct view line = reader_view(text, end ? (size_t)(end - text->at) : text->left);
+
+        (void)reader_view(text, end ? 1 : 0);
+        if (!view_begins_with(line, prefix)) {
+            continue;
+        }
+        if (line.size - prefix_size == sizeof hex - 1) {
+            memcpy(hex, line.data + prefix_size, sizeof hex - 1);
+        }
+        if (hex_decode(hex, ret_what->bytes, SHA256_SIZE) != STATUS_OK) {
+            *ret_what = (struct digest){{0}};
+        }
+        return true;
+    }
+    return false;
+}
+
+bool ledger_has(struct view text, enum ledger_kind kind, uint64_t number, const struct digest *what)
 {
     struct reader reader = reader_of(text);
-    size_t prefix_size = strlen(prefix);
+    struct digest known;
 
-    while (reader.left) {
-        const uint8_t *end = memchr(reader.at, '\n', reader.left);
-        struct view line = reader_view(&reader, end ? (size_t)(end - reader.at) : reader.left);
-
-        (void)reader_view(&reader, end ? 1 : 0);
-        if (line.size > prefix_size && memcmp(line.data, prefix, prefix_size) == 0) {
-            *ret_hex = (struct view){line.data + prefix_size, line.size - prefix_size};
+    while (ledger_next(&reader, kind, number, &known)) {
+        if (!what || digest_equal(&known, what)) {
             return true;
         }
     }
     return false;
+}
+
+static enum exit_code ledger_path(const struct cli *cli, const char *key_path,
+                                  char ret_path[PATH_MAX])
+{
+    return snprintf(ret_path, PATH_MAX, "%s.ledger", key_path) < PATH_MAX
+               ? EXIT_DONE
+               : report_usage(cli, "the path %s is too long", key_path);
+}
+
+enum exit_code ledger_load(const struct cli *cli, const char *key_path, struct bytes *ret_text)
+{
+    char path[PATH_MAX];
+
+    CLI_TRY(ledger_path(cli, key_path, path));
+    *ret_text = (struct bytes){0};
+    return file_exists(path) ? file_load_text(cli, path, LEDGER_SIZE_MAX, ret_text) : EXIT_DONE;
 }
 
 enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum ledger_kind kind,
@@ -42,29 +83,30 @@ enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum led
 {
     OWN(bytes) struct bytes before = {0}, after = {0};
     OWN(writer) struct writer writer = writer_new(LEDGER_SIZE_MAX);
-    char path[PATH_MAX], prefix[64], hex[HEX_SIZE(SHA256_SIZE)];
-    struct view known;
+    char path[PATH_MAX], hex[HEX_SIZE(SHA256_SIZE)];
+    struct reader reader;
+    struct digest known;
 
-    if (snprintf(path, sizeof path, "%s.ledger", key_path) >= (int)sizeof path) {
-        return report_usage(cli, "the path %s is too long", key_path);
+    CLI_TRY(ledger_path(cli, key_path, path));
+    CLI_TRY(ledger_load(cli, key_path, &before));
+    if (ledger_has(bytes_view(&before), kind, number, what)) {
+        return EXIT_DONE;
     }
-    if (file_exists(path)) {
-        CLI_TRY(file_load_text(cli, path, LEDGER_SIZE_MAX, &before));
-    }
-    hex_encode(digest_view(what), hex);
-    (void)snprintf(prefix, sizeof prefix, "%s %" PRIu64 " ", kinds[kind].name, number);
-    if (ledger_find(bytes_view(&before), prefix, &known)) {
-        struct refusal refusal = {.code = REFUSAL_NONE};
+    reader = reader_of(bytes_view(&before));
+    if (kinds[kind].refusal != REFUSAL_NONE && ledger_next(&reader, kind, number, &known)) {
+        const struct refusal refusal =
+            refusal_make(kinds[kind].refusal, "%s says %s %" PRIu64 " %.16s", path,
+                         kinds[kind].name, number, hex_digest(&known).text);
 
-        if (view_equal(known, view_string(hex))) {
-            return EXIT_DONE;
-        }
-        (void)!refuse(&refusal, kinds[kind].refusal, "%s says %s%.*s", path, prefix,
-                      (int)(known.size > 16 ? 16 : known.size), (const char *)known.data);
         return report_refusal(cli, kinds[kind].what, &refusal);
     }
     writer_view(&writer, bytes_view(&before));
-    writer_format(&writer, "%s%s\n", prefix, hex);
+    /* An editor may have dropped the last line ending, which would hide the new entry. */
+    if (before.size > 0 && before.data[before.size - 1] != '\n') {
+        writer_u8(&writer, '\n');
+    }
+    hex_encode(digest_view(what), hex);
+    writer_format(&writer, "%s %" PRIu64 " %s\n", kinds[kind].name, number, hex);
     if (writer_take(&writer, &after) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "%s is full", path);
     }

@@ -10,7 +10,25 @@
 
 enum { LEDGER_SIZE_MAX = 1 << 20 };
 
-enum ledger_kind { LEDGER_MANIFEST, LEDGER_ENDORSEMENT, LEDGER_RECOVERY };
+enum ledger_kind {
+    LEDGER_MANIFEST,
+    LEDGER_ENDORSEMENT,
+    LEDGER_RECOVERY,
+    LEDGER_CLOSED, /* the seed of an epoch whose members the key has stated to be closed */
+    /* Policies that the key has approved in an epoch, with and without the checks of
+     * cli/perimeter/closed_review.h. An epoch can have many of these. */
+    LEDGER_CHECKED,
+    LEDGER_UNCHECKED,
+};
+
+/* The text is empty if the key has no ledger yet. */
+enum exit_code ledger_load(const struct cli *cli, const char *key_path, struct bytes *ret_text);
+/* Reads on to the next entry of this kind and number. A damaged digest reads as zero. */
+bool ledger_next(struct reader *text, enum ledger_kind kind, uint64_t number,
+                 struct digest *ret_what);
+/* With NULL for `what`, any entry of this kind and number counts. */
+bool ledger_has(struct view text, enum ledger_kind kind, uint64_t number,
+                const struct digest *what);
 
 /* Notes that the key signs `what` under this number (version, epoch, era); the same again is fine.
  * Reports a refusal where it signed something else under it. */

@@ -195,12 +195,16 @@ OPTIONS(perimeter_verify_options) = {
 OPTIONS(perimeter_show_options) = {
     {"text", 0, NULL, "print the manifest's text"},
     {"out", 0, "FILE", "save the bundle to this file"},
+    {"closed", 0, "FILE", "verify the statement on closed members, and save it to this file"},
     {"allow-expired", 0, NULL, "accept an expired manifest"},
     {"allow-unendorsed", 0, NULL, "accept a bundle without a valid endorsement"},
     OPTIONS_END,
 };
 OPTIONS(perimeter_apply_options) = {
     {"endorsement", 0, "FILE", "apply this endorsement"},
+    {"closed", 0, "FILE",
+     "apply this statement on closed members (default: the .closed file beside the manifest or the "
+     "endorsement)"},
     {"succession", 0, "FILE",
      "apply this change of keys from `ete succeed`; repeatable, oldest first"},
     {"with", 0, "FILE", "upload this reference set first; repeatable"},
@@ -215,7 +219,8 @@ const struct cli_command perimeter_commands[] = {
      "Each IDENTITY is a file with the output of `tcd --show-identity` or `nodeagent "
      "--show-identity`. Name the file after the machine's host name: the file tc1.example "
      "gives the name tc1 and the address tc1.example:7440. The policies are texts that `policy "
-     "learn --values` wrote.\n"
+     "learn --values` wrote. The nodes' policy may also judge events and files. The draft then "
+     "names its reference set, which you upload after the bootstrap.\n"
      "The command works offline. Read the draft before you sign it. manifest(5) describes its "
      "format.",
      perimeter_draft_options, perimeter_draft},

@@ -14,6 +14,7 @@
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/perimeter/manifest_text.h"
+#include "lib/policy/policy.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -244,7 +245,7 @@ static enum exit_code policy_load(const struct cli *cli, const char *path, struc
     struct statement_reader reader = {.error = &error};
     struct statement statement = {0};
 
-    CLI_TRY(file_load_text(cli, path, PART_SIZE_MAX, ret_text));
+    CLI_TRY(file_load_text(cli, path, POLICY_TEXT_SIZE_MAX, ret_text));
     reader.bytes = reader_of(bytes_view(ret_text));
     while (reader.bytes.left > 0 && statement.count == 0) {
         if (statement_read(&reader, &statement) != STATUS_OK) {
@@ -259,6 +260,31 @@ static enum exit_code policy_load(const struct cli *cli, const char *path, struc
     }
     (void)snprintf(ret_name, MANIFEST_NAME_LENGTH_MAX + 1, "%.*s",
                    (int)statement.words[1].text.size, (const char *)statement.words[1].text.data);
+    return EXIT_DONE;
+}
+
+/* A manifest holds only PCR values itself, and names any other policy by the digest of its set. */
+static enum exit_code node_policy_add(struct draft *draft, const char *path, struct view text)
+{
+    OWN(policy) struct policy *policy = NULL;
+    OWN(bytes) struct bytes set = {0};
+    struct text_error error;
+    struct digest digest;
+    enum status status;
+
+    if (policy_text_parse(text, &policy, &error) != STATUS_OK ||
+        !(policy->events.covered || policy->wants_secure_boot || policy->judges_files)) {
+        policy_add(draft, path, text);
+        return EXIT_DONE;
+    }
+    status = policy_compile(policy, &set);
+    if (status != STATUS_OK) {
+        return report_status(draft->cli, "compile the nodes' policy", status);
+    }
+    digest = sha256(bytes_view(&set));
+    (void)fprintf(draft->text, "policy %s {\n    reference %s = enforced\n}\n", draft->node_policy,
+                  hex_digest(&digest).text);
+    note(draft->cli, "Nodes can register only after `tccpctl policy upload %s`.", path);
     return EXIT_DONE;
 }
 
@@ -285,7 +311,7 @@ static enum exit_code draft_write(struct draft *draft, const struct digest *peri
     }
     policy_add(draft, members, bytes_view(&member_policy));
     if (nodes && strcmp(draft->member_policy, draft->node_policy) != 0) {
-        policy_add(draft, nodes, bytes_view(&node_policy));
+        CLI_TRY(node_policy_add(draft, nodes, bytes_view(&node_policy)));
     } else if (nodes && !view_equal(bytes_view(&member_policy), bytes_view(&node_policy))) {
         return report(cli, EXIT_FAILED,
                       "rename one of them in its text, or with `tccpctl policy learn --name`",

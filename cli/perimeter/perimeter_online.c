@@ -4,14 +4,17 @@
 #include "cli/common/files.h"
 #include "cli/common/session.h"
 #include "cli/common/settings.h"
+#include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/effect.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/policy/policy_store.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/perimeter/closed_members.h"
 
 #include <limits.h>
 #include <stdio.h>
+#include <time.h>
 
 /* What the coordinator shows is verified like a file of a stranger's. Over the local socket of a
  * machine of one's own the id may be unknown yet: then it is what is shown. */
@@ -36,6 +39,34 @@ static enum exit_code shown_verify(const struct cli *cli, const Tccp__PerimeterB
                                : report_either(cli, "trust the member's bundle", status, &refusal);
 }
 
+enum exit_code closed_members_ask(const struct cli *cli, struct cli_session *session,
+                                  struct bytes *ret_bytes)
+{
+    static const char what[] = "read the statement on closed members";
+    Tccp__ClosedMembersGet get = TCCP__CLOSED_MEMBERS_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum status status;
+
+    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(closed_members_get, &get),
+                        &response));
+    status = bytes_copy(protobuf_view(response->closed_members->statement), ret_bytes);
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
+}
+
+static enum exit_code statement_save(const struct cli *cli, struct cli_session *session,
+                                     const struct bundle *bundle, const char *path)
+{
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(bytes) struct bytes bytes = {0};
+    enum status status;
+
+    CLI_TRY(closed_members_ask(cli, session, &bytes));
+    status = closed_members_check(bytes_view(&bytes), bundle, &refusal);
+    return status == STATUS_OK ? file_store_message(cli, path, &tccp__signed_document__descriptor,
+                                                    bytes_view(&bytes))
+                               : report_either(cli, "save the statement", status, &refusal);
+}
+
 static enum exit_code show_online(const struct cli *cli)
 {
     Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
@@ -43,9 +74,11 @@ static enum exit_code show_online(const struct cli *cli)
     OWN(bytes) struct bytes bytes = {0};
     OWN(bundle) struct bundle *bundle = NULL;
     const char *out = option_value(cli, "out");
+    OWN(cli_session) struct cli_session *session = NULL;
 
-    CLI_TRY(ask_once(cli, SESSION_READ, "read the perimeter", ADMIN_REQUEST(perimeter_get, &get),
-                     &response));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter",
+                        ADMIN_REQUEST(perimeter_get, &get), &response));
     if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, &bytes) != STATUS_OK) {
         return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
     }
@@ -54,11 +87,18 @@ static enum exit_code show_online(const struct cli *cli)
         CLI_TRY(
             file_store_message(cli, out, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes)));
     }
+    if (option_value(cli, "closed")) {
+        CLI_TRY(statement_save(cli, session, bundle, option_value(cli, "closed")));
+    }
     return bundle_show(cli, bundle);
 }
 
 enum exit_code perimeter_show(struct cli *cli)
 {
+    if (argument_at(cli, 0) && option_value(cli, "closed")) {
+        return report_usage(cli,
+                            "--closed asks the coordinator: a bundle does not hold the statement");
+    }
     return argument_at(cli, 0) ? perimeter_verify(cli) : show_online(cli);
 }
 
@@ -66,12 +106,14 @@ enum exit_code perimeter_show(struct cli *cli)
 
 struct change {
     Tccp__SignedDocument *manifest, *endorsement;
+    struct bytes closed_members;
     size_t succession_count;
     Tccp__SignedDocument *successions[SUCCESSION_COUNT_MAX];
 };
 
 static void change_free(struct change *change)
 {
+    bytes_free(&change->closed_members);
     tccp__signed_document__free_unpacked(change->manifest, NULL);
     tccp__signed_document__free_unpacked(change->endorsement, NULL);
     for (size_t i = 0; i < change->succession_count; i++) {
@@ -80,14 +122,33 @@ static void change_free(struct change *change)
 }
 DEFINE_OWN_VALUE(change, change_free)
 
+static enum exit_code statement_load(const struct cli *cli, struct bytes *ret_bytes)
+{
+    const char *const documents[] = {argument_at(cli, 0), option_value(cli, "endorsement")};
+    const char *path = option_value(cli, "closed");
+    char beside[PATH_MAX];
+
+    for (size_t i = 0; !path && i < ARRAY_SIZE(documents); i++) {
+        if (documents[i] &&
+            snprintf(beside, sizeof beside, "%s" CLOSED_MEMBERS_SUFFIX, documents[i]) <
+                (int)sizeof beside &&
+            file_exists(beside)) {
+            path = beside;
+            note(cli, "The statement on closed members is taken from %s.", path);
+        }
+    }
+    return path ? file_load(cli, path, CLOSED_MEMBERS_SIZE_MAX, ret_bytes) : EXIT_DONE;
+}
+
 static enum exit_code change_load(const struct cli *cli, struct change *ret_change)
 {
     const char *manifest = argument_at(cli, 0), *endorsement = option_value(cli, "endorsement");
     const char *succession;
 
-    if (!manifest && !endorsement) {
-        return report_usage(cli, "nothing is to be applied: give a signed manifest, or "
-                                 "--endorsement");
+    CLI_TRY(statement_load(cli, &ret_change->closed_members));
+    if (!manifest && !endorsement && ret_change->closed_members.size == 0) {
+        return report_usage(
+            cli, "nothing is to be applied: give a signed manifest, --endorsement or --closed");
     }
     if (manifest) {
         CLI_TRY(signed_document_load(cli, manifest, &ret_change->manifest));
@@ -121,6 +182,28 @@ static enum exit_code references_upload(const struct cli *cli)
     return EXIT_DONE;
 }
 
+/* A cluster that has just been founded takes a moment to raise its command level. */
+static enum exit_code level_await(const struct cli *cli)
+{
+    enum { STATEMENT_LEVEL = 7, PAUSE_MS = 200 };
+    OWN(cli_session) struct cli_session *session = NULL;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    for (;;) {
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+        CLI_TRY(session_ask(session, SESSION_READ, "read the command level",
+                            ADMIN_REQUEST(status, &status), &response));
+        if (response->status->level >= STATEMENT_LEVEL) {
+            return EXIT_DONE;
+        }
+        session_set_waiting(session, "the command level is still too low for closed members",
+                            "`tccpctl cluster members` shows which member is behind or holds it");
+        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
+    }
+}
+
 enum exit_code perimeter_apply_run(struct cli *cli)
 {
     OWN(change) struct change change = {.manifest = NULL};
@@ -130,11 +213,15 @@ enum exit_code perimeter_apply_run(struct cli *cli)
 
     CLI_TRY(accepted_read(cli, &accepted));
     CLI_TRY(change_load(cli, &change));
+    if (!change.manifest && !change.endorsement && option_is_set(cli, "wait")) {
+        CLI_TRY(level_await(cli));
+    }
     if (!is_dry_run) {
         CLI_TRY(references_upload(cli));
     }
     apply.manifest = change.manifest;
     apply.endorsement = change.endorsement;
+    apply.closed_members = protobuf_data(bytes_view(&change.closed_members));
     apply.successions = change.successions;
     apply.n_successions = change.succession_count;
     apply.n_accept = accepted.count;

@@ -62,7 +62,7 @@ enum exit_code signing_manifest(const struct cli *cli, const struct signing *sig
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
 }
 
-static bool has_signed(const Tccp__SignedDocument *document, const struct digest *key_id)
+bool signing_has_key(const Tccp__SignedDocument *document, const struct digest *key_id)
 {
     for (size_t i = 0; i < document->n_signatures; i++) {
         if (view_equal(protobuf_view(document->signatures[i]->key_id), digest_view(key_id))) {
@@ -93,7 +93,7 @@ enum exit_code signing_look(const struct cli *cli, const struct signing *signing
     (void)snprintf(what, sizeof what, "add to %s", job->out_path);
     status = signed_document_count(so_far, job->kind, &job->scope, &signing->files.root, &count,
                                    &refusal);
-    if (status == STATUS_OK && has_signed(so_far, &signing->key_id)) {
+    if (status == STATUS_OK && signing_has_key(so_far, &signing->key_id)) {
         status = refuse(&refusal, REFUSAL_DUPLICATE_SIGNER, "%s", signing->key_path);
     }
     if (status != STATUS_OK) {

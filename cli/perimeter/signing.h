@@ -40,6 +40,9 @@ enum exit_code signing_end(const struct cli *cli, const struct signing *signing,
                            const struct signing_job *job, const Tccp__SignedDocument *so_far,
                            size_t *ret_count);
 
+/* Whether one of the signatures names this key. They are not verified. */
+bool signing_has_key(const Tccp__SignedDocument *document, const struct digest *key_id);
+
 /* Adds file, signatures and threshold to an answer. */
 void signing_describe(struct value *object, const struct signing *signing,
                       const struct signing_job *job, size_t count);

@@ -3,6 +3,7 @@
 #include "cli/common/files.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -25,6 +26,7 @@ void launch_record_free(struct launch_record *record)
     bytes_free(&record->bundle);
     bytes_free(&record->request);
     bytes_free(&record->key_salt);
+    bytes_free(&record->closed_members);
 }
 
 bool launch_name_good(const char *name)
@@ -48,6 +50,7 @@ enum status launch_record_build(const struct launch_record *record, struct bytes
     message.generation = record->generation;
     message.request = protobuf_data(bytes_view(&record->request));
     message.key_salt = protobuf_data(bytes_view(&record->key_salt));
+    message.closed_members = protobuf_data(bytes_view(&record->closed_members));
     return protobuf_pack(&message.base, LAUNCH_RECORD_SIZE_MAX, ret_bytes);
 }
 
@@ -71,6 +74,7 @@ enum status launch_record_parse(struct view bytes, struct launch_record *ret_rec
     TRY(bytes_copy(protobuf_view(message->bundle), &record.bundle));
     TRY(bytes_copy(protobuf_view(message->request), &record.request));
     TRY(bytes_copy(protobuf_view(message->key_salt), &record.key_salt));
+    TRY(bytes_copy(protobuf_view(message->closed_members), &record.closed_members));
     record.sealed_at_s = message->sealed_at_s;
     record.generation = message->generation;
     *ret_record = TAKE(record);
@@ -102,7 +106,13 @@ enum status launch_record_prove(const struct launch_record *record,
     expectation.scope = bundle_scope(bundle);
     expectation.tc_sign = tc_sign;
     memcpy(expectation.nonce, record->nonce, sizeof expectation.nonce);
-    return launch_proof_check(proof, &expectation, ret_verdict, ret_refusal);
+    TRY(launch_proof_check(proof, &expectation, ret_verdict, ret_refusal));
+    /* Root on an ordinary member can sign any report, so the key holders have to vouch for it. */
+    if (ret_verdict->report.development ||
+        closed_members_check(bytes_view(&record->closed_members), bundle, NULL) != STATUS_OK) {
+        ret_verdict->report.closed_hosts = false;
+    }
+    return STATUS_OK;
 }
 
 bool launch_record_disk_lasts(const struct launch_record *record)

@@ -20,7 +20,8 @@ struct launch_record {
     struct digest vm;
     uint8_t nonce[VM_NONCE_SIZE];
     struct bytes cust_sign, image_manifest, bundle, request;
-    struct bytes key_salt; /* see vm_key_derive() */
+    struct bytes key_salt;       /* see vm_key_derive() */
+    struct bytes closed_members; /* the signed statement, if the VM requires the host profile */
     uint64_t sealed_at_s;
     uint64_t generation; /* highest that was proved; 0: none */
 };

@@ -65,10 +65,10 @@ enum status policy_require(struct launch_policy *policy, const char *text,
                       POLICY_RULE_COUNT_MAX);
     }
     if (!at || !text_copy(rule.key, text, (size_t)(at - text))) {
-        return refuse(
-            ret_refusal, REFUSAL_MALFORMED,
-            "key=value is expected, not %.100s (or secure-boot, hardware-tpm, memory-isolation)",
-            text);
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "key=value is expected, not %.100s (or secure-boot, hardware-tpm, "
+                      "memory-isolation, host-profile)",
+                      text);
     }
     do {
         size_t length = strcspn(++at, ",");
@@ -205,7 +205,9 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     policy->may_restart = config_flag(file, "may-restart");
     *ret_names_restart = config_has(file, "may-restart");
     policy->may_revert = config_flag(file, "may-revert");
-    policy->needs_host_profile = config_flag(file, "needs-host-profile");
+    if (config_has(file, "needs-host-profile")) {
+        policy->needs_host_profile = config_flag(file, "needs-host-profile");
+    }
     policy->health.forbids_tracing = config_flag(file, "forbid-tracing");
     policy->health.counts_unknown = config_flag(file, "unknown-is-bad");
     return values_set(cli, file, policy);
@@ -220,6 +222,8 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     const bool stays_down = option_is_set(cli, "no-restart");
     bool file_names_restart = false;
 
+    /* A copy keeps this protection under a new policy, unless that says otherwise. */
+    policy.needs_host_profile = former && launch_policy_needs_closed_hosts(former);
     if (path) {
         CLI_TRY(file_read(cli, path, &policy, &file_names_restart));
     }
@@ -235,7 +239,10 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     policy.may_migrate |= option_is_set(cli, "may-migrate");
     policy.may_restart = restarts || (policy.may_restart && !stays_down);
     policy.may_revert |= option_is_set(cli, "may-revert");
-    policy.needs_host_profile |= option_is_set(cli, "needs-host-profile");
+    if (policy.needs_host_profile || option_is_set(cli, "needs-host-profile")) {
+        policy.needs_host_profile = false; /* The ticket carries the trait instead (ADR 73). */
+        policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
+    }
     policy.health.forbids_tracing |= option_is_set(cli, "forbid-tracing");
     policy.health.counts_unknown |= option_is_set(cli, "unknown-is-bad");
     if (policy.on_quarantine == ON_QUARANTINE_MIGRATE && !policy.may_migrate) {

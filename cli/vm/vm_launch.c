@@ -20,6 +20,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
+#include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/vm_keys.h"
 
 #include <stdio.h>
@@ -159,6 +160,34 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
 
 /* --- the perimeter in force, verified against the pinned id --- */
 
+/* Whoever has the seed can open a ticket, whatever its policy says. So this comes before the
+ * ticket. */
+static enum exit_code coordinator_verify(const struct cli *cli, struct vm_launch *launch)
+{
+    static const char what[] = "trust the coordinator with the VM's key";
+    struct launch_record *record = &launch->record;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum status status;
+
+    CLI_TRY(bundle_ask(cli, launch->session, &record->bundle));
+    CLI_TRY(bundle_verify(cli, what, bytes_view(&record->bundle), &launch->bundle));
+    if (!launch_policy_needs_closed_hosts(&launch->policy)) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(closed_members_ask(cli, launch->session, &record->closed_members));
+    status = closed_members_check(bytes_view(&record->closed_members), launch->bundle, &refusal);
+    if (record->closed_members.size == 0) {
+        refusal.code =
+            REFUSAL_NO_PLACEMENT; /* Scripts know this answer of an ordinary perimeter. */
+    }
+    if (status == STATUS_REFUSED) {
+        return report_refusal_with(
+            cli, what, &refusal,
+            "nothing was sent; ask the operator for closed hosts, which the host profile needs");
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
+}
+
 static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
 {
     const struct identity *identity;
@@ -177,9 +206,7 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
     CLI_TRY(launch_size_check(cli, launch->session));
-    CLI_TRY(bundle_ask(cli, launch->session, &launch->record.bundle));
-    CLI_TRY(bundle_verify(cli, "trust the coordinator with the VM's key",
-                          bytes_view(&launch->record.bundle), &launch->bundle));
+    CLI_TRY(coordinator_verify(cli, launch));
     if (launch->guest.second_key &&
         view_equal(public_key_spki(launch->guest.second_key), public_key_spki(cust_sign))) {
         return report_usage(cli, "--second-key is your own key: name another one");
@@ -262,7 +289,7 @@ static enum status setup_make(const struct vm_launch *launch, const struct scope
     return STATUS_OK;
 }
 
-/* In the place of what the record had, but for its bundle. */
+/* In the place of what the record had, but for its bundle and its statement. */
 static enum status record_make(const struct cli *cli, struct vm_launch *launch)
 {
     const struct private_key *key = session_identity(launch->session)->key;
@@ -271,11 +298,12 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
     struct launch_record *record = &launch->record;
     OWN(bytes) struct bytes ticket = {0};
     OWN(guest_setup) struct guest_setup *setup = NULL;
-    const struct bytes bundle = TAKE(record->bundle);
+    const struct bytes bundle = TAKE(record->bundle), statement = TAKE(record->closed_members);
     uint8_t salt[VM_KEY_SALT_SIZE];
 
     launch_record_free(record);
     record->bundle = bundle;
+    record->closed_members = statement;
     (void)snprintf(record->name, sizeof record->name, "%s", option_value(cli, "name"));
     record->sealed_at_s = now_s();
     entropy_fill(record->nonce, sizeof record->nonce);
@@ -324,8 +352,13 @@ static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launc
 static enum exit_code record_begin(const struct cli *cli, struct vm_launch *launch)
 {
     if (option_is_set(cli, "again")) {
-        bytes_free(&launch->record.bundle);
+        launch_record_free(&launch->record);
         CLI_TRY(launch_record_load(cli, launch->record_path, &launch->record));
+        if (launch_policy_needs_closed_hosts(&launch->policy) &&
+            launch->record.closed_members.size == 0) {
+            return report_usage(
+                cli, "--again repeats the original launch, which did not require the host profile");
+        }
         return key_make(launch) != STATUS_OK
                    ? report_status(cli, "derive the VM's key", STATUS_NO_MEMORY)
                    : EXIT_DONE;
@@ -567,5 +600,8 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     CLI_TRY(options_read(cli, former, &launch));
     CLI_TRY(disk_options_read(cli, disk_size, &launch.disk));
     CLI_TRY(launch_size_check(cli, session));
+    if (launch_policy_needs_closed_hosts(&launch.policy)) {
+        CLI_TRY(coordinator_verify(cli, &launch));
+    }
     return launch_name_check(cli, session);
 }

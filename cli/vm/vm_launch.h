@@ -46,7 +46,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "--unknown-is-bad"},                                                                          \
     {"require", 0, "KEY=VALUE,...",                                                                \
      "use only nodes whose attribute KEY has one of these values, or that have the trait "         \
-     "secure-boot, hardware-tpm or memory-isolation; repeatable"},                                 \
+     "secure-boot, hardware-tpm, memory-isolation or host-profile; repeatable"},                   \
     {"on-lost-lease", 0, "ACTION",                                                                 \
      "pause or stop the VM when its node loses its lease (default: pause)"},                       \
     {"on-quarantine", 0, "ACTION",                                                                 \
@@ -62,7 +62,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "if a migration loses the new copy of the VM, allow the old copy to resume, although the "    \
      "disk may have changed since"},                                                               \
     {"needs-host-profile", 0, NULL,                                                                \
-     "use only nodes with the hardened host profile; no node qualifies in this version"},          \
+     "use only closed nodes, and send nothing unless the members are closed too"},                 \
     {"on-unhealthy", 0, "RULE",                                                                    \
      "respond to an unhealthy verdict: PROPERTY=notify, migrate, suspend or terminate; append "    \
      ":N to respond after N such verdicts in a row; repeatable"},                                  \

@@ -4,6 +4,7 @@
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/image/image_folder.h"
+#include "cli/perimeter/perimeter.h"
 #include "cli/vm/vm.h"
 #include "cli/vm/vm_owner.h"
 
@@ -42,8 +43,7 @@ static struct value *verdict_value(const struct launch_record *record, const cha
     value_set_number(object, "generation", report->fields.generation);
     value_set_hex(object, "image", digest_view(&report->fields.image));
     value_set_bool(object, "disk_lasts", launch_record_disk_lasts(record));
-    /* Earlier coordinators signed the manifest's word for it, which nothing had checked. */
-    value_set_bool(object, "host_profile", false);
+    value_set_bool(object, "host_profile", report->closed_hosts);
     value_set_bool(object, "development", report->development);
     value_set_number(object, "audit_leaf", report->leaf_index);
     value_set_number(object, "tree_size", report->tree_size);
@@ -66,6 +66,9 @@ static void warn(const struct cli *cli, const struct launch_record *record,
     if (verdict->report.development) {
         note(cli, "warning: %s runs in a DEVELOPMENT perimeter: its PCRs protect nothing",
              record->name);
+    }
+    if (verdict->report.closed_hosts) {
+        return;
     }
     note(cli,
          "warning: nothing shows that the node of %s has the hardened host profile: its root can "
@@ -294,6 +297,9 @@ static enum exit_code proof_get_by_name(struct cli *cli)
         return report_status(cli, "get the proof", STATUS_NO_MEMORY);
     }
     CLI_TRY(bundle_ask(cli, session, &record.bundle));
+    if (owned.status->guest_version >= GUEST_VERSION_DISPLAY) {
+        CLI_TRY(closed_members_ask(cli, session, &record.closed_members));
+    }
     CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));
     CLI_TRY(prove(cli, &record, owned.secret.key, bytes_view(&proof), &verdict));
     warn(cli, &record, &verdict);

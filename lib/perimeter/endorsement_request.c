@@ -76,6 +76,7 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
         return refuse(ret_refusal, REFUSAL_NOT_FOUND,
                       "the manifest has no member of the name that the request gives");
     }
+    ret_request->has_challenge = answered.size > 0;
     endorsement->perimeter_id = manifest->perimeter_id;
     endorsement->epoch = manifest->epoch;
     qualifying = endorsement_request_qualifying(&scope, perimeter_key_view(&endorsement->tc_sign),

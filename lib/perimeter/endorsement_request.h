@@ -50,6 +50,7 @@ struct endorsement_request {
     struct endorsement endorsement;       /* validity not yet set */
     const struct manifest_member *member; /* points into the manifest */
     struct appraisal appraisal;
+    bool has_challenge;
 };
 
 /*

@@ -2,6 +2,7 @@
 noinst_LIBRARIES += lib/perimeter/libperimeter.a
 lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/bundle.c %D%/bundle.h \
+	%D%/closed_members.c %D%/closed_members.h \
 	%D%/cluster_trust.c %D%/cluster_trust.h \
 	%D%/endorsement.c %D%/endorsement.h \
 	%D%/endorsement_request.c %D%/endorsement_request.h \

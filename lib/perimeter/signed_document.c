@@ -13,7 +13,7 @@ static const struct {
     [DOCUMENT_ENDORSEMENT] = {"endorsement", "tccp-endorsement"},
     [DOCUMENT_SUCCESSION] = {"succession", "tccp-succession"},
     [DOCUMENT_RECOVERY] = {"recovery", "tccp-recovery"},
-    [DOCUMENT_CLOSED_MEMBERS] = {"closed-members", "tccp-closed-members"},
+    [DOCUMENT_CLOSED_MEMBERS] = {"statement on closed members", "tccp-closed-members"},
 };
 
 const char *document_kind_name(enum document_kind kind)

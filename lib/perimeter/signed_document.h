@@ -36,7 +36,7 @@ enum {
     SIGNED_DOCUMENT_SIZE_MAX = DOCUMENT_SIZE_MAX + 8 * 1024,
 };
 
-/* "manifest", "endorsement", "succession", "recovery", "closed-members". */
+/* "manifest", "endorsement", "succession", "recovery", "statement on closed members". */
 const char *document_kind_name(enum document_kind kind);
 
 /* The canonical input that a signature of the document is over. */

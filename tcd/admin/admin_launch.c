@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
+#include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/transport/timer.h"
@@ -276,6 +277,29 @@ static enum status size_choose(const struct launch *launch, struct command *comm
     return STATUS_OK;
 }
 
+/* Placement sees to the node. This checks the members, and that the proof can carry the answer. */
+static enum status profile_check(const struct launch *launch, const struct launch_policy *policy,
+                                 struct refusal *ret_refusal)
+{
+    const struct admin *admin = launch->call->session->admin;
+    const struct in_force *in_force;
+
+    if (!policy->needs_host_profile && !launch_policy_needs_closed_hosts(policy)) {
+        return STATUS_OK;
+    }
+    /* A client that sets the old flag has sealed its ticket without verifying the members. */
+    if (policy->needs_host_profile || !launch->request.guest ||
+        launch->call->request->vm_launch->guest_version_max < GUEST_VERSION_DISPLAY) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "this tccpctl cannot verify the host profile: launch with a current one");
+    }
+    in_force = consensus_in_force(admin->consensus);
+    return in_force ? closed_members_check(
+                          bytes_view(&registry_perimeter(admin_registry(admin))->closed_members),
+                          in_force->bundle, ret_refusal)
+                    : STATUS_NOT_READY;
+}
+
 static enum status authorize_launch(struct launch *launch, const struct ticket *ticket,
                                     struct refusal *ret_refusal)
 {
@@ -294,12 +318,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     TRY(words_check(admin_registry(admin), launch->request.name, &ticket->policy, ret_refusal));
     TRY(guest_take(admin_registry(admin), &launch->request, &command->launch_authorized.guest,
                    ret_refusal));
-    /* The manifest's word for it is no proof, and applying the command goes by nothing else. */
-    if (ticket->policy.needs_host_profile || launch_policy_needs_closed_hosts(&ticket->policy)) {
-        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
-                      "this version cannot tell which nodes have the hardened host profile: launch "
-                      "without needs-host-profile where their root is trusted");
-    }
+    TRY(profile_check(launch, &ticket->policy, ret_refusal));
     if (vm_orders_has_unknown(call->session->admin->vm_orders, &launch->vm)) {
         return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
                       "a node holds it, frozen, from before the coordinator's recovery: an "

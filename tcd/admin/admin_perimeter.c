@@ -1,6 +1,7 @@
 /* `perimeter apply`: signed documents become a command, once it is sure that the coordinator lives
  * on under them. */
 #include "lib/base/protobuf.h"
+#include "lib/perimeter/closed_members.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_effect.h"
 #include "tcd/admin/change_check.h"
@@ -110,6 +111,8 @@ static void application_conclude(const struct application *application)
     }
     command.manifest_applied.manifest = bytes_view(&documents->manifest);
     command.manifest_applied.endorsement = bytes_view(&documents->endorsement);
+    command.manifest_applied.closed_members =
+        protobuf_view(application->call->request->perimeter_apply->closed_members);
     admin_effect_of_documents(application->call, &command, application->after->bundle->manifest,
                               application->since_ms);
 }
@@ -189,6 +192,30 @@ static enum status leader_look(struct application *application, struct refusal *
 
 /* --- the request --- */
 
+/* Once the members are closed, every manifest needs the key holders' statement that they still are.
+ */
+static enum status check_stays_closed(const struct application *application,
+                                      struct refusal *ret_refusal)
+{
+    const struct registry *registry = admin_registry(application->call->session->admin);
+    const Tccp__PerimeterApply *request = application->call->request->perimeter_apply;
+
+    if (request->closed_members.len == 0) {
+        return request->manifest && registry_perimeter(registry)->closed_members.size > 0
+                   ? refuse(ret_refusal, REFUSAL_NOT_CLOSED,
+                            "this manifest could open the members: it needs the .closed file that "
+                            "`tccpctl ete sign` writes beside it")
+                   : STATUS_OK;
+    }
+    if (registry_level(registry) < LEVEL_HOST_PROFILE) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "closed members need command level %d, and the perimeter is at %u",
+                      LEVEL_HOST_PROFILE, registry_level(registry));
+    }
+    return closed_members_check(protobuf_view(request->closed_members), application->after->bundle,
+                                ret_refusal);
+}
+
 /* All but what the leader's TPM has to say. */
 static enum status application_check(struct application *application, struct refusal *ret_refusal)
 {
@@ -203,6 +230,7 @@ static enum status application_check(struct application *application, struct ref
         return refuse(ret_refusal, REFUSAL_NOT_READY, "no perimeter was adopted yet");
     }
     TRY(in_force_after(admin, documents, &application->after, ret_refusal));
+    TRY(check_stays_closed(application, ret_refusal));
     return change_check(admin, application->after->bundle, documents->endorsement.size > 0,
                         ret_refusal);
 }

@@ -143,6 +143,7 @@ static enum status send_order(const struct release *release, const struct ticket
      * as it is. */
     state->order = digest;
     memcpy(state->nonce, ticket->secret.nonce.data, VM_NONCE_SIZE);
+    state->needs_closed_hosts = launch_policy_needs_closed_hosts(&ticket->policy);
     state->released_generation = vm->generation;
     state->is_ready = false;
     /* What has to come after it: the grant, or the ticket of a migration. */

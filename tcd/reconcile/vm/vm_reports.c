@@ -2,6 +2,7 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/vm/pending.h"
@@ -56,8 +57,6 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
         .fields = {.vm = vm->id, .generation = vm->generation, .image = vm->image},
         .measurement = commit->measurement,
         .proof = mac_digest,
-        /* Nothing checks the manifest's word for it (docs/reference/threat-model.md). */
-        .host_profile = false,
         .development = registry_perimeter(registry)->development,
         .leaf_index = outcome->leaf_index + last,
         .tree_size = registry_audit(registry)->size,
@@ -396,19 +395,35 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
 
 /* --- proofs --- */
 
+/* This is decided for each proof, because a node can lose the profile while the VM runs. */
+static bool runs_on_closed_hosts(const struct vm_orders *orders, const struct vm *vm)
+{
+    const struct registry *registry = vm_orders_registry(orders);
+    const struct node *node = registry_node_by_registration(registry, vm->owner.registration);
+    const struct in_force *in_force = consensus_in_force(orders->config.consensus);
+
+    return vm->guest_version >= GUEST_VERSION_DISPLAY && node && node->standing == NODE_GOOD &&
+           (node_traits(node) >> TRAIT_HOST_PROFILE & 1) && in_force &&
+           closed_members_check(bytes_view(&registry_perimeter(registry)->closed_members),
+                                in_force->bundle, NULL) == STATUS_OK;
+}
+
 enum status vm_orders_proof(const struct vm_orders *orders, const struct vm *vm,
                             struct bytes *ret_proof)
 {
     const struct order_state *state = table_find(&orders->table, &vm->id);
     struct signer signer = keyring_signer(orders->config.keyring);
     OWN(bytes) struct bytes report = {0};
+    struct launch_report content;
 
     /* It speaks of who runs the VM now. */
     if (!state || !state->has_proof || state->report.fields.generation != vm->generation) {
         return STATUS_NOT_READY;
     }
-    TRY(launch_report_make(&state->report, authority_scope(orders->config.keyring->authority),
-                           &signer, &report));
+    content = state->report;
+    content.closed_hosts = state->needs_closed_hosts && runs_on_closed_hosts(orders, vm);
+    TRY(launch_report_make(&content, authority_scope(orders->config.keyring->authority), &signer,
+                           &report));
     return launch_proof_make(
         &(struct launch_proof_content){
             .report = bytes_view(&report),

@@ -1,0 +1,433 @@
+#include "cli/perimeter/closed_review.h"
+
+#include "cli/common/files.h"
+#include "cli/perimeter/ledger.h"
+#include "cli/policy/policy_file.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/perimeter/closed_members.h"
+#include "lib/predict/pe_image.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define HINT_JOIN                                                                                  \
+    "if the epoch is closed, give a complete statement as --closed FILE, which `tccpctl "          \
+    "perimeter show --closed FILE` saves; otherwise only a new epoch can be closed"
+
+void closed_review_free(struct closed_review *review)
+{
+    bytes_free(&review->ledger);
+    digest_set_free(&review->policies);
+    digest_set_free(&review->checked);
+}
+
+static enum exit_code object_to(const struct closed_review *review, struct refusal refusal,
+                                const char *hint)
+{
+    return report_refusal_with(
+        review->cli, review->request ? "endorse this seed" : "sign this manifest", &refusal, hint);
+}
+
+static enum exit_code digest_keep(const struct cli *cli, struct digest_set *set,
+                                  const struct digest *digest)
+{
+    const enum status status = digest_set_add(set, digest);
+
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "review the policies", status);
+}
+
+static bool has_endorsed(const struct closed_review *review)
+{
+    return ledger_has(bytes_view(&review->ledger), LEDGER_ENDORSEMENT, review->manifest->epoch,
+                      NULL);
+}
+
+/* A development manifest opens the members whatever their policy says. */
+static struct digest members_digest(const struct manifest *manifest)
+{
+    return manifest->development ? sha256(view_string("development"))
+                                 : manifest->member_policy->digest;
+}
+
+/* --- what the holder knows and is shown --- */
+
+static enum exit_code history_load(struct closed_review *review)
+{
+    const uint64_t epoch = review->manifest->epoch;
+    struct reader reader;
+    struct digest digest;
+
+    CLI_TRY(ledger_load(review->cli, review->signing->key_path, &review->ledger));
+    reader = reader_of(bytes_view(&review->ledger));
+    while (ledger_next(&reader, LEDGER_CHECKED, epoch, &digest)) {
+        CLI_TRY(digest_keep(review->cli, &review->checked, &digest));
+    }
+    reader = reader_of(bytes_view(&review->ledger));
+    review->signs_statement = ledger_next(&reader, LEDGER_CLOSED, epoch, &review->seed);
+    return EXIT_DONE;
+}
+
+static enum exit_code policies_list(struct closed_review *review)
+{
+    const struct manifest *manifest = review->manifest;
+    const struct digest members = members_digest(manifest);
+
+    for (size_t i = 0; i < manifest->policy_count; i++) {
+        for (size_t k = 0; k < manifest->policies[i].reference_count; k++) {
+            const struct manifest_reference *reference = &manifest->policies[i].references[k];
+
+            if (!reference->staged) {
+                CLI_TRY(digest_keep(review->cli, &review->policies, &reference->digest));
+            }
+        }
+    }
+    return digest_keep(review->cli, &review->policies, &members);
+}
+
+static enum status image_check(struct view file, const struct manifest *manifest,
+                               struct closed_image *image, struct refusal *refusal)
+{
+    const enum status status = closed_image_open(file, image, refusal);
+
+    if (status == STATUS_NOT_FOUND) {
+        return refuse(refusal, REFUSAL_NOT_CLOSED, "it is not the image of a closed host");
+    }
+    TRY(status);
+    if (!digest_equal(&image->identity.perimeter_id, &manifest->perimeter_id)) {
+        return refuse(refusal, REFUSAL_NOT_CLOSED, "it was built for another perimeter");
+    }
+    /* Whoever has an older seed could hand such a host a file system of their own. */
+    if (image->identity.epoch_min != manifest->epoch) {
+        return refuse(refusal, REFUSAL_NOT_CLOSED,
+                      "it was built for epoch %" PRIu64 ", and the manifest has epoch %" PRIu64,
+                      image->identity.epoch_min, manifest->epoch);
+    }
+    return STATUS_OK;
+}
+
+static enum exit_code image_review(struct closed_review *review, const char *path)
+{
+    struct closed_image *image = review->images + review->image_count;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(bytes) struct bytes file = {0};
+    enum status status;
+
+    if (review->image_count == REVIEW_IMAGE_COUNT_MAX) {
+        return report_usage(review->cli, "give at most %d images", REVIEW_IMAGE_COUNT_MAX);
+    }
+    CLI_TRY(file_load(review->cli, path, PE_IMAGE_SIZE_MAX, &file));
+    status = image_check(bytes_view(&file), review->manifest, image, &refusal);
+    if (status != STATUS_OK) {
+        return report_about(review->cli, "approve", path, status, &refusal);
+    }
+    review->image_count++;
+    note(review->cli,
+         "%s: %s image %s, variant %s. Compare with your own build:\n  Authenticode SHA-256 %s",
+         path, image_role_name(image->identity.role), image->identity.version,
+         image->identity.variant, hex_digest(&image->digest).text);
+    return EXIT_DONE;
+}
+
+static bool has_image(const struct closed_review *review, enum image_role role)
+{
+    for (size_t i = 0; i < review->image_count; i++) {
+        if (review->images[i].identity.role == role) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum exit_code set_review(struct closed_review *review, const char *path)
+{
+    OWN(reference_set) struct reference_set *set = NULL;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum status status;
+
+    CLI_TRY(reference_file_open(review->cli, path, &set, NULL));
+    if (digest_is_zero(&set->host_profile) || digest_set_has(&review->checked, &set->digest)) {
+        return digest_keep(review->cli, &review->checked, &set->digest);
+    }
+    if (host_profile_holds(set) && !has_image(review, IMAGE_NODE)) {
+        note(review->cli, "warning: %s claims the host profile; --image checks that claim", path);
+        return EXIT_DONE;
+    }
+    status = closed_images_check_set(review->images, review->image_count, set, &refusal);
+    return status == STATUS_OK
+               ? digest_keep(review->cli, &review->checked, &set->digest)
+               : report_about(review->cli, "approve the host profile of", path, status, &refusal);
+}
+
+/* A holder who joins in a succession has only the statement of the keys before it. */
+static enum status open_by_former_keys(struct view bytes, const struct root_files *files,
+                                       struct closed_members *ret_statement)
+{
+    struct perimeter_root root;
+
+    TRY(root_parse(bytes_view(&files->root_bytes), &root, NULL));
+    for (size_t i = 0; i + 1 < files->succession_count; i++) {
+        TRY(root_apply_succession(&root, files->successions[i], NULL));
+    }
+    return closed_members_open(bytes, &root, ret_statement, NULL);
+}
+
+static enum exit_code statement_adopt(struct closed_review *review, const char *path)
+{
+    const struct root_files *files = &review->signing->files;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(bytes) struct bytes bytes = {0};
+    struct closed_members statement;
+    enum status status;
+
+    CLI_TRY(file_load(review->cli, path, CLOSED_MEMBERS_SIZE_MAX, &bytes));
+    status = open_by_former_keys(bytes_view(&bytes), files, &statement);
+    if (status != STATUS_OK) {
+        status = closed_members_open(bytes_view(&bytes), &files->root, &statement, &refusal);
+    }
+    if (status == STATUS_OK && statement.scope.epoch != review->manifest->epoch) {
+        status = refuse(&refusal, REFUSAL_NOT_CLOSED, "it is about epoch %" PRIu64,
+                        statement.scope.epoch);
+    }
+    if (status != STATUS_OK) {
+        return report_about(review->cli, "trust", path, status, &refusal);
+    }
+    review->signs_statement = true;
+    review->seed = statement.seed;
+    return EXIT_DONE;
+}
+
+static enum exit_code inputs_review(struct closed_review *review)
+{
+    const char *path;
+
+    for (size_t i = 0; (path = option_value_at(review->cli, "image", i)); i++) {
+        CLI_TRY(image_review(review, path));
+    }
+    for (size_t i = 0; (path = option_value_at(review->cli, "with", i)); i++) {
+        CLI_TRY(set_review(review, path));
+    }
+    path = option_value(review->cli, "closed");
+    return path ? statement_adopt(review, path) : EXIT_DONE;
+}
+
+/* --- the invariants --- */
+
+/* A founding cannot be repeated, so a forgotten --image must not leave the epoch open. */
+static bool is_meant_closed(const struct closed_review *review)
+{
+    const struct digest members = members_digest(review->manifest);
+
+    return review->signs_statement || has_image(review, IMAGE_MEMBER) ||
+           (review->request && !review->request->has_challenge && !has_endorsed(review) &&
+            digest_set_has(&review->checked, &members));
+}
+
+static enum exit_code members_review(struct closed_review *review)
+{
+    const struct manifest_policy *policy = review->manifest->member_policy;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+
+    if (review->manifest->development) {
+        return object_to(review,
+                         refusal_make(REFUSAL_NOT_CLOSED, "the manifest is for development"),
+                         "a closed epoch never has `development = yes`");
+    }
+    if (!digest_set_has(&review->checked, &policy->digest) &&
+        closed_images_check_members(review->images, review->image_count, &policy->pcrs, &refusal) !=
+            STATUS_OK) {
+        return object_to(review, refusal,
+                         "give every image that members may boot as --image; `tccpctl policy "
+                         "predict --values` writes their policy");
+    }
+    return digest_keep(review->cli, &review->checked, &policy->digest);
+}
+
+static enum exit_code unchecked_refuse(const struct closed_review *review)
+{
+    struct reader reader = reader_of(bytes_view(&review->ledger));
+    struct digest digest;
+
+    for (size_t i = 0; i < review->policies.count; i++) {
+        digest = review->policies.digests[i];
+        if (!digest_set_has(&review->checked, &digest)) {
+            return object_to(
+                review,
+                refusal_make(REFUSAL_NOT_CLOSED, "this key has not checked the reference set %s",
+                             hex_digest(&digest).text),
+                "give the set as --with and, if it claims the host profile, its image as --image");
+        }
+    }
+    while (ledger_next(&reader, LEDGER_UNCHECKED, review->manifest->epoch, &digest)) {
+        if (!digest_set_has(&review->checked, &digest)) {
+            return object_to(
+                review,
+                refusal_make(
+                    REFUSAL_NOT_CLOSED,
+                    "earlier in this epoch, this key approved the policy %s without a check",
+                    hex_digest(&digest).text),
+                "sign that manifest again, with --image, --with and another --out; if it allowed "
+                "ordinary members, only a new epoch can be closed");
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* A closed member quotes a seed without a challenge only in the boot in which it made that seed. */
+static const char *founding_objection(const struct closed_review *review)
+{
+    const struct manifest *manifest = review->manifest;
+
+    if (has_endorsed(review)) {
+        return "this key has endorsed the epoch without the statement on closed members";
+    }
+    if (review->request->has_challenge) {
+        return "the epoch is already running, and this key did not see it begin";
+    }
+    if (!ledger_has(bytes_view(&review->ledger), LEDGER_MANIFEST, manifest->version,
+                    &manifest->digest)) {
+        return "only a key that has signed the manifest can found a closed epoch";
+    }
+    return NULL;
+}
+
+static enum exit_code seed_review(struct closed_review *review)
+{
+    const struct digest seed = endorsement_seed(&review->request->endorsement);
+    const char *objection = review->signs_statement ? NULL : founding_objection(review);
+
+    if (objection) {
+        return object_to(review, refusal_make(REFUSAL_NOT_CLOSED, "%s", objection), HINT_JOIN);
+    }
+    if (review->signs_statement && !digest_equal(&review->seed, &seed)) {
+        return object_to(
+            review, refusal_make(REFUSAL_EPOCH_ENDORSED, "the closed members have another seed"),
+            "endorse a request from the running coordinator");
+    }
+    review->signs_statement = true;
+    review->seed = seed;
+    return EXIT_DONE;
+}
+
+static enum exit_code outcome_show(const struct closed_review *review)
+{
+    const struct perimeter_root *root = &review->signing->files.root;
+
+    if (!review->signs_statement) {
+        return file_exists(review->out_path) && file_exists(review->path)
+                   ? object_to(review,
+                               refusal_make(REFUSAL_NOT_CLOSED,
+                                            "another holder has also signed %s, but this key does "
+                                            "not know the epoch as closed",
+                                            review->path),
+                               "at the founding, give --image; later, " HINT_JOIN)
+                   : EXIT_DONE;
+    }
+    note(review->cli,
+         "You also state that the members have been closed since epoch %" PRIu64 " began.",
+         review->manifest->epoch);
+    if (root->threshold <= root->key_count / 2) {
+        note(review->cli, "warning: the threshold is not a majority, so other holders could open "
+                          "the members without you");
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code closed_review_run(struct closed_review *review)
+{
+    if (snprintf(review->path, sizeof review->path, "%s" CLOSED_MEMBERS_SUFFIX, review->out_path) >=
+        (int)sizeof review->path) {
+        return report_usage(review->cli, "the path %s is too long", review->out_path);
+    }
+    CLI_TRY(history_load(review));
+    CLI_TRY(policies_list(review));
+    CLI_TRY(inputs_review(review));
+    if (is_meant_closed(review)) {
+        CLI_TRY(members_review(review));
+        CLI_TRY(review->request ? seed_review(review) : EXIT_DONE);
+    }
+    if (review->signs_statement) {
+        CLI_TRY(unchecked_refuse(review));
+    }
+    return outcome_show(review);
+}
+
+/* --- signing --- */
+
+static enum exit_code statement_sign(const struct closed_review *review)
+{
+    const struct manifest *manifest = review->manifest;
+    const struct closed_members statement = {
+        {manifest->perimeter_id, manifest->epoch}, review->seed, manifest->digest};
+    struct signing_job job = {
+        .kind = DOCUMENT_CLOSED_MEMBERS, .scope = statement.scope, .out_path = review->path};
+    OWN(signed_document) Tccp__SignedDocument *present = NULL, *so_far = NULL;
+    OWN(bytes) struct bytes document = {0};
+    const enum status status = closed_members_build(&statement, &document);
+    size_t count;
+
+    if (status != STATUS_OK) {
+        return report_status(review->cli, "make the statement", status);
+    }
+    job.document = bytes_view(&document);
+    if (file_exists(review->path)) {
+        CLI_TRY(signed_document_load(review->cli, review->path, &present));
+        if (view_equal(protobuf_view(present->document), job.document) &&
+            signing_has_key(present, &review->signing->key_id)) {
+            return EXIT_DONE;
+        }
+    }
+    CLI_TRY(signing_look(review->cli, review->signing, &job, &so_far));
+    CLI_TRY(signing_end(review->cli, review->signing, &job, so_far, &count));
+    note(review->cli, "%s has %zu of %" PRIu32 " signatures. Pass it on together with %s.",
+         review->path, count, review->signing->files.root.threshold, review->out_path);
+    return EXIT_DONE;
+}
+
+enum exit_code closed_review_commit(const struct closed_review *review)
+{
+    const char *key_path = review->signing->key_path;
+    const uint64_t epoch = review->manifest->epoch;
+
+    for (size_t i = 0; i < review->checked.count; i++) {
+        CLI_TRY(
+            ledger_note(review->cli, key_path, LEDGER_CHECKED, epoch, &review->checked.digests[i]));
+    }
+    for (size_t i = 0; i < review->policies.count; i++) {
+        if (!digest_set_has(&review->checked, &review->policies.digests[i])) {
+            CLI_TRY(ledger_note(review->cli, key_path, LEDGER_UNCHECKED, epoch,
+                                &review->policies.digests[i]));
+        }
+    }
+    /* A statement without its main document is left over from an earlier one. */
+    if (!file_exists(review->out_path) && unlink(review->path) != 0 && errno != ENOENT) {
+        return report_errno(review->cli, "remove", review->path);
+    }
+    if (!review->signs_statement) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(ledger_note(review->cli, key_path, LEDGER_CLOSED, epoch, &review->seed));
+    CLI_TRY(ledger_note(review->cli, key_path, LEDGER_ENDORSEMENT, epoch, &review->seed));
+    return statement_sign(review);
+}
+
+void closed_review_describe(const struct closed_review *review, struct value *object)
+{
+    struct value *images = value_list();
+
+    for (size_t i = 0; i < review->image_count; i++) {
+        const struct closed_image *image = &review->images[i];
+        struct value *item = value_object();
+
+        value_set_string(item, "role", image_role_name(image->identity.role));
+        value_set_string(item, "version", image->identity.version);
+        value_set_string(item, "variant", image->identity.variant);
+        value_set_hex(item, "digest", digest_view(&image->digest));
+        value_add(images, item);
+    }
+    value_set(object, "images", images);
+    value_set_string(object, "closed_members", review->signs_statement ? review->path : NULL);
+}

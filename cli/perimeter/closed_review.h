@@ -1,0 +1,59 @@
+/*
+ * A key holder's part in the statement on closed members (ADR 154), for `ete sign` and `ete
+ * endorse`.
+ *
+ * Invariants, which the key's ledger carries from one command to the next:
+ *  - A key signs the statement only if it has checked every policy that it ever approved in the
+ *    epoch. The members' policy must allow only member images, and a reference set must either
+ * allow only one node image or not claim the host profile.
+ *  - Once it has signed the statement, it approves no policy in that epoch without this check.
+ *  - It first signs the statement either when the epoch is founded, or after it has verified a
+ *    complete statement of the other holders.
+ */
+#ifndef TCCP_CLI_CLOSED_REVIEW_H
+#define TCCP_CLI_CLOSED_REVIEW_H
+
+#include "cli/perimeter/signing.h"
+#include "cli/policy/closed_image.h"
+
+#include "lib/perimeter/endorsement_request.h"
+
+#include <limits.h>
+
+/* The statement lies beside the document with which it was signed. */
+#define CLOSED_MEMBERS_SUFFIX ".closed"
+
+enum { REVIEW_IMAGE_COUNT_MAX = 16 };
+
+struct closed_review {
+    /* The caller sets these, and leaves the rest zero. */
+    const struct cli *cli;
+    const struct signing *signing;
+    const struct manifest *manifest;
+    const struct endorsement_request *request; /* NULL for `ete sign` */
+    const char *out_path;                      /* of the manifest or the endorsement */
+
+    struct bytes ledger;
+    size_t image_count;
+    struct closed_image images[REVIEW_IMAGE_COUNT_MAX];
+    struct digest_set policies; /* that the manifest enforces */
+    struct digest_set checked;  /* in this epoch, now or earlier */
+    bool signs_statement;
+    struct digest seed;
+    char path[PATH_MAX];
+};
+void closed_review_free(struct closed_review *review);
+DEFINE_OWN_VALUE(closed_review, closed_review_free)
+
+/* Reads --image, --with and --closed, shows the images, and refuses what would break an invariant.
+ * It writes nothing. */
+enum exit_code closed_review_run(struct closed_review *review);
+
+/* Updates the ledger, and signs the statement if there is one. Call it after the confirmation and
+ * before the main document is signed, so that a command that was killed can be repeated. */
+enum exit_code closed_review_commit(const struct closed_review *review);
+
+/* Adds the images and the statement's file to an answer. */
+void closed_review_describe(const struct closed_review *review, struct value *object);
+
+#endif
