@@ -160,6 +160,10 @@ static enum exit_code inspect(const struct options *options, const struct inspec
     if (inspection_save(source, options->evidence_folder, error) != STATUS_OK) {
         return complain(error);
     }
+    /* A closed node's policy is predicted from its image, which has all its software. */
+    if (access(HOST_RELEASE_FILE, F_OK) == 0) {
+        return EXIT_DONE;
+    }
     return software_list_save(options->evidence_folder) == STATUS_OK
                ? EXIT_DONE
                : complain("the evidence was saved, but without the list of this node's software");

@@ -97,7 +97,7 @@ static void root_enter(void)
                       mounts[i].options) == 0,
                 mounts[i].path);
     }
-    file_move("/os-release", open("/new/run/os-release", O_WRONLY | O_CREAT | O_CLOEXEC, 0444));
+    file_move("/os-release", open("/new/run/tccp-release", O_WRONLY | O_CREAT | O_CLOEXEC, 0444));
     require(chdir("/new") == 0 && mount("/dev", "dev", NULL, MS_MOVE, NULL) == 0 &&
                 mount(".", "/", NULL, MS_MOVE, NULL) == 0 && chroot(".") == 0,
             "entering the root");

@@ -41,7 +41,7 @@ static void image_read(struct closed_host *host)
     char os_release[1024], command_line[4096];
     struct init_status *status = &host->status;
 
-    if (image_identity_parse(kernel_file_read("/run/os-release", os_release, sizeof os_release),
+    if (image_identity_parse(kernel_file_read(HOST_RELEASE_FILE, os_release, sizeof os_release),
                              kernel_file_read("/proc/cmdline", command_line, sizeof command_line),
                              &status->image) != STATUS_OK) {
         boot_fail(host->panel, "reading the command line", "it is not that of a closed host");

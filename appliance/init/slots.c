@@ -165,6 +165,7 @@ static enum status other_prepare(struct boot_slots *slots, uint64_t offset, uint
         TRY(trial_forget(slots));
         TRY(boot_slots_keep(slots));
         slots->is_other_writable = true;
+        log_event(LOG_NOTICE, "slot-writing", "slot=%d", !slots->running);
     }
     return STATUS_OK;
 }
@@ -213,5 +214,7 @@ enum status boot_slots_try(struct boot_slots *slots, uint64_t size, const struct
     TRY(drive_record_write(slots->drive.fd, DRIVE_RECORD_TRIAL, (struct view){&other, 1}));
     writer_u8(&next, (uint8_t)(EFI_SLOT_OPTION + other));
     writer_u8(&next, EFI_SLOT_OPTION >> 8);
-    return variable_write(slots, GLOBAL("BootNext"), &next);
+    TRY(variable_write(slots, GLOBAL("BootNext"), &next));
+    log_event(LOG_NOTICE, "slot-ready", "slot=%d", other);
+    return STATUS_OK;
 }

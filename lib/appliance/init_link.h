@@ -15,6 +15,7 @@
 #include "lib/appliance/image_identity.h"
 
 #define INIT_LINK_ENVIRONMENT "TCCP_INIT_FD"
+#define HOST_RELEASE_FILE "/run/tccp-release" /* The image's .osrel. Only closed hosts have it. */
 #define HOST_ETC_DIRECTORY "/run/etc"
 #define HOST_EVIDENCE_DIRECTORY "/run/evidence/saved"
 #define HOST_VOLUME_DIRECTORY "/var/lib/tccp"
