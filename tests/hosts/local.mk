@@ -1,3 +1,9 @@
+# Closed hosts, booted in QEMU.
+TESTS += %D%/closed_node.bats
+LONG_TESTS += %D%/closed_reboots.bats %D%/closed_perimeter.bats %D%/closed_server.bats %D%/closed_tampering.bats \
+	%D%/closed_intruder.bats %D%/closed_quickstart.bats
+tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
+
 # Whole hosts booted in QEMU: firmware, Secure Boot, a signed unified kernel image, IMA, a TPM, and the agent.
 TESTS += %D%/whole_boot.bats
 # With --all it boots nine machines, and others may want the processor.
@@ -7,3 +13,7 @@ TESTS += %D%/nfs.bats
 check_PROGRAMS += %D%/intruder/intruder
 tests_hosts_intruder_intruder_SOURCES = %D%/intruder/attempts.c %D%/intruder/attempts.h %D%/intruder/main.c
 tests_hosts_intruder_intruder_LDADD = $(LINK_INIT)
+check_DATA += %D%/sha256_tpm.so
+CLEANFILES += %D%/sha256_tpm.so
+tests/hosts/sha256_tpm.so: %D%/sha256_tpm.c
+	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -D_GNU_SOURCE $(TCCP_WARNINGS) $(WERROR) -shared -fPIC -o $@ $<

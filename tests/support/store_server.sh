@@ -1,7 +1,7 @@
 # nginx as an image store on loopback, with the configuration that docs/operate/image-store.md prints. Sourced by bash, after
 # processes.sh. Set $perimeter and $run as for perimeter.sh, and $TOP_SRCDIR.
 #
-#   store_server_start      starts it in $perimeter/store, and writes its URL to $perimeter/store/url
+#   store_server_start [IP] starts it in $perimeter/store, and writes its URL to $perimeter/store/url
 #   store_server_config     prints the lines for tcd.conf
 #   store_server_logins ID  runs the manual's commands that give logins to the nodes and to that customer
 #   store_server_curl ...   curl, trusting its certificate
@@ -21,13 +21,13 @@ store_server_curl()
 
 store_server_start()
 {
-    local store=$perimeter/store address
+    local store=$perimeter/store ip=${1:-127.0.0.1} address
 
-    address=127.0.0.1:$(free_ports 1)
+    address=$ip:$(free_ports 1)
     mkdir -p "$store/objects" "$store/incoming" "$perimeter/logins"
     printf 'https://%s\n' "$address" >"$store/url"
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=store \
-        -addext subjectAltName=IP:127.0.0.1 -keyout "$store/key.pem" -out "$store/certificate.pem" 2>/dev/null
+        -addext "subjectAltName=IP:$ip" -keyout "$store/key.pem" -out "$store/certificate.pem" 2>/dev/null
     cat >"$store/nginx.conf" <<END
 load_module /usr/lib/nginx/modules/ngx_http_dav_ext_module.so;
 daemon off;

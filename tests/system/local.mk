@@ -1,6 +1,3 @@
-# These run only in ./check --all. Shorter tests of the same subjects run in ./check.
-LONG_TESTS =
-
 # Tests on real processes: start, crash, freeze, refuse. They use free ports and folders of their own.
 TESTS += %D%/processes.bats %D%/startup.bats %D%/cluster.bats %D%/quickstart.bats
 

@@ -1,0 +1,68 @@
+# What the tests of booted closed hosts load.
+# shellcheck shell=bash disable=SC2154  # closed_enter sets members and nodes
+
+bats_require_minimum_version 1.5.0
+# The drives do not belong in /dev/shm.
+TCCP_TEST_TMP=${TCCP_TEST_TMP:-/tmp}
+# shellcheck source=tests/system/support.bash
+. "$TOP_SRCDIR/tests/system/support.bash"
+# shellcheck source=tests/support/store_server.sh
+. "$TOP_SRCDIR/tests/support/store_server.sh"
+# shellcheck source=tests/hosts/closed.sh
+. "$TOP_SRCDIR/tests/hosts/closed.sh"
+
+# closed_begin MEMBERS NODES, for setup_file.
+closed_begin()
+{
+    perimeter_begin
+    [ "$(id -u)" = 0 ] || return 0
+    outside "$TOP_SRCDIR/tests/guest/build-guest" "$programs/tests/guest/demo"
+    closed_site "$@"
+}
+
+setup()
+{
+    [ "$(id -u)" = 0 ] || skip "only root can make the hosts' network"
+    if [ -e "$perimeter/failed" ]; then
+        echo "an earlier test has failed, and this one builds on it"
+        return 1
+    fi
+    closed_enter
+}
+
+teardown()
+{
+    if [ -z "${BATS_TEST_COMPLETED:-}" ] && [ ! -e "$perimeter/failed" ]; then
+        touch "$perimeter/failed"
+        # shellcheck disable=SC2086  # lists of names
+        logs $members $nodes
+    fi
+}
+
+teardown_file()
+{
+    perimeter_finish
+}
+
+# vm_says VM FILTER: whether the operator's view of it satisfies the filter.
+vm_says()
+{
+    [ "$(tccpctl vm get "$1" -o json | jq "$2")" = true ]
+}
+
+# The demo guest keeps its count on its disk. So one that starts above 0 has found its disk.
+guest_has_its_disk()
+{
+    closed_eventually closed_guest_shows "$1" 'counting from [1-9]'
+}
+
+# A guest under nested emulation takes all of its host's time, so tests stop it when they can.
+vm_stop()
+{
+    carol vm stop "$1" --force --yes --wait --timeout 10m
+}
+
+vm_start()
+{
+    closed_eventually carol vm start "$1" --if-needed --wait --timeout 10m
+}

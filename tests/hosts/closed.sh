@@ -1,0 +1,254 @@
+# A perimeter of closed hosts in QEMU, set up by the commands of docs/operate/closed-hosts.md. It serves the tests and
+# `./quickstart host`. Source it after processes.sh, swtpm.sh and store_server.sh, as root, in network and mount
+# namespaces of your own. Set $perimeter, $run and $programs as for perimeter.sh, and $TOP_SRCDIR.
+#
+#   closed_site MEMBERS NODES   prepares what the guide expects: a network, names, TPMs, an image store and keys
+#   closed_enter                changes to the operator's directory, and loads the guide's variables
+#   closed_guide HEADING        runs the commands under that heading
+#   closed_on NAME              switches a host on; its console is $run/NAME.log
+#   closed_cut NAME             cuts its power
+#
+# shellcheck shell=bash disable=SC2154  # perimeter, run, programs, members and nodes are set elsewhere
+
+closed_subnet=192.0.2
+# The emulator is slower with these features than software is without them.
+closed_cpu=max,-erms,-la57,-smap,-avx,-avx2,-fma,-f16c,-vaes,-pclmulqdq
+# The limit for anything that includes a boot. Emulated hosts share the processor with each other and with other tests.
+closed_patience_s=900
+
+# Commands in the guide expect a person who confirms and types passphrases, and compile the programs once more.
+closed_wrappers()
+{
+    mkdir -p "$perimeter/bin/appliance"
+    cat >"$perimeter/bin/tccpctl" <<END
+#!/bin/bash
+case "\$1 \$2" in
+'ete init') set -- "\$@" --no-passphrase ;;
+'ete sign' | 'ete endorse' | 'ete recover' | 'perimeter apply' | 'host update') set -- "\$@" --yes ;;
+esac
+HOME=${perimeter@Q} XDG_CONFIG_HOME= exec ${programs@Q}/cli/tccpctl "\$@"
+END
+    cat >"$perimeter/bin/appliance/build" <<END
+#!/bin/bash
+exec ${TCCP_OUTER_NETWORK:+nsenter --net=$TCCP_OUTER_NETWORK} \
+    ${TOP_SRCDIR@Q}/appliance/build --programs ${programs@Q} --allow-newer "\$@"
+END
+    chmod +x "$perimeter/bin/tccpctl" "$perimeter/bin/appliance/build"
+}
+
+# Gives a host a new TPM with only the SHA-256 bank; see sha256_tpm.c.
+closed_tpm()
+{
+    rm -rf "$perimeter/tpm/$1"
+    swtpm_create "$perimeter/tpm/$1" "$perimeter/ca" &&
+        swtpm_setup --tpm2 --tpmstate "$perimeter/tpm/$1" --reconfigure --pcr-banks sha256 >/dev/null
+}
+
+closed_site()
+{
+    local members=$1 nodes=$2 desk=$perimeter/desk name number=10
+
+    mkdir -p "$desk" "$run" "$perimeter/tpm"
+    ip link add site type bridge forward_delay 0
+    ip link set site address 02:00:00:00:00:01 up
+    ip address add "$closed_subnet.1/24" dev site
+    for name in $members $nodes; do
+        echo "$closed_subnet.$((++number)) $name" >>"$perimeter/names"
+        ip tuntap add "$name" mode tap
+        ip link set "$name" master site up
+        closed_tpm "$name"
+        mkfifo "$perimeter/$name".monitor.{in,out}
+        cp /usr/share/OVMF/OVMF_VARS_4M.snakeoil.fd "$perimeter/$name.vars"
+    done
+    cat /etc/hosts >>"$perimeter/names"
+    mount --bind "$perimeter/names" /etc/hosts
+    store_server_start "$closed_subnet.1"
+    closed_wrappers
+
+    # These firmware variables have Debian's published test key in db.
+    openssl rsa -in /usr/share/ovmf/PkKek-1-snakeoil.key -passin pass:snakeoil -out "$desk/db.key" 2>/dev/null
+    cp /usr/share/ovmf/PkKek-1-snakeoil.pem "$desk/db.pem"
+    cat "$perimeter"/ca/{root,issuer}.pem >"$desk/tpm-ca.pem"
+    cp "$perimeter/store/certificate.pem" "$desk/store-ca.pem"
+    ln -s ../logins "$desk/store-logins"
+    cat >"$perimeter/settings" <<END
+unset TCCP_ADDR TCCP_PERIMETER TCCP_IDENTITY TCCP_CONTEXT TCCP_HOSTS
+export PATH=${perimeter@Q}/bin:\$PATH no_proxy='*'
+source=${perimeter@Q}/bin variant=${closed_variant:-virtual} members='$members' nodes='$nodes'
+prefix=24 gateway=$closed_subnet.1 time_server=$closed_subnet.1
+store=$(cat "$perimeter/store/url")/ store_address=$closed_subnet.1
+cd ${desk@Q}
+END
+    closed_enter
+}
+
+closed_enter()
+{
+    # shellcheck disable=SC1091  # closed_site writes it
+    . "$perimeter/settings"
+}
+
+closed_guide()
+{
+    local commands
+
+    commands=$(awk -v heading="$1" '
+        /^```/ { is_code = $0 == "```sh"; next }
+        /^##+ / { is_wanted = substr($0, length($1) + 2) == heading }
+        is_code && is_wanted' "$TOP_SRCDIR/docs/operate/closed-hosts.md")
+    [ -n "$commands" ] || return 1
+    # shellcheck disable=SC2016  # for that shell
+    bash -eo pipefail -c '. "$0"; set -x; eval "$1"; set +x
+        export -p | sed -nE "s/^declare -x (TCCP_(ADDR|PERIMETER|IDENTITY)=)/export \1/p" >>"$0"' \
+        "$perimeter/settings" "$commands" >>"$run/guide.log" 2>&1 3>&- || {
+        tail -n 20 "$run/guide.log" >&2
+        return 1
+    }
+    closed_enter
+}
+
+closed_on()
+{
+    local name=$1 socket=$perimeter/$1.tpm memory=512M mac
+    local devices=(-device 'virtio-blk-pci,drive=drive') nic=virtio-net-pci
+
+    [[ " $nodes " != *" $name "* ]] || memory=768M
+    [ "$variant" = virtual ] || devices=(-device 'nvme,drive=drive,serial=1' -device intel-iommu) nic=e1000e
+    mac=02:00:00:00:01:$(sed -n "s/^$closed_subnet\.\([0-9]*\) $name\$/\1/p" "$perimeter/names")
+    truncate -s '>4G' "$perimeter/desk/$name.img"
+    closed_clear "$name"
+    rm -f "$socket"
+    process_start "$name-tpm" env "LD_PRELOAD=$programs/tests/hosts/sha256_tpm.so" \
+        swtpm socket --tpm2 --tpmstate "dir=$perimeter/tpm/$name" --ctrl "type=unixio,path=$socket"
+    wait_until 30 [ -S "$socket" ] || return
+    process_start "$name-qemu" qemu-system-x86_64 -machine q35,smm=on -accel tcg -cpu "$closed_cpu" -m "$memory" \
+        -nodefaults -display none -global driver=cfi.pflash01,property=secure,value=on -global ICH9-LPC.disable_s3=1 \
+        -monitor "pipe:$perimeter/$name.monitor" \
+        -drive if=pflash,format=raw,readonly=on,file=/usr/share/OVMF/OVMF_CODE_4M.secboot.fd \
+        -drive "if=pflash,format=raw,file=$perimeter/$name.vars" \
+        -chardev "socket,id=tpm,path=$socket" -tpmdev emulator,id=tpm,chardev=tpm -device tpm-crb,tpmdev=tpm \
+        -chardev "file,id=console,path=$run/$name.log,append=on" -serial chardev:console \
+        -drive "if=none,id=drive,format=raw,cache=unsafe,file=$perimeter/desk/$name.img" "${devices[@]}" \
+        -netdev "tap,id=net,ifname=$name,script=no,downscript=no" -device "$nic,netdev=net,mac=$mac,romfile=" \
+        -device i6300esb "${@:2}"
+}
+
+closed_cut()
+{
+    ! process_alive "$1-qemu" || process_signal "$1-qemu" -KILL
+    process_end "$1-qemu" && process_end "$1-tpm"
+}
+
+# Moves what a console has shown so far to NAME.earlier.
+closed_clear()
+{
+    [ ! -e "$run/$1.log" ] || cat "$run/$1.log" >>"$run/$1.earlier"
+    : >"$run/$1.log"
+}
+
+# closed_await NAME PATTERN: waits until its console shows that.
+closed_await()
+{
+    wait_until "$closed_patience_s" grep -aqE -- "$2" "$run/$1.log" || {
+        tail -n 20 "$run/$1.log" "$run/$1-qemu.log" >&2
+        return 1
+    }
+}
+
+# The processor time that a host has used since it was switched on.
+closed_cpu_s()
+{
+    ps -o times= -p "$(process_pid "$1-qemu")" | tr -d ' '
+}
+
+# Follows the guide from built images until all hosts work.
+closed_found()
+{
+    local name
+
+    closed_guide '2. Prepare the drives'
+    for name in $members $nodes; do
+        closed_on "$name"
+    done
+    closed_guide '3. Approve the hosts'
+    # A guest under nested emulation can keep its host's only CPU from renewing a short lease.
+    sed -i 's/^\( *lease = \).*/\1120s/' manifest
+    closed_guide '4. Found the coordinator'
+}
+
+carol()
+{
+    tccpctl "$@" --identity "$perimeter/desk/carol.key"
+}
+
+# Adds the customer carol, who seals the demo guest as the image "web".
+closed_customer()
+{
+    local guest=$programs/tests/guest/demo
+
+    tccpctl user new carol --no-passphrase --out carol.key
+    tccpctl user add carol --role customer --public-key carol.key.pub --wait
+    store_server_logins "$(tccpctl user list -o json --wait | jq -r '.[] | select(.name == "carol") | .key_id')"
+    closed_guide '5. Run a VM'
+    carol user enroll --wait
+    carol image seal "$guest/disk.raw" --out web --kernel "$guest/kernel" --initrd "$guest/initrd" \
+        --append "$(cat "$guest/cmdline")" --memory 96M --vcpu 1
+}
+
+# closed_guest_shows VM PATTERN
+closed_guest_shows()
+{
+    carol vm log "$1" 2>/dev/null | grep -aE -- "$2" >/dev/null
+}
+
+# closed_eventually COMMAND...: like wait_until, but with pauses, because each question costs the hosts a TLS handshake.
+closed_eventually()
+{
+    local end=$((SECONDS + closed_patience_s))
+
+    until "$@"; do
+        [ $SECONDS -lt $end ] || return 1
+        sleep 2
+    done
+}
+
+# closed_plant NAME IMAGE: overwrites the image in slot 0 of a host that is off, as an operator can from another system.
+closed_plant()
+{
+    mcopy -o -i "$perimeter/desk/$1.img@@1M" "$2" ::/EFI/BOOT/BOOTX64.EFI
+}
+
+# closed_build DIRECTORY OPTION...: builds images like the guide's first ones.
+closed_build()
+{
+    "$source/appliance/build" --perimeter "$TCCP_PERIMETER" --variant "$variant" --version 1 --key db.key --cert db.pem \
+        --out "$@"
+}
+
+# closed_status NAME FILTER
+closed_status()
+{
+    tccpctl host status "$1" --wait --timeout "${closed_patience_s}s" -o json | jq -r "$2"
+}
+
+# closed_works NAME...: waits until they report no problem.
+closed_works()
+{
+    local name
+
+    for name in "$@"; do
+        tccpctl host status "$name" --check --wait --timeout "${closed_patience_s}s" || return
+    done
+}
+
+# closed_launch VM OPTION...
+closed_launch()
+{
+    closed_eventually carol vm launch web --name "$@" --needs-host-profile --dry-run &&
+        carol vm launch web --name "$@" --needs-host-profile --wait --timeout "${closed_patience_s}s"
+}
+
+closed_proof_says_yes()
+{
+    [ "$(tccpctl vm proof verify "web/$1.proof" -o json | jq '.[0].host_profile')" = true ]
+}

@@ -1,0 +1,95 @@
+#!/usr/bin/env bats
+# All of docs/operate/closed-hosts.md as it is printed, with three closed members and two closed nodes.
+# The tests of this file build on each other: they follow one perimeter and one VM.
+# network: its own
+
+# shellcheck source=tests/hosts/closed.bash
+. "$TOP_SRCDIR/tests/hosts/closed.bash"
+
+setup_file() {
+    closed_begin 'tc1 tc2 tc3' 'n1 n2'
+}
+
+tolerates_a_failure() {
+    [ "$(tccpctl status -o json | jq .failures_tolerated)" = 1 ]
+}
+
+@test "the guide leads to three voting members and two nodes" {
+    closed_guide '1. Build the images'
+    closed_found
+    closed_eventually tolerates_a_failure
+}
+
+@test "a VM with a NIC runs, and its owner can attest it" {
+    closed_customer
+    tccpctl network add lan --range 198.51.100.10-198.51.100.20/24 --rate 100M --wait
+    closed_launch web --node n1 --network lan --allow tcp/80 --may-migrate
+    closed_proof_says_yes web
+    closed_eventually closed_guest_shows web 'eth0 has 198.51.100.10'
+    carol vm attest web --property startup-integrity --wait --timeout 5m
+}
+
+@test "it migrates to the other node with its local disk" {
+    carol vm migrate web --wait --timeout 15m
+    vm_says web '.node == "n2" and .state == "running"'
+}
+
+@test "after a power cut of all five hosts, everything returns unattended" {
+    for name in tc1 tc2 tc3 n1 n2; do
+        process_signal "$name-qemu" -KILL
+    done
+    for name in tc1 tc2 tc3 n1 n2; do
+        closed_cut $name
+        closed_on $name
+    done
+    closed_await n2 volume-mounted
+    closed_works tc1 tc2 tc3 n1 n2
+    closed_eventually tolerates_a_failure
+    guest_has_its_disk web
+}
+
+@test "an update stops at a VM that cannot move, and names it" {
+    closed_guide Update
+    closed_launch pinned --node n1
+    run -1 tccpctl host update n1 --image v2/node.efi
+    [[ $output == *pinned* ]]
+    [ "$(closed_status n1 .version)" = 1 ]
+    carol vm delete pinned --yes --wait --timeout 5m
+}
+
+@test "all hosts are updated, and the guest is not restarted" {
+    local boots
+
+    boots=$(carol vm log web --wait | grep -a 'counting from')
+    closed_guide 'Roll it out'
+    for name in tc1 tc2 tc3 n1 n2; do
+        [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left_s)"')" = '2 1 0' ]
+    done
+    vm_says web '.state == "running"'
+    [ "$(carol vm log web --wait | grep -a 'counting from')" = "$boots" ]
+    vm_stop web
+    closed_guide 'Withdraw the old images'
+}
+
+@test "the endorsement is renewed through the relay" {
+    closed_guide 'Renew the endorsement'
+    closed_works tc1 tc2 tc3 n1 n2
+}
+
+@test "one member recovers through the relay, and the others join it" {
+    closed_cut tc2
+    closed_cut tc3
+    closed_await tc1 'diagnosis code=no-leader'
+    closed_guide 'Recover from one member'
+    closed_on tc2
+    closed_on tc3
+    closed_works tc1 tc2 tc3 n1 n2
+    closed_eventually tolerates_a_failure
+}
+
+@test "a backup leaves and returns through the image store" {
+    carol vm export web backup --wait --timeout 15m
+    carol vm import backup --name copy --wait --timeout 15m
+    guest_has_its_disk copy
+    [ "$(tccpctl vm proof verify backup/copy.proof -o json | jq '.[0].host_profile')" = true ]
+}
