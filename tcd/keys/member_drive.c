@@ -70,6 +70,15 @@ bool member_drive_is_blank(struct member_drive *drive)
     return ask(drive, INIT_LABEL_READ, (struct view){0}, NULL) == STATUS_NOT_FOUND;
 }
 
+static enum status label_erase(struct member_drive *drive)
+{
+    if (member_drive_is_blank(drive)) {
+        return STATUS_OK;
+    }
+    log_event(LOG_NOTICE, "volume-replaced", "reason=\"this member starts with an empty state\"");
+    return ask(drive, INIT_LABEL_WRITE, (struct view){0}, NULL);
+}
+
 /* The label may be under any EK of this TPM, because their order depends on the configuration. */
 static enum status volume_open(struct member_drive *drive, const struct authority *authority,
                                const struct tpm_identity *identity, char *ret_sentence)
@@ -109,13 +118,11 @@ enum status member_drive_unlock(struct member_drive *drive, const struct authori
     } else if (formatting == FORMAT_NEVER && member_drive_is_blank(drive)) {
         (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
                        "the volume's label is blank, although this member had a state");
+    } else if (formatting == FORMAT_ALWAYS && label_erase(drive) != STATUS_OK) {
+        (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
+                       "the volume's label cannot be written; check the drive");
     } else {
         status = volume_open(drive, authority, identity, ret_sentence);
-        if (status != STATUS_OK && formatting == FORMAT_IF_UNUSABLE &&
-            ask(drive, INIT_LABEL_WRITE, (struct view){0}, NULL) == STATUS_OK) {
-            log_event(LOG_WARNING, "volume-replaced", "reason=\"%s\"", ret_sentence);
-            status = volume_open(drive, authority, identity, ret_sentence);
-        }
     }
     if (status != STATUS_OK) {
         log_event(LOG_ERROR, "volume-locked", "text=\"%s\"", ret_sentence);

@@ -44,7 +44,7 @@ WARN_UNUSED enum status seed_record_write(struct member_drive *drive,
 /* Whether the volume's label is blank, so that the volume holds nothing. */
 bool member_drive_is_blank(struct member_drive *drive);
 
-enum volume_formatting { FORMAT_NEVER, FORMAT_IF_BLANK, FORMAT_IF_UNUSABLE };
+enum volume_formatting { FORMAT_NEVER, FORMAT_IF_BLANK, FORMAT_ALWAYS };
 
 /* Has the volume mounted, if `bundle` endorses the authority, however long ago. A failure is logged
  * as volume-locked, with the text in ret_sentence (INIT_SENTENCE_SIZE characters). */

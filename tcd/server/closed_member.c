@@ -111,28 +111,26 @@ enum status closed_founding_complete(struct tcd *tcd, const struct in_force *in_
     TRY(seed_record_write(tcd->drive, &record));
     /* The label was blank when the seed was made, so nothing of value can be lost. */
     if (member_drive_unlock(tcd->drive, tcd->keyring.authority, in_force->bundle,
-                            host_identity(tcd->host), FORMAT_IF_UNUSABLE, sentence) != STATUS_OK) {
+                            host_identity(tcd->host), FORMAT_ALWAYS, sentence) != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_NOT_READY, "%s", sentence);
     }
     return state_begin(tcd, tcd->keyring.authority, tcd->founding_number);
 }
 
 enum status closed_member_join(struct tcd *tcd, const struct authority *authority,
-                               const struct in_force *in_force, uint64_t raft_id, struct tpm *tpm,
-                               char *ret_sentence)
+                               const struct in_force *in_force, uint64_t raft_id, struct tpm *tpm)
 {
     const struct seed_record record = {.bundle = bytes_view(&in_force->bundle_bytes)};
-    /* A former member's volume holds only a copy of the state. Any other may hold a node's disks.
-     */
+    /* A former member's file system may be damaged, and its state is of no more use. Any other
+     * volume may hold a node's disks. */
     const enum volume_formatting formatting =
-        tcd->phase == PHASE_JOINING_AGAIN ? FORMAT_IF_UNUSABLE : FORMAT_IF_BLANK;
+        tcd->phase == PHASE_JOINING_AGAIN ? FORMAT_ALWAYS : FORMAT_IF_BLANK;
     char sentence[INIT_SENTENCE_SIZE];
     uint64_t number;
 
     if (member_drive_unlock(tcd->drive, authority, in_force->bundle, host_identity(tcd->host),
                             formatting, sentence) != STATUS_OK) {
-        (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE, "%s", sentence);
-        return STATUS_DENIED;
+        return STATUS_UNTRUSTED;
     }
     TRY(number_draw(tpm, &number));
     TRY(state_begin(tcd, authority, number));

@@ -7,7 +7,7 @@
  * - A seed founds a cluster only while the TPM's counter has the value that it had when the seed
  *   was made. The founding mark is a MAC of that value, and the first entry raises the counter.
  *
- * Every function blocks. Each ret_sentence holds INIT_SENTENCE_SIZE characters.
+ * Every function blocks. ret_sentence holds INIT_SENTENCE_SIZE characters.
  */
 #ifndef TCCP_TCD_CLOSED_MEMBER_H
 #define TCCP_TCD_CLOSED_MEMBER_H
@@ -28,10 +28,10 @@ WARN_UNUSED enum status closed_founding_complete(struct tcd *tcd, const struct i
                                                  struct refusal *ret_refusal);
 
 /* The member was admitted: unlocks the volume, prepares an empty state, and stores the seed. On the
- * TPM's thread. Returns STATUS_DENIED, with a sentence, if the volume stays locked. */
+ * TPM's thread. Returns STATUS_UNTRUSTED if the volume stays locked. */
 WARN_UNUSED enum status closed_member_join(struct tcd *tcd, const struct authority *authority,
                                            const struct in_force *in_force, uint64_t raft_id,
-                                           struct tpm *tpm, char *ret_sentence);
+                                           struct tpm *tpm);
 
 /* At a restart, with the seed in the keyring: unlocks the volume and loads the anchor. Returns
  * STATUS_UNTRUSTED, with a sentence, if the member has to join again. */

@@ -23,7 +23,6 @@ struct joining {
     struct authority *authority;
     uint64_t raft_id;
     struct tpm_boot boot; /* that was attested */
-    char volume_fault[INIT_SENTENCE_SIZE];
 };
 
 static void joining_free(void *argument)
@@ -40,7 +39,7 @@ static void joining_free(void *argument)
 /* Belongs to the cluster from here on: whatever is missing after a crash has it join again. */
 static enum status settle(void *argument, struct tpm *tpm)
 {
-    struct joining *joining = argument;
+    const struct joining *joining = argument;
     const struct tcd *tcd = joining->tcd;
     struct tpm_boot now;
 
@@ -50,7 +49,7 @@ static enum status settle(void *argument, struct tpm *tpm)
     }
     if (tcd->drive) {
         return closed_member_join(joining->tcd, joining->authority, joining->in_force,
-                                  joining->raft_id, tpm, joining->volume_fault);
+                                  joining->raft_id, tpm);
     }
     if (tcd->phase == PHASE_JOINING_AGAIN) {
         TRY(set_aside(tcd->config.state_directory));
@@ -72,8 +71,10 @@ static void settled(void *argument, struct host_report *report)
         return;
     }
     /* Each further attempt would change the cluster's membership, and fail in the same way. */
-    if (status == STATUS_DENIED && joining->volume_fault[0]) {
-        lifecycle_halt(tcd, HALT_PERMANENT, "volume", joining->volume_fault);
+    if (status == STATUS_UNTRUSTED && tcd->drive) {
+        lifecycle_halt(
+            tcd, HALT_PERMANENT, "volume",
+            "its volume does not open: if nothing on it is needed, run `tccpctl host wipe`");
     }
     if (status == STATUS_CONFLICT) {
         refusal = refusal_make(REFUSAL_RESET, "the TPM was reset after it was attested: start "

@@ -195,9 +195,10 @@ static enum status log_check(const struct tcd *tcd, char *error, const char **re
     TRY(startup_raft_directory(tcd, directory));
     status = files_check(tcd, directory, error);
     if (status != STATUS_OK) {
-        *ret_loss = status == STATUS_NOT_FOUND   ? "the log is missing"
-                    : status == STATUS_MALFORMED ? error
-                                                 : NULL;
+        /* A changed block of a closed member's volume can show as an I/O error. */
+        const bool is_damaged = status == STATUS_MALFORMED || (tcd->drive && status == STATUS_IO);
+
+        *ret_loss = status == STATUS_NOT_FOUND ? "the log is missing" : is_damaged ? error : NULL;
         return status;
     }
     status = number_step(tcd, tcd->consensus.kept->bundle->manifest, state_number_check, NULL);

@@ -25,6 +25,7 @@ setup() {
 }
 
 all_is_well() {
+    eventually 60 tc1 tc2 tc3 -- leader
     eventually 60 tc1 tc2 tc3 -- digests_agree
     eventually 60 tc1 tc2 tc3 -- cluster_is_whole
 }
@@ -87,10 +88,12 @@ later() {
     rejoins "has acknowledged are missing"
     cp "tc2/drive/$raft/number" "tc3/drive/$raft"
     rejoins "missing or not authentic"
+    mkdir "tc3/drive/$raft/open-99"
+    rejoins "cannot be read"
     rm tc3/drive/label
     rejoins "label is blank"
     cp tc2/drive/label tc3/drive
-    rejoins volume-replaced
+    rejoins "volume-locked.*TPM"
     echo damaged >tc3/drive/seed
     rejoins "it is damaged"
     rm tc3/drive/seed
