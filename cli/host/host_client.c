@@ -51,8 +51,7 @@ static void on_frame(struct client *client, void *argument, struct view frame)
         return;
     }
     if (exchange->host->dial.is_greeted) {
-        exchange->reply = (Tccp__HostReply *)protobuf_unpack(&tccp__host_reply__descriptor, frame,
-                                                             FRAME_SIZE_MAX);
+        exchange->reply = host_reply_read(frame);
         (void)snprintf(exchange->detail, sizeof exchange->detail, "its reply is malformed");
         exchange->is_over = true;
     } else if (host_dial_greet(&exchange->host->dial, client, frame)) {

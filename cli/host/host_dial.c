@@ -5,8 +5,6 @@
 #include "lib/appliance/host_access.h"
 #include "lib/base/protobuf.h"
 
-#include "proto/host.pb-c.h"
-
 enum { ROUND_COUNT_MAX = 2, RIVAL_MS = 250, BACKOFF_MAX_MS = 1000, SILENCE_MAX_MS = 60000 };
 
 void host_dial_free(struct host_dial *dial)
@@ -89,10 +87,38 @@ enum exit_code host_dial_start(struct host_dial *dial, struct uv_loop_s *loop,
     return status == STATUS_OK ? EXIT_DONE : report_status(dial->cli, "connect", status);
 }
 
-bool host_dial_greet(struct host_dial *dial, struct client *client, struct view frame)
+static void text_clean(char *text)
+{
+    for (; *text; text++) {
+        if (*text < ' ' || *text > '~') {
+            *text = '?';
+        }
+    }
+}
+
+Tccp__HostReply *host_reply_read(struct view frame)
 {
     Tccp__HostReply *reply =
         (Tccp__HostReply *)protobuf_unpack(&tccp__host_reply__descriptor, frame, FRAME_SIZE_MAX);
+    const Tccp__HostState *state = reply ? reply->state : NULL;
+
+    if (reply) {
+        text_clean(reply->error);
+    }
+    if (state) {
+        char *const texts[] = {state->name, state->text, state->role, state->version,
+                               state->perimeter};
+
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+            text_clean(texts[i]);
+        }
+    }
+    return reply;
+}
+
+bool host_dial_greet(struct host_dial *dial, struct client *client, struct view frame)
+{
+    Tccp__HostReply *reply = host_reply_read(frame);
 
     known_host_confirm(dial->cli, &dial->host, client_address(client), dial->seen_key.text);
     dial->is_greeted = reply && reply->status == STATUS_OK;

@@ -11,6 +11,8 @@
 #include "lib/base/text.h"
 #include "lib/transport/client.h"
 
+#include "proto/host.pb-c.h"
+
 /* Start from all zeroes. It must not move once it is prepared. */
 struct host_dial {
     const struct cli *cli;
@@ -30,6 +32,8 @@ enum exit_code host_dial_start(struct host_dial *dial, struct uv_loop_s *loop,
                                const struct client_callbacks *callbacks, void *argument,
                                struct client **ret_client);
 
+/* Returns NULL if the frame is malformed. The texts that go into messages are made printable. */
+Tccp__HostReply *host_reply_read(struct view frame);
 /* Handles a connection's first frame. If the host declines, the connection fails. */
 bool host_dial_greet(struct host_dial *dial, struct client *client, struct view frame);
 /* Call it for each failed connection. Waiting does not help against a wrong key on either side. */

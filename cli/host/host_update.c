@@ -22,7 +22,7 @@ struct update_plan {
     size_t count;
 };
 
-static void update_plan_cleanup(struct update_plan *plan)
+static void plan_free(struct update_plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++) {
         host_client_free(&plan->jobs[i].host);
@@ -207,9 +207,9 @@ static enum exit_code results_show(const struct update_plan *plan)
     return output_list(plan->cli, list, columns);
 }
 
-enum exit_code host_update_run(struct cli *cli)
+static enum exit_code plan_run(struct update_plan *plan)
 {
-    OWN(update_plan) struct update_plan plan = {.cli = cli};
+    struct cli *cli = plan->cli;
     enum exit_code exit_code = EXIT_DONE;
 
     if (option_is_set(cli, "all") == (cli->argument_count > 0) || !option_is_set(cli, "image")) {
@@ -218,17 +218,26 @@ enum exit_code host_update_run(struct cli *cli)
     if (!option_is_set(cli, "timeout")) {
         cli->timeout_s = STEP_TIMEOUT_S;
     }
-    CLI_TRY(manifest_fetch(&plan));
+    CLI_TRY(manifest_fetch(plan));
     for (size_t i = 0; option_value_at(cli, "image", i); i++) {
-        CLI_TRY(image_add(&plan, option_value_at(cli, "image", i)));
+        CLI_TRY(image_add(plan, option_value_at(cli, "image", i)));
     }
-    CLI_TRY(jobs_add(&plan));
+    CLI_TRY(jobs_add(plan));
     if (!option_is_set(cli, "dry-run")) {
-        CLI_TRY(outage_confirm(&plan));
+        CLI_TRY(outage_confirm(plan));
         progress_tell_interrupt(cli, UPDATE_RESUME_HINT);
-        exit_code = jobs_run(&plan);
+        exit_code = jobs_run(plan);
         progress_tell_interrupt(cli, NULL);
     }
-    CLI_TRY(results_show(&plan));
+    CLI_TRY(results_show(plan));
+    return exit_code;
+}
+
+enum exit_code host_update_run(struct cli *cli)
+{
+    struct update_plan plan = {.cli = cli};
+    const enum exit_code exit_code = plan_run(&plan);
+
+    plan_free(&plan);
     return exit_code;
 }

@@ -30,7 +30,7 @@ teardown_file() {
 
 setup() {
     load_support
-    cd "$perimeter"
+    cd "$perimeter" || return
     other_perimeter=tccp1-$(printf 'a%.0s' {1..52})
 }
 
@@ -98,6 +98,7 @@ diagnosed() {
     perimeter_bootstrap
     perimeter_enroll
     perimeter_ctl host status tc1 --check --wait
+    perimeter_local tc1 cluster request --out renewal
 }
 
 @test "configure refuses the slips that would lock the operator out" {
@@ -153,6 +154,14 @@ diagnosed() {
     echo 0 >tc1/sys/class/net/eth0/carrier
     hosted_is tc1 '.code == "wrong-network" and (.text | startswith("eth0 (52:54:00:00:00:01) has no link"))'
     echo 1 >tc1/sys/class/net/eth0/carrier
+}
+
+@test "a full volume is named" {
+    mkdir -p small n1/var/lib
+    process_start small unshare -m sh -c 'mount -t tmpfs -o size=1m none small && fallocate -l 1m small/x && exec sleep 600'
+    ln -s "/proc/$(process_pid small)/root$perimeter/small" n1/var/lib/tccp
+    eventually 10 small -- hosted_is n1 '.code == "disk-full" and .volume_free == 0'
+    process_end small
 }
 
 @test "a refused boot and another perimeter are told apart" {

@@ -45,7 +45,7 @@ teardown_file() {
 
 setup() {
     load_support
-    cd "$perimeter"
+    cd "$perimeter" || return
 }
 
 update() {
@@ -182,12 +182,26 @@ update_killed_at() {
     node_has n2 .cordoned
 }
 
+@test "a cluster is recovered through the relay" {
+    local key relay=(--addr relay:tc1 --identity operator.key --perimeter "$(cat id)")
+
+    perimeter_ctl host poweroff tc2 --yes
+    perimeter_ctl host poweroff tc3 --yes
+    eventually 30 tc1 -- hosted_is tc1 '.code == "no-leader"'
+    eventually 30 tc1 -- perimeter_tool cluster recover --out recovery "${relay[@]}"
+    for key in 1 2; do
+        perimeter_tool ete recover recovery --manifest manifest.signed --root ete/perimeter.root --key "ete/key-$key.pem" --yes
+    done
+    perimeter_tool cluster recover --order recovery.order "${relay[@]}" --yes
+    perimeter_ctl host status tc1 --check --wait
+}
+
 @test "the only member of a perimeter is updated after a warning" {
     cd /
     perimeter_finish
     perimeter_begin
     perimeter_make 1 0
-    cd "$perimeter"
+    cd "$perimeter" || return
     hosted_uki member 1
     hosted_uki member 2
     hosted_make tc1 member-1.efi
