@@ -291,6 +291,40 @@ TEST(snapshots_under_load_and_kills_lose_nothing)
     cluster_free(cluster);
 }
 
+/* A former leader has to drop its last entry, and after a longer absence to take a snapshot. */
+LONG_TEST(kills_of_a_former_leader_never_look_like_tampering)
+{
+    static const char *const options[] = {"trace=1", "snapshot_bytes=20000", "trailing_bytes=1000",
+                                          "macs=1", NULL};
+    struct cluster *cluster = cluster_running(MEMBERS, options);
+
+    for (unsigned round = 0; round < 4; round++) {
+        const unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
+
+        assert_true(leader < MEMBERS);
+        proxy_isolate(cluster->proxy, leader, true);
+        (void)cluster_propose(cluster, leader, 100);
+        for (unsigned i = 0; i < (round % 2 ? 100u : 1u); i++) {
+            const unsigned successor = cluster_wait_leader(cluster, leader, WAIT_MS);
+
+            assert_true(successor < MEMBERS);
+            assert_true(cluster_wait(cluster, cluster_propose(cluster, successor, 2000), WAIT_MS));
+        }
+        proxy_isolate(cluster->proxy, leader, false);
+        for (unsigned life_ms = round; life_ms < 300; life_ms += 50) {
+            assert_false(cluster->members[leader].is_fatal);
+            member_kill(cluster, leader);
+            member_start(cluster, leader, NULL);
+            if (!cluster->members[leader].is_ready) {
+                fail_msg("%s", cluster->members[leader].last_failure);
+            }
+            cluster_load(cluster, life_ms);
+        }
+        assert_consistent(cluster);
+    }
+    cluster_free(cluster);
+}
+
 TEST(a_member_that_lost_its_disk_joins_under_a_new_id)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
@@ -508,7 +542,7 @@ TEST(damaged_files_are_not_started_from)
     for (size_t i = 0; i < ARRAY_SIZE(beginnings); i++) {
         unsigned victim = (cluster_wait_leader(cluster, MEMBERS, WAIT_MS) + 1) % MEMBERS;
         struct cluster_member *member = &cluster->members[victim];
-        char kept[200];
+        char kept[400];
 
         /* Damage to the very last write looks like a crash during it: let more writes follow. */
         for (unsigned round = 0; round < 2; round++) {

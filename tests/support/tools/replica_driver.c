@@ -8,7 +8,7 @@
  * Options: bootstrap=1, snapshot_bytes=N, trailing_bytes=N, disk_free_min=N, disk_timeout_ms=N,
  * election_timeout_ms=N, heartbeat_timeout_ms=N, state_bytes=N (of a snapshot, 256 KiB),
  * name=PREFIX (of acceptable certificates, followed by the raft id; default "member"), trace=1
- * (says what is applied: applied REVISION TAG).
+ * (says what is applied: applied REVISION TAG), macs=1 (authenticates its files).
  *
  *   propose TAG SIZE   -> done TAG STATUS REVISION
  *   read TAG           -> read TAG STATUS REVISION
@@ -22,10 +22,12 @@
  */
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
+#include "lib/daemon/file.h"
 #include "tcd/replication/replica.h"
 #include "tests/support/transport/credentials.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -47,6 +49,8 @@ struct driver {
     struct digest digest;
     char line[LINE_SIZE_MAX];
     size_t line_size;
+    struct log_anchor anchor;
+    char anchor_path[PATH_MAX];
 };
 
 /* What a proposer waits for. */
@@ -327,6 +331,46 @@ static uint64_t option(int count, char **options, const char *name)
     return 0;
 }
 
+static enum status on_anchor(void *argument, const struct log_anchor *anchor, bool durably)
+{
+    struct driver *driver = argument;
+
+    driver->anchor = *anchor;
+    return durably ? file_replace(driver->anchor_path,
+                                  (struct view){(const uint8_t *)anchor, sizeof *anchor})
+                   : STATUS_OK;
+}
+
+/* Every entry is anchored, so that no kill falls outside what the next start verifies. */
+static bool always_matters(void *argument, struct view command)
+{
+    (void)argument, (void)command;
+    return true;
+}
+
+static void anchor_keep(void *argument, void (*done)(void *done_argument), void *done_argument)
+{
+    struct driver *driver = argument;
+
+    ASSERT(on_anchor(driver, &driver->anchor, true) == STATUS_OK);
+    done(done_argument);
+}
+
+static enum status macs_enable(struct driver *driver, struct replica_config *config,
+                               char *ret_error)
+{
+    OWN(bytes) struct bytes stored = {0};
+
+    (void)snprintf(driver->anchor_path, sizeof driver->anchor_path, "%s/anchor", config->directory);
+    if (file_read(driver->anchor_path, sizeof driver->anchor, &stored) == STATUS_OK) {
+        memcpy(&driver->anchor, stored.data, stored.size);
+    }
+    config->memory = (struct replica_memory){always_matters, anchor_keep, driver};
+    config->authentication = (struct replica_authentication){view_string(config->directory),
+                                                             driver->anchor, on_anchor, driver};
+    return replica_finish_removal(config->directory, &driver->anchor, ret_error);
+}
+
 int main(int argc, char **argv)
 {
     static struct driver driver;
@@ -371,7 +415,8 @@ int main(int argc, char **argv)
     driver.is_traced = option(argc - 6, argv + 6, "trace") != 0;
     driver.state_size = option(argc - 6, argv + 6, "state_bytes");
     driver.state_size = driver.state_size ? driver.state_size : STATE_SIZE_DEFAULT;
-    if (replica_open(&config, &driver.replica, error) != STATUS_OK ||
+    if ((option(argc - 6, argv + 6, "macs") && macs_enable(&driver, &config, error) != STATUS_OK) ||
+        replica_open(&config, &driver.replica, error) != STATUS_OK ||
         (option(argc - 6, argv + 6, "bootstrap") &&
          replica_bootstrap(driver.replica, error) != STATUS_OK) ||
         replica_start(driver.replica, error) != STATUS_OK) {
