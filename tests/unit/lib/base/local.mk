@@ -1,6 +1,7 @@
 # tests of lib/base
 UNIT_BASE = \
 	tests/unit/lib/base/test_bytes \
+	tests/unit/lib/base/test_descriptor \
 	tests/unit/lib/base/test_envelope \
 	tests/unit/lib/base/test_firewall \
 	tests/unit/lib/base/test_ip \
@@ -15,6 +16,7 @@ UNIT_BASE = \
 check_PROGRAMS += $(UNIT_BASE)
 TESTS += $(UNIT_BASE)
 
+tests_unit_lib_base_test_descriptor_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_envelope_LDADD = $(LINK_PROTO) $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_typed_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_merkle_LDADD = $(LINK_BASE) $(LINK_TEST)

@@ -2,6 +2,8 @@
 
 #include "lib/base/ip.h"
 
+#include <stdio.h>
+
 static struct ip_prefix prefix_of(const char *text)
 {
     struct ip_prefix prefix;
@@ -47,4 +49,16 @@ TEST(a_prefix_contains_addresses_of_its_family_up_to_the_last_bit)
     assert_false(ip_prefix_contains(&network, &before.address));
     assert_true(ip_prefix_contains(&all, &before.address));
     assert_false(ip_prefix_contains(&all, &six.address));
+}
+
+TEST(every_byte_of_an_ipv4_address_is_shown_in_decimal)
+{
+    for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
+        char text[32];
+        struct ip_prefix prefix;
+
+        (void)snprintf(text, sizeof text, "%u.0.%u.%u", byte, UINT8_MAX - byte, byte);
+        prefix = prefix_of(text);
+        assert_string_equal(ip_address_show(&prefix.address).text, text);
+    }
 }
