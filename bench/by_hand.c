@@ -190,7 +190,7 @@ static struct vm_keys keys_of(const struct by_hand *hand)
 /* With its disk, its CPUs stopped. */
 static void machine_start(struct by_hand *hand, unsigned index, bool is_incoming)
 {
-    static const struct vm_handlers handlers = {on_ready, on_event, on_closed};
+    static const struct qmp_handlers handlers = {on_ready, on_event, on_closed};
     const struct guest_settings settings = {.qemu = "/usr/bin/qemu-system-x86_64",
                                             .accelerator = hand->accelerator,
                                             .fence_ms = 1000,

@@ -4,7 +4,6 @@
 #include "cli/common/passphrase.h"
 #include "cli/vm/user_data.h"
 
-#include "lib/base/text.h"
 #include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
 

@@ -14,7 +14,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { QUOTED_LINE_COUNT = 12, PANIC_LINE_COUNT = 40 /* its cause stands above its trace */ };
 #define LINUX_PANIC "Kernel panic - "

@@ -4,7 +4,6 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,6 @@
 #include "cli/vm/vm_owner.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
 
 void owned_vm_free(struct owned_vm *owned)
 {

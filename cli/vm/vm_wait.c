@@ -5,6 +5,7 @@
 #include "cli/disk/vm_disk_text.h"
 #include "cli/vm/vm_hints.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
@@ -106,15 +107,10 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     return EXIT_DONE;
 }
 
-static uint64_t larger(uint64_t one, uint64_t other)
-{
-    return one > other ? one : other;
-}
-
 static void rest(uint64_t passed_ms, uint64_t answer_ms)
 {
     uint64_t pause_ms =
-        larger(PAUSE_MIN_MS, larger(passed_ms / PASSED_PER_PAUSE, answer_ms * PAUSE_PER_ANSWER));
+        max_u64(PAUSE_MIN_MS, max_u64(passed_ms / PASSED_PER_PAUSE, answer_ms * PAUSE_PER_ANSWER));
     struct timespec pause = {0};
 
     pause.tv_nsec = (long)(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS) * 1000 * 1000;

@@ -17,7 +17,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/merkle.c %D%/merkle.h \
 	%D%/pem.c %D%/pem.h \
 	%D%/plain_text.c %D%/plain_text.h %D%/plain_text_encode.c %D%/plain_text_internal.h \
-	%D%/protobuf.c %D%/protobuf.h \
+	%D%/protobuf.c %D%/protobuf.h %D%/protobuf_within.c \
 	%D%/refusal.c %D%/refusal.h \
 	%D%/secret.c %D%/secret.h \
 	%D%/sha256.c %D%/sha256.h \

@@ -3,6 +3,7 @@
 #include "nodeagent/console/console_handover.h"
 #include "nodeagent/console/console_internal.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/protocol/console/console_session.h"
 
@@ -189,9 +190,7 @@ size_t console_last(struct console *console, uint8_t *ret_bytes, size_t size)
         return 0;
     }
     log = console_drain(console);
-    if (size > log->end - console_log_begin(log)) {
-        size = log->end - console_log_begin(log);
-    }
+    size = min_u64(size, log->end - console_log_begin(log));
     while (copied < size) {
         const struct view piece = console_log_view(log, log->end - size + copied, size - copied);
 

@@ -32,12 +32,6 @@ enum { AGENT_HEALTH_VERSION = 3 };
 /* Where there are networks: the number of the socket between agent and tccp-port, for both. */
 #define AGENT_PORT_ENVIRONMENT "TCCP_PORT_FD"
 
-/* The launcher's side: a sealed copy of a regular file of at most AGENT_CONFIG_SIZE_MAX bytes,
- * under a descriptor that is closed on exec. STATUS_NOT_FOUND or STATUS_IO with errno;
- * STATUS_TOO_LARGE.
- */
-WARN_UNUSED enum status agent_config_seal(const char *path, int *ret_fd);
-
 /*
  * The agent's side: the bytes that the launcher gave this process, and a name for errors that lasts
  * as long as the environment. The descriptor is closed. STATUS_NOT_FOUND when it was given none;

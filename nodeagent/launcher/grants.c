@@ -40,9 +40,7 @@ static void deadline_set(struct grant_record *record, const struct lease_mark *l
 {
     uint64_t deadline_ms = add_saturating(lease->renewed_ms, record->duration_ms);
 
-    if (deadline_ms > record->deadline_ms) {
-        record->deadline_ms = deadline_ms;
-    }
+    record->deadline_ms = max_u64(record->deadline_ms, deadline_ms);
 }
 
 void grant_take(struct grant_record *record, const struct run_grant *grant,

@@ -143,8 +143,6 @@ struct launcher_notice {
     bool was_killed;                   /* GONE: by the launcher */
     char detail[EXIT_DETAIL_SIZE];     /* GONE: exit status and QEMU's last line */
 };
-/* Descriptors that it has at least. */
-unsigned launcher_notice_fd_count(const struct launcher_notice *notice);
 
 /* Views of a parsed message point into `message`. STATUS_MALFORMED; nothing outside the limits
  * above comes through. */

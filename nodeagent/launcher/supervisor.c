@@ -4,6 +4,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
+#include "nodeagent/launcher/sealed_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -59,7 +60,7 @@ static const char *arrange_config(const char *path)
 {
     int config;
 
-    if (agent_config_seal(path, &config) != STATUS_OK) {
+    if (sealed_file_new(path, SEALED_TEXT, AGENT_CONFIG_SIZE_MAX, &config) != STATUS_OK) {
         return path;
     }
     config = fcntl(config, F_DUPFD_CLOEXEC, ASIDE_FD);

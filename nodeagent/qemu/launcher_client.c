@@ -136,9 +136,6 @@ static enum status on_message(void *argument, struct channel_message *message)
     int fds[VM_FD_COUNT];
 
     TRY(launcher_notice_parse((struct view){message->data, message->size}, &notice));
-    if (message->fd_count < launcher_notice_fd_count(&notice)) {
-        return STATUS_MALFORMED;
-    }
     switch (notice.kind) {
     case LAUNCHER_ANSWER:
         return take_answer(client, &notice, message);

@@ -30,7 +30,7 @@ enum status agent_config_take(struct bytes *ret_text, const char **ret_name)
 {
     const char *number = getenv(AGENT_CONFIG_FD_ENVIRONMENT);
     const char *name = getenv(AGENT_CONFIG_PATH_ENVIRONMENT);
-    enum status status;
+    OWN(fd) int sealed = -1;
     char *end;
     long fd;
 
@@ -42,7 +42,6 @@ enum status agent_config_take(struct bytes *ret_text, const char **ret_name)
         return STATUS_NOT_FOUND;
     }
     *ret_name = name;
-    status = sealed_read((int)fd, ret_text);
-    (void)close((int)fd);
-    return status;
+    sealed = (int)fd;
+    return sealed_read(sealed, ret_text);
 }

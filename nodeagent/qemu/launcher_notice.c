@@ -63,9 +63,3 @@ enum status launcher_notice_parse(struct view message, struct launcher_notice *r
     *ret_notice = notice;
     return STATUS_OK;
 }
-
-unsigned launcher_notice_fd_count(const struct launcher_notice *notice)
-{
-    /* Only START's answer has them; whoever asked knows, so an answer may have none or all. */
-    return notice->kind == LAUNCHER_INVENTORY ? VM_FD_COUNT_FIRST : 0;
-}

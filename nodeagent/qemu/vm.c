@@ -25,7 +25,7 @@ enum {
 
 struct vm_handle {
     struct qmp *qmp;
-    struct vm_handlers handlers;
+    struct qmp_handlers handlers;
     void *argument;
     struct qmp_script *script; /* the one that runs */
     bool may_reset;            /* it is vm_run()'s, and has not tried that */
@@ -180,7 +180,7 @@ void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argume
 DEFINE_OWN_POINTER(vm_handle, vm_close)
 
 enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
-                    const struct vm_handlers *handlers, void *argument, struct vm_handle **ret_vm)
+                    const struct qmp_handlers *handlers, void *argument, struct vm_handle **ret_vm)
 {
     static const struct qmp_handlers qmp_handlers = {on_ready, on_event, on_closed};
     OWN(vm_handle) struct vm_handle *vm = calloc(1, sizeof *vm);

@@ -20,17 +20,9 @@ enum {
     VM_ABANDON_TIMEOUT_MS = 10000,
 };
 
-struct vm_handlers {
-    void (*on_ready)(void *argument);
-    /* Events of QMP: STOP, RESUME, SHUTDOWN, MIGRATION, BLOCK_IO_ERROR ... */
-    void (*on_event)(void *argument, const char *name, const struct qmp_value *data);
-    /* The monitor is gone: QEMU ended, or broke the protocol. */
-    void (*on_closed)(void *argument, enum status status);
-};
-
 /* Takes `qmp_fd` when it succeeds. */
 WARN_UNUSED enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
-                                const struct vm_handlers *handlers, void *argument,
+                                const struct qmp_handlers *handlers, void *argument,
                                 struct vm_handle **ret_vm);
 /* Ends the conversation, not the VM. No callback comes after it. NULL is fine. */
 void vm_close(struct vm_handle *vm);

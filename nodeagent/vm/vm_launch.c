@@ -1,4 +1,5 @@
 /* One VM's way from its order to its end. */
+#include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/format.h"
 #include "lib/base/log.h"
@@ -286,9 +287,7 @@ static void on_granted(void *argument, const struct launcher_reply *reply)
         (void)record_move(&entry->record, RECORD_REFUSED);
         return;
     }
-    if (entry->record.applying_generation > entry->record.generation) {
-        entry->record.generation = entry->record.applying_generation;
-    }
+    entry->record.generation = max_u64(entry->record.generation, entry->record.applying_generation);
     entry_run(entry);
     if (!entry->qemu.handle) {
         monitor_open(entry, QMP_RESUMED);
@@ -422,8 +421,8 @@ static void on_monitor_closed(void *argument, enum status status)
 
 static void monitor_open(struct vm_entry *entry, enum qmp_start start)
 {
-    static const struct vm_handlers handlers = {on_monitor_ready, on_monitor_event,
-                                                on_monitor_closed};
+    static const struct qmp_handlers handlers = {on_monitor_ready, on_monitor_event,
+                                                 on_monitor_closed};
     enum status status = STATUS_CLOSED;
 
     if (entry->qmp_fd >= 0) {

@@ -1,5 +1,6 @@
 /* The coordinator's orders, with the key of a VM inside: to start it, to receive it, or for one
  * that is here (docs/internals/protocol.md, section 4). */
+#include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm/guest_machine.h"
@@ -45,9 +46,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
         entry->record.migration = header->migration;
     }
     entry->record.registration = header->registration;
-    if (header->generation > entry->record.generation) {
-        entry->record.generation = header->generation;
-    }
+    entry->record.generation = max_u64(entry->record.generation, header->generation);
 }
 
 static enum status take_keys(struct vm_entry *entry, const struct launch_order *order,

@@ -1,5 +1,6 @@
 #include "nodeagent/helpers/disk/disk_layer.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/image/qcow2.h"
 #include "lib/protocol/disk/disk_layer_key.h"
 #include "nodeagent/helpers/disk/disk_variables.h"
@@ -373,9 +374,7 @@ enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *
         return outcome_keep(layer, ACCESS_WRITE, 0, status);
     }
     TRY(status);
-    if (disk_layer_limit(run->size) > layer->limit) {
-        layer->limit = disk_layer_limit(run->size);
-    }
+    layer->limit = max_u64(layer->limit, disk_layer_limit(run->size));
     layer->may_write = true;
     layer->problem.text = NULL;
     reply->state = store_state(layer->store);

@@ -1,5 +1,6 @@
 #include "nodeagent/helpers/port/dhcp_message.h"
 
+#include "lib/base/arithmetic.h"
 #include "nodeagent/helpers/port/device.h"
 
 #include <string.h>
@@ -219,9 +220,7 @@ bool dhcp_answer(const struct dhcp_request *request, const struct guest_card *ca
         put_settings(&frame, card);
     }
     put_number(&frame, OPTION_END, 1);
-    if (frame.size < headers_size + BOOTP_SIZE_MIN) {
-        frame.size = headers_size + BOOTP_SIZE_MIN;
-    }
+    frame.size = max_u64(frame.size, headers_size + BOOTP_SIZE_MIN);
     put_headers(&frame, is_broadcast ? everybody : card->mac, server.bytes,
                 is_broadcast ? everybody : own);
     *ret_frame = frame;

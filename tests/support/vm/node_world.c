@@ -275,7 +275,7 @@ static void on_vm_done(void *argument, enum status status, const char *error)
 void node_vm_open(struct node_vm *vm, struct node *node, const struct digest *id,
                   const int fds[VM_FD_COUNT], enum qmp_start start)
 {
-    static const struct vm_handlers handlers = {on_vm_ready, on_vm_event, on_vm_closed};
+    static const struct qmp_handlers handlers = {on_vm_ready, on_vm_event, on_vm_closed};
 
     memset(vm, 0, sizeof *vm);
     vm->node = node;

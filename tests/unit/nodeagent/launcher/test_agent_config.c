@@ -3,6 +3,7 @@
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/launcher/supervisor.h"
 
+#include "nodeagent/launcher/sealed_file.h"
 #include "tests/support/base/test.h"
 #include "tests/support/tpm/swtpm.h"
 
@@ -119,15 +120,19 @@ TEST(what_is_no_file_of_a_size_is_not_read)
     char *large = calloc(1, AGENT_CONFIG_SIZE_MAX + 1);
     int fd;
 
-    assert_status(agent_config_seal(fixture->config, &fd), STATUS_NOT_FOUND);
+    assert_status(sealed_file_new(fixture->config, SEALED_TEXT, AGENT_CONFIG_SIZE_MAX, &fd),
+                  STATUS_NOT_FOUND);
     assert_int_equal(errno, ENOENT);
-    assert_status(agent_config_seal(fixture->folder, &fd), STATUS_IO);
+    assert_status(sealed_file_new(fixture->folder, SEALED_TEXT, AGENT_CONFIG_SIZE_MAX, &fd),
+                  STATUS_IO);
     assert_int_equal(mkfifo(fixture->output, 0600), 0);
-    assert_status(agent_config_seal(fixture->output, &fd), STATUS_IO);
+    assert_status(sealed_file_new(fixture->output, SEALED_TEXT, AGENT_CONFIG_SIZE_MAX, &fd),
+                  STATUS_IO);
     file_write(fixture->config, large, AGENT_CONFIG_SIZE_MAX + 1);
-    assert_status(agent_config_seal(fixture->config, &fd), STATUS_TOO_LARGE);
+    assert_status(sealed_file_new(fixture->config, SEALED_TEXT, AGENT_CONFIG_SIZE_MAX, &fd),
+                  STATUS_TOO_LARGE);
     file_write(fixture->config, large, AGENT_CONFIG_SIZE_MAX);
-    assert_ok(agent_config_seal(fixture->config, &fd));
+    assert_ok(sealed_file_new(fixture->config, SEALED_TEXT, AGENT_CONFIG_SIZE_MAX, &fd));
     close(fd);
     free(large);
 }
@@ -140,7 +145,7 @@ TEST(the_bytes_are_those_that_were_read_whatever_becomes_of_the_file)
     int fd, again;
 
     file_write(fixture->config, "perimeter = \"one\"\n", 18);
-    assert_ok(agent_config_seal(fixture->config, &fd));
+    assert_ok(sealed_file_new(fixture->config, SEALED_TEXT, AGENT_CONFIG_SIZE_MAX, &fd));
     file_write(fixture->config, "perimeter = \"two\"\n", 18);
     assert_int_equal(unlink(fixture->config), 0);
     assert_int_equal(write(fd, "x", 1), -1);

@@ -50,8 +50,8 @@ static void launcher_says(struct world *world, const struct launcher_notice *not
     OWN(bytes) struct bytes message = {0};
 
     assert_ok(launcher_notice_encode(notice, &message));
-    assert_ok(
-        channel_send(world->launcher, bytes_view(&message), fds, launcher_notice_fd_count(notice)));
+    assert_ok(channel_send(world->launcher, bytes_view(&message), fds,
+                           notice->kind == LAUNCHER_INVENTORY ? VM_FD_COUNT_FIRST : 0));
     (void)close(null);
     (void)uv_run(&world->loop, UV_RUN_NOWAIT);
 }
