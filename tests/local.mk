@@ -7,7 +7,7 @@ LINK_TEST = tests/support/libtest.a $(CMOCKA_LIBS)
 # Emulated TPMs for tests: link it in the place of LINK_TEST.
 check_LIBRARIES += tests/support/libswtpm.a
 tests_support_libswtpm_a_SOURCES = \
-	%D%/support/tpm/swtpm.c %D%/support/tpm/swtpm.h \
+	%D%/support/tpm/swtpm.c %D%/support/tpm/swtpm.h %D%/support/tpm/tpm_commands.c \
 	%D%/support/tpm/tpm_relay.c %D%/support/tpm/tpm_relay.h
 tests_support_libswtpm_a_CPPFLAGS = $(AM_CPPFLAGS) -DSWTPM_SCRIPT='"$(abs_top_srcdir)/tests/support/swtpm.sh"'
 LINK_SWTPM = tests/support/libswtpm.a $(LINK_TEST)

@@ -32,7 +32,7 @@ struct host_config {
 
 enum { HOST_ERROR_SIZE = INSPECTION_ERROR_SIZE };
 
-/* Blocks: opens the TPM and reads who it is. As tpm_open() and tpm_identity(); ret_error
+/* Blocks: opens the TPM and reads who it is. As tpm_connect() and tpm_identity(); ret_error
  * (HOST_ERROR_SIZE characters) is one line for people. */
 WARN_UNUSED enum status host_open(const struct host_config *config, struct host **ret_host,
                                   char *ret_error);

@@ -1,12 +1,10 @@
 #include "lib/tpm/device.h"
 
 #include "lib/base/format.h"
-#include "lib/base/log.h"
 #include "lib/tpm/templates.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <tss2/tss2_rc.h>
@@ -80,16 +78,9 @@ static bool is_password_refused(TSS2_RC answer)
 
 void tpm_failed(struct tpm *tpm, const char *hint, const char *format, ...)
 {
-    char text[TPM_FAILURE_SIZE];
-
-    FORMAT_ARGUMENTS(text, sizeof text, format);
-    if (tpm->logs) {
-        log_event(LOG_WARNING, "tpm-failed", "tcti=\"%s\" error=\"%s\" hint=\"%s\"", tpm->name,
-                  text, hint);
-    }
     /* The first one: what follows may be its consequence. */
     if (!tpm->failure[0]) {
-        memcpy(tpm->failure, text, sizeof text);
+        FORMAT_ARGUMENTS(tpm->failure, sizeof tpm->failure, format);
         tpm->hint = hint;
     }
 }
@@ -361,32 +352,10 @@ enum status tpm_new(const char *tcti, struct tpm **ret_tpm)
     return STATUS_OK;
 }
 
-enum status tpm_open(const char *tcti, struct tpm **ret_tpm)
-{
-    OWN(tpm) struct tpm *tpm = NULL;
-
-    TRY(tpm_new(tcti, &tpm));
-    tpm->logs = true;
-    TRY(tpm_connect(tpm));
-    *ret_tpm = TAKE(tpm);
-    return STATUS_OK;
-}
-
 void tpm_close(struct tpm *tpm)
 {
     tpm_disconnect(tpm);
     free(tpm);
-}
-
-enum status tpm_count_handles(struct tpm *tpm, unsigned *ret_objects, unsigned *ret_sessions)
-{
-    TPML_HANDLE objects, sessions;
-
-    TRY(tpm_list_handles(tpm, objects_first, &objects));
-    TRY(tpm_list_handles(tpm, sessions_first, &sessions));
-    *ret_objects = objects.count;
-    *ret_sessions = sessions.count;
-    return STATUS_OK;
 }
 
 TPML_PCR_SELECTION tpm_selection(uint32_t pcr_mask)

@@ -12,7 +12,6 @@
 
 struct tpm {
     char name[TCTI_SIZE_MAX + 1]; /* what it was opened as */
-    bool logs;                    /* failures are logged where they happen */
     TSS2_TCTI_CONTEXT *tcti;      /* NULL while it is not connected */
     ESYS_CONTEXT *esys;
     ESYS_TR ak; /* ESYS_TR_NONE until it is made */
@@ -39,7 +38,7 @@ bool attempt_again(struct attempt *attempt, TSS2_RC rc);
         } while (attempt_again(&attempt_, rc_));                                                   \
         rc_;                                                                                       \
     })
-/* The same, and yields a status; a failure is kept, and logged, with the command's name. */
+/* The same, and yields a status; a failure is kept with the command's name. */
 #define TPM_CALL(tpm, command, call) tpm_status((tpm), (command), TPM_RUN(call))
 
 /* STATUS_OK, STATUS_DENIED for a wrong or missing password, otherwise STATUS_TPM. A failure is kept

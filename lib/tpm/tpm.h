@@ -6,9 +6,9 @@
  * on a worker thread, never on an event loop. One `struct tpm` is used by one thread at a time.
  *
  * A command that the TPM puts off (TPM_RC_RETRY, YIELDED, TESTING, NV_RATE) is asked again with
- * backoff, for at most TPM_RETRY_MS_MAX. Whatever else fails returns STATUS_TPM, and is logged with
- * tss2's text or kept for who asks (tpm_new()). After STATUS_TPM the state of the connection is not
- * known (the TPM may have been reset, or be gone): close it and open it again.
+ * backoff, for at most TPM_RETRY_MS_MAX. Whatever else fails returns STATUS_TPM, and tpm_failure()
+ * has tss2's text for it. After STATUS_TPM the state of the connection is not known (the TPM may
+ * have been reset, or be gone): close it and open it again.
  *
  * No call leaves a session or a transient object behind, on any path. Where the TPM's answer to a
  * command that makes one was lost, nobody knows its handle: it goes with the connection, at the
@@ -49,19 +49,16 @@ struct tpm;
  * STATUS_MALFORMED when `tcti` is nothing that tcti.h takes, STATUS_NOT_FOUND when there is no TPM
  * there, STATUS_UNSUPPORTED when its SHA-256 bank of PCRs is off, STATUS_DENIED when its
  * endorsement hierarchy wants a password, STATUS_TPM otherwise.
+ *
+ * tpm_new() only checks the name, and tpm_connect() does the rest, on a TPM that is not connected.
+ * Failures are not logged: the owner reports them.
  */
-WARN_UNUSED enum status tpm_open(const char *tcti, struct tpm **ret_tpm);
+WARN_UNUSED enum status tpm_new(const char *tcti, struct tpm **ret_tpm);
+WARN_UNUSED enum status tpm_connect(struct tpm *tpm);
 /* Flushes what it holds and disconnects. */
 void tpm_close(struct tpm *tpm);
 DEFINE_OWN_POINTER(tpm, tpm_close)
 
-/*
- * The same in steps, for who keeps a TPM through its troubles. tpm_new() touches nothing
- * (STATUS_MALFORMED, STATUS_NO_MEMORY); tpm_connect() does the rest of what tpm_open() does, on one
- * that is not connected. Failures of such a TPM are not logged: its owner reports them.
- */
-WARN_UNUSED enum status tpm_new(const char *tcti, struct tpm **ret_tpm);
-WARN_UNUSED enum status tpm_connect(struct tpm *tpm);
 /* Idempotent. Only tpm_connect() and tpm_close() may follow. */
 void tpm_disconnect(struct tpm *tpm);
 bool tpm_is_connected(const struct tpm *tpm);
@@ -148,8 +145,6 @@ WARN_UNUSED enum status tpm_quote(struct tpm *tpm, const struct digest *qualifyi
  * pcrDigest).
  */
 WARN_UNUSED enum status tpm_pcr_read(struct tpm *tpm, uint32_t pcr_mask, struct bytes *ret_values);
-/* Extends the SHA-256 bank of one PCR: the cap that ends what may be unsealed in this boot. */
-WARN_UNUSED enum status tpm_pcr_extend(struct tpm *tpm, uint32_t pcr, const struct digest *digest);
 
 /* Allows the present value of each PCR in the mask. */
 WARN_UNUSED enum status tpm_pcr_allow_present(struct tpm *tpm, uint32_t pcr_mask,
@@ -182,9 +177,5 @@ WARN_UNUSED enum status tpm_unseal(struct tpm *tpm, struct view blob, struct sec
  */
 WARN_UNUSED enum status tpm_counter_read(struct tpm *tpm, uint64_t *ret_value);
 WARN_UNUSED enum status tpm_counter_raise(struct tpm *tpm, uint64_t *ret_value);
-
-/* Transient objects and sessions that the TPM holds now, for tests and for `doctor`. */
-WARN_UNUSED enum status tpm_count_handles(struct tpm *tpm, unsigned *ret_objects,
-                                          unsigned *ret_sessions);
 
 #endif

@@ -5,6 +5,8 @@
 #ifndef TCCP_TESTS_SUPPORT_SWTPM_H
 #define TCCP_TESTS_SUPPORT_SWTPM_H
 
+#include "lib/base/sha256.h"
+
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -34,5 +36,14 @@ void swtpm_stop(struct swtpm *swtpm);
 void swtpm_kill(struct swtpm *swtpm);
 /* What a reboot does. The next tpm_open() starts it. */
 void swtpm_reset(struct swtpm *swtpm);
+
+struct tpm;
+/* tpm_new() and tpm_connect() in one step. */
+WARN_UNUSED enum status tpm_open(const char *tcti, struct tpm **ret_tpm);
+/* Counts the transient objects and the sessions that the TPM holds. */
+WARN_UNUSED enum status tpm_count_handles(struct tpm *tpm, unsigned *ret_objects,
+                                          unsigned *ret_sessions);
+/* Extends one PCR of the SHA-256 bank. */
+WARN_UNUSED enum status tpm_pcr_extend(struct tpm *tpm, uint32_t pcr, const struct digest *digest);
 
 #endif
