@@ -10,7 +10,6 @@
 #include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static bool is_in_use(const struct registry *registry, enum health_property property)

@@ -7,7 +7,6 @@
 #include "tcd/nodes/refusals.h"
 #include "tcd/nodes/staged_verdicts.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static ProtobufCBinaryData digest_data(const struct digest *digest)

@@ -4,8 +4,6 @@
 #include "tcd/admin/admin_list.h"
 #include "tcd/nodes/staged_verdicts.h"
 
-#include <string.h>
-
 static void refuse_call(struct admin_call *call, enum refusal_code code, const char *detail)
 {
     struct refusal refusal = refusal_make(code, "%s", detail);

@@ -311,9 +311,7 @@ static void on_close(struct api_session *api, enum status reason, const char *de
     session->open = false;
     console_relay_user_gone(session->admin->console_relay, &session->console);
     share_give_back(session->users, session->share);
-    if (session->stranger_timer) {
-        timer_free(session->stranger_timer);
-    }
+    timer_free(session->stranger_timer);
     session_release(session);
 }
 

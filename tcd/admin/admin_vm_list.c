@@ -9,8 +9,6 @@
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/vm_orders.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* The messages of a card, and the texts that they point to. */

@@ -9,7 +9,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 const struct node *admin_place(const struct admin_session *session, const char *wanted,
                                const struct placement_demand *demand, uint64_t besides,

@@ -1,8 +1,8 @@
 #include "tcd/admin/change_effect.h"
 
+#include "lib/base/format.h"
 #include "tcd/core/tenant/sponsors.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +23,6 @@ void change_effect_add(struct change_effect *effect, enum effect_subject subject
 {
     struct effect_list *list = &effect->lists[subject];
     struct effect_item *item;
-    va_list arguments;
 
     if (list->count == EFFECT_ITEM_COUNT_MAX) {
         list->omitted++;
@@ -33,9 +32,7 @@ void change_effect_add(struct change_effect *effect, enum effect_subject subject
     (void)snprintf(item->name.text, sizeof item->name.text, "%s", name);
     item->id = id ? *id : (struct digest){{0}};
     item->change = change;
-    va_start(arguments, format);
-    (void)vsnprintf(item->detail, sizeof item->detail, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(item->detail, sizeof item->detail, format);
 }
 
 /* --- members --- */

@@ -1,20 +1,15 @@
 #include "tcd/admin/forecast.h"
 
-#include <stdarg.h>
-#include <stdio.h>
+#include "lib/base/format.h"
 
 /* The first reason for the most severe verdict is kept. */
 PRINTF_LIKE(3, 4)
 static void worsen(struct forecast *forecast, enum forecast_verdict verdict, const char *format,
                    ...)
 {
-    va_list arguments;
-
     if (verdict > forecast->verdict) {
         forecast->verdict = verdict;
-        va_start(arguments, format);
-        (void)vsnprintf(forecast->reason, sizeof forecast->reason, format, arguments);
-        va_end(arguments);
+        FORMAT_ARGUMENTS(forecast->reason, sizeof forecast->reason, format);
     }
 }
 
