@@ -104,3 +104,11 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
     note(&telling, "warning: the backup lacks these data disks of its VM: %s", names.text);
     return EXIT_DONE;
 }
+
+void backup_gap_warn_of_profile(const struct cli *cli)
+{
+    const struct cli telling = loud(cli);
+
+    note(&telling, "warning: the image's kernel profile is missing or damaged, and is left out; "
+                   "run `tccpctl vm profile add` after an import");
+}

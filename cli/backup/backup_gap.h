@@ -21,4 +21,7 @@ enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
 enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder *backup,
                                struct view image_key);
 
+/* Warns, even with -q, that the backup lacks the image's kernel profile. */
+void backup_gap_warn_of_profile(const struct cli *cli);
+
 #endif

@@ -12,7 +12,6 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
-#include "lib/profile/kernel_profile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -256,20 +255,23 @@ static enum exit_code base_fetch(const struct cli *cli, const char *whose,
                : report_errno(cli, "write", work->folder);
 }
 
-/* The work's own directory lacks the profile, so image_profile_keep() warns and leaves it out. */
+/* A backup without the profile is better than none, if the profile is lost anyway. */
 static enum exit_code profile_keep(const struct cli *cli, const struct blob_place *place,
                                    struct image_work *work)
 {
-    const struct digest *digest = &work->manifest.kernel_profile;
+    struct digest *digest = &work->manifest.kernel_profile;
     OWN(bytes) struct bytes file = {0};
-    struct refusal refusal;
 
-    if (!place->folder && !digest_is_zero(digest) &&
-        store_client_load(place->store, place->directory, hex_digest(digest).text, digest,
-                          KERNEL_PROFILES_SIZE_MAX, &file, &refusal) == STATUS_OK) {
+    if (digest_is_zero(digest)) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(image_profile_load(place->store, place->folder, place->directory, digest, &file));
+    if (file.size > 0) {
         return image_work_store(cli, work, hex_digest(digest).text, bytes_view(&file));
     }
-    return image_profile_keep(cli, place->folder ?: work->folder, work);
+    backup_gap_warn_of_profile(cli);
+    *digest = (struct digest){{0}};
+    return EXIT_DONE;
 }
 
 static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_vm *vm,

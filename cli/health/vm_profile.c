@@ -81,24 +81,18 @@ struct profile_place {
     struct store_client *store;
 };
 
-static bool present_read(const struct profile_place *place, const struct digest *digest,
-                         struct bytes *ret_file)
-{
-    struct refusal refusal;
-
-    return (place->folder && image_profile_read(place->folder, digest, ret_file) == STATUS_OK) ||
-           (place->directory &&
-            store_client_load(place->store, place->directory, hex_digest(digest).text, digest,
-                              KERNEL_PROFILES_SIZE_MAX, ret_file, &refusal) == STATUS_OK);
-}
-
 static enum exit_code file_make(const struct cli *cli, const struct profile_place *place,
                                 const struct digest *present_digest, struct view added,
                                 struct bytes *ret_file)
 {
     OWN(bytes) struct bytes present = {0};
 
-    if (!digest_is_zero(present_digest) && !present_read(place, present_digest, &present)) {
+    if (digest_is_zero(present_digest)) {
+        return join(cli, added, (struct view){0}, ret_file);
+    }
+    CLI_TRY(image_profile_load(place->store, place->folder, place->directory, present_digest,
+                               &present));
+    if (present.size == 0) {
         note(cli, "warning: %s lacks the VM's current profile, so only the new kernel is known",
              place->folder ?: "the image store");
     }

@@ -2,8 +2,7 @@
 
 #include "cli/common/files.h"
 #include "cli/disk/disk_options.h"
-
-#include "lib/profile/kernel_profile.h"
+#include "cli/image/image_profile.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -84,31 +83,39 @@ static enum exit_code blob_upload(struct image_upload *upload, const char *title
     return store_client_report(client, what, status, &refusal);
 }
 
-/* A VM runs without its kernel profile, and the directory's check has warned if that is missing. */
-static enum status profile_upload(const struct image_upload *upload, struct refusal *ret_refusal)
+/* A VM runs without its kernel profile. */
+static enum exit_code profile_upload(const struct image_upload *upload)
 {
     const struct digest *digest = &upload->image->manifest.kernel_profile;
+    struct store_client *client = upload->client;
     OWN(bytes) struct bytes file = {0};
+    struct refusal refusal;
+    enum status status;
 
-    return digest_is_zero(digest) ||
-                   image_profile_read(upload->image->path, digest, &file) != STATUS_OK
-               ? STATUS_OK
-               : store_client_save(upload->client, upload->directory.text, hex_digest(digest).text,
-                                   bytes_view(&file), ret_refusal);
+    if (digest_is_zero(digest)) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(image_profile_load(client, upload->image->path, NULL, digest, &file));
+    if (file.size == 0) {
+        note(client->cli, "warning: the kernel profile is missing or damaged, and is not uploaded");
+        return EXIT_DONE;
+    }
+    status = store_client_save(client, upload->directory.text, hex_digest(digest).text,
+                               bytes_view(&file), &refusal);
+    return store_client_report(client, what, status, &refusal);
 }
 
 /* The manifest goes first: it lets `image list` show an upload that was interrupted, and it shows
  * before the long part whether nodes will be able to read. */
-static enum status small_files_upload(const struct image_upload *upload,
-                                      struct refusal *ret_refusal)
+static enum status image_manifest_upload(const struct image_upload *upload,
+                                         struct refusal *ret_refusal)
 {
     char path[sizeof upload->directory.text + sizeof "/" IMAGE_MANIFEST_FILE];
 
     (void)snprintf(path, sizeof path, "%s/" IMAGE_MANIFEST_FILE, upload->directory.text);
     TRY(store_client_save(upload->client, NULL, path, bytes_view(&upload->image->manifest_bytes),
                           ret_refusal));
-    TRY(objects_check_public(upload->client->objects, path, ret_refusal));
-    return profile_upload(upload, ret_refusal);
+    return objects_check_public(upload->client->objects, path, ret_refusal);
 }
 
 enum exit_code image_delivery_upload(struct store_client *client, const struct image_folder *image,
@@ -119,7 +126,8 @@ enum exit_code image_delivery_upload(struct store_client *client, const struct i
                                   image_store_image_path(&client->customer, &image->image), 0};
     struct refusal refusal;
 
-    CLI_TRY(store_client_report(client, what, small_files_upload(&upload, &refusal), &refusal));
+    CLI_TRY(store_client_report(client, what, image_manifest_upload(&upload, &refusal), &refusal));
+    CLI_TRY(profile_upload(&upload));
     CLI_TRY(blob_upload(&upload, "kernel", &manifest->kernel));
     CLI_TRY(blob_upload(&upload, "initrd", &manifest->initrd));
     CLI_TRY(blob_upload(&upload, "disk", &manifest->disk));

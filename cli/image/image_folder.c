@@ -52,8 +52,10 @@ enum exit_code image_folder_load(const struct cli *cli, const char *path,
 
     if (!absolute || strlen(absolute) >= sizeof folder.path) {
         free(absolute);
-        return report(cli, EXIT_NOT_FOUND, "`tccpctl image seal` creates one",
-                      "there is no image directory %s: %s", path, strerror(errno));
+        return report(
+            cli, EXIT_NOT_FOUND,
+            "`tccpctl image seal` creates one from a disk, and `tccpctl vm export` from a VM",
+            "there is no image directory %s: %s", path, strerror(errno));
     }
     strcpy(folder.path, absolute);
     free(absolute);
@@ -157,7 +159,7 @@ enum status image_profile_read(const char *folder, const struct digest *digest,
     OWN(writer) struct writer file = writer_new(KERNEL_PROFILES_SIZE_MAX);
     uint8_t chunk[READ_SIZE];
     struct digest found;
-    ssize_t size;
+    ssize_t size = 0;
     int fd;
 
     (void)snprintf(path, sizeof path, "%s/%s", folder, hex_digest(digest).text);
@@ -169,6 +171,9 @@ enum status image_profile_read(const char *folder, const struct digest *digest,
         writer_view(&file, (struct view){chunk, (size_t)size});
     }
     (void)close(fd);
+    if (size < 0) {
+        return STATUS_IO;
+    }
     found = sha256((struct view){file.data, file.size});
     return digest_equal(&found, digest) ? writer_take(&file, ret_file) : STATUS_UNTRUSTED;
 }

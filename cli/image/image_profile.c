@@ -205,21 +205,32 @@ enum exit_code image_profile_make(const struct cli *cli, struct view kernel, int
     return exit_code;
 }
 
-enum exit_code image_profile_keep(const struct cli *cli, const char *folder,
-                                  struct image_work *work)
+enum exit_code image_profile_load(struct store_client *store, const char *folder,
+                                  const char *directory, const struct digest *digest,
+                                  struct bytes *ret_file)
 {
-    struct digest *digest = &work->manifest.kernel_profile;
-    OWN(bytes) struct bytes file = {0};
+    static const char what[] = "download the kernel profile";
+    enum status status = folder ? image_profile_read(folder, digest, ret_file) : STATUS_NOT_FOUND;
+    struct refusal refusal;
 
-    if (digest_is_zero(digest)) {
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND && status != STATUS_UNTRUSTED) {
+        return report(store->cli, EXIT_FAILED, "check the file and its permissions",
+                      "cannot read the kernel profile %s/%s", folder, hex_digest(digest).text);
+    }
+    if (status == STATUS_OK || !directory) {
         return EXIT_DONE;
     }
-    if (image_profile_read(folder, digest, &file) == STATUS_OK) {
-        return image_work_store(cli, work, hex_digest(digest).text, bytes_view(&file));
+    status = store_client_load(store, directory, hex_digest(digest).text, digest,
+                               KERNEL_PROFILES_SIZE_MAX, ret_file, &refusal);
+    if (status == STATUS_UNTRUSTED || status == STATUS_TOO_LARGE) {
+        refusal = refusal_make(REFUSAL_IMAGE_DIGEST, "the image store has changed the file %s",
+                               hex_digest(digest).text);
+        return report_refusal_with(store->cli, what, &refusal,
+                                   "name an intact copy of the image with --image, or ask the "
+                                   "operator to restore or remove that file");
     }
-    note(cli, "warning: the image's kernel profile is missing or damaged, and is left out");
-    *digest = (struct digest){{0}};
-    return EXIT_DONE;
+    return status == STATUS_NOT_FOUND ? EXIT_DONE
+                                      : store_client_report(store, what, status, &refusal);
 }
 
 /* --- showing --- */

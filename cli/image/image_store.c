@@ -119,16 +119,12 @@ static bool files_have(const struct object_list *files, const struct image_blob 
     return blob->size == 0;
 }
 
-static bool is_complete(struct store_client *client, const char *directory,
-                        const struct digest *image, const struct object_list *files)
+static bool is_complete(struct view document, const struct object_list *files)
 {
-    OWN(bytes) struct bytes document = {0};
     struct image_manifest manifest;
     struct refusal refusal;
 
-    if (store_client_load(client, directory, IMAGE_MANIFEST_FILE, image, IMAGE_MANIFEST_SIZE_MAX,
-                          &document, &refusal) != STATUS_OK ||
-        image_manifest_parse(bytes_view(&document), &manifest, &refusal) != STATUS_OK) {
+    if (image_manifest_parse(document, &manifest, &refusal) != STATUS_OK) {
         return false;
     }
     for (unsigned i = 0; i < manifest.second_disk_count; i++) {
@@ -147,12 +143,18 @@ static enum exit_code row_add(struct store_client *client, const struct digest *
     OWN(object_list) struct object_list files = {0};
     char location[IMAGE_LOCATION_SIZE];
     struct refusal refusal;
-    const enum status status = objects_list(client->objects, directory.text, &files, &refusal);
+    OWN(bytes) struct bytes manifest = {0};
+    enum status status = objects_list(client->objects, directory.text, &files, &refusal);
     uint64_t size = 0;
     struct value *row;
 
     if (status != STATUS_OK || files.count == 0) {
         return store_client_report(client, "list the images", status, &refusal);
+    }
+    status = store_client_load(client, directory.text, IMAGE_MANIFEST_FILE, image,
+                               IMAGE_MANIFEST_SIZE_MAX, &manifest, &refusal);
+    if (status != STATUS_NOT_FOUND && status != STATUS_UNTRUSTED && status != STATUS_TOO_LARGE) {
+        CLI_TRY(store_client_report(client, "list the images", status, &refusal));
     }
     for (size_t i = 0; i < files.count; i++) {
         size += files.entries[i].size;
@@ -161,7 +163,8 @@ static enum exit_code row_add(struct store_client *client, const struct digest *
     row = value_object();
     value_set_hex(row, "image", digest_view(image));
     value_set_number(row, "size", size);
-    value_set_bool(row, "complete", is_complete(client, directory.text, image, &files));
+    value_set_bool(row, "complete",
+                   status == STATUS_OK && is_complete(bytes_view(&manifest), &files));
     value_set(row, "used_by", image_users_at(users, location));
     value_set_string(row, "location", location);
     value_add(rows, row);
@@ -209,6 +212,10 @@ static enum exit_code prefix_read(const struct cli *cli, struct hex_digest *ret_
         (void)snprintf(ret_prefix->text, sizeof ret_prefix->text, "%s", word);
         return EXIT_DONE;
     }
+    if (!file_exists(word)) {
+        return report(cli, EXIT_NOT_FOUND, "`tccpctl image list` shows the ids of your images",
+                      "%s is neither a directory nor the id of an image", word);
+    }
     exit_code = image_folder_load(cli, word, &folder);
     *ret_prefix = hex_digest(&folder.image);
     return exit_code;
@@ -253,7 +260,9 @@ static enum exit_code unused_check(const struct cli *cli, struct store_command *
         return exit_code;
     }
     text = value_text(names);
-    exit_code = report(cli, EXIT_FAILED, "a disk holds only what differs from its image",
+    exit_code = report(cli, EXIT_FAILED,
+                       "a disk holds only what differs from its image, so the image has to stay "
+                       "until those are deleted",
                        "cannot remove the image: it is needed by %s", text);
     free(text);
     return exit_code;

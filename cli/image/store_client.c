@@ -25,6 +25,14 @@ static bool on_progress(void *argument, uint64_t done, uint64_t total)
     return !interruption_waits();
 }
 
+static void on_retry(void *argument, const char *reason)
+{
+    const struct store_client *client = argument;
+
+    meter_end(&client->meter);
+    note(client->cli, "the image store is not available (%s): trying again ...", reason);
+}
+
 static enum status answer_take(struct store_client *client, Tccp__AdminResponse *response)
 {
     if (!image_store_of_message(response->image_store, &client->store)) {
@@ -39,6 +47,7 @@ static enum status answer_take(struct store_client *client, Tccp__AdminResponse 
                                               .patience_s = PATIENCE_S,
                                               .replaces = option_is_set(client->cli, "replace"),
                                               .on_progress = on_progress,
+                                              .on_retry = on_retry,
                                               .argument = client},
                      &client->objects);
 }

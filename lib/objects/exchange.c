@@ -26,7 +26,6 @@ enum {
     CODE_REDIRECTION = 300,
     CODE_BAD_REQUEST = 400,
     CODE_UNAUTHORIZED = 401,
-    CODE_FORBIDDEN = 403,
     CODE_TIMEOUT = 408,
     CODE_TOO_LARGE = 413,
     CODE_TOO_MANY = 429,
@@ -363,6 +362,12 @@ static void retry_announce(const struct http_transfer *transfer, CURLcode error)
     }
 }
 
+static bool is_worth_waiting(const struct http_transfer *transfer)
+{
+    return transfer->objects->has_answered ||
+           (transfer->objects->config.awaits_first_answer && !transfer->was_turned_away);
+}
+
 static CURLcode attempts_run(struct http_transfer *transfer)
 {
     const struct objects *objects = transfer->objects;
@@ -382,7 +387,7 @@ static CURLcode attempts_run(struct http_transfer *transfer)
         wait_s = wait_s > 0 ? wait_s : 0;
         if (transfer->failure != STATUS_OK || !may_pass(error, transfer->exchange->code) ||
             wait_s > objects->config.patience_s - (seconds_now() - marked_s) ||
-            (!objects->has_answered && attempts == BARE_ATTEMPTS_MAX)) {
+            (!is_worth_waiting(transfer) && attempts >= BARE_ATTEMPTS_MAX)) {
             return error;
         }
         if (pause_ms == PAUSE_MS_FIRST) {
@@ -426,7 +431,7 @@ enum status exchange_run(struct objects *objects, struct http_exchange *exchange
 
 static const char *meaning_of(const struct http_exchange *exchange)
 {
-    if (exchange->code == CODE_UNAUTHORIZED || exchange->code == CODE_FORBIDDEN) {
+    if (exchange->code == CODE_UNAUTHORIZED || exchange->code == EXCHANGE_FORBIDDEN) {
         return exchange->is_anonymous ? ": it has to allow downloads without a login"
                                       : ": it does not accept the login for that";
     }

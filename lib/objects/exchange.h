@@ -6,6 +6,7 @@
 
 enum {
     EXCHANGE_OK = 200,
+    EXCHANGE_FORBIDDEN = 403,
     EXCHANGE_NOT_FOUND = 404,
     EXCHANGE_ETAG_SIZE = 128,
     EXCHANGE_PATH_SIZE = sizeof(struct object_path) + OBJECT_NAME_SIZE,

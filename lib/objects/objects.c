@@ -68,6 +68,29 @@ enum status objects_put(struct objects *objects, const char *path,
     return (is_s3(objects) ? s3_put : webdav_put)(objects, path, source, ret_refusal);
 }
 
+/* S3 answers 403 for a missing object to those who may not list it, so ask with the login. */
+static bool listing_lacks(struct objects *objects, const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    OWN(object_list) struct object_list list = {0};
+    struct object_path directory;
+    struct refusal refusal;
+
+    if (!slash) {
+        return false;
+    }
+    (void)snprintf(directory.text, sizeof directory.text, "%.*s", (int)(slash - path), path);
+    if (objects_list(objects, directory.text, &list, &refusal) != STATUS_OK) {
+        return false;
+    }
+    for (size_t i = 0; i < list.count; i++) {
+        if (strcmp(list.entries[i].name, slash + 1) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum status objects_get(struct objects *objects, const char *path, const struct object_sink *sink,
                         struct refusal *ret_refusal)
 {
@@ -75,7 +98,11 @@ enum status objects_get(struct objects *objects, const char *path, const struct 
     struct http_exchange get = {.method = "GET", .path = path, .is_anonymous = true, .sink = sink};
 
     TRY(exchange_run(objects, &get, ret_refusal));
-    return get.code == EXCHANGE_NOT_FOUND ? STATUS_NOT_FOUND : exchange_check(&get, ret_refusal);
+    if (get.code == EXCHANGE_NOT_FOUND ||
+        (get.code == EXCHANGE_FORBIDDEN && listing_lacks(objects, path))) {
+        return STATUS_NOT_FOUND;
+    }
+    return exchange_check(&get, ret_refusal);
 }
 
 enum status objects_check_public(struct objects *objects, const char *path,

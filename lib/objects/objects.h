@@ -26,6 +26,8 @@ struct objects_config {
     const char *ca_path;
     unsigned patience_s; /* with a request that gets no further */
     bool replaces;       /* an object that is there is uploaded again */
+    /* Be patient even if the store has not answered yet, unless may_connect forbids it. */
+    bool awaits_first_answer;
     /* NULL: any address, and the proxy that the environment names. */
     bool (*may_connect)(void *argument, const struct sockaddr *address);
     /* Called at least once a second with the bytes of the object that is under way; false ends the

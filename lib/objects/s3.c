@@ -310,6 +310,9 @@ enum status s3_list(struct objects *objects, const char *directory, struct objec
                        *token ? "continuation-token=" : "", value_of(token).text, *token ? "&" : "",
                        value_of(directory).text);
         TRY(exchange_demand(objects, &page, ret_refusal));
+        if (!xml_has(exchange_body(&page), "ListBucketResult")) {
+            return refuse_answer("a listing is missing", ret_refusal);
+        }
         TRY(entries_add(exchange_body(&page), directory, list, ret_refusal));
         if (!is_truncated(&page)) {
             return STATUS_OK;

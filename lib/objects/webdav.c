@@ -54,6 +54,9 @@ enum status webdav_list(struct objects *objects, const char *directory, struct o
         return STATUS_OK;
     }
     TRY(exchange_check(&find, ret_refusal));
+    if (!xml_has(exchange_body(&find), "multistatus")) {
+        return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "its answer to PROPFIND is not a listing");
+    }
     for (rest = exchange_body(&find); xml_next(&rest, "response", &response);) {
         char href[HREF_SIZE];
         uint64_t size = 0;

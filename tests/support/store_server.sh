@@ -53,3 +53,14 @@ store_server_logins()
 {
     store_manual_block sh | key_id=$1 sh -e
 }
+
+# store_server_restart [DIRECTIVES]: starts it again, with these added to the manual's server block.
+store_server_restart()
+{
+    local store=$perimeter/store
+
+    process_end nginx
+    sed "/^server {/a\\ ${1:-}" "$store/nginx.conf" >"$store/changed.conf"
+    process_start nginx /usr/sbin/nginx -e stderr -c "$store/changed.conf"
+    wait_until 60 store_server_curl -o /dev/null "$(cat "$store/url")/"
+}

@@ -72,7 +72,12 @@ log_has() {
     run -1 laptop home image push small
     [[ $output == *"cannot read USER:SECRET"* ]]
     [[ $output != *no-colon* ]]
-    echo "$key_id:wrong" >"logins/$key_id"
+    grep -q "store-login-unusable file=.*logins/$key_id" "$run/tc1.log"
+    refute grep -q no-colon "$run/tc1.log"
+    : >"logins/$key_id"
+    run -1 laptop home image push small
+    [[ $output == *"cannot read USER:SECRET"* ]]
+    printf '%s:wrong\r\n' "$key_id" | iconv -t UTF-16 >"logins/$key_id"
     run -1 laptop home vm launch small --name small
     [[ $output == *"does not accept the login"* ]]
     [ ! -e home/small/small.launch ]
@@ -129,6 +134,8 @@ log_has() {
     grep -q 'GET /exports/' store/requests
     eventually 20 n1 -- is_empty store/objects/exports
     laptop home vm stop web --force --yes --wait
+    laptop office vm import backup --name web2 --dry-run
+    [ -z "$(listed backup .image)" ]
     laptop office vm import backup --name web2 --wait
     eventually 120 n1 -- log_has web2 "disk mounted: $MARK"
     [ "$(laptop office image inspect backup -q -o json | jq .kernel_profile)" = "$(jq .kernel_profile web.json)" ]
@@ -142,6 +149,35 @@ log_has() {
     for login in logins/*; do
         refute grep -rqaF -D skip "$(cut -d: -f2 "$login")" home office "$run" tc1/state n1/state store/requests
     done
+}
+
+@test "a store that fails is not taken to lack a file, and a missing profile is reported even with -q" {
+    local profile file
+
+    profile=$(jq -r .kernel_profile web.json)
+    file=store/objects/$key_id/$(jq -r .image web.json)/$profile
+    store_server_restart "location ~ /($profile|manifest) { add_header Retry-After 600 always; return 503; }"
+    run -1 laptop office vm export web none
+    [[ $output == *"kernel profile"*503* ]]
+    run -1 customer vm profile add web "$TOP_BUILDDIR/tests/guest/demo/kernel"
+    [[ $output == *"kernel profile"*503* ]]
+    run -1 laptop office image list
+
+    store_server_restart "location ~ /($profile)?\$ { return 200 maintenance; }"
+    run -3 laptop office vm export web none
+    run -1 laptop office image list
+
+    # S3 gives this answer for a missing file too.
+    store_server_restart "location ~ /$profile { return 403; }"
+    run -1 laptop office vm export web none
+    rm "$file"
+    run -0 laptop office vm export web without-profile --leave-out data -q
+    [[ $output == *"kernel profile is missing"* ]]
+    store_server_restart
+
+    echo damage >>"home/web/$profile"
+    run -0 laptop home image push web
+    [[ $output == *"is not uploaded"* ]]
 }
 
 @test "an export fails with the node's reason if its login is wrong, and with status 3 if the image was changed" {
