@@ -123,6 +123,7 @@ cli_libcli_a_SOURCES = \
 	%D%/disk/vm_snapshot_restore.c \
 	%D%/ssh/vm_ssh.c %D%/ssh/vm_ssh.h \
 	%D%/health/vm_health.c \
+	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/ssh/vm_inventory.c \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \

@@ -6,6 +6,7 @@
 #include "cli/disk/disk_key.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
+#include "cli/vm/vm_goal.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -109,6 +110,16 @@ static enum exit_code attachment_show(const struct attachment *attachment, const
     return output_object(attachment->cli, object, columns);
 }
 
+static bool is_attached(const Tccp__VmStatus *vm, const void *id)
+{
+    for (size_t i = LISTED_BOOT_DISK + 1; vm && i < listed_disk_count(vm); i++) {
+        if (view_equal(protobuf_view(listed_disk_at(vm, i).status->id), digest_view(id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* `request` is whole but for the VM's id and the box, which go to these two fields of it. */
 static enum exit_code attachment_ask(struct attachment *attachment, Tccp__AdminRequest *request,
                                      ProtobufCBinaryData *vm_id, ProtobufCBinaryData *box)
@@ -125,8 +136,10 @@ static enum exit_code attachment_ask(struct attachment *attachment, Tccp__AdminR
     *box = protobuf_data(bytes_view(&attachment->box));
     CLI_TRY(
         vm_wait_for_rest(cli, attachment->session, attachment->what, vm, &attachment->has_ended));
-    CLI_TRY(vm_change_listed(cli, attachment->session, attachment->what, vm, request, vm_id,
-                             &subject, &response));
+    CLI_TRY(vm_goal_reach(
+        cli, attachment->session, vm,
+        &(struct vm_goal){attachment->what, request, vm_id, is_attached, &attachment->key.id},
+        &subject, &response));
     if (option_is_set(cli, "wait") && !attachment->has_ended) {
         vm_wait_patiently(cli, attachment->session);
         CLI_TRY(vm_wait(
@@ -140,7 +153,8 @@ static enum exit_code attachment_ask(struct attachment *attachment, Tccp__AdminR
                 .takes_end = true,
             }));
     }
-    return attachment_show(attachment, response->done);
+    return response ? attachment_show(attachment, response->done)
+                    : unchanged_show(cli, "%s has the disk %s", vm->name, attachment->key.name);
 }
 
 enum exit_code vm_disk_add(struct cli *cli)
@@ -196,6 +210,13 @@ enum exit_code vm_disk_attach(struct cli *cli)
 
 /* --- detach --- */
 
+static bool is_detached(const Tccp__VmStatus *vm, const void *name)
+{
+    struct listed_disk disk;
+
+    return vm && !listed_disk_named(vm, name, &disk);
+}
+
 enum exit_code vm_disk_detach(struct cli *cli)
 {
     static const char what[] = "detach the disk";
@@ -203,6 +224,8 @@ enum exit_code vm_disk_detach(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmDiskDetach detach = TCCP__VM_DISK_DETACH__INIT;
+    const struct vm_goal goal = {what, ADMIN_REQUEST(vm_disk_detach, &detach), &detach.vm,
+                                 is_detached, argument_at(cli, 1)};
     struct vm_subject subject;
     struct listed_disk disk;
     const Tccp__VmStatus *vm;
@@ -210,14 +233,16 @@ enum exit_code vm_disk_detach(struct cli *cli)
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
-    if (option_is_set(cli, "if-needed") && !listed_disk_named(vm, argument_at(cli, 1), &disk)) {
+    if (option_is_set(cli, "if-needed") && is_detached(vm, goal.argument)) {
         return unchanged_show(cli, "%s has no such disk", vm->name);
     }
     CLI_TRY(vm_disk_named(cli, vm, argument_at(cli, 1), &disk));
     detach.disk = disk.status->id;
     CLI_TRY(vm_wait_for_rest(cli, session, what, vm, &has_ended));
-    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_disk_detach, &detach),
-                             &detach.vm, &subject, &response));
+    CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
+    if (!response) {
+        return unchanged_show(cli, "%s has no such disk", vm->name);
+    }
     note(cli,
          "%s keeps its contents, and counts against the quota until it is removed: `tccpctl vm "
          "disk attach VM %s` attaches it to a VM",

@@ -49,7 +49,7 @@ struct health_text health_remark(const Tccp__VmStatus *vm)
                        time_show(vm->health_grace_ends_at_s).text);
     } else if (*vm->health_response) {
         (void)snprintf(remark.text, sizeof remark.text,
-                       "%s by its policy, for its %s: see `tccpctl vm health`%s",
+                       "its policy responded with `%s` to its %s: see `tccpctl vm health`%s",
                        vm->health_response, vm->health_property,
                        vm_is_suspended(vm) ? ", then `tccpctl vm resume`" : "");
     } else if (wire_verdict_of(vm->health) == VERDICT_UNHEALTHY && !vm->health_stale) {

@@ -6,7 +6,7 @@
 #include "cli/image/image_platform.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/guest_options.h"
-#include "cli/vm/vm.h"
+#include "cli/vm/vm_goal.h"
 #include "cli/vm/vm_hints.h"
 
 #include "lib/base/protobuf.h"
@@ -67,8 +67,8 @@ enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
                : EXIT_DONE;
 }
 
-/* With --if-needed: whether the VM is as `is_reached` wants it. That gets NULL for no such VM. */
-static enum exit_code goal_check(const struct cli *cli, bool (*is_reached)(const Tccp__VmStatus *),
+/* With --if-needed: whether the goal is reached, so that no confirmation is needed. */
+static enum exit_code goal_check(const struct cli *cli, const struct vm_goal *goal,
                                  bool *ret_is_reached)
 {
     OWN(cli_session) struct cli_session *session = NULL;
@@ -81,20 +81,25 @@ static enum exit_code goal_check(const struct cli *cli, bool (*is_reached)(const
     }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_look_up_if_any(cli, session, argument_at(cli, 0), false, &response, &vm));
-    *ret_is_reached = is_reached(vm);
+    *ret_is_reached = goal->is_reached(vm, goal->argument);
     return EXIT_DONE;
 }
 
 /* wait: what --wait waits for, without its subject; NULL: for nothing but the answer. */
-static enum exit_code change(struct cli *cli, const char *what, Tccp__AdminRequest *request,
-                             ProtobufCBinaryData *id, const struct vm_wait *wait,
-                             struct vm_subject *ret_subject)
+static enum exit_code change(struct cli *cli, const struct vm_goal *goal,
+                             const struct vm_wait *wait, struct vm_subject *ret_subject)
 {
     OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__VmStatus *vm;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_change(cli, session, what, request, id, ret_subject, &response));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_goal_reach(cli, session, vm, goal, ret_subject, &response));
+    if (!response) {
+        return unchanged_show(cli, "it is no longer necessary to %s", goal->what);
+    }
     if (wait && option_is_set(cli, "wait")) {
         struct vm_wait about = *wait;
 
@@ -156,7 +161,7 @@ static enum exit_code look_for_end(void *argument, const Tccp__VmStatus *vm, boo
 }
 
 /* Stopping a lost VM with a persistent disk does change something: it no longer restarts. */
-static bool is_stopped(const Tccp__VmStatus *vm)
+static bool is_stopped(const Tccp__VmStatus *vm, UNUSED const void *argument)
 {
     return vm && (vm_is_in(vm, WIRE_VM_STOPPED) || (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts));
 }
@@ -166,19 +171,21 @@ enum exit_code vm_stop(struct cli *cli)
     static const struct vm_wait wait = {
         .until = "has ended", .look = look_for_end, .takes_end = true};
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
+    const struct vm_goal goal = {"stop the VM", ADMIN_REQUEST(vm_stop, &stop), &stop.vm, is_stopped,
+                                 NULL};
     struct vm_subject subject;
     const bool asks = can_ask(cli);
     bool is_reached = false;
 
     CLI_TRY(grace_read(cli, &stop.grace_ms));
-    CLI_TRY(goal_check(cli, is_stopped, &is_reached));
+    CLI_TRY(goal_check(cli, &goal, &is_reached));
     if (is_reached) {
         return unchanged_show(cli, "%s is not running", argument_at(cli, 0));
     }
     if (asks) {
         CLI_TRY(stop_confirm(cli));
     }
-    CLI_TRY(change(cli, "stop the VM", ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &wait, &subject));
+    CLI_TRY(change(cli, &goal, &wait, &subject));
     if (subject.disk_lasts) {
         note(cli, "%s keeps its disk: `tccpctl vm start %s` continues from it", subject.name,
              vm_argument(cli).text);
@@ -228,6 +235,11 @@ static enum exit_code started_show(struct cli *cli, struct cli_session *session,
     return unchanged_show(cli, "%s has already been started", vm->name);
 }
 
+static bool is_started(const Tccp__VmStatus *vm, UNUSED const void *argument)
+{
+    return vm && !vm_has_ended(vm) && !vm_is_in(vm, WIRE_VM_PAUSED) && !vm->stop_pending;
+}
+
 enum exit_code vm_start(struct cli *cli)
 {
     static const char what[] = "start the VM";
@@ -235,6 +247,8 @@ enum exit_code vm_start(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmStart start = TCCP__VM_START__INIT;
+    const struct vm_goal goal = {what, ADMIN_REQUEST(vm_start, &start), &start.vm, is_started,
+                                 NULL};
     const char *node = option_value(cli, "node");
     struct vm_subject subject;
     const Tccp__VmStatus *vm;
@@ -242,13 +256,14 @@ enum exit_code vm_start(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     start.node = protobuf_string(node ? node : "");
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
-    if (option_is_set(cli, "if-needed") && !vm_has_ended(vm) && !vm_is_in(vm, WIRE_VM_PAUSED) &&
-        !vm->stop_pending) {
+    if (option_is_set(cli, "if-needed") && is_started(vm, NULL)) {
         return started_show(cli, session, vm);
     }
     CLI_TRY(start_await_stop(cli, session, what, vm));
-    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_start, &start), &start.vm,
-                             &subject, &response));
+    CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
+    if (!response) {
+        return started_show(cli, session, vm);
+    }
     if (option_is_set(cli, "wait")) {
         CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
     }
@@ -268,11 +283,12 @@ enum exit_code vm_reboot(struct cli *cli)
 {
     static const struct vm_wait wait = {.until = "was reset", .look = look_for_reset};
     Tccp__VmReboot reboot = TCCP__VM_REBOOT__INIT;
+    const struct vm_goal goal = {"reboot the VM", ADMIN_REQUEST(vm_reboot, &reboot), &reboot.vm,
+                                 NULL, NULL};
     struct vm_subject subject;
 
     CLI_TRY(grace_read(cli, &reboot.grace_ms));
-    return change(cli, "reboot the VM", ADMIN_REQUEST(vm_reboot, &reboot), &reboot.vm, &wait,
-                  &subject);
+    return change(cli, &goal, &wait, &subject);
 }
 
 /* --- the firewall --- */
@@ -289,6 +305,8 @@ enum exit_code vm_allow(struct cli *cli)
     static const struct vm_wait wait = {
         .until = "has the rules", .look = look_for_rules, .takes_end = true};
     Tccp__VmAllow allow = TCCP__VM_ALLOW__INIT;
+    const struct vm_goal goal = {"change the VM's firewall rules", ADMIN_REQUEST(vm_allow, &allow),
+                                 &allow.vm, NULL, NULL};
     struct vm_subject subject;
     struct firewall firewall;
     struct firewall_text rules;
@@ -296,8 +314,7 @@ enum exit_code vm_allow(struct cli *cli)
     CLI_TRY(firewall_read(cli, cli->arguments + 1, cli->argument_count - 1, &firewall));
     rules = firewall_show(&firewall);
     allow.allow = rules.text;
-    CLI_TRY(change(cli, "change the VM's firewall rules", ADMIN_REQUEST(vm_allow, &allow),
-                   &allow.vm, &wait, &subject));
+    CLI_TRY(change(cli, &goal, &wait, &subject));
     note(cli, "%s now allows: %s%s", argument_at(cli, 0), rules.text,
          firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; this does not include ssh");
     return EXIT_DONE;
@@ -364,7 +381,7 @@ static enum exit_code delete_confirm(const struct cli *cli)
     return confirm(cli, question);
 }
 
-static bool is_deleted(const Tccp__VmStatus *vm)
+static bool is_deleted(const Tccp__VmStatus *vm, UNUSED const void *argument)
 {
     return !vm || vm_is_in(vm, WIRE_VM_DELETED);
 }
@@ -375,20 +392,26 @@ enum exit_code vm_delete_run(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;
+    const struct vm_goal goal = {"delete the VM", ADMIN_REQUEST(vm_delete, &delete_request),
+                                 &delete_request.vm, is_deleted, NULL};
     struct vm_subject subject;
     const Tccp__VmStatus *vm;
     bool is_reached;
 
-    CLI_TRY(goal_check(cli, is_deleted, &is_reached));
+    CLI_TRY(goal_check(cli, &goal, &is_reached));
     if (is_reached) {
         return unchanged_show(cli, "there is no such VM");
     }
     CLI_TRY(delete_confirm(cli));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
-    CLI_TRY(vm_change_listed(cli, session, "delete the VM", vm,
-                             ADMIN_REQUEST(vm_delete, &delete_request), &delete_request.vm,
-                             &subject, &response));
+    CLI_TRY((option_is_set(cli, "if-needed") ? vm_look_up_if_any : vm_look_up)(
+        cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (vm) {
+        CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
+    }
+    if (!response) {
+        return unchanged_show(cli, "there is no such VM");
+    }
     CLI_TRY(done_show(cli, response->done));
     if (!vm->disk_lasts) {
         return EXIT_DONE;

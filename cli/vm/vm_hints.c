@@ -150,6 +150,10 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
 struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
                                   Tccp__AdminRequest__KindCase asked, const struct refusal *refusal)
 {
+    if (vm_is_in(vm, WIRE_VM_DELETED)) {
+        return asked == ASKED(DELETE) ? hint_make("with --if-needed, this is not an error")
+                                      : no_hint;
+    }
     if (refusal->code == REFUSAL_WRONG_STATE) {
         return hint_of_state(vm, word, asked);
     }

@@ -544,12 +544,39 @@ at_terminal() {
         t carol vm "$@"
         [ "$code" != 0 ]
     }
+    # Two clients find that there is something to do, and wait for a stop. One of them then comes too late.
+    racing() {
+        local agent first second
+
+        agent=$(pgrep -P "$(process_pid n1)" -x nodeagent)
+        kill -STOP "$agent"
+        ctl carol vm stop real --force
+        rm -f first.log second.log
+        ctl carol vm "$@" --if-needed -o json >first.json 2>first.log 3>&- &
+        first=$!
+        ctl carol vm "$@" --if-needed -o json >second.json 2>second.log 3>&- &
+        second=$!
+        run wait_until 10 grep -qs waiting first.log
+        run wait_until 10 grep -qs waiting second.log
+        kill -CONT "$agent"
+        grep -q waiting first.log
+        grep -q waiting second.log
+        wait "$first"
+        wait "$second"
+        [ "$(jq -sc 'map(.changed) | sort' first.json second.json)" = '[false,true]' ]
+    }
+    racing start real --wait --timeout 30s
+    racing disk detach real data
+    ctl carol vm start real --wait
+    racing disk attach real data
+    ctl carol vm start real --wait
     twice stop real --force --wait
     twice disk detach real data
     twice disk attach real data
     twice start real --wait
     ctl carol vm stop real --force --wait
     twice delete real --yes
+    [[ $errors != *"new ticket"* ]]
     t carol vm delete never-there --if-needed
     expect 0
     t carol vm stop never-there --if-needed
