@@ -17,7 +17,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-enum { MAPPER_SECTOR_SIZE = 512, FSCK_UNCORRECTED = 4 };
+enum { MAPPER_SECTOR_SIZE = 512 };
 
 static struct dm_ioctl mapper_header(uint32_t size)
 {
@@ -84,14 +84,6 @@ static bool file_system_make(const struct crypt_volume *volume)
                       -1) == 0;
 }
 
-/* Nobody can log in to answer questions. A wrong repair is noticed later, because VMs' disks,
- * images and a member's state are all authenticated. */
-static bool file_system_check(const struct crypt_volume *volume)
-{
-    return spawn_tool(volume->panel, PRIVILEGE_FILE_SYSTEM,
-                      SPAWN_ARGUMENTS("e2fsck", "-y", VOLUME_DEVICE), -1) < FSCK_UNCORRECTED;
-}
-
 static bool state_directory_make(const char *path)
 {
     return (mkdir(path, 0700) == 0 || errno == EEXIST) &&
@@ -118,12 +110,12 @@ const char *crypt_volume_mount(struct crypt_volume *volume, struct view key, boo
     if (!key_load(volume, key)) {
         return "setting up dm-crypt";
     }
-    if (formats ? !file_system_make(volume) : !file_system_check(volume)) {
-        return formats ? "creating its file system" : "checking its file system";
+    if (formats && !file_system_make(volume)) {
+        return "creating its file system";
     }
     if (mount(VOLUME_DEVICE, HOST_VOLUME_DIRECTORY, "ext4",
               MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOATIME, "errors=remount-ro") != 0) {
-        return "mounting it";
+        return "mounting its file system";
     }
     volume->is_mounted = true;
     volume->key_digest = key_digest;

@@ -1,6 +1,9 @@
 /*
  * The host's volume: ext4 on plain dm-crypt. There is no LUKS header, because the operator could
  * write one. lib/appliance/volume.h says where the key comes from.
+ *
+ * The file system is never repaired. Its checksums depend on a UUID that the operator does not
+ * know, and fsck would give a replayed block a valid one.
  */
 #ifndef TCCP_APPLIANCE_CRYPT_VOLUME_H
 #define TCCP_APPLIANCE_CRYPT_VOLUME_H
@@ -23,7 +26,7 @@ struct crypt_volume {
 bool crypt_volume_open(struct panel *panel, const struct boot_drive *drive,
                        struct crypt_volume *ret_volume);
 
-/* Formats or checks the file system, and mounts it. Returns NULL, or the step that failed. */
+/* Mounts the file system, or a new one. Returns NULL, or the step that failed. */
 const char *crypt_volume_mount(struct crypt_volume *volume, struct view key, bool formats);
 bool crypt_volume_unmount(struct crypt_volume *volume);
 

@@ -169,6 +169,7 @@ int main(void)
         return 1;
     }
     daemon_log_start(LOG_INFO);
+    (void)reboot(RB_DISABLE_CAD); /* Ctrl-Alt-Del would reset the host at once. */
     boot(&host);
     serve(&host);
     log_event(LOG_NOTICE, "shutting-down", "reboots=%s",

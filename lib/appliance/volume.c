@@ -81,7 +81,7 @@ static enum status label_open(const struct volume_label *label, uint64_t epoch,
     }
     (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
                    "the volume belongs to another TPM; put the drive back into that "
-                   "machine, or have the manifest say that this node `replaces` its EK");
+                   "machine, or, for a node, have the manifest say that it `replaces` its EK");
     return STATUS_UNTRUSTED;
 }
 

@@ -12,7 +12,7 @@
 
 closed_subnet=192.0.2
 # The emulator is slower with these features than software is without them.
-closed_cpu=max,-erms,-la57,-smap,-avx,-avx2,-fma,-f16c,-vaes,-pclmulqdq
+closed_cpu=max,-erms,-la57,-smap,-avx,-avx2,-fma,-f16c,-vaes
 # The limit for anything that includes a boot. Emulated hosts share the processor with each other and with other tests.
 closed_patience_s=900
 

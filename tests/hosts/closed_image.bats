@@ -120,7 +120,7 @@ mirror_lists_make() {
 }
 
 @test "the roots have no shell, script or program beyond the known ones" {
-    local common=(chronyd e2fsck ip mke2fs modprobe tccp-host tccp-init)
+    local common=(chronyd ip mke2fs modprobe tccp-host tccp-init)
 
     programs_of() { find "$images/$1.root" -type f -perm /111 ! -name '*.so' ! -name '*.so.*' -printf '%f\n' | sort; }
     diff <(programs_of member) <(printf '%s\n' "${common[@]}" tcd | sort)
