@@ -1,6 +1,7 @@
 /* The plaintext of a ticket, which any customer chooses; and sealed texts. */
 #include "fuzz/vm_fuzz.h"
 #include "lib/protocol/vm/ticket.h"
+#include "tests/support/vm/ticket_open.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,6 +1,7 @@
 /* TPMT_SIGNATURE, up to OpenSSL: the bytes as the signature of a real quote, under an ECC and an
  * RSA key. None of them may hold. */
 #include "lib/attest/quote.h"
+#include "tests/support/tpm/quote_check.h"
 
 #include <string.h>
 

@@ -159,13 +159,3 @@ enum status quote_check_by(const struct attestation_key *ak, struct view attest,
     *ret_info = info;
     return STATUS_OK;
 }
-
-enum status quote_check(const struct tpm_public *ak, struct view attest, struct view signature,
-                        struct view qualifying, uint32_t pcr_mask, struct tpm_quote_info *ret_info,
-                        struct refusal *refusal)
-{
-    OWN(attestation_key) struct attestation_key *key = NULL;
-
-    TRY(attestation_key_new(ak, &key, refusal));
-    return quote_check_by(key, attest, signature, qualifying, pcr_mask, ret_info, refusal);
-}

@@ -21,10 +21,5 @@ WARN_UNUSED enum status quote_check_by(const struct attestation_key *ak, struct 
                                        struct view signature, struct view qualifying,
                                        uint32_t pcr_mask, struct tpm_quote_info *ret_info,
                                        struct refusal *ret_refusal);
-/* The same with check 3 and the import of the key before it. */
-WARN_UNUSED enum status quote_check(const struct tpm_public *ak, struct view attest,
-                                    struct view signature, struct view qualifying,
-                                    uint32_t pcr_mask, struct tpm_quote_info *ret_info,
-                                    struct refusal *ret_refusal);
 
 #endif

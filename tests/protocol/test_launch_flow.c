@@ -6,6 +6,7 @@
 #include "tests/support/vm/vm.h"
 
 #include "lib/protocol/migration/migration_session.h"
+#include "tests/support/vm/ticket_open.h"
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 

@@ -73,23 +73,6 @@ enum status ticket_parse(struct secret *plaintext, struct ticket *ret_ticket,
     return STATUS_OK;
 }
 
-enum status ticket_open(struct view sealed, const struct scope *scope,
-                        const struct private_key *tc_kem, const struct digest *image,
-                        struct ticket *ret_ticket, struct refusal *refusal)
-{
-    OWN(bytes) struct bytes info = {0};
-    OWN(secret) struct secret plaintext = {0};
-    enum status status;
-
-    TRY(sealing_info(SEALING_TICKET, scope, &info));
-    status = hpke_open(tc_kem, bytes_view(&info), digest_view(image), sealed, &plaintext);
-    if (status == STATUS_UNTRUSTED || status == STATUS_MALFORMED || status == STATUS_TOO_LARGE) {
-        return refuse(refusal, REFUSAL_TICKET, "it does not open");
-    }
-    TRY(status);
-    return ticket_parse(&plaintext, ret_ticket, refusal);
-}
-
 struct digest vm_id_make(const struct digest *perimeter_id, struct view cust_sign,
                          struct view nonce, const struct digest *image)
 {

@@ -44,11 +44,6 @@ struct ticket {
 void ticket_free(struct ticket *ticket);
 DEFINE_OWN_VALUE(ticket, ticket_free)
 
-/* Opens one with tc_kem; REFUSAL_TICKET when it is for another perimeter, epoch or manifest, or is
- * damaged. (tcd's authority opens by itself and goes on with ticket_parse.) */
-WARN_UNUSED enum status ticket_open(struct view sealed, const struct scope *scope,
-                                    const struct private_key *tc_kem, const struct digest *image,
-                                    struct ticket *ret_ticket, struct refusal *refusal);
 /* Takes the plaintext over on success. REFUSAL_TICKET. */
 WARN_UNUSED enum status ticket_parse(struct secret *plaintext, struct ticket *ret_ticket,
                                      struct refusal *refusal);

@@ -5,6 +5,7 @@
 
 #include "tests/unit/lib/attest/evidence_files.h"
 
+#include "tests/support/tpm/quote_check.h"
 #include "tests/support/tpm/soft_tpm.h"
 
 enum { MASK = 0x7ff };

@@ -1,3 +1,4 @@
+#include "tests/support/vm/ticket_open.h"
 #include "tests/support/vm/vm.h"
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);

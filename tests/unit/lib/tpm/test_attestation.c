@@ -7,6 +7,7 @@
 #include "lib/tpm/tpm.h"
 
 #include "tests/support/base/test.h"
+#include "tests/support/tpm/quote_check.h"
 #include "tests/support/tpm/swtpm.h"
 
 #include <stdio.h>

@@ -6,6 +6,7 @@
 #include "lib/transport/timer.h"
 
 #include "tests/support/base/test.h"
+#include "tests/support/tpm/quote_check.h"
 #include "tests/support/tpm/swtpm.h"
 
 #include <uv.h>
