@@ -2,6 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
+#include "lib/perimeter/closed_members.h"
 
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/perimeter.h"
@@ -273,4 +274,47 @@ TEST(a_ca_without_a_valid_endorsement_is_refused)
     missing = ca_new(&test, test.perimeter->tc_sign);
     assert_refused(trust(&test, bytes_view(&missing), &refusal), refusal,
                    REFUSAL_ENDORSEMENT_MISSING);
+}
+
+static const char *statement_verdict(const struct sample *test, const struct bundle *bundle,
+                                     struct closed_members statement, enum document_kind kind,
+                                     unsigned signers)
+{
+    OWN(bytes) struct bytes document = {0}, bytes = {0};
+    struct refusal refusal = {0};
+
+    assert_ok(closed_members_build(&statement, &document));
+    bytes = perimeter_test_sign(test->perimeter, kind, statement.scope.epoch, bytes_view(&document),
+                                signers);
+    return closed_members_check(bytes_view(&bytes), bundle, &refusal) == STATUS_OK
+               ? "holds"
+               : refusal_name(refusal.code);
+}
+
+TEST(a_statement_on_closed_members_holds_only_for_its_own_bundle)
+{
+    const enum document_kind kind = DOCUMENT_CLOSED_MEMBERS;
+    OWN(sample) struct sample test = sample_new();
+    OWN(bundle) struct bundle *bundle = NULL;
+    struct closed_members good, bad[4];
+
+    assert_ok(bundle_check_message(test.message, &test.expectation, &bundle, NULL));
+    good = (struct closed_members){bundle_scope(bundle), endorsement_seed(&bundle->endorsement),
+                                   bundle->manifest->digest};
+    bundle->manifest->development = true;
+    assert_string_equal(statement_verdict(&test, bundle, good, kind, 3), "not-closed");
+    bundle->manifest->development = false;
+    bad[0] = bad[1] = bad[2] = bad[3] = good;
+    bad[0].scope.perimeter_id.bytes[0] ^= 1;
+    bad[1].scope.epoch--;
+    bad[2].seed.bytes[0] ^= 1;
+    bad[3].manifest.bytes[0] ^= 1;
+    for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
+        assert_string_equal(statement_verdict(&test, bundle, bad[i], kind, 3),
+                            i == 0 ? "wrong-perimeter" : "not-closed");
+    }
+    assert_string_equal(statement_verdict(&test, bundle, good, kind, 1), "too-few-signatures");
+    assert_string_equal(statement_verdict(&test, bundle, good, DOCUMENT_ENDORSEMENT, 3),
+                        "bad-signature");
+    assert_string_equal(statement_verdict(&test, bundle, good, kind, 3), "holds");
 }

@@ -182,6 +182,26 @@ TEST(a_required_trait_is_shown_at_a_registration_or_lost_by_a_verdict)
     assert_int_equal(placement_allows(fixture_node(&core, 0), &isolated), REFUSAL_NONE);
 }
 
+TEST(a_node_that_returns_without_the_host_profile_does_not_readopt_a_vm_that_needs_it)
+{
+    struct command command;
+
+    start(2, 0, HEALTH_IGNORE, 0);
+    command = fixture_registration(&core, 1);
+    command.node_registered.traits = 1U << TRAIT_HOST_PROFILE;
+    fixture_must(&core, command);
+    fixture_restore(&core);
+    command = fixture_guest_launch(&core, VM + 1, 1);
+    command.launch_authorized.policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    fixture_must(&core, command);
+    fixture_grant(&core, VM + 1);
+    fixture_must(&core, fixture_vm_command(&core, COMMAND_LAUNCHED, VM + 1));
+    fixture_register(&core, 1);
+    assert_string_equal(
+        fixture_try(&core, fixture_vm_command_at(&core, COMMAND_VM_READOPTED, VM + 1, 1)),
+        "no-placement");
+}
+
 /* An older node could not even read the policy. */
 TEST(a_rule_on_covert_channels_needs_a_node_that_knows_them)
 {

@@ -1,0 +1,325 @@
+#!/usr/bin/env bats
+# When a proof may say `host profile: yes`: policies, key holders, coordinator and customer.
+# The tests build on each other, because they follow one perimeter from its founding.
+# shellcheck disable=SC2034,SC2154  # variables are shared with the support files
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/support.bash
+    . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/support/boots.sh
+    . "$TOP_SRCDIR/tests/support/boots.sh"
+    # shellcheck source=tests/system/host_profile.bash
+    . "$TOP_SRCDIR/tests/system/host_profile.bash"
+    perimeter_lease=15s
+    perimeter_accelerator=tcg
+    perimeter_vm_uid=813000
+    perimeter_exports=yes
+}
+
+setup_file() {
+    load_support
+    [ "$(id -u)" = 0 ] || return 0
+    perimeter_begin
+    perimeter_make 2 3
+    cd "$perimeter" || return
+    # That signed a manifest for development, which this perimeter must never have had.
+    cp -rp ete ete-development
+    rm ete/*.ledger
+    sed -i '/^development/d' ./*/*.conf
+    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo" >&2
+    perimeter_tool ete init other --name other --no-passphrase
+    image_make foreign.efi node 1 "$(perimeter_tool ete show other -o json | jq -r .perimeter)"
+    for name in member node; do
+        image_make $name.efi $name 1
+        image_make ${name}2.efi $name 2
+    done
+    for name in node node2 foreign; do
+        predict --image $name.efi --out $name.policy
+    done
+    predict --values --name members --image member.efi --out members.policy
+    predict --values --name members --image member.efi --image member2.efi --out members2.policy
+    predict --values --name members --image member.efi --image node.efi --out opened.policy
+    sed 's|^}|except_file = /opt/\n}|; /host_profile/d' node.policy >lax.policy
+}
+
+teardown_file() {
+    load_support
+    [ ! -f "$perimeter_place" ] || perimeter_finish
+}
+
+setup() {
+    load_support
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    cd "$perimeter" || return
+}
+
+# refuses TEXT COMMAND...
+refuses() {
+    run -3 "${@:2}"
+    echo "$output"
+    [[ $output == *"$1"* ]]
+}
+
+# has_profile NODE true|false, by the policy in force.
+has_profile() {
+    [ "$(perimeter_json 'select(.state == "live" and .appraised_policy == .policy_digest) |
+        any(.traits[]; . == "host-profile")' node get "$1")" = "$2" ]
+}
+
+# proves VM true|false
+proves() {
+    [ "$(customer vm proof get "$1" --wait -o json | jq .host_profile)" = "$2" ]
+}
+
+has_two_voters() {
+    [ "$(perimeter_json '[.[] | select(.role == "voter")] | length' cluster members)" = 2 ]
+}
+
+sign_and_apply() {
+    sign 2 "$@"
+    sign 3 "$@"
+    apply
+}
+
+request_renewal() {
+    rm -f request.endorsement
+    perimeter_ctl cluster request --challenge "$(perimeter_tool ete challenge -o name)" --out request
+}
+
+@test "only a node image whose boot and files are pinned gets the claim" {
+    [ "$(perimeter_tool policy compile node.policy -o json | jq .host_profile)" = true ]
+    run -0 predict --image member.efi
+    [[ $output != *host_profile* ]]
+    run -0 predict --image node.efi --no-files
+    [[ $output == *"will not have the host profile: files"* ]]
+    [[ $output != *host_profile* ]]
+    run -64 predict --image node.efi --image node2.efi
+}
+
+@test "a draft names a predicted policy by its reference set" {
+    cp tc1/identity tc1.example
+    cp n1/identity n1.example
+    perimeter_tool perimeter draft tc1.example n1.example --member-policy members.policy --node-policy node.policy \
+        --manufacturer-ca "$baseline/../ca/root.der" --operator operator.key.pub --perimeter "$(cat id)" --out draft
+    grep "reference $(digest node.policy.set) = enforced" draft
+}
+
+@test "lint and ete sign object to a claim in a policy that was widened" {
+    for edit in "/ kernel = /a or = $perimeter_pcr_zero" "/ initrd = /a event 9 IPL optional = $perimeter_pcr_zero" \
+        '/event 11 /d; /events =/s/,11//' '/^ *\(secure_boot\|pk\|kek\|db\|dbx\|authority\|other\) =/d' \
+        '/^ *files\? /d' '/files = /a except_file = /opt/'; do
+        sed "$edit" node.policy >edited.policy
+        run -0 perimeter_tool policy lint edited.policy
+        [[ $output == *host-profile-open* ]]
+        closed_manifest 1 members.policy edited.policy
+        refuses "approve the host profile" sign 1 --with edited.policy
+    done
+    # Lint cannot tell a program before the image from the firmware's own events, but a key holder can.
+    sed "/ kernel = /i event 4 EFI_ACTION = $perimeter_pcr_zero" node.policy >edited.policy
+    refuses "PCR 4 may be" sign 1 --with edited.policy --image node.efi
+}
+
+@test "members may boot nothing but member images of this perimeter and epoch" {
+    closed_manifest 1 opened.policy
+    refuses "PCR 4 may be" sign 1 --image member.efi --image node.efi
+    refuses "another perimeter" sign 1 --image foreign.efi
+    image_make old.efi member 1 "$(cat id)" 0
+    refuses "built for epoch 0" sign 1 --image old.efi
+    closed_manifest 1 <(grep -v 'pcr 9 ' members.policy)
+    refuses "any value in PCR 9" sign 1 --image member.efi
+    closed_manifest 1 members.policy
+    sed -i '/member_policy/a development = yes' manifest
+    refuses development sign 1 --image member.efi
+}
+
+@test "key holders found a closed epoch, unless their ledgers are empty or know it as open" {
+    closed_manifest 1 members.policy
+    sign 1
+    grep "kernel = $(sign 2 --image member.efi --image node.efi -o json | jq -r '.images[1].digest')" node.policy
+    perimeter_tool perimeter bundle bundle --root ete/perimeter.root --manifest manifest.signed
+    image_boot tc1 member.efi
+    perimeter_start tc1
+    perimeter_local tc1 cluster bootstrap --out request --wait
+
+    refuses "only a key that has signed the manifest" endorse 3 --image member.efi
+    keys_forget
+    sign 1 --out scratch.signed
+    endorse 1 --out scratch.endorsement
+    refuses "endorsed the epoch without" endorse 1 --image member.efi
+    sign 2 --out scratch.signed
+    grep ^unchecked ete-development/key-2.pem.ledger >>"$keys/key-2.pem.ledger"
+    refuses "without a check" endorse 2 --image member.efi
+
+    keys=ete
+    endorse 1 --image member.efi
+    cp request.endorsement.closed half.closed
+    endorse 2
+    perimeter_local tc1 cluster bootstrap --endorsement request.endorsement --wait
+    perimeter_enroll
+}
+
+@test "without a complete statement, the client seals and sends nothing" {
+    customer_user_make
+    truncate -s 1M idle.raw
+    printf '0: faf4\n1fe: 55aa\n' | xxd -r - idle.raw
+    customer image seal idle.raw --out image --vcpu 1 --memory 32M --no-kernel-profile
+    run -1 customer vm launch image --name web --needs-host-profile
+    [[ $output == *"have not stated"*"nothing was sent"* ]]
+    [ ! -e image/web.launch ]
+    refuses "have not stated" customer perimeter show --closed first.closed
+    refuses "1 of 2 signatures" perimeter_ctl perimeter apply --closed half.closed
+    perimeter_ctl perimeter apply --closed request.endorsement.closed --wait
+    customer perimeter show --closed first.closed
+}
+
+@test "a manifest that would open the members is neither signed nor applied" {
+    closed_manifest 2 opened.policy
+    refuses "PCR 4 may be" sign 1
+    refuses "PCR 4 may be" sign 1 --image member.efi
+    keys_forget
+    sign 1
+    sign 2
+    refuses "could open the members" apply
+    refuses "another manifest" perimeter_ctl perimeter apply manifest.signed --closed first.closed
+}
+
+@test "an update adds images for members and nodes, and a third holder joins by the statement" {
+    local shown=(--with node.policy --with node2.policy --image node.efi --image node2.efi)
+    local members=(--image member.efi --image member2.efi)
+
+    closed_manifest 2 members2.policy node.policy node2.policy
+    refuses "has not checked the reference set" sign 2 "${members[@]}"
+    refuses "has not checked the reference set" sign 2 "${members[@]}" "${shown[@]:0:4}"
+    sign 2 "${members[@]}" "${shown[@]}"
+    refuses "--closed FILE" sign 3 "${members[@]}" "${shown[@]}"
+    refuses "1 of 2 signatures" sign 3 "${members[@]}" "${shown[@]}" --closed half.closed
+    sign 3 "${members[@]}" "${shown[@]}" --closed first.closed
+    perimeter_ctl policy upload node.policy node2.policy lax.policy
+    apply
+    image_boot n1 node.efi
+    image_boot n2 node2.efi
+    for name in n1 n2 n3; do
+        launcher_add $name
+        perimeter_start $name
+        eventually 60 tc1 $name -- perimeter_node_serves $name
+    done
+    has_profile n1 true
+    has_profile n2 true
+    has_profile n3 false
+}
+
+@test "the proof says yes only for a VM that required it, and verifies offline" {
+    run -1 customer vm launch image --name web --needs-host-profile --node n3
+    run -0 customer vm launch image --name web --needs-host-profile --node n1 --may-migrate --wait
+    grep -iE '^host profile:? +yes' <<<"$output"
+    [[ $output != *"its root can read"* ]]
+    [ "$(perimeter_tool vm proof verify image/web.proof --perimeter "$(cat id)" -o json | jq '.[0].host_profile')" = true ]
+    customer vm launch image --name plain --node n1 --may-migrate --wait
+    proves plain false
+    run -64 customer vm launch image --name plain --again --needs-host-profile
+
+    # The record ends with a key holder's signature. Without it, the coordinator's word is not enough.
+    cp -rp image forged
+    truncate -s -4 forged/web.launch
+    printf XXXX >>forged/web.launch
+    [ "$(customer vm proof verify forged/web.proof -o json | jq '.[0].host_profile')" = false ]
+}
+
+@test "migration, restart, data disks and copies stay on closed nodes" {
+    run -1 perimeter_ctl vm migrate web --node n3
+    perimeter_ctl vm migrate web --node n2 --wait --timeout 90s
+    proves web true
+    for name in web plain; do
+        customer vm stop $name --force --yes --wait
+        customer vm disk add $name $name-data 1M
+        customer vm disk detach $name $name-data --yes
+    done
+    refuses "cannot pass between" customer vm disk attach plain web-data
+    refuses "cannot pass between" customer vm disk attach web plain-data
+    customer vm disk attach web web-data
+    run -1 customer vm start web --node n3
+    customer vm start web --node n1 --wait
+    proves web true
+    echo 'may-migrate = true' >vm-policy
+    customer vm copy web twin --policy vm-policy --wait --timeout 90s
+    proves twin true
+    customer vm stop twin --force --yes --wait
+}
+
+@test "the trait follows the set that accepts the node, and a staged set gives none" {
+    closed_manifest 3 members2.policy lax.policy node.policy=staged node2.policy
+    sign_and_apply --with lax.policy
+    eventually 40 tc1 n1 -- has_profile n1 false
+    proves web false
+    closed_manifest 4 members2.policy lax.policy node.policy node2.policy
+    sign_and_apply
+    eventually 40 tc1 n1 -- has_profile n1 true
+    proves web true
+}
+
+@test "another set does not excuse a file on a closed node" {
+    ima_measure n2 /opt/reader "$(digest id)"
+    eventually 40 tc1 n2 -- perimeter_logged tc1 'file-not-allowed.*/opt/reader'
+    process_end n2
+    image_boot n2 node2.efi
+    perimeter_start n2
+    eventually 60 tc1 n2 -- has_profile n2 true
+}
+
+@test "renewal and succession keep the statement, but an empty ledger cannot start it" {
+    local shown=(--image member.efi --image member2.efi --image node.efi --image node2.efi
+        --with node.policy --with node2.policy --with lax.policy)
+
+    request_renewal
+    keys_forget
+    sign 1 "${shown[@]}" --out scratch-4.signed
+    refuses "already running" endorse 1 "${shown[@]}"
+    keys=ete
+    endorse 2
+    endorse 3
+    perimeter_ctl perimeter apply --endorsement request.endorsement
+    proves web true
+
+    perimeter_tool ete new-key ete/key-4.pem --no-passphrase
+    perimeter_tool ete succeed --remove "$(base64 -d ete/key-1.pem.pub | digest -)" --add ete/key-4.pem.pub \
+        --key ete/key-2.pem --yes
+    perimeter_tool ete succeed --key ete/key-3.pem --yes
+    closed_manifest 5 members2.policy lax.policy node.policy node2.policy
+    sign 2
+    sign 4 "${shown[@]}" --closed first.closed
+    request_renewal
+    endorse 2
+    endorse 4
+    perimeter_ctl perimeter apply manifest.signed --endorsement request.endorsement --succession ete/succession-1.signed
+    proves web true
+}
+
+@test "a member that joined in the new image keeps the statement through a recovery" {
+    perimeter_ctl perimeter show --out bundle
+    image_boot tc2 member2.efi
+    perimeter_start tc2
+    eventually 60 tc1 tc2 -- has_two_voters
+    process_signal tc1 -KILL
+    process_end tc1
+    eventually 30 tc2 -- perimeter_local tc2 cluster recover --out recovery
+    for key in 2 4; do
+        perimeter_tool ete recover recovery --manifest manifest.signed --key ete/key-$key.pem --yes
+    done
+    perimeter_local tc2 cluster recover --order recovery.order --yes --wait
+    eventually 90 tc2 n1 -- proves web true
+}
+
+@test "a set for another perimeter gives no trait" {
+    # No key holder would check this set, so their ledgers are forged.
+    closed_manifest 6 members2.policy foreign.policy
+    for key in 2 4; do
+        echo "checked 1 $(digest foreign.policy.set)" >>ete/key-$key.pem.ledger
+        sign $key
+    done
+    perimeter_ctl perimeter apply manifest.signed --with foreign.policy --accept stranded-disks
+    process_end n2
+    image_boot n2 foreign.efi
+    perimeter_start n2
+    eventually 60 tc2 n2 -- has_profile n2 false
+}
