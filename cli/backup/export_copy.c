@@ -18,6 +18,21 @@ enum { NAME_ENTROPY_SIZE = 4, ATTEMPT_COUNT_MAX = 3, PAUSE_MS = 150, WAITS_FOR_S
 
 static const char what[] = "export the VM";
 
+static enum exit_code files_ask(struct cli_session *session, const struct export_copy *copy,
+                                bool releases, Tccp__AdminResponse **ret_response)
+{
+    Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
+
+    message.vm = copy->disk->vm->vm;
+    message.disk = copy->disk->status->id;
+    message.number = copy->number;
+    message.release = releases;
+    message.knows_second_disks = true;
+    message.through_store = copy->through_store;
+    return session_ask(session, SESSION_READ, releases ? "have the exported files removed" : what,
+                       ADMIN_REQUEST(vm_export, &message), ret_response);
+}
+
 /* --- the snapshots --- */
 
 static bool is_of_an_export(const char *name)
@@ -51,7 +66,13 @@ static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *
         const char *name = disk->status->snapshots[i]->name;
 
         if (is_of_an_export(name)) {
+            const struct export_copy left = {
+                .disk = disk, .number = disk->status->snapshots[i]->number, .through_store = true};
+            OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
             note(cli, "deleting the snapshot %s, which another export has left behind", name);
+            /* A leader that has changed since then does not know of a copy in the image store. */
+            (void)files_ask(session, &left, true, &response);
             CLI_TRY(snapshot_drop(session, disk, name));
         }
     }
@@ -282,21 +303,6 @@ enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
 
 /* --- the files --- */
 
-static enum exit_code files_ask(struct cli_session *session, const struct export_copy *copy,
-                                bool releases, Tccp__AdminResponse **ret_response)
-{
-    Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
-
-    message.vm = copy->disk->vm->vm;
-    message.disk = copy->disk->status->id;
-    message.number = copy->number;
-    message.release = releases;
-    message.knows_second_disks = true;
-    message.through_store = copy->through_store;
-    return session_ask(session, SESSION_READ, releases ? "have the exported files removed" : what,
-                       ADMIN_REQUEST(vm_export, &message), ret_response);
-}
-
 static bool status_take(const Tccp__VmExportStatus *status, struct export_copy *copy)
 {
     struct refusal refusal;
@@ -391,7 +397,8 @@ void export_copies_end(const struct cli *cli, struct cli_session *session,
         is_told = files_release(session, &copies->at[i]);
     }
     if (!is_told) {
-        note(cli, "warning: the exported files may stay in the node's export directory for a day");
+        note(cli, "warning: the exported files may stay in the image store or the export directory "
+                  "for a day");
     }
     if (copies->owns_snapshots && (!is_told || snapshots_drop(session, copies) != EXIT_DONE)) {
         note(cli,

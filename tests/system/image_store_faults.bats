@@ -98,10 +98,59 @@ export_is_whole() {
     export_is_whole store-killed
 }
 
-@test "an export can be repeated after its client was killed during the upload" {
-    export_held client-killed
+exports_asked() {
+    grep -c export-asked "$run/tc1.log"
+}
+
+exports_asked_above() {
+    [ "$(exports_asked)" -gt "$1" ]
+}
+
+@test "an export succeeds although the store is down when the node begins its upload" {
+    local count
+
+    count=$(exports_asked)
+    process_end nginx
+    laptop home vm export small store-down --image small --timeout 120s >client.log 2>&1 3>&- &
+    client=$!
+    eventually 60 tc1 n1 -- exports_asked_above "$count"
+    # The outage has to outlast the few quick attempts that an unknown server gets.
+    sleep 3
+    store_server_restart
+    export_is_whole store-down
+}
+
+@test "a client says why it is waiting for the store" {
+    store_server_restart 'return 503;'
+    laptop home image list >client.log 2>&1 3>&- &
+    client=$!
+    eventually 30 nginx -- grep -q 'HTTP status 503.*trying again' client.log
+    store_server_restart
+    client_succeeds
+}
+
+export_abandon() {
+    export_held "$1"
     pkill -KILL -P "$client" -x tccpctl
     worker_signal -CONT
+    eventually 20 n1 -- compgen -G 'store/objects/exports/*'
+}
+
+@test "the next export removes what a killed client has left in the store, even under a new leader" {
+    export_abandon client-killed
+    restart tc1
+    eventually 60 tc1 n1 -- perimeter_node_serves n1
     laptop home vm export small client-killed --image small --timeout 120s
     laptop home image inspect client-killed -q
+    eventually 20 n1 -- is_empty store/objects/exports
+}
+
+@test "so does the deletion of its snapshot, or of its VM" {
+    export_abandon none
+    laptop home vm snapshot delete small "$(laptop home vm snapshot list small -o name)" --yes
+    eventually 20 n1 -- is_empty store/objects/exports
+    export_abandon none
+    laptop home vm stop small --force --wait
+    laptop home vm delete small --yes
+    eventually 20 n1 -- is_empty store/objects/exports
 }

@@ -183,6 +183,7 @@ enum fetch_exit upload_run(const struct download_order *order, bool removes,
     const struct objects_config config = {.store = &store,
                                           .ca_path = order->ca_path,
                                           .patience_s = order->patience_s,
+                                          .awaits_first_answer = true,
                                           .may_connect = may_connect,
                                           .on_progress = on_progress,
                                           .argument = &upload};

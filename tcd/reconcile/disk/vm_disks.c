@@ -10,6 +10,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/reconcile/disk/vm_exports.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdio.h>
@@ -150,6 +151,7 @@ void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const str
     if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
         vm_orders_is_due_for(orders, disk_generation(disk), &erasure_of(orders, disk, node)->told,
                              node->id, ERASE_AGAIN_MS)) {
+        vm_exports_collect(orders, disk, node);
         (void)send_command(orders, node,
                            &(struct disk_command){.id = &disk->id,
                                                   .generation = disk_generation(disk),

@@ -113,6 +113,17 @@ void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint6
     }
 }
 
+void vm_exports_collect(struct vm_orders *orders, const struct disk *disk, const struct node *node)
+{
+    struct export_news *news = news_of(orders, disk);
+
+    if (disk->vm && news->through_store && news->number != 0 && !find_ready(disk, news->number) &&
+        export_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_UNEXPORT, news->number, true,
+                    NULL) == STATUS_OK) {
+        news->number = 0;
+    }
+}
+
 void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                       const Tccp__VmReport *report, const char *detail)
 {

@@ -27,5 +27,8 @@ WARN_UNUSED enum status vm_exports_ask(struct vm_orders *orders, const struct di
 /* Has the copy removed, if its node can be told now. Otherwise it goes by its age. */
 void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint64_t number,
                         bool through_store);
+/* Has the node remove the disk's last export from the image store, if its snapshot is gone and no
+ * client has released it. A node cleans its export directory by itself, but keeps no login. */
+void vm_exports_collect(struct vm_orders *orders, const struct disk *disk, const struct node *node);
 
 #endif

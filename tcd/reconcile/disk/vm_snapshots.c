@@ -4,6 +4,7 @@
  */
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/reconcile/disk/vm_exports.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdio.h>
@@ -51,6 +52,7 @@ void vm_snapshots_tidy(struct vm_orders *orders, const struct disk *disk, const 
         !vm_labels_are_awaited(orders, node) &&
         vm_orders_is_due_for(orders, disk->vm->generation, &vm_disks_news(orders, disk)->told_tidy,
                              bound, TIDY_AGAIN_MS)) {
+        vm_exports_collect(orders, disk, node);
         vm_disks_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_TIDY, bound);
     }
 }
