@@ -313,6 +313,7 @@ struct disk_label {
     struct core_name name;
     struct digest customer, second_key;
     struct view deed, origin;
+    bool may_have_discards;
 };
 
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };

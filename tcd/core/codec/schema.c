@@ -637,7 +637,8 @@ BODY(DISK_FOUND, disk_found,
     OPTIONAL_DIGEST(customer, disk_found.customer),
     OPTIONAL_DIGEST(second_key, disk_found.second_key),
     VIEW(deed, disk_found.deed, 0, CORE_DEED_SIZE_MAX),
-    VIEW(origin, disk_found.origin, 0, CORE_ORIGIN_SIZE_MAX));
+    VIEW(origin, disk_found.origin, 0, CORE_ORIGIN_SIZE_MAX),
+    VALUE(may_have_discards, disk_found.may_have_discards));
 
 static LAYOUT(health_item, struct health_item,
     PROPERTY(property, property),

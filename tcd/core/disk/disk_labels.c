@@ -58,6 +58,7 @@ void disk_label_of(const struct disk *disk, struct disk_label *ret_label)
     ret_label->second_key = disk->second_key;
     ret_label->deed = bytes_view(&disk->deed);
     ret_label->origin = bytes_view(&disk->origin);
+    ret_label->may_have_discards = disk->may_have_discards;
 }
 
 /* --- what a label adds to the state --- */
@@ -144,6 +145,7 @@ enum refusal_code disk_found(struct registry *registry, const struct command *co
     if (has_later_writer(disk, label)) {
         disk->state = label->state;
     }
+    disk->may_have_discards |= disk->is_data && label->may_have_discards;
     for (unsigned i = 0; i < label->snapshot_count; i++) {
         if (snapshot_is_forgotten(registry, disk, &label->snapshots[i])) {
             snapshot_recall(registry, disk, &label->snapshots[i]);

@@ -2,6 +2,7 @@
  * Labels bring back what a recovery has forgotten. Each test saves the survivor's state, goes on,
  * makes the labels, and recovers the saved state.
  */
+#include "lib/protocol/disk/disk_layout.h"
 #include "tcd/core/disk/disk_labels.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
@@ -307,4 +308,24 @@ TEST(a_label_changes_nothing_of_a_disk_that_was_used_since_the_recovery)
     recover();
     assert_done(located(ALONE));
     assert_string_equal(found_on(ALONE, 0), "wrong-state");
+}
+
+/* Otherwise it could be given to a released node, which cannot open its files. */
+TEST(a_data_disk_that_comes_back_is_still_known_to_have_discards)
+{
+    struct command host = fixture_storage(&fixture, SHARING, "nfs", 0), launch;
+
+    host.host_reported = fixture_node(&fixture, SHARING)->host;
+    host.host_reported.guest_version = GUEST_VERSION_DISCARD;
+    assert_done(host);
+    launch = fixture_lasting_launch(&fixture, VM, SHARING);
+    launch.launch_authorized.guest.traits.version = GUEST_VERSION_DISCARD;
+    assert_done(launch);
+    fixture_bring_up(&fixture, VM);
+    survivor_falls_behind();
+    add_data();
+    label(data());
+    recover();
+    assert_string_equal(found_on(SHARING, 0), "none");
+    assert_true(data()->may_have_discards);
 }
