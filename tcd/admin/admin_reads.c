@@ -99,6 +99,9 @@ static void count_vms(const struct admin_session *session, const struct registry
             reply->vms_changing++;
             break;
         case VM_PAUSED:
+            reply->vms_paused++;
+            reply->vms_stopped++;
+            break;
         case VM_STOPPED:
             reply->vms_stopped++;
             break;

@@ -514,7 +514,9 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
     case PENDING_TIDY:
         vm_snapshots_tidy(orders, pending->disk, node);
         break;
-    case PENDING_READOPT: /* by the node's inventory */
+    case PENDING_READOPT:
+        vm_reports_readopt(orders, vm, node);
+        break;
     case PENDING_KIND_COUNT:
         break;
     case PENDING_TICKET_SOURCE:

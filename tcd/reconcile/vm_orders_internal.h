@@ -91,6 +91,7 @@ struct order_state {
     uint64_t fence_registration;
     uint64_t restart_at_ms; /* no earlier is it started anew by itself once more */
     struct backoff restart_backoff;
+    struct told_number listed;  /* the new registration whose inventory has the VM */
     struct sighting *sightings; /* vm_search.c */
     size_t sighting_count;
     /* The last launch, for the proof. */
@@ -171,6 +172,9 @@ void vm_orders_propose(struct vm_orders *orders, const struct vm *vm, const stru
 
 /* --- vm_reports.c --- */
 
+/* PENDING_READOPT: once the node has listed its copy, readopts it as soon as the node may run it.
+ * Until then the copy can only be stopped. */
+void vm_reports_readopt(struct vm_orders *orders, const struct vm *vm, const struct node *node);
 /* Does what the state says about a copy that this node has. */
 void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
                           const struct node *node, const Tccp__VmCopy *copy);

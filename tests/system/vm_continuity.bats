@@ -104,8 +104,42 @@ leader_and_agent_restart() {
     customer vm start web --wait
 }
 
+@test "a new leader does not complain of the reports that nodes repeat to it" {
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+    members_restart "$(leader)"
+    eventually 30 n1 -- perimeter_node_serves n1
+    eventually 20 n1 -- node_renewed_after n1 "$(perimeter_json .renewal node get n1)"
+    refute grep launch-report-refused "$run"/tc?.log
+}
+
+# zone_set VERSION ZONE: applies a manifest that puts n1 into that zone.
+zone_set() {
+    perimeter_manifest "$1"
+    sed -i "s/zone = n1/zone = $2/" manifest
+    perimeter_sign
+    perimeter_ctl perimeter apply manifest.signed --yes --accept stranded-disks
+}
+
+web_is_not_readopted() {
+    zone_set "$1" elsewhere
+    process_signal n1 -HUP
+    eventually 40 n1 -- vm_is web paused
+    [[ $(web .detail) == *"what its policy requires"* ]]
+}
+
+@test "a VM that its node may not readopt says why, resumes when the node may, and can be stopped" {
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+    web_is_not_readopted 2
+    survives zone_set 3 n1
+    web_is_not_readopted 4
+    customer vm stop web --wait --timeout 30s
+    qemu_count n1 0
+    zone_set 5 n1
+    customer vm start web --wait
+}
+
 @test "under an expired manifest a VM survives a reload and a crash of its agent" {
-    perimeter_manifest 2
+    perimeter_manifest 6
     sed -i "s/not_after = .*/not_after = $(date -u -d '+8 seconds' +%FT%TZ)/" manifest
     perimeter_sign
     perimeter_ctl perimeter apply manifest.signed --yes
@@ -134,5 +168,5 @@ leader_and_agent_restart() {
     eventually 20 n1 -- qemu_is_frozen
     eventually 5 n1 -- vm_is web paused
     [[ $(web .detail) == *revoked* ]]
-    [ "$(perimeter_json .vms_running status)" = 0 ]
+    [ "$(perimeter_json '"\(.vms_running) \(.vms_paused) \(.vms_stopped)"' status)" = "0 1 0" ]
 }

@@ -1,5 +1,7 @@
 #include "tcd/core/vm/vm_observed.h"
 
+#include "tcd/core/vm/placement.h"
+
 /* The latest time at which the launcher stops the VM; UINT64_MAX while its grant is renewed. */
 static uint64_t grant_end_s(const struct vm *vm, const struct node *owner)
 {
@@ -15,7 +17,7 @@ static uint64_t grant_end_s(const struct vm *vm, const struct node *owner)
                : registration->renewed_at_s + grant_s;
 }
 
-static const char *why_frozen(const struct node *owner)
+static const char *why_frozen(const struct vm *vm, const struct node *owner)
 {
     switch (owner->standing) {
     case NODE_REVOKED:
@@ -25,6 +27,10 @@ static const char *why_frozen(const struct node *owner)
     case NODE_GOOD:
         break;
     }
+    if (owner->registration.live && placement_allows(owner, &vm->policy) != REFUSAL_NONE) {
+        return "its node no longer has what its policy requires: it resumes when the operator has "
+               "restored that, or you can stop it";
+    }
     return "its grant has run out, because its node lost its lease";
 }
 
@@ -33,7 +39,7 @@ struct vm_observed vm_observe(const struct registry *registry, const struct vm *
     const struct node *owner = registry_node(registry, vm->owner.node);
 
     if (vm->state == VM_RUNNING && now_s > grant_end_s(vm, owner)) {
-        return (struct vm_observed){VM_PAUSED, why_frozen(owner)};
+        return (struct vm_observed){VM_PAUSED, why_frozen(vm, owner)};
     }
     /* Command level 1 recorded no detail for a VM that was fenced. */
     if (vm->state == VM_LOST && vm->detail[0] == '\0') {

@@ -6,6 +6,7 @@
 #include "lib/protocol/vm/launch_request.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include "proto/node.pb-c.h"
@@ -16,6 +17,7 @@
 
 enum {
     DETAIL_SIZE = 160,
+    READOPT_AGAIN_MS = 2000,
     VM_REPORT_SIZE_MAX = 8192,
     COPY_COUNT_MAX = 4096, /* of one node: each is compared with each that it had before */
 };
@@ -103,6 +105,11 @@ static enum status take_launched(struct vm_orders *orders, const struct node *no
     vm = registry_vm(vm_orders_registry(orders), ret_vm);
     if (!vm || vm->owner.registration != node->registration.id) {
         return refuse(ret_refusal, REFUSAL_REGISTRATION, "this registration does not own the VM");
+    }
+    /* A node repeats its reports to a new leader, which has sent no order that they could answer.
+     */
+    if (digest_is_zero(&vm_orders_state(orders, ret_vm)->order)) {
+        return STATUS_OK;
     }
     TRY(launch_request_parse(bytes_view(&vm->request), &request, ret_refusal));
     TRY(public_key_parse((struct view){node->registration.tk_sign, node->registration.tk_sign_size},
@@ -290,18 +297,45 @@ static bool inventory_has(const Tccp__VmInventory *inventory, const struct diges
     return false;
 }
 
+static void readoption_propose(struct vm_orders *orders, const struct vm *vm,
+                               const struct node *node)
+{
+    struct command command = {.kind = COMMAND_VM_READOPTED};
+
+    vm_orders_state(orders, &vm->id)->listed = (struct told_number){
+        .number = node->registration.id, .generation = vm->generation, .at_ms = orders->now_ms};
+    memcpy(command.vm.pseudonym, vm->pseudonym, sizeof vm->pseudonym);
+    vm_orders_propose(orders, vm, node, &command);
+}
+
+void vm_reports_readopt(struct vm_orders *orders, const struct vm *vm, const struct node *node)
+{
+    struct told_number *listed = &vm_orders_state(orders, &vm->id)->listed;
+
+    /* An agent that has not listed the copy would report it as ended, although it may still run. */
+    if (listed->number != node->registration.id || listed->generation != vm->generation ||
+        !node_link_reaches(&orders->config.nodes, node->registration.id) ||
+        !vm_orders_is_due(orders, &listed->at_ms, READOPT_AGAIN_MS)) {
+        return;
+    }
+    if (registry_node_keeps_vms(vm_orders_registry(orders), node) == REFUSAL_NONE &&
+        placement_allows(node, &vm->policy) == REFUSAL_NONE) {
+        readoption_propose(orders, vm, node);
+    } else if (vm->stop_requested) {
+        vm_orders_command(orders, &vm->id, vm->generation, node, TCCP__VM_ACTION__VM_ACTION_STOP);
+    }
+}
+
 void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
                           const struct node *node, const Tccp__VmCopy *copy)
 {
     const struct registry *registry = vm_orders_registry(orders);
-    struct command command = {.kind = COMMAND_VM_READOPTED};
     const struct vm *vm = registry_vm(registry, id);
 
     switch (pending_copy_fate(registry, id, node, copy->generation)) {
     case COPY_OWNED:
         if (vm->owner.registration != node->registration.id) {
-            memcpy(command.vm.pseudonym, vm->pseudonym, sizeof vm->pseudonym);
-            vm_orders_propose(orders, vm, node, &command);
+            readoption_propose(orders, vm, node);
         }
         return;
     case COPY_DESTROY:
