@@ -2,13 +2,13 @@
 
 #include "cli/common/files.h"
 
+#include "lib/base/format.h"
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/manifest_text.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -180,11 +180,8 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
 PRINTF_LIKE(2, 3) static void step_add(struct value *steps, const char *format, ...)
 {
     char step[4 * PATH_MAX];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(step, sizeof step, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(step, sizeof step, format);
     value_add(steps, value_string(step));
 }
 

@@ -1,6 +1,7 @@
 #include "cli/policy/file_measurements.h"
 
 #include "cli/policy/archived_files.h"
+#include "lib/base/descriptor.h"
 
 #include <archive.h>
 #include <archive_entry.h>
@@ -8,8 +9,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum { CHUNK_SIZE = 64 * 1024 };
 
@@ -200,7 +199,7 @@ static enum status package_read(struct package *package, int fd)
 
 static enum status package_open(struct package *package)
 {
-    int fd = open(package->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    OWN(fd) int fd = open(package->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     enum status status;
 
     if (fd < 0) {
@@ -210,7 +209,6 @@ static enum status package_open(struct package *package)
     package->outer = archive_read_new();
     status = package->outer ? package_read(package, fd) : STATUS_NO_MEMORY;
     (void)archive_read_free(package->outer);
-    (void)close(fd);
     return status;
 }
 

@@ -1,11 +1,12 @@
 #include "cli/policy/file_measurements.h"
 
+#include "lib/base/descriptor.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { CHUNK_SIZE = 256 * 1024 };
@@ -32,10 +33,7 @@ static enum status descriptor_hash(struct walk *walk, int fd, const char *path,
 
     *ret_size = 0;
     sha256_init(&hash);
-    while ((got = read(fd, walk->chunk, CHUNK_SIZE)) != 0) {
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
+    while ((got = fd_read_all(fd, walk->chunk, CHUNK_SIZE)) != 0) {
         if (got < 0) {
             return unreadable(walk->refusal, path, errno);
         }
@@ -52,15 +50,12 @@ static enum status file_hash(struct walk *walk, const char *path, struct digest 
                              uint64_t *ret_size)
 {
     /* What became something else since it was listed is not waited for. */
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
-    enum status status;
+    OWN(fd) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
 
     if (fd < 0) {
         return unreadable(walk->refusal, path, errno);
     }
-    status = descriptor_hash(walk, fd, path, ret_digest, ret_size);
-    (void)close(fd);
-    return status;
+    return descriptor_hash(walk, fd, path, ret_digest, ret_size);
 }
 
 static enum status file_visit(struct walk *walk, const char *path)

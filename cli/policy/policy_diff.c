@@ -10,7 +10,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 static const struct column part_columns[] = {
     {"PART", "part", 0},       {"ADDED", "added", 0}, {"REMOVED", "removed", 0},

@@ -7,7 +7,6 @@
 
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 
 /* A set begins with its field `format`, which no text does: texts are printable. */
 static bool is_text(struct view content)

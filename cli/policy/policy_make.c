@@ -4,10 +4,8 @@
 #include "cli/common/output.h"
 #include "cli/node/node_evidence.h"
 
+#include "lib/base/format.h"
 #include "lib/policy/node_files.h"
-
-#include <stdarg.h>
-#include <stdio.h>
 
 enum { OF_ONE_MACHINE = 1 << 1 | 1 << 5 };
 
@@ -95,11 +93,8 @@ void open_note(const struct cli *cli, const char *about, struct policy *policy, 
                ...)
 {
     char text[2 * REFUSAL_DETAIL_SIZE];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(text, sizeof text, format);
     note(cli, "%s: %s", about, text);
     policy_add_remark(policy, text);
 }

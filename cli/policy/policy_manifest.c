@@ -42,6 +42,11 @@ struct draft {
     bool is_edited;
 };
 
+static void draft_cleanup(struct draft *draft)
+{
+    bytes_free(&draft->text);
+}
+
 static enum exit_code edited(const struct cli *cli, const struct draft *draft, enum status status,
                              const struct text_error *error, const struct refusal *refusal)
 {
@@ -172,44 +177,31 @@ static enum exit_code run(const struct cli *cli, const char *value, uint64_t oth
     const char *policy = argument_at(cli, 0);
     OWN(manifest) struct manifest *before = NULL;
     const struct manifest_reference *named = NULL;
-    struct draft draft = {.path = option_value(cli, "manifest")};
+    OWN(draft) struct draft draft = {.path = option_value(cli, "manifest")};
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct text_error error;
     struct digest set;
-    enum exit_code exit_code;
 
     if (!draft.path) {
         return report_usage(cli, "--manifest takes the manifest's text");
     }
-    exit_code = set_read(cli, argument_at(cli, 1), &set);
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, draft.path, MANIFEST_TEXT_SIZE_MAX, &draft.text);
+    CLI_TRY(set_read(cli, argument_at(cli, 1), &set));
+    CLI_TRY(file_load(cli, draft.path, MANIFEST_TEXT_SIZE_MAX, &draft.text));
+    CLI_TRY(edited(cli, &draft, text_open(bytes_view(&draft.text), &before, &error, &refusal),
+                   &error, &refusal));
+    draft.version = before->version + 1;
+    named = reference_of(before, policy, &set);
+    if (value && strcmp(value, "staged") == 0 && named && !named->staged) {
+        CLI_TRY(report_enforced(cli, policy));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            edited(cli, &draft, text_open(bytes_view(&draft.text), &before, &error, &refusal),
-                   &error, &refusal);
-    }
-    if (exit_code == EXIT_DONE) {
-        draft.version = before->version + 1;
-        named = reference_of(before, policy, &set);
-        exit_code = value && strcmp(value, "staged") == 0 && named && !named->staged
-                        ? report_enforced(cli, policy)
-                        : EXIT_DONE;
-    }
-    if (exit_code == EXIT_DONE && others_until_s) {
-        exit_code = others_end(cli, &draft, policy, &set, others_until_s);
+    if (others_until_s) {
+        CLI_TRY(others_end(cli, &draft, policy, &set, others_until_s));
     }
     /* Enabled before, without an end, and now the others are to end: that is all. */
-    if (exit_code == EXIT_DONE &&
-        !(draft.is_edited && named && !named->staged && named->not_after_s == 0)) {
-        exit_code = draft_name(cli, &draft, policy, &set, value);
+    if (!(draft.is_edited && named && !named->staged && named->not_after_s == 0)) {
+        CLI_TRY(draft_name(cli, &draft, policy, &set, value));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = draft_end(cli, &draft, before, policy, &set, value);
-    }
-    bytes_free(&draft.text);
-    return exit_code;
+    return draft_end(cli, &draft, before, policy, &set, value);
 }
 
 enum exit_code policy_stage(struct cli *cli)

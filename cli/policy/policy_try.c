@@ -1,6 +1,5 @@
 /* `policy try`: evidence that was kept, appraised offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/certificate_files.h"
 #include "cli/policy/evidence_folder.h"
@@ -9,9 +8,6 @@
 #include "lib/attest/objections.h"
 #include "lib/base/time_text.h"
 #include "lib/policy/policy_remedy.h"
-
-#include <stdio.h>
-#include <string.h>
 
 /* Of what a boot shows. */
 static const struct column columns[] = {

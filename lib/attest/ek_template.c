@@ -1,7 +1,5 @@
 #include "lib/attest/ek_certificate.h"
 
-#include <string.h>
-
 /* Attributes of the templates: fixedTPM, fixedParent, sensitiveDataOrigin, adminWithPolicy,
  * restricted, decrypt; those of the high range have userWithAuth, too. */
 enum {

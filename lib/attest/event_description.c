@@ -1,8 +1,8 @@
 #include "lib/attest/event_description.h"
 
 #include "lib/attest/efi_variable.h"
+#include "lib/base/format.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,11 +16,8 @@ PRINTF_LIKE(2, 3)
 static void add(struct event_description *description, const char *format, ...)
 {
     size_t used = strlen(description->text);
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(description->text + used, sizeof description->text - used, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(description->text + used, sizeof description->text - used, format);
 }
 
 static const char *separator(const struct event_description *description)

@@ -2,7 +2,6 @@
 
 #include "lib/base/text.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* A template of ima_template_fmt= has its list of fields for a name. */

@@ -5,7 +5,6 @@
 #include "lib/base/text.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* The measured variables, in the order of the firmware profile (section 3.3.4.8). */
 enum variable { VARIABLE_SECURE_BOOT, VARIABLE_PK, VARIABLE_KEK, VARIABLE_DB, VARIABLE_DBX };

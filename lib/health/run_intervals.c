@@ -1,5 +1,7 @@
 #include "lib/health/run_intervals.h"
 
+#include "lib/base/arithmetic.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -17,11 +19,6 @@ static const struct peak_shape {
     unsigned count_min;   /* in each */
     unsigned percent_min; /* of all intervals, in the two together */
 } shapes[] = {{2, 16, 40}, {2, 8, 75}, {4, 8, 75}, {8, 8, 75}};
-
-static uint64_t smaller(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
 
 static uint64_t bin_end_ns(uint64_t start_ns)
 {
@@ -114,7 +111,7 @@ static bool are_separate(const struct peak_shape *shape, uint64_t first, uint64_
                          uint64_t valley, uint64_t count, uint64_t unseen_count)
 {
     const uint64_t both = first + second + unseen_count, all = count + unseen_count;
-    const uint64_t lesser = smaller(smaller(first, second) + unseen_count, both / 2);
+    const uint64_t lesser = min_u64(min_u64(first, second) + unseen_count, both / 2);
 
     return both * 100 >= all * shape->percent_min && lesser * 100 >= all * PEAK_PERCENT_MIN &&
            lesser >= shape->count_min && valley * VALLEY_ONE_IN <= lesser;
@@ -134,7 +131,7 @@ static bool peaks_find(const struct tally *tally, uint64_t unseen_count, struct 
 
             for (unsigned second = first + 2 * width; second + width <= INTERVAL_BIN_COUNT;
                  second++) {
-                valley = smaller(valley, held(tally, second - width, width));
+                valley = min_u64(valley, held(tally, second - width, width));
                 if (are_separate(shape, held(tally, first, width), held(tally, second, width),
                                  valley, tally->count, unseen_count)) {
                     *ret_peaks = (struct peaks){width, first, second};

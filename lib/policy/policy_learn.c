@@ -1,8 +1,6 @@
 /* What a good boot shows, as a policy. */
 #include "lib/policy/policy.h"
 
-#include <string.h>
-
 void policy_learn_secure_boot(struct policy *policy, struct view event_log, uint32_t *pcrs)
 {
     struct refusal objection;

@@ -6,7 +6,6 @@
 #include "lib/predict/uki.h"
 
 #include <stdio.h>
-#include <string.h>
 
 enum { PCR_LOADER = 4, PCR_LOADER_CONFIG = 5, PCR_FIRMWARE_LAST = 7 };
 

@@ -1,7 +1,6 @@
 #include "lib/predict/pe_image.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* Microsoft PE and COFF specification, revision 11: sizes, values and offsets of the headers. */
 enum {

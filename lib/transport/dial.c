@@ -3,13 +3,13 @@
  * which goes on meanwhile; the first whose process answers the handshake is taken. So neither a
  * host that is off nor a process that sleeps keeps anybody from the others.
  */
+#include "lib/base/descriptor.h"
 #include "lib/transport/connection_internal.h"
 #include "lib/transport/timer.h"
 
 #include <errno.h>
 #include <netdb.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -126,9 +126,7 @@ void dial_cancel(struct connection *connection)
     while (dial->attempts) {
         attempt_give_up(dial->attempts);
     }
-    if (dial->timer) {
-        timer_free(TAKE(dial->timer));
-    }
+    timer_free(TAKE(dial->timer));
 }
 
 void dial_free(struct dial *dial)
@@ -204,9 +202,7 @@ static enum status attempt_new(struct connection *connection, const struct addri
          errno != EINPROGRESS) ||
         uv_poll_init(connection->timer.loop, &attempt->poll, attempt->fd) != 0) {
         dial->last_error = -errno;
-        if (attempt->fd >= 0) {
-            (void)close(attempt->fd);
-        }
+        fd_close(&attempt->fd);
         tls_free(attempt->tls);
         free(attempt);
         return STATUS_IO;

@@ -1,5 +1,6 @@
 #include "lib/transport/connection_internal.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 
 #include <errno.h>
@@ -7,7 +8,6 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -280,20 +280,15 @@ static bool unix_socket_is_dead(const char *path)
 {
     struct sockaddr_un name = {.sun_family = AF_UNIX};
     struct stat about;
-    bool is_dead;
-    int fd;
+    OWN(fd) int fd = -1;
 
     if (lstat(path, &about) != 0 || !S_ISSOCK(about.st_mode)) {
         return false;
     }
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) {
-        return false;
-    }
     (void)snprintf(name.sun_path, sizeof name.sun_path, "%s", path);
-    is_dead = connect(fd, (struct sockaddr *)&name, sizeof name) != 0 && errno == ECONNREFUSED;
-    (void)close(fd);
-    return is_dead;
+    return fd >= 0 && connect(fd, (struct sockaddr *)&name, sizeof name) != 0 &&
+           errno == ECONNREFUSED;
 }
 
 static int unix_bind(struct listener *listener, unsigned mode)

@@ -1,5 +1,6 @@
 #include "tcd/core/registry.h"
 
+#include "lib/base/format.h"
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/manifest.h"
@@ -26,8 +27,6 @@
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/vms.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,11 +76,7 @@ uint64_t state_number_after(const struct registry *registry, uint64_t number)
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,
                                const char *format, ...)
 {
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(registry->refusal_detail, sizeof registry->refusal_detail, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(registry->refusal_detail, sizeof registry->refusal_detail, format);
     return code;
 }
 

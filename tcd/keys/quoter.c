@@ -5,7 +5,6 @@
 #include "lib/transport/timer.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 struct request {
     struct digest leaf;

@@ -4,7 +4,6 @@
 
 #include "proto/member.pb-c.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum { COMMAND_LEVEL_MAX = 1000 };

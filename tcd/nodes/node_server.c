@@ -5,7 +5,6 @@
 #include "lib/transport/timer.h"
 #include "tcd/nodes/node_session.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

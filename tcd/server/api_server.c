@@ -1,6 +1,5 @@
 #include "tcd/server/api_server.h"
 
-#include "lib/base/log.h"
 #include "lib/transport/listener_group.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/nodes/node_server.h"

@@ -1,5 +1,6 @@
 #include "tcd/state/set_aside.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 
 #include <dirent.h>
@@ -31,13 +32,9 @@ static enum status path_of(const char *directory, const char *name, char ret_pat
 
 static enum status folder_sync(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int error = fd < 0 ? -1 : fsync(fd);
+    OWN(fd) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return error == 0 ? STATUS_OK : failed("sync", path);
+    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK : failed("sync", path);
 }
 
 static int entry_remove(const char *path, const struct stat *about, int type, struct FTW *place)

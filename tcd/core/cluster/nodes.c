@@ -3,7 +3,6 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disks.h"
-#include "tcd/core/operations.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,6 @@
 #include "tcd/core/codec/records_pack.h"
 
 #include "tcd/core/cluster/nodes.h"
-#include "tcd/core/cluster/references.h"
 #include "tcd/core/codec/schema.h"
 #include "tcd/core/codec/snapshot.h"
 

@@ -1,23 +1,19 @@
 /* What a VM whose disk lasts waits for, in words. Nothing here decides anything. See disks.h. */
 #include "tcd/core/disk/disks.h"
 
+#include "lib/base/format.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 
 PRINTF_LIKE(1, 2) static struct disk_wait say(const char *format, ...)
 {
     struct disk_wait wait;
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(wait.text, sizeof wait.text, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(wait.text, sizeof wait.text, format);
     return wait;
 }
 

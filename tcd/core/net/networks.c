@@ -4,7 +4,6 @@
 #include "tcd/core/codec/digest.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 enum { SERVER_COUNT_MAX = FAMILY_COUNT + CARD_DNS_COUNT_MAX };
 

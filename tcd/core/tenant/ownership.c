@@ -3,7 +3,6 @@
 #include "tcd/core/state.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 static const struct user *user_in_role(const struct registry *registry, const struct digest *key_id,
                                        enum user_role role)

@@ -21,7 +21,6 @@
 #include "tcd/core/vm/placement.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* The same where the VM was found when the command was checked. */

@@ -7,7 +7,6 @@
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 enum { GUEST_STATUS_SIZE_MAX = 8192, REPEAT_MS = 2000, PROPOSE_AGAIN_MS = 200 };
 

@@ -1,5 +1,4 @@
 /* What nodes say that they have for VMs, until the state has it. See vm_orders.h. */
-#include "lib/base/log.h"
 #include "lib/protocol/disk/storage_role.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/disk/vm_storage.h"

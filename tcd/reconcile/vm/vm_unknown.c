@@ -9,7 +9,6 @@
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 static struct unknown_vm *find(const struct vm_orders *orders, const struct digest *vm,
                                const struct node *node)
