@@ -518,7 +518,7 @@ const struct cli_command cluster_commands[] = {
      "The request is for the seed in use, and contains a TPM quote of the member's current "
      "boot. The command checks it against the current manifest, as the key holders will.\n"
      "If the endorsement has already expired, run this command on a member's machine with "
-     "--addr unix:/run/tccp/tcd.sock.\n"
+     "--addr unix:/run/tccp/tcd.sock, or with --addr relay:HOST for a closed member.\n"
      "Example:\n"
      "  tccpctl cluster request --challenge $challenge --out request",
      request_options, cluster_request},

@@ -1,1 +1,0 @@
-# Build rules that have not moved to their directories yet.
