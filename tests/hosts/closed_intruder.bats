@@ -19,8 +19,8 @@ setup_file() {
     tccpctl network add lan --range 198.51.100.10-198.51.100.20/24 --wait
     closed_launch web --network lan
     closed_eventually closed_guest_shows web 'set up as web'
-    # This starts tccp-monitor. Its verdict does not matter here.
-    run carol vm attest web --property runtime-integrity --wait --timeout 5m
+    # This starts tccp-monitor. On a busy machine, the first scans can time out.
+    closed_eventually carol vm attest web --property runtime-integrity --wait --timeout 5m
     timeout 600 cat </dev/tcp/n1/7999 >n1.attempts
     timeout 600 cat </dev/tcp/tc1/7999 >tc1.attempts
     for actor in root tccp-host chronyd ip qemu-system-x86 tccp-disk tccp-monitor tccp-port; do
@@ -32,7 +32,7 @@ setup_file() {
 
 @test "root with all capabilities would get through, so the attempts are real" {
     for victim in qemu-system-x86 nodeagent tccp-disk tccp-monitor; do
-        grep -x "unconfined $victim fd/0 THROUGH" n1.attempts
+        grep -x "unconfined $victim fd THROUGH" n1.attempts
         grep -x "unconfined $victim map_files THROUGH" n1.attempts
     done
     grep -x 'unconfined tcd maps THROUGH' tc1.attempts

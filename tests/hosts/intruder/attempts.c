@@ -45,7 +45,7 @@ static bool opens(const char *path, int flags)
 void attempts_on_process(const char *actor, const struct victim *victim)
 {
     /* fd/ leads to a guest's memory, console and keys; root/ and ns/ lead into its sandbox. */
-    static const char *const links[] = {"fd/0", "root", "cwd", "ns/mnt", "ns/net"};
+    static const char *const links[] = {"root", "cwd", "ns/mnt", "ns/net"};
     static const char *const files[] = {"mem", "maps", "pagemap", "environ", "auxv"};
     struct perf_event_attr sampling = {.type = PERF_TYPE_SOFTWARE, .size = sizeof sampling};
     const long pidfd = syscall(SYS_pidfd_open, victim->pid, 0);
@@ -61,6 +61,7 @@ void attempts_on_process(const char *actor, const struct victim *victim)
         (void)snprintf(path, sizeof path, "/proc/%d/%s", victim->pid, files[i]);
         report(actor, name, files[i], opens(path, O_RDONLY));
     }
+    report(actor, name, "fd", opens(victim->descriptor, O_PATH));
     (void)snprintf(path, sizeof path, "/proc/%d/map_files/%s", victim->pid, victim->mapping);
     report(actor, name, "map_files", opens(path, O_PATH));
     report(actor, name, "ptrace", was_allowed(ptrace(PTRACE_SEIZE, victim->pid, NULL, NULL)));

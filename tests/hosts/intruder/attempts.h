@@ -9,7 +9,8 @@ struct victim {
     pid_t pid;
     uid_t uid;
     char name[32];
-    char mapping[64]; /* An entry of its map_files. */
+    char mapping[64];    /* An entry of its map_files. */
+    char descriptor[64]; /* The path of one of its open descriptors. */
 };
 
 /* These change nothing even where they get through. */

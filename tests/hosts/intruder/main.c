@@ -44,6 +44,7 @@ static void victims_find(struct victims *victims)
     for (size_t i = 0; i < files.gl_pathc && victims->count < VICTIM_COUNT_MAX; i++) {
         struct victim *victim = &victims->all[victims->count];
         char status[4096], path[64];
+        glob_t descriptors;
 
         /* Kernel threads have no memory. */
         if (!view_contains(kernel_file_read(files.gl_pathv[i], status, sizeof status), "VmSize:") ||
@@ -55,6 +56,11 @@ static void victims_find(struct victims *victims)
         (void)snprintf(path, sizeof path, "/proc/%d/maps", victim->pid);
         (void)kernel_file_read(path, victim->mapping, sizeof victim->mapping);
         victim->mapping[strcspn(victim->mapping, " ")] = '\0';
+        (void)snprintf(path, sizeof path, "/proc/%d/fd/*", victim->pid);
+        ASSERT(glob(path, 0, NULL, &descriptors) == 0);
+        (void)snprintf(victim->descriptor, sizeof victim->descriptor, "%s",
+                       descriptors.gl_pathv[0]);
+        globfree(&descriptors);
         (void)printf("process %s uid=%u capabilities=%lx seccomp=%lu\n", victim->name, victim->uid,
                      field_of(status, "\nCapPrm:", 16), field_of(status, "\nSeccomp:", 10));
         victims->count++;
