@@ -85,12 +85,6 @@ include tests/local.mk
 include fuzz/local.mk
 include packaging/local.mk
 include bench/local.mk
-include build-aux/parts/store.mk
-include build-aux/parts/tidy.mk
-include build-aux/parts/image.mk
-include build-aux/parts/host.mk
-include build-aux/parts/proof.mk
-include build-aux/parts/members.mk
 
 # The tarball has every source, whether a list names it or not. No list may name `check`: make would run the tests.
 dist-hook:

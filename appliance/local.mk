@@ -21,3 +21,20 @@ appliance_init_tccp_init_LDADD = $(LINK_INIT)
 appliance_init_early_init_SOURCES = %D%/init/early.c
 appliance_init_early_init_CFLAGS = -std=gnu11 $(TCCP_WARNINGS) -fstack-protector-strong $(WERROR)
 appliance_init_early_init_LDFLAGS = -static
+
+noinst_LIBRARIES += appliance/host/libhost.a
+appliance_host_libhost_a_SOURCES = \
+	%D%/host/answers.c %D%/host/answers.h \
+	%D%/host/diagnosis.c %D%/host/diagnosis.h \
+	%D%/host/history.c %D%/host/history.h \
+	%D%/host/machine.c %D%/host/machine.h \
+	%D%/host/reconfigure.c %D%/host/reconfigure.h \
+	%D%/host/server.c %D%/host/server.h \
+	%D%/host/watch.c %D%/host/watch.h
+LINK_HOST = appliance/host/libhost.a lib/transport/libtransport.a lib/daemon/libdaemon.a $(LINK_APPLIANCE) \
+	$(SSL_LIBS) $(LIBUV_LIBS)
+noinst_PROGRAMS += appliance/host/tccp-host
+appliance_host_tccp_host_SOURCES = %D%/host/main.c
+appliance_host_tccp_host_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+appliance_host_tccp_host_LDADD = $(LINK_HOST)
+dist_man_MANS += docs/man/tccp-host.8 docs/man/tccp-host.conf.5

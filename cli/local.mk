@@ -37,6 +37,24 @@ cli_libcli_a_SOURCES = \
 	%D%/health/health_text.c %D%/health/health_text.h \
 	%D%/health/health_show.c %D%/health/health_show.h \
 	%D%/help.c \
+	%D%/host/drive_format.c %D%/host/drive_format.h \
+	%D%/host/host_client.c %D%/host/host_client.h \
+	%D%/host/host_commands.c %D%/host/host_commands.h \
+	%D%/host/host_conf.c %D%/host/host_conf.h \
+	%D%/host/host_configure.c \
+	%D%/host/host_dial.c %D%/host/host_dial.h \
+	%D%/host/host_image.c \
+	%D%/host/host_inspect.c \
+	%D%/host/host_power.c \
+	%D%/host/host_uki.c %D%/host/host_uki.h \
+	%D%/host/host_update.c \
+	%D%/host/known_hosts.c %D%/host/known_hosts.h \
+	%D%/host/update_boot.c %D%/host/update_boot.h \
+	%D%/host/update_check.c \
+	%D%/host/update_job.c %D%/host/update_job.h \
+	%D%/host/update_roles.c \
+	%D%/policy/closed_image.c %D%/policy/closed_image.h \
+	%D%/perimeter/closed_review.c %D%/perimeter/closed_review.h \
 	%D%/common/identity.c %D%/common/identity.h \
 	%D%/image/image.c \
 	%D%/image/image_delivery.c %D%/image/image_delivery.h \

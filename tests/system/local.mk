@@ -37,11 +37,12 @@ SYSTEM_VM = \
 	tests/system/test_vm_launch \
 	tests/system/test_vm_machine \
 	tests/system/test_vm_migration \
-	tests/system/test_vm_migration_faults \
 	tests/system/test_vm_platform \
 	tests/system/test_vm_power
 check_PROGRAMS += $(SYSTEM_VM)
 TESTS += $(SYSTEM_VM)
+check_PROGRAMS += tests/system/test_vm_migration_faults
+LONG_TESTS += tests/system/test_vm_migration_faults
 tests_system_test_launcher_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_fence_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_launch_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
@@ -117,7 +118,8 @@ check_PROGRAMS += tests/support/tools/boot_volume_dump
 tests_support_tools_boot_volume_dump_LDADD = $(LINK_PROTOCOL)
 TESTS += %D%/cloud_init.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
-TESTS += %D%/second_disks.bats %D%/disk_rescue.bats
+TESTS += %D%/second_disks.bats
+LONG_TESTS += %D%/disk_rescue.bats
 LONG_TESTS += %D%/disks.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/storage_marks.bats
@@ -145,9 +147,11 @@ check_PROGRAMS += tests/support/tools/boot_log
 tests_support_tools_boot_log_SOURCES = tests/support/tools/boot_log.c tests/support/tpm/ima_log.c tests/support/tpm/ima_log.h
 tests_support_tools_boot_log_LDADD = $(LINK_DAEMON) $(LINK_ATTEST)
 # Appraisal by reference sets.
-TESTS += %D%/policy.bats %D%/policy_evidence.bats
+TESTS += %D%/policy.bats
+LONG_TESTS += %D%/policy_evidence.bats
 # Logs larger than a message.
-TESTS += %D%/large_evidence.bats %D%/reappraisal.bats
+TESTS += %D%/large_evidence.bats
+LONG_TESTS += %D%/reappraisal.bats
 # The manual, on machines that are namespaces.
 TESTS += %D%/operations.bats
 
@@ -194,3 +198,22 @@ $(SCAN_HONEST).log: TEST_LIMIT_S = 5400
 tests/system/test_debian_13.log: TEST_LIMIT_S = 5400
 tests/system/quickstart.log: TEST_LIMIT_S = 2000
 tests/system/ordinary_images.log: TEST_LIMIT_S = 5400
+
+# tccp-host and `tccpctl host`, without booting a host.
+check_PROGRAMS += tests/support/tools/init_end
+tests_support_tools_init_end_LDADD = lib/predict/libpredict.a $(LINK_HOST)
+TESTS += %D%/host.bats
+LONG_TESTS += %D%/host_update.bats
+
+# Closed members, without booting a host.
+TESTS += %D%/closed_member.bats
+LONG_TESTS += %D%/closed_members.bats
+check_PROGRAMS += tests/support/tools/member_init
+tests_support_tools_member_init_LDADD = $(LINK_TCD)
+
+# When a proof may say that a VM runs on closed hosts.
+LONG_TESTS += %D%/host_profile.bats
+check_DATA += tests/support/tools/memory_lock.so
+CLEANFILES += tests/support/tools/memory_lock.so
+tests/support/tools/memory_lock.so: tests/support/tools/memory_lock.c
+	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<

@@ -5,3 +5,7 @@ TESTS += $(UNIT_APPLIANCE)
 tests_unit_appliance_test_drive_LDADD = $(LINK_APPLIANCE) $(LINK_TEST)
 tests_unit_appliance_test_init_LDADD = $(LINK_INIT) $(LINK_TEST)
 tests_unit_appliance_test_volume_LDADD = $(LINK_APPLIANCE) $(LINK_TEST)
+
+check_PROGRAMS += tests/unit/appliance/test_diagnosis
+TESTS += tests/unit/appliance/test_diagnosis
+tests_unit_appliance_test_diagnosis_LDADD = $(LINK_TEST) $(LINK_HOST)

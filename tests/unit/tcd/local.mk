@@ -104,3 +104,7 @@ tests_unit_tcd_reconcile_test_vm_health_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_guests_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_console_routes_LDADD = $(LINK_LEADER_TEST)
+
+check_PROGRAMS += tests/unit/tcd/replication/test_replica_macs
+TESTS += tests/unit/tcd/replication/test_replica_macs
+tests_unit_tcd_replication_test_replica_macs_LDADD = $(LINK_REPLICA_TEST)
