@@ -208,7 +208,7 @@ closed_eventually()
 
     until "$@"; do
         [ $SECONDS -lt $end ] || return 1
-        sleep 2
+        sleep 6
     done
 }
 

@@ -23,10 +23,13 @@ tolerates_a_failure() {
 @test "a VM with a NIC runs, and its owner can attest it" {
     closed_customer
     tccpctl network add lan --range 198.51.100.10-198.51.100.20/24 --rate 100M --wait
-    closed_launch web --node n1 --network lan --allow tcp/80 --may-migrate
+    # Emulated hosts encrypt too slowly to migrate a busy guest. This blocks its loop where it writes its page.
+    printf '%s\n' '#!/bin/sh' 'until mkfifo /run/page; do :; done; echo idle >/dev/console' >user-data
+    closed_launch web --node n1 --network lan --user-data user-data --may-migrate
     closed_proof_says_yes web
     closed_eventually closed_guest_shows web 'eth0 has 198.51.100.10'
-    carol vm attest web --property startup-integrity --wait --timeout 5m
+    closed_eventually closed_guest_shows web '^idle'
+    closed_eventually carol vm attest web --property startup-integrity --property runtime-integrity --wait --timeout 5m
 }
 
 @test "it migrates to the other node with its local disk" {
@@ -54,6 +57,7 @@ tolerates_a_failure() {
     run -1 tccpctl host update n1 --image v2/node.efi
     [[ $output == *pinned* ]]
     [ "$(closed_status n1 .version)" = 1 ]
+    vm_stop pinned
     carol vm delete pinned --yes --wait --timeout 5m
 }
 

@@ -102,7 +102,7 @@ copy_mib() {
     closed_works n1
     vm_start web
     guest_has_its_disk web
-    carol vm delete web --yes --wait --timeout 5m
+    vm_stop web
 }
 
 @test "only a wipe formats the volume again" {

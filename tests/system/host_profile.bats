@@ -72,6 +72,14 @@ proves() {
     [ "$(customer vm proof get "$1" --wait -o json | jq .host_profile)" = "$2" ]
 }
 
+# Runs the agent as a closed node's init does before the launcher.
+unlock() {
+    mkdir -p "$1/drive"
+    "$TOP_BUILDDIR/tests/support/tools/member_init" "$1/drive" /usr/bin/env \
+        "LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/memory_lock.so" \
+        "$TOP_BUILDDIR/nodeagent/nodeagent" --try --config="$perimeter/$1/nodeagent.conf"
+}
+
 has_two_voters() {
     [ "$(perimeter_json '[.[] | select(.role == "voter")] | length' cluster members)" = 2 ]
 }
@@ -199,14 +207,43 @@ request_renewal() {
     apply
     image_boot n1 node.efi
     image_boot n2 node2.efi
+}
+
+@test "only a node with the host profile gets a volume's key, and not from an epoch below its lowest" {
+    run -1 unlock n3
+    [[ $output == *"sent no key for the volume"* ]]
+    [ ! -e n3/drive/label ]
+    echo 'epoch-min = 2' >>n1/nodeagent.conf
+    run ! unlock n1
+    [[ $output == *"epoch 1 is shown"* ]]
+    sed -i /^epoch-min/d n1/nodeagent.conf
+    eventually 30 tc1 -- unlock n1
+    cp -a n1/drive n2
+    run -1 unlock n2
+    [[ $output == *"belongs to another TPM"* ]]
+}
+
+@test "the closed nodes have the trait, and the ordinary one does not" {
     for name in n1 n2 n3; do
         launcher_add $name
+        [ $name = n3 ] || echo 'qemu-messages = false' >>$name/launcher.conf
         perimeter_start $name
         eventually 60 tc1 $name -- perimeter_node_serves $name
     done
     has_profile n1 true
     has_profile n2 true
     has_profile n3 false
+}
+
+@test "a node can withhold what QEMU printed" {
+    for name in n1 n3; do
+        customer vm launch image --name on-$name --node $name --no-restart --wait
+        kill -TERM "$(perimeter_qemus $name)"
+        eventually 30 $name -- perimeter_logged $name ' vm-ended '
+        customer vm delete on-$name --yes --wait
+    done
+    perimeter_logged n3 'terminating on signal'
+    refute perimeter_logged n1 'terminating on signal'
 }
 
 @test "the proof says yes only for a VM that required it, and verifies offline" {
