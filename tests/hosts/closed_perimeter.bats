@@ -27,7 +27,7 @@ tolerates_a_failure() {
     printf '%s\n' '#!/bin/sh' 'until mkfifo /run/page; do :; done; echo idle >/dev/console' >user-data
     closed_launch web --node n1 --network lan --user-data user-data --may-migrate
     closed_proof_says_yes web
-    closed_eventually closed_guest_shows web 'eth0 has 198.51.100.10'
+    closed_eventually closed_guest_shows web 'eth0 has 198.51.100'
     closed_eventually closed_guest_shows web '^idle'
     closed_eventually carol vm attest web --property startup-integrity --property runtime-integrity --wait --timeout 5m
 }

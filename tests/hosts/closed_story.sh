@@ -36,7 +36,7 @@ END
     wait_until 60 perimeter_node_serves n1
     perimeter_step customer vm launch "$perimeter/web" --name web --user-data "$dev/user-data" --wait --timeout 2m
     wait_until 300 story_read_memory >"$run/secret"
-    done_step "A customer's VM made up a password. Root found it in the VM's memory with grep:
+    done_step "A customer's VM made up a password. Root ran grep on the VM's memory:
    \"$(cat "$run/secret")\""
     perimeter_end
 }
