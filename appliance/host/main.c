@@ -40,7 +40,7 @@ static error_t option_read(int key, char *value, struct argp_state *state)
         }
         program->machine.network_trial_s = (unsigned)trial_s;
         return 0;
-    default:
+    default: /* argp's other keys */
         return ARGP_ERR_UNKNOWN;
     }
 }
