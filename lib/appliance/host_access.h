@@ -17,10 +17,14 @@ enum { HOST_ACCESS_PORT = 7443, HOST_HANDSHAKE_TIMEOUT_MS = 10000 };
 #define HOST_EVIDENCE_FILES(X)                                                                     \
     X("eventlog.bin", event_log)                                                                   \
     X("ima.bin", ima_log)                                                                          \
-    X("software.policy", software) X("quote/quote.attest", quote) X("quote/quote.sig", signature)  \
-        X("quote/ak.tpmt", ak_public) X("quote/qualifying.bin", qualifying)                        \
-            X("quote/pcrs_quoted.bin", pcr_values) X("quote/ek.tpmt", ek_public)                   \
-                X("quote/ek.crt", ek_certificate) X("quote/ek_issuers.crt", ek_issuers)
+    X("software.policy", software)                                                                 \
+    X("quote/quote.attest", quote)                                                                 \
+    X("quote/quote.sig", signature)                                                                \
+    X("quote/ak.tpmt", ak_public)                                                                  \
+    X("quote/qualifying.bin", qualifying)                                                          \
+    X("quote/pcrs_quoted.bin", pcr_values)                                                         \
+    X("quote/ek.tpmt", ek_public)                                                                  \
+    X("quote/ek.crt", ek_certificate) X("quote/ek_issuers.crt", ek_issuers)
 
 /* Makes the certificate that either side shows. */
 WARN_UNUSED enum status host_access_certificate(const struct private_key *key,
