@@ -90,9 +90,8 @@ struct user {
 
 enum node_standing { NODE_GOOD, NODE_QUARANTINED, NODE_REVOKED };
 
-/* The nodes that a data disk's key may reach. A recovery can forget this. The state stores these.
- */
-enum disk_hosts { DISK_HOSTS_ANY, DISK_HOSTS_CLOSED, DISK_HOSTS_UNKNOWN };
+/* The nodes that a data disk's key may reach. The state stores these. */
+enum disk_hosts { DISK_HOSTS_ANY, DISK_HOSTS_CLOSED };
 
 /* Standing and lease as people see them: "never-seen", "live", "expired", "quarantined", "revoked".
  */

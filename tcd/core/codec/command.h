@@ -314,6 +314,7 @@ struct disk_label {
     struct digest customer, second_key;
     struct view deed, origin;
     bool may_have_discards;
+    bool needs_closed_hosts;
 };
 
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };

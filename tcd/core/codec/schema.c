@@ -638,7 +638,8 @@ BODY(DISK_FOUND, disk_found,
     OPTIONAL_DIGEST(second_key, disk_found.second_key),
     VIEW(deed, disk_found.deed, 0, CORE_DEED_SIZE_MAX),
     VIEW(origin, disk_found.origin, 0, CORE_ORIGIN_SIZE_MAX),
-    VALUE(may_have_discards, disk_found.may_have_discards));
+    VALUE(may_have_discards, disk_found.may_have_discards),
+    VALUE(needs_closed_hosts, disk_found.needs_closed_hosts));
 
 static LAYOUT(health_item, struct health_item,
     PROPERTY(property, property),
@@ -931,7 +932,7 @@ LAYOUT(second_disk_record, struct disk,
     BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX),
     VALUE(shares_name, shares_name),
     VALUE(may_have_discards, may_have_discards),
-    VALUE_IN(hosts, hosts, 0, DISK_HOSTS_UNKNOWN));
+    VALUE_IN(hosts, hosts, 0, DISK_HOSTS_CLOSED));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

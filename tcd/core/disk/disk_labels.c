@@ -59,6 +59,7 @@ void disk_label_of(const struct disk *disk, struct disk_label *ret_label)
     ret_label->deed = bytes_view(&disk->deed);
     ret_label->origin = bytes_view(&disk->origin);
     ret_label->may_have_discards = disk->may_have_discards;
+    ret_label->needs_closed_hosts = disk->hosts == DISK_HOSTS_CLOSED;
 }
 
 /* --- what a label adds to the state --- */

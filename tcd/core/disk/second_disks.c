@@ -310,7 +310,7 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
                             "its node is of a release without second disks in backups");
     }
     /* A disk keeps its key, so an ordinary node must see it neither before nor afterwards. */
-    if (disk->hosts != DISK_HOSTS_UNKNOWN && disk->hosts != hosts_of(vm)) {
+    if (disk->hosts != hosts_of(vm)) {
         return state_refuse(registry, REFUSAL_NOT_CLOSED,
                             "a disk cannot pass between VMs with and without --needs-host-profile: "
                             "copy its data to a new disk");
@@ -493,7 +493,7 @@ struct disk *second_disk_reappear(struct registry *registry, const struct disk_l
         .is_data = true,
         .node = label->storage[0] ? 0 : node,
         .state = label->state,
-        .hosts = DISK_HOSTS_UNKNOWN,
+        .hosts = label->needs_closed_hosts ? DISK_HOSTS_CLOSED : DISK_HOSTS_ANY,
         .customer = label->customer,
         .second_key = label->second_key,
         .deed = state_copy(label->deed),

@@ -329,3 +329,19 @@ TEST(a_data_disk_that_comes_back_is_still_known_to_have_discards)
     assert_string_equal(found_on(SHARING, 0), "none");
     assert_true(data()->may_have_discards);
 }
+
+TEST(a_data_disk_that_comes_back_is_still_kept_from_ordinary_hosts)
+{
+    struct disk closed;
+
+    assert_done(fixture_lasting_launch(&fixture, VM, SHARING));
+    fixture_bring_up(&fixture, VM);
+    survivor_falls_behind();
+    add_data();
+    closed = *data();
+    closed.hosts = DISK_HOSTS_CLOSED;
+    label(&closed);
+    recover();
+    assert_string_equal(found_on(SHARING, 0), "none");
+    assert_int_equal(data()->hosts, DISK_HOSTS_CLOSED);
+}
