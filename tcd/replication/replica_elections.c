@@ -115,6 +115,10 @@ static void on_vote_kept(void *argument)
     if (vote->replica) {
         vote->replica->held_vote = NULL;
         vote->replica->kept_vote_term = vote->term;
+        /* The voters need the whole timeout for their own TPMs. */
+        if (vote->replica->raft.state == RAFT_CANDIDATE) {
+            vote->replica->raft.election_timer_start = vote->replica->io.time(&vote->replica->io);
+        }
         ballots_release(vote->ballots, true);
     }
     free(vote);

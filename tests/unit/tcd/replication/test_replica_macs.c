@@ -278,6 +278,7 @@ static void deliver(struct closed *member, struct raft_message message)
 {
     message.server_id = 2;
     message.server_address = "leader";
+    ASSERT(member->fixture->replica);
     member->fixture->replica->send_other = send_nowhere;
     replica_deliver(member->fixture->replica, &message);
 }
@@ -449,5 +450,26 @@ TEST(a_vote_is_sent_only_when_it_can_no_longer_be_forgotten)
     erase(&member, "m*");
     restore(&before, 0);
     start(&member, "term and vote are not the latest");
+    fixture_free(member.fixture);
+}
+
+TEST(a_candidate_does_not_spend_its_timeout_on_its_own_tpm)
+{
+    struct closed member;
+    OWN(saved) struct saved log = follower_start(&member, 1);
+    struct raft *raft = &member.fixture->replica->raft;
+
+    assert_int_equal(log.paths.gl_pathc, 1);
+    member.is_tpm_slow = true;
+    deliver(&member, (struct raft_message){
+                         .type = RAFT_APPEND_ENTRIES,
+                         .append_entries = {.term = 1, .prev_log_index = 2, .prev_log_term = 1}});
+    deliver(&member, (struct raft_message){
+                         .type = RAFT_TIMEOUT_NOW,
+                         .timeout_now = {.term = 1, .last_log_index = 2, .last_log_term = 1}});
+    assert_int_equal(raft->state, RAFT_CANDIDATE);
+    raft->election_timer_start -= NO_ELECTION_MS;
+    member.kept(member.kept_argument);
+    assert_int_equal(raft->election_timer_start, raft->io->time(raft->io));
     fixture_free(member.fixture);
 }
