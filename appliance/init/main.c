@@ -71,6 +71,7 @@ static void drive_wait(struct closed_host *host)
 
 static void config_apply(struct closed_host *host)
 {
+    static const char network[] = ETC(HOST_FILE_NETWORK);
     OWN(bytes) struct bytes config = {0};
     char *fault = host->status.fault, why[INIT_SENTENCE_SIZE] = "it is missing or damaged";
 
@@ -80,8 +81,7 @@ static void config_apply(struct closed_host *host)
         (void)snprintf(fault, INIT_SENTENCE_SIZE,
                        "the configuration on the drive cannot be used: %.400s", why);
     } else if (spawn_tool(host->panel, PRIVILEGE_NETWORK,
-                          SPAWN_ARGUMENTS("ip", "-force", "-batch", ETC(HOST_FILE_NETWORK)),
-                          -1) != 0) {
+                          SPAWN_ARGUMENTS("ip", "-force", "-batch", network), -1) != 0) {
         (void)snprintf(fault, INIT_SENTENCE_SIZE,
                        "a part of the network could not be set up; the log has the error from ip");
     }
