@@ -54,7 +54,8 @@ static void request_try(struct view input)
     struct endorsement_request request;
     struct recovery recovery;
 
-    (void)!endorsement_request_check(input, &manifest, (struct view){0}, &request, NULL);
+    (void)!endorsement_request_check(input, &(struct perimeter_root){0}, &manifest,
+                                     (struct view){0}, &request, NULL);
     (void)!recovery_request_check(input, &manifest, 0, &recovery, NULL);
 }
 

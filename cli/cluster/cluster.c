@@ -108,8 +108,8 @@ static enum exit_code request_try(const struct cli *cli, const Tccp__Endorsement
         status = bundle_check_message(response->perimeter, &expectation, &bundle, &refusal);
     }
     if (status == STATUS_OK) {
-        status =
-            endorsement_request_check(bytes, bundle->manifest, (struct view){0}, &read, &refusal);
+        status = endorsement_request_check(bytes, &bundle->root, bundle->manifest, (struct view){0},
+                                           &read, &refusal);
     }
     if (status == STATUS_OK) {
         *ret_is_endorsed = bundle->endorsed;

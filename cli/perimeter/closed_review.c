@@ -162,17 +162,35 @@ static enum exit_code set_review(struct closed_review *review, const char *path)
                : report_about(review->cli, "approve the host profile of", path, status, &refusal);
 }
 
-/* A holder who joins in a succession has only the statement of the keys before it. */
-static enum status open_by_former_keys(struct view bytes, const struct root_files *files,
-                                       struct closed_members *ret_statement)
+/* A holder who joins in a succession has only the statement of the keys before it. Nobody else may
+ * rely on those keys, because they may have been replaced after a theft. */
+static enum status open_by_former_keys(const struct closed_review *review, struct view bytes,
+                                       struct closed_members *ret_statement,
+                                       struct refusal *ret_refusal)
 {
+    const struct root_files *files = &review->signing->files;
     struct perimeter_root root;
 
     TRY(root_parse(bytes_view(&files->root_bytes), &root, NULL));
     for (size_t i = 0; i + 1 < files->succession_count; i++) {
         TRY(root_apply_succession(&root, files->successions[i], NULL));
     }
-    return closed_members_open(bytes, &root, ret_statement, NULL);
+    TRY(closed_members_open(bytes, &root, ret_statement, NULL));
+    /* A repeated command learns nothing new from it. */
+    if (review->signs_statement && digest_equal(&review->seed, &ret_statement->seed)) {
+        return STATUS_OK;
+    }
+    if (root_key(&root, &review->signing->key_id) ||
+        ledger_has_kind(bytes_view(&review->ledger), LEDGER_ENDORSEMENT)) {
+        return refuse(ret_refusal, REFUSAL_NOT_CLOSED,
+                      "only a new key may rely on the former key holders: give a statement by the "
+                      "current ones");
+    }
+    note(review->cli,
+         "warning: the statement is by the former key holders; ask a current holder whether epoch "
+         "%" PRIu64 " was closed before the succession",
+         ret_statement->scope.epoch);
+    return STATUS_OK;
 }
 
 static enum exit_code statement_adopt(struct closed_review *review, const char *path)
@@ -184,9 +202,9 @@ static enum exit_code statement_adopt(struct closed_review *review, const char *
     enum status status;
 
     CLI_TRY(file_load(review->cli, path, CLOSED_MEMBERS_SIZE_MAX, &bytes));
-    status = open_by_former_keys(bytes_view(&bytes), files, &statement);
-    if (status != STATUS_OK) {
-        status = closed_members_open(bytes_view(&bytes), &files->root, &statement, &refusal);
+    status = closed_members_open(bytes_view(&bytes), &files->root, &statement, &refusal);
+    if (status == STATUS_REFUSED) {
+        status = open_by_former_keys(review, bytes_view(&bytes), &statement, &refusal);
     }
     if (status == STATUS_OK && statement.scope.epoch != review->manifest->epoch) {
         status = refuse(&refusal, REFUSAL_NOT_CLOSED, "it is about epoch %" PRIu64,

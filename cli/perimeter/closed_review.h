@@ -8,7 +8,8 @@
  * allow only one node image or not claim the host profile.
  *  - Once it has signed the statement, it approves no policy in that epoch without this check.
  *  - It first signs the statement either when the epoch is founded, or after it has verified a
- *    complete statement of the other holders.
+ *    complete statement of the other holders. Former holders count only for a key that the last
+ *    succession added, and only until that key has endorsed a seed.
  */
 #ifndef TCCP_CLI_CLOSED_REVIEW_H
 #define TCCP_CLI_CLOSED_REVIEW_H

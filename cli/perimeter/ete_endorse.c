@@ -163,7 +163,8 @@ enum exit_code ete_endorse(struct cli *cli)
     CLI_TRY(signing_begin(cli, &signing));
     CLI_TRY(signing_manifest(cli, &signing, &manifest));
     (void)snprintf(what, sizeof what, "endorse %s", path);
-    status = endorsement_request_check(bytes_view(&bytes), manifest, challenge, &request, &refusal);
+    status = endorsement_request_check(bytes_view(&bytes), &signing.files.root, manifest, challenge,
+                                       &request, &refusal);
     if (status != STATUS_OK) {
         return report_either(cli, what, status, &refusal);
     }

@@ -21,6 +21,15 @@ static const struct {
     [LEDGER_UNCHECKED] = {"unchecked", NULL, REFUSAL_NONE},
 };
 
+static struct view ledger_line(struct reader *text)
+{
+    const uint8_t *end = memchr(text->at, '\n', text->left);
+    const struct view line = reader_view(text, end ? (size_t)(end - text->at) : text->left);
+
+    (void)reader_view(text, end ? 1 : 0);
+    return line;
+}
+
 /* An entry is a line "KIND NUMBER HEX". */
 bool ledger_next(struct reader *text, enum ledger_kind kind, uint64_t number,
                  struct digest *ret_what)
@@ -30,10 +39,8 @@ bool ledger_next(struct reader *text, enum ledger_kind kind, uint64_t number,
         (size_t)snprintf(prefix, sizeof prefix, "%s %" PRIu64 " ", kinds[kind].name, number);
 
     while (text->left) {
-        const uint8_t *end = memchr(text->at, '\n', text->left);
-        struct view line = reader_view(text, end ? (size_t)(end - text->at) : text->left);
+        const struct view line = ledger_line(text);
 
-        (void)reader_view(text, end ? 1 : 0);
         if (!view_begins_with(line, prefix)) {
             continue;
         }
@@ -55,6 +62,18 @@ bool ledger_has(struct view text, enum ledger_kind kind, uint64_t number, const 
 
     while (ledger_next(&reader, kind, number, &known)) {
         if (!what || digest_equal(&known, what)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool ledger_has_kind(struct view text, enum ledger_kind kind)
+{
+    struct reader reader = reader_of(text);
+
+    while (reader.left) {
+        if (view_begins_with(ledger_line(&reader), kinds[kind].name)) {
             return true;
         }
     }

@@ -29,6 +29,8 @@ bool ledger_next(struct reader *text, enum ledger_kind kind, uint64_t number,
 /* With NULL for `what`, any entry of this kind and number counts. */
 bool ledger_has(struct view text, enum ledger_kind kind, uint64_t number,
                 const struct digest *what);
+/* Whether there is an entry of this kind, with any number. */
+bool ledger_has_kind(struct view text, enum ledger_kind kind);
 
 /* Notes that the key signs `what` under this number (version, epoch, era); the same again is fine.
  * Reports a refusal where it signed something else under it. */

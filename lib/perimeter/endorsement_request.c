@@ -23,6 +23,34 @@ struct digest endorsement_request_qualifying(const struct scope *scope, struct v
     return canonical_hash(&canonical);
 }
 
+struct digest founding_documents_digest(const struct perimeter_root *root,
+                                        const struct manifest *manifest)
+{
+    const struct scope scope = {root->id, manifest->epoch};
+    struct canonical canonical = canonical_begin("tccp-founding-documents", &scope);
+
+    canonical_digest(&canonical, &manifest->digest);
+    canonical_number(&canonical, root->succession);
+    canonical_number(&canonical, root->threshold);
+    for (size_t i = 0; i < root->key_count; i++) {
+        canonical_digest(&canonical, &root->keys[i].id);
+    }
+    return canonical_hash(&canonical);
+}
+
+struct digest closed_founding_qualifying(const struct digest *request,
+                                         const struct perimeter_root *root,
+                                         const struct manifest *manifest)
+{
+    const struct scope scope = {root->id, manifest->epoch};
+    const struct digest documents = founding_documents_digest(root, manifest);
+    struct canonical canonical = canonical_begin("tccp-closed-founding", &scope);
+
+    canonical_digest(&canonical, request);
+    canonical_digest(&canonical, &documents);
+    return canonical_hash(&canonical);
+}
+
 enum status member_request_appraise(const struct manifest *manifest,
                                     const struct manifest_member *member,
                                     const Tccp__Evidence *evidence, const struct digest *qualifying,
@@ -45,16 +73,19 @@ enum status member_request_appraise(const struct manifest *manifest,
 }
 
 static enum status request_read(const Tccp__EndorsementRequest *message,
-                                const struct manifest *manifest, struct view challenge,
-                                struct endorsement_request *ret_request,
+                                const struct perimeter_root *root, const struct manifest *manifest,
+                                struct view challenge, struct endorsement_request *ret_request,
                                 struct refusal *ret_refusal)
 {
     const struct view answered = protobuf_view(message->challenge);
     const struct scope scope = {manifest->perimeter_id, manifest->epoch};
     struct endorsement *endorsement = &ret_request->endorsement;
+    const bool is_closed =
+        message->format == ENDORSEMENT_REQUEST_CLOSED_FOUNDING && answered.size == 0;
     struct digest qualifying;
+    enum status status;
 
-    if (message->format != endorsement_request_format(answered)) {
+    if (!is_closed && message->format != endorsement_request_format(answered)) {
         return refuse(ret_refusal, REFUSAL_VERSION, "endorsement request of format %" PRIu32,
                       message->format);
     }
@@ -82,12 +113,22 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
     qualifying = endorsement_request_qualifying(&scope, perimeter_key_view(&endorsement->tc_sign),
                                                 VIEW_OF_ARRAY(endorsement->tc_kem),
                                                 ret_request->member, answered);
-    return member_request_appraise(manifest, ret_request->member, message->evidence, &qualifying,
-                                   &ret_request->appraisal, ret_refusal);
+    if (is_closed) {
+        qualifying = closed_founding_qualifying(&qualifying, root, manifest);
+    }
+    status = member_request_appraise(manifest, ret_request->member, message->evidence, &qualifying,
+                                     &ret_request->appraisal, ret_refusal);
+    if (is_closed && status == STATUS_REFUSED && ret_refusal &&
+        ret_refusal->code == REFUSAL_QUOTE_BINDING) {
+        return refuse(ret_refusal, REFUSAL_QUOTE_BINDING,
+                      "the founder's bundle must have exactly your manifest and successions; if "
+                      "yours are current, have the host wiped and bootstrapped with them");
+    }
+    return status;
 }
 
-enum status endorsement_request_check(struct view request, const struct manifest *manifest,
-                                      struct view challenge,
+enum status endorsement_request_check(struct view request, const struct perimeter_root *root,
+                                      const struct manifest *manifest, struct view challenge,
                                       struct endorsement_request *ret_request,
                                       struct refusal *ret_refusal)
 {
@@ -104,7 +145,7 @@ enum status endorsement_request_check(struct view request, const struct manifest
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not an endorsement request");
     }
-    status = request_read(message, manifest, challenge, &result, ret_refusal);
+    status = request_read(message, root, manifest, challenge, &result, ret_refusal);
     tccp__endorsement_request__free_unpacked(message, NULL);
     TRY(status);
     *ret_request = result;

@@ -36,6 +36,17 @@ struct digest endorsement_request_qualifying(const struct scope *scope, struct v
                                              const struct manifest_member *member,
                                              struct view challenge);
 
+/* A closed founder's request has this format, and no challenge. The operator configures the
+ * documents under which that member seals its seed, so its quote covers them as well. */
+enum { ENDORSEMENT_REQUEST_CLOSED_FOUNDING = 3 };
+/* Names the manifest and the key holders in force. */
+struct digest founding_documents_digest(const struct perimeter_root *root,
+                                        const struct manifest *manifest);
+/* What that quote is made over. `request` is from endorsement_request_qualifying(). */
+struct digest closed_founding_qualifying(const struct digest *request,
+                                         const struct perimeter_root *root,
+                                         const struct manifest *manifest);
+
 /* Of any request to the ETE: the quote is by this member over `qualifying`, in a boot that members
  * may have. `evidence` may be NULL. */
 WARN_UNUSED enum status member_request_appraise(const struct manifest *manifest,
@@ -57,12 +68,11 @@ struct endorsement_request {
  * Appraises the bytes of an EndorsementRequest under a manifest that the caller has checked: same
  * perimeter and epoch, the member and its AK are named in the manifest, the quote is by that AK
  * over this very request, and its PCRs are allowed by the policy for members. Unless `challenge` is
- * empty, the quote must cover that challenge.
+ * empty, the quote must cover that challenge. A closed founder's quote must cover this manifest
+ * and the key holders of `root`.
  */
-WARN_UNUSED enum status endorsement_request_check(struct view request,
-                                                  const struct manifest *manifest,
-                                                  struct view challenge,
-                                                  struct endorsement_request *ret_request,
-                                                  struct refusal *ret_refusal);
+WARN_UNUSED enum status endorsement_request_check(
+    struct view request, const struct perimeter_root *root, const struct manifest *manifest,
+    struct view challenge, struct endorsement_request *ret_request, struct refusal *ret_refusal);
 
 #endif

@@ -33,6 +33,22 @@ static enum status pcrs_make(const struct manifest *manifest, struct tpm *tpm,
     return policy->listed & cap ? STATUS_OK : tpm_pcr_allow_present(tpm, cap, ret_pcrs);
 }
 
+bool custody_is_in_scope(const struct authority *authority, const struct manifest *manifest)
+{
+    const struct scope *scope = authority_scope(authority);
+
+    return scope->epoch == manifest->epoch &&
+           digest_equal(&scope->perimeter_id, &manifest->perimeter_id);
+}
+
+static enum status sealing_pcrs_make(const struct authority *authority,
+                                     const struct manifest *manifest, struct tpm *tpm,
+                                     struct pcr_policy *ret_pcrs)
+{
+    return custody_is_in_scope(authority, manifest) ? pcrs_make(manifest, tpm, ret_pcrs)
+                                                    : STATUS_UNTRUSTED;
+}
+
 static enum status folder_begin(const struct custody *custody, const struct manifest *manifest,
                                 struct tpm *tpm)
 {
@@ -54,7 +70,7 @@ enum status custody_keep(const struct custody *custody, const struct authority *
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
 
     TRY(folder_begin(custody, manifest, tpm));
-    TRY(pcrs_make(manifest, tpm, &pcrs));
+    TRY(sealing_pcrs_make(authority, manifest, tpm, &pcrs));
     return authority_store(authority, tpm, &pcrs, custody->state_directory);
 }
 
@@ -65,7 +81,7 @@ enum status custody_keep_record(const struct custody *custody, const struct auth
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
     OWN(bytes) struct bytes sealed_seed = {0};
 
-    TRY(pcrs_make(manifest, tpm, &pcrs));
+    TRY(sealing_pcrs_make(authority, manifest, tpm, &pcrs));
     TRY(authority_seal(authority, tpm, &pcrs, &sealed_seed));
     record.seed = bytes_view(&sealed_seed);
     TRY(seed_record_write(custody->drive, &record));
@@ -148,7 +164,7 @@ static enum status seal_anew(void *argument, struct tpm *tpm)
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
     enum status status;
 
-    TRY(pcrs_make(manifest, tpm, &pcrs));
+    TRY(sealing_pcrs_make(custody->keyring->authority, manifest, tpm, &pcrs));
     if (is_stored(custody, &pcrs, record.bundle)) {
         return STATUS_OK;
     }

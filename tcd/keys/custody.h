@@ -22,6 +22,10 @@ struct custody {
 /* What the TPM has to seal a seed, through its troubles. */
 enum { CUSTODY_TIMEOUT_MS = 60 * 1000 };
 
+/* Whether the manifest has the seed's perimeter and epoch. A seed is sealed under no other one,
+ * because another epoch may allow boots that must never see it. */
+bool custody_is_in_scope(const struct authority *authority, const struct manifest *manifest);
+
 /* For a member that begins anew: makes the log's folder, with a number that no older one has, and
  * seals the seed into the state directory. On the TPM's thread. As authority_store(). */
 WARN_UNUSED enum status custody_keep(const struct custody *custody,

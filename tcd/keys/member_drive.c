@@ -34,7 +34,7 @@ enum status seed_record_parse(struct view content, struct seed_record *ret_recor
     record.seed = reader_sized32(&reader, SEED_FILE_SIZE_MAX);
     record.bundle = reader_sized32(&reader, BUNDLE_SIZE_MAX);
     record.request = reader_sized32(&reader, ENDORSEMENT_REQUEST_SIZE_MAX);
-    record.mark = reader_sized32(&reader, SHA256_SIZE);
+    record.mark = reader_sized32(&reader, 2 * sizeof(struct digest));
     if (!reader_done(&reader)) {
         return STATUS_MALFORMED;
     }

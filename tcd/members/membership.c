@@ -78,6 +78,23 @@ static struct command first_member_joined(const struct founder *founder)
     return command;
 }
 
+_Static_assert((int)SUCCESSION_COUNT_MAX <= (int)CORE_SUCCESSION_COUNT_MAX,
+               "one command takes all successions of a bundle");
+
+static struct command first_documents_applied(const struct in_force_documents *documents)
+{
+    struct command command = {.kind = documents->succession_count ? COMMAND_SUCCESSION_APPLIED
+                                                                  : COMMAND_MANIFEST_APPLIED};
+    struct perimeter_change *change = &command.manifest_applied;
+
+    for (size_t i = 0; i < documents->succession_count; i++) {
+        change->successions[change->succession_count++] = bytes_view(&documents->successions[i]);
+    }
+    change->manifest = documents->manifest;
+    change->endorsement = documents->endorsement;
+    return command;
+}
+
 /* True when there was something to do. */
 static bool found(struct membership *membership, const struct founder *founder)
 {
@@ -88,11 +105,9 @@ static bool found(struct membership *membership, const struct founder *founder)
 
     if (!perimeter || !perimeter->adopted) {
         command.kind = COMMAND_PERIMETER_ADOPTED;
-        command.perimeter_adopted.root = founder->root;
+        command.perimeter_adopted.root = founder->documents.root;
     } else if (perimeter->manifest_version == 0) {
-        command.kind = COMMAND_MANIFEST_APPLIED;
-        command.manifest_applied.manifest = founder->signed_manifest;
-        command.manifest_applied.endorsement = founder->endorsement;
+        command = first_documents_applied(&founder->documents);
     } else if (!registry_member_next(registry, &cursor)) {
         command = first_member_joined(founder);
         registry_rest(registry, &command.rests);

@@ -14,8 +14,8 @@ struct membership;
 struct founder {
     const char *name;
     struct digest key;               /* of its certificate */
-    const struct manifest *manifest; /* as in signed_manifest */
-    struct view root, signed_manifest, endorsement;
+    const struct manifest *manifest; /* as in the documents */
+    struct in_force_documents documents;
 };
 
 WARN_UNUSED enum status membership_new(const struct consensus *consensus,

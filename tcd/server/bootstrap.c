@@ -112,7 +112,8 @@ static enum status request_pack(const struct tcd *tcd, const struct host_evidenc
         view.ek_public = bytes_view(&ek->public_area);
     }
     message = evidence_view_to_message(&view);
-    request.format = endorsement_request_format(challenge);
+    request.format = tcd->drive && challenge.size == 0 ? ENDORSEMENT_REQUEST_CLOSED_FOUNDING
+                                                       : endorsement_request_format(challenge);
     request.perimeter_id = protobuf_data(digest_view(&scope->perimeter_id));
     request.epoch = scope->epoch;
     request.tc_sign = protobuf_data(authority_tc_sign_public(tcd->keyring.authority));
@@ -234,6 +235,10 @@ static enum status found(struct admin_call *call, const struct manifest_member *
         .demand = appraisal_demand(policy, NULL),
         .deadline_ms = time_boot_ms() + CUSTODY_TIMEOUT_MS,
     };
+    if (tcd->drive) {
+        task.qualifying = closed_founding_qualifying(&task.qualifying, &tcd->founding->bundle->root,
+                                                     tcd->founding->bundle->manifest);
+    }
     TRY(host_submit(tcd->host, &task, done, founding));
     (void)TAKE(founding); /* The host's. */
     tcd->is_sealing = true;

@@ -3,6 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/crypto/kdf.h"
 #include "lib/daemon/file.h"
+#include "lib/perimeter/endorsement_request.h"
 #include "tcd/server/lifecycle.h"
 #include "tcd/server/startup.h"
 #include "tcd/state/set_aside.h"
@@ -38,11 +39,16 @@ static enum status number_draw(struct tpm *tpm, uint64_t *ret_number)
     return tpm_counter_raise(tpm, ret_number);
 }
 
+static struct digest configured_digest(const struct tcd *tcd)
+{
+    return founding_documents_digest(&tcd->founding->bundle->root, tcd->founding->bundle->manifest);
+}
+
 static enum status mark_make(const struct tcd *tcd, const struct authority *authority,
-                             struct digest *ret_mark)
+                             struct view documents, struct digest *ret_mark)
 {
     const uint64_t number[] = {htobe64(tcd->founding_number)};
-    const struct view pieces[] = {view_string("TCCPMARK"), VIEW_OF_ARRAY(number)};
+    const struct view pieces[] = {view_string("TCCPMARK"), VIEW_OF_ARRAY(number), documents};
     OWN(secret) struct secret key = {0};
 
     TRY(key_derive(tcd, authority, &key));
@@ -53,12 +59,12 @@ static enum status mark_make(const struct tcd *tcd, const struct authority *auth
 enum status closed_founding_begin(struct tcd *tcd, const struct authority *authority,
                                   struct tpm *tpm)
 {
-    struct digest mark;
+    struct digest mark[2] = {configured_digest(tcd)};
 
     TRY(number_draw(tpm, &tcd->founding_number));
-    TRY(mark_make(tcd, authority, &mark));
+    TRY(mark_make(tcd, authority, digest_view(&mark[0]), &mark[1]));
     return custody_keep_record(&tcd->custody, authority, tcd->founding->bundle->manifest, tpm,
-                               (struct seed_record){.mark = digest_view(&mark)});
+                               (struct seed_record){.mark = VIEW_OF_ARRAY(mark)});
 }
 
 enum status closed_request_write(const struct tcd *tcd, struct view request)
@@ -78,20 +84,40 @@ enum status closed_request_read(const struct tcd *tcd, struct bytes *ret_request
     return record.request.size > 0 ? bytes_copy(record.request, ret_request) : STATUS_IO;
 }
 
-enum status closed_founding_resume(struct tcd *tcd, const struct seed_record *record)
+static enum status configured_require(const struct tcd *tcd, struct view documents,
+                                      struct refusal *ret_refusal)
+{
+    const struct digest configured = configured_digest(tcd);
+
+    return view_equal(documents, digest_view(&configured))
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                        "the bundle has changed since `cluster bootstrap`: put the earlier bundle "
+                        "back, or run `tccpctl host wipe` if nobody has endorsed the seed");
+}
+
+enum status closed_founding_resume(struct tcd *tcd, const struct seed_record *record,
+                                   struct refusal *ret_refusal)
 {
     const struct scope scope = bundle_scope(tcd->founding->bundle);
     OWN(authority) struct authority *authority = NULL;
+    struct reader reader = reader_of(record->mark);
+    const struct view documents = reader_view(&reader, SHA256_SIZE);
     struct digest mark;
     enum status status;
 
+    /* With a bundle of another epoch, the seed would only seem to be damaged. */
+    if (record->bundle.size == 0) {
+        TRY(configured_require(tcd, documents, ret_refusal));
+    }
     TRY(authority_unseal(&scope, host_tpm(tcd->host), record->seed, &authority));
     status = tpm_counter_read(host_tpm(tcd->host), &tcd->founding_number);
     TRY(status == STATUS_NOT_FOUND ? STATUS_CONFLICT : status);
-    TRY(mark_make(tcd, authority, &mark));
-    if (!secret_equal(digest_view(&mark), record->mark)) {
+    TRY(mark_make(tcd, authority, documents, &mark));
+    if (!secret_equal(digest_view(&mark), reader_view(&reader, SHA256_SIZE))) {
         return STATUS_CONFLICT;
     }
+    TRY(configured_require(tcd, documents, ret_refusal));
     tcd->keyring.authority = TAKE(authority);
     return STATUS_OK;
 }

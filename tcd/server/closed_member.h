@@ -6,6 +6,8 @@
  * - A closed member never runs without tcd->anchor. Nothing on its drive can change that.
  * - A seed founds a cluster only while the TPM's counter has the value that it had when the seed
  *   was made. The founding mark is a MAC of that value, and the first entry raises the counter.
+ * - It founds a cluster only under the manifest and the key holders with which it was made. The
+ *   mark covers those too, and so does the request's quote.
  *
  * Every function blocks. ret_sentence holds INIT_SENTENCE_SIZE characters.
  */
@@ -21,8 +23,9 @@ WARN_UNUSED enum status closed_founding_begin(struct tcd *tcd, const struct auth
 WARN_UNUSED enum status closed_request_write(const struct tcd *tcd, struct view request);
 WARN_UNUSED enum status closed_request_read(const struct tcd *tcd, struct bytes *ret_request);
 /* At a start: takes the record's seed. Returns STATUS_CONFLICT if it has founded a cluster already,
- * and otherwise fails as authority_load(). */
-WARN_UNUSED enum status closed_founding_resume(struct tcd *tcd, const struct seed_record *record);
+ * sets *ret_refusal only if the bundle was swapped, and otherwise fails as authority_load(). */
+WARN_UNUSED enum status closed_founding_resume(struct tcd *tcd, const struct seed_record *record,
+                                               struct refusal *ret_refusal);
 /* The seed was endorsed: stores the documents, unlocks the volume, and prepares an empty state. */
 WARN_UNUSED enum status closed_founding_complete(struct tcd *tcd, const struct in_force *in_force,
                                                  struct refusal *ret_refusal);

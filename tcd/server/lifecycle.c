@@ -86,20 +86,46 @@ enum status lifecycle_open_host(struct tcd *tcd, char *ret_error)
 
 /* --- founding documents --- */
 
+static void founding_documents_free(struct tcd *tcd)
+{
+    bytes_free(&tcd->founding_root);
+    while (tcd->founding_succession_count > 0) {
+        bytes_free(&tcd->founding_successions[--tcd->founding_succession_count]);
+    }
+    bytes_free(&tcd->founding_manifest);
+    bytes_free(&tcd->founding_endorsement);
+}
+
+static struct in_force_documents founding_documents(const struct tcd *tcd)
+{
+    return (struct in_force_documents){
+        .root = bytes_view(&tcd->founding_root),
+        .successions = tcd->founding_successions,
+        .succession_count = tcd->founding_succession_count,
+        .manifest = bytes_view(&tcd->founding_manifest),
+        .endorsement = bytes_view(&tcd->founding_endorsement),
+    };
+}
+
+/* The bundle must have been verified. */
 static enum status founding_documents_take(struct tcd *tcd, struct view bundle)
 {
     Tccp__PerimeterBundle *message;
     enum status status;
 
-    bytes_free(&tcd->founding_root);
-    bytes_free(&tcd->founding_manifest);
-    bytes_free(&tcd->founding_endorsement);
+    founding_documents_free(tcd);
     message = (Tccp__PerimeterBundle *)protobuf_unpack(&tccp__perimeter_bundle__descriptor, bundle,
                                                        BUNDLE_SIZE_MAX);
     if (!message) {
         return STATUS_NO_MEMORY;
     }
     status = bytes_copy(protobuf_view(message->root), &tcd->founding_root);
+    ASSERT(message->n_successions <= SUCCESSION_COUNT_MAX);
+    for (size_t i = 0; status == STATUS_OK && i < message->n_successions; i++) {
+        status = protobuf_pack(&message->successions[i]->base, BUNDLE_SIZE_MAX,
+                               &tcd->founding_successions[i]);
+        tcd->founding_succession_count++;
+    }
     if (status == STATUS_OK) {
         status = protobuf_pack(&message->manifest->base, BUNDLE_SIZE_MAX, &tcd->founding_manifest);
     }
@@ -130,16 +156,12 @@ enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocume
 {
     OWN(in_force) struct in_force *in_force = NULL;
     OWN(bytes) struct bytes bytes = {0};
+    struct in_force_documents documents = founding_documents(tcd);
     const struct endorsement *endorsed;
 
     TRY(protobuf_pack(&endorsement->base, BUNDLE_SIZE_MAX, &bytes));
-    TRY(in_force_new(
-        &(struct in_force_documents){
-            .root = bytes_view(&tcd->founding_root),
-            .manifest = bytes_view(&tcd->founding_manifest),
-            .endorsement = bytes_view(&bytes),
-        },
-        &tcd->config.perimeter_id, time_wall_s(), &in_force, ret_refusal));
+    documents.endorsement = bytes_view(&bytes);
+    TRY(in_force_new(&documents, &tcd->config.perimeter_id, time_wall_s(), &in_force, ret_refusal));
     if (!in_force->bundle->endorsed) {
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_EXPIRED, "the endorsement is not valid now");
     }
@@ -227,9 +249,7 @@ static void lead(struct tcd *tcd)
         .name = tcd->config.member,
         .key = tcd->keyring.credentials->certificate_digest,
         .manifest = tcd->consensus.kept->bundle->manifest,
-        .root = bytes_view(&tcd->founding_root),
-        .signed_manifest = bytes_view(&tcd->founding_manifest),
-        .endorsement = bytes_view(&tcd->founding_endorsement),
+        .documents = founding_documents(tcd),
     };
     const struct perimeter *perimeter;
     uint64_t now_ms;
@@ -781,9 +801,7 @@ static void finish(struct tcd *tcd)
     }
     in_force_release(tcd->founding);
     in_force_release(tcd->consensus.kept);
-    bytes_free(&tcd->founding_root);
-    bytes_free(&tcd->founding_manifest);
-    bytes_free(&tcd->founding_endorsement);
+    founding_documents_free(tcd);
     leadership_free(&tcd->leadership);
     log_event(LOG_NOTICE, "stopped", "member=%s", tcd->config.member);
 }

@@ -107,6 +107,10 @@ static enum status seed_load(struct tcd *tcd)
     if (!authority) {
         TRY(custody_load(&tcd->custody, &scope, host_tpm(tcd->host), &authority));
     }
+    /* The same public keys prove nothing, because a later epoch's endorsement can name any. */
+    if (!custody_is_in_scope(authority, bundle->manifest)) {
+        return STATUS_NOT_FOUND;
+    }
     if (!bundle->has_endorsement) {
         return STATUS_UNTRUSTED;
     }
@@ -352,7 +356,10 @@ static enum status closed_start(struct tcd *tcd, struct refusal *ret_refusal)
         return joining_start(tcd, &(struct perimeter_memory){0});
     }
     if (record.request.size > 0) {
-        status = closed_founding_resume(tcd, &record);
+        status = closed_founding_resume(tcd, &record, &refusal);
+        if (refusal.code != REFUSAL_NONE) {
+            return refuse(ret_refusal, refusal.code, "%s", refusal.detail);
+        }
         if (status == STATUS_OK) {
             tcd->phase = PHASE_AWAITING_ENDORSEMENT;
             return STATUS_OK;

@@ -45,7 +45,9 @@ struct tcd {
     /* What the configured bundle says: all that is known before there is a state. */
     struct in_force *founding;
     struct bytes founding_root, founding_manifest; /* of it */
-    struct bytes founding_endorsement;             /* SignedDocument, once the ETE gave it */
+    struct bytes founding_successions[SUCCESSION_COUNT_MAX];
+    size_t founding_succession_count;
+    struct bytes founding_endorsement; /* SignedDocument, once the ETE gave it */
     bool is_sealing; /* the host makes a seed ours, or shows it: it takes no other task */
     struct registrar *registrar; /* while it joins */
 

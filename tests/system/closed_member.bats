@@ -11,6 +11,16 @@ load_support() {
 setup_file() {
     load_support
     closed_make 1
+    cd "$perimeter" || return
+    # The founding follows a succession, whose new key 3 signs the endorsement.
+    cp -rp ete former
+    cp bundle former.bundle
+    rm ete/key-3.pem*
+    perimeter_tool ete new-key ete/key-3.pem --no-passphrase
+    perimeter_tool ete succeed --remove "$(base64 -d former/key-3.pem.pub | sha256sum | cut -c -64)" \
+        --add ete/key-3.pem.pub --key ete/key-1.pem --yes
+    perimeter_tool ete succeed --key ete/key-2.pem --yes
+    perimeter_sign
 }
 
 teardown_file() {
@@ -33,6 +43,15 @@ is_refused() {
     refute perimeter_logged tc1 " running "
     power_cut tc1
     put_back latest tc1/drive
+}
+
+swap_is_refused() {
+    power_cut tc1
+    mv bundle founding.bundle
+    cp "$1" bundle
+    closed_start tc1
+    says tc1 "put the earlier bundle back"
+    mv founding.bundle bundle
 }
 
 @test "a founder has no volume before its seed is endorsed, and repeats its request after a power cut" {
@@ -60,6 +79,23 @@ is_refused() {
     cp -a tc1/drive unfounded
 }
 
+@test "a founding is bound to the manifest and the key holders in the founder's bundle" {
+    local key
+
+    run -3 perimeter_tool ete endorse request --manifest manifest.signed --key former/key-1.pem --yes
+    [[ $output == *"exactly your manifest and successions"* ]]
+    cp -rp ete spare
+    perimeter_manifest 2
+    for key in 1 2; do
+        perimeter_tool ete sign manifest --key spare/key-$key.pem --out other.signed --yes
+    done
+    run -3 perimeter_tool ete endorse request --manifest other.signed --key spare/key-1.pem --yes
+    [[ $output == *"exactly your manifest and successions"* ]]
+    perimeter_tool perimeter bundle other.bundle --root ete/perimeter.root --manifest other.signed
+    swap_is_refused other.bundle
+    swap_is_refused former.bundle
+}
+
 @test "a founding survives a power cut after each write to the drive" {
     local step
 
@@ -70,6 +106,7 @@ is_refused() {
         says tc1 phase=awaiting-endorsement
         run ! perimeter_local tc1 cluster bootstrap --endorsement request.endorsement --timeout 1s
     done
+    swap_is_refused former.bundle
     power_cut tc1
     cp tc1/drive/seed endorsed.seed
     closed_start tc1

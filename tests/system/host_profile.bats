@@ -324,7 +324,14 @@ request_renewal() {
     perimeter_tool ete succeed --key ete/key-3.pem --yes
     closed_manifest 5 members2.policy lax.policy node.policy node2.policy
     sign 2
-    sign 4 "${shown[@]}" --closed first.closed
+    keys_forget
+    cp ete/succession-1.signed "$keys"
+    refuses "only a new key" sign 3 "${shown[@]}" --closed first.closed
+    echo "endorsement 9 $(digest id)" >"$keys/key-4.pem.ledger"
+    refuses "only a new key" sign 4 "${shown[@]}" --closed first.closed
+    keys=ete
+    run -0 sign 4 "${shown[@]}" --closed first.closed
+    [[ $output == *"warning: the statement is by the former key holders"* ]]
     request_renewal
     endorse 2
     endorse 4

@@ -197,8 +197,8 @@ static enum status request_check(const struct request *request, struct refusal *
     OWN(bytes) struct bytes bytes = request_bytes(request);
     struct endorsement_request result;
 
-    TRY(endorsement_request_check(bytes_view(&bytes), request->manifest, request->demanded, &result,
-                                  refusal));
+    TRY(endorsement_request_check(bytes_view(&bytes), &request->perimeter->root, request->manifest,
+                                  request->demanded, &result, refusal));
     assert_string_equal(result.member->name, "tc2");
     assert_int_equal(result.endorsement.epoch, 2);
     assert_true(view_equal(perimeter_key_view(&result.endorsement.tc_sign),
@@ -302,8 +302,8 @@ TEST(a_request_that_is_too_long_is_refused_unread)
     struct endorsement_request request;
     struct refusal refusal;
 
-    assert_refused(endorsement_request_check(VIEW_OF_ARRAY(bytes), &manifest, (struct view){0},
-                                             &request, &refusal),
+    assert_refused(endorsement_request_check(VIEW_OF_ARRAY(bytes), &(struct perimeter_root){0},
+                                             &manifest, (struct view){0}, &request, &refusal),
                    refusal, REFUSAL_TOO_LARGE);
 }
 
@@ -319,14 +319,15 @@ TEST(a_request_without_evidence_is_refused)
 
     message->evidence = NULL;
     assert_ok(protobuf_pack(&message->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bare));
-    assert_refused(endorsement_request_check(bytes_view(&bare), request->manifest,
-                                             request->demanded, &result, &refusal),
+    assert_refused(endorsement_request_check(bytes_view(&bare), &request->perimeter->root,
+                                             request->manifest, request->demanded, &result,
+                                             &refusal),
                    refusal, REFUSAL_MALFORMED);
     message->evidence = evidence;
     tccp__endorsement_request__free_unpacked(message, NULL);
     assert_refused(endorsement_request_check((struct view){bytes.data, bytes.size / 2},
-                                             request->manifest, request->demanded, &result,
-                                             &refusal),
+                                             &request->perimeter->root, request->manifest,
+                                             request->demanded, &result, &refusal),
                    refusal, REFUSAL_MALFORMED);
 }
 

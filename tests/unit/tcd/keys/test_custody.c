@@ -43,7 +43,7 @@ static bool has_sealed_seed(uv_loop_t *loop, const struct custody *custody)
     return look.status != STATUS_NOT_FOUND;
 }
 
-TEST(a_seed_stays_as_the_first_release_reads_it_until_there_is_no_way_back)
+TEST(a_seed_is_resealed_only_after_the_first_level_and_within_its_epoch)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes bundle = perimeter_test_bundle(perimeter, 1, 1);
@@ -70,6 +70,12 @@ TEST(a_seed_stays_as_the_first_release_reads_it_until_there_is_no_way_back)
     custody_follow(&custody, LEVEL_LATEST, in_force);
     assert_true(has_sealed_seed(&loop, &custody));
     assert_int_equal(in_force->references, 1);
+
+    authority_free(keyring.authority);
+    assert_ok(authority_create(&(struct scope){perimeter->root.id, 2}, digest_view(&seed),
+                               &keyring.authority));
+    custody_follow(&custody, LEVEL_LATEST, in_force);
+    assert_false(has_sealed_seed(&loop, &custody));
 
     host_close(custody.host);
     assert_true(loop_finish(&loop));
