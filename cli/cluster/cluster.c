@@ -304,7 +304,6 @@ static const struct answer_rule status_rules[] = {
     {"perimeter_id", .show = SHOW_NEVER},
     {"level", .show = SHOW_NEVER},
     {"members", .show = SHOW_NEVER},
-    {"vms_stopped", .show = SHOW_NEVER},
     /* These show as problems. */
     {"own", .show = SHOW_NEVER},
     {"manifest_version_min", .show = SHOW_NEVER},
@@ -333,7 +332,8 @@ static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__Me
         value_set_perimeter(object, "perimeter", &perimeter_id);
     }
     answer_set(object, &reply->base, status_rules);
-    value_set_number(object, "vms_stopped", reply->vms_stopped - reply->vms_paused);
+    /* The released key vms_stopped includes paused VMs. */
+    value_set_number(object, "vms_off", reply->vms_stopped - reply->vms_paused);
     value_set_number(object, "level", reply->level ? reply->level : 1);
     if (quorum.voters) {
         value_set_number(object, "members", quorum.voters);
@@ -375,7 +375,7 @@ static const struct column status_columns[] = {
     {"VMS RUNNING", "vms_running", 0},
     {"VMS CHANGING", "vms_changing", 0},
     {"VMS PAUSED", "vms_paused", 0},
-    {"VMS STOPPED", "vms_stopped", 0},
+    {"VMS STOPPED", "vms_off", 0},
     {"VMS LOST", "vms_lost", 0},
     {"VMS UNKNOWN", "vms_unknown", COLUMN_WIDE},
     {"DISKS ATTACHED", "second_disks_attached", COLUMN_WIDE},

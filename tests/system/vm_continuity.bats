@@ -168,5 +168,5 @@ web_is_not_readopted() {
     eventually 20 n1 -- qemu_is_frozen
     eventually 5 n1 -- vm_is web paused
     [[ $(web .detail) == *revoked* ]]
-    [ "$(perimeter_json '"\(.vms_running) \(.vms_paused) \(.vms_stopped)"' status)" = "0 1 0" ]
+    [ "$(perimeter_json '"\(.vms_running) \(.vms_paused) \(.vms_off) \(.vms_stopped)"' status)" = "0 1 0 1" ]
 }
