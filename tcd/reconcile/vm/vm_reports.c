@@ -186,7 +186,12 @@ static void take_end(struct vm_orders *orders, const struct vm *vm, const struct
                      const Tccp__VmReport *report)
 {
     struct command command = {.kind = COMMAND_VM_STOPPED};
+    struct told_number *listed = &vm_orders_state(orders, &vm->id)->listed;
 
+    /* The state ignores this report for a lost VM, whose copy must not be readopted afterwards. */
+    if (vm->state == VM_LOST && listed->number == node->registration.id) {
+        *listed = (struct told_number){0};
+    }
     command.vm.cause = report->event == TCCP__VM_EVENT__VM_EVENT_ENDED ? STOP_ENDED : STOP_FAILED;
     take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
     if (vm_has_setup(vm) && report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
