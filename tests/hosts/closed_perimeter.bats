@@ -67,7 +67,7 @@ tolerates_a_failure() {
     boots=$(carol vm log web --wait | grep -a 'counting from')
     closed_guide 'Roll it out'
     for name in tc1 tc2 tc3 n1 n2; do
-        [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left_s)"')" = '2 1 0' ]
+        [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left)"')" = '2 1 null' ]
     done
     vm_says web '.state == "running"'
     [ "$(carol vm log web --wait | grep -a 'counting from')" = "$boots" ]
@@ -81,6 +81,7 @@ tolerates_a_failure() {
 }
 
 @test "one member recovers through the relay, and the others join it" {
+    closed_clear tc1
     closed_cut tc2
     closed_cut tc3
     closed_await tc1 'diagnosis code=no-leader'

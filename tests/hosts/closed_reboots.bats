@@ -23,7 +23,7 @@ update_and_cut() {
 node_is_back() {
     closed_await n1 'tccp-launcher: .* registered '
     grep -aq 'volume-mounted formatted=no' "$run/n1.log"
-    [ "$(closed_status n1 '"\(.version) \(.trial_left_s)"')" = "$version 0" ]
+    [ "$(closed_status n1 '"\(.version) \(.trial_left)"')" = "$version null" ]
     tccpctl node uncordon n1 --wait
     vm_start web
     vm_stop web
