@@ -43,6 +43,27 @@ TEST(no_grant_is_sent_where_the_disk_could_not_be)
     assert_string_equal(report(0, EVENT(DISK_OPENED), (struct disk_state){0}), "");
 }
 
+TEST(a_lost_vm_is_not_readopted_after_its_copy_has_ended)
+{
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    Tccp__VmCopy copy = TCCP__VM_COPY__INIT, *copies[] = {&copy};
+
+    bring_up();
+    fixture_expire(&world.core, 0);
+    fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_FENCED, VM));
+    fixture_register(&world.core, 0);
+    copy.vm = protobuf_data(digest_view(&vm()->id));
+    copy.generation = vm()->generation;
+    inventory.copies = copies;
+    inventory.n_copies = 1;
+    world.is_busy = true;
+    (void)say(0, vm_orders_inventory, &inventory.base);
+    world.is_busy = false;
+    (void)report(0, EVENT(FAILED), (struct disk_state){0});
+    (void)told_after(LATER_MS);
+    assert_int_equal(vm()->state, VM_LOST);
+}
+
 TEST(the_disk_goes_before_a_grant_on_a_new_connection_and_after_a_readoption)
 {
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
