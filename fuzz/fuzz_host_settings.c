@@ -67,8 +67,10 @@ static enum status file_check(void *argument, const char *name, struct view cont
         ASSERT(row < ARRAY_SIZE(grammars));
     }
     if (grammars[row][1]) {
-        text = rest = strndup((const char *)content.data, content.size - 1);
-        ASSERT(text && strlen(text) == content.size - 1);
+        text = rest = calloc(1, content.size);
+        ASSERT(text);
+        memcpy(text, content.data, content.size - 1);
+        ASSERT(strlen(text) == content.size - 1);
         while (rest) {
             ASSERT(matches(row, 1, strsep(&rest, "\n")));
         }
