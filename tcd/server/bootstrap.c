@@ -228,6 +228,7 @@ static enum status found(struct admin_call *call, const struct manifest_member *
     }
     *founding =
         (struct founding){.call = call, .tcd = tcd, .scope = bundle_scope(tcd->founding->bundle)};
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see that OWN frees it. */
     TRY(make_seed(founding));
     task = (struct host_task){
         .work = {.run = seal, .free = founding_free, .argument = founding},
