@@ -138,6 +138,7 @@ static void inherit_vm(struct registry *registry, struct vm *vm, const struct no
 static void inherit_disks(struct registry *registry, struct vm *vm, const struct node *heir,
                           bool has_files)
 {
+    ASSERT(heir);
     if (has_files && vm->state != VM_DELETED) {
         inherit_vm(registry, vm, heir);
     }
