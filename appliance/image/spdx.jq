@@ -11,7 +11,9 @@ def debian_package: {
     name,
     versionInfo: .version,
     supplier: "Organization: Debian",
-    downloadLocation: "https://deb.debian.org/\({debian: "debian", security: "debian-security"}[.archive])/\(.path)",
+    # Any mirror has the file under this path, and the checksum identifies it.
+    downloadLocation: "NOASSERTION",
+    packageFileName: .path,
     filesAnalyzed: false,
     checksums: [{algorithm: "SHA256", checksumValue: .sha256}],
     externalRefs: [{

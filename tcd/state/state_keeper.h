@@ -21,7 +21,7 @@ void state_keeper_free(struct state_keeper *keeper);
 /*
  * done() runs, perhaps at once, when no copy of the folder as it was before this call can come
  * back. While the TPM is in trouble, or after KEEPER_PATIENCE_MS, it runs all the same, or the log
- * would stand still; the number follows. With an anchor it always waits, because the operator of a
+ * would be blocked; the number follows. With an anchor it always waits, because the operator of a
  * closed member could delay the disk on purpose.
  */
 enum { KEEPER_PATIENCE_MS = 5000 };

@@ -31,7 +31,7 @@ power_cut()
     local name
 
     for name in "$@"; do
-        process_signal "$name" -KILL || true
+        process_signal "$name" -KILL || true # It may have ended already.
         process_end "$name"
         rm -f "$perimeter/$name/drive/mounted"
         swtpm_reset "$perimeter/tpm/$name"

@@ -48,7 +48,7 @@ image_boot()
     xxd -p "$baseline/eventlog.bin" | tr -d '\n' | sed -f digests.sed | xxd -r -p >"$1/events"
     swtpm_reset "$perimeter/tpm/$1"
     TPM2TOOLS_TCTI=$(swtpm_tcti "$perimeter/tpm/$1")
-    tpm2_startup -c 2>/dev/null || true
+    tpm2_startup -c 2>/dev/null || true # It may be started already.
     mapfile -t specs < <("$boot_log" events "$1/events")
     extend "$1" "${specs[@]}"
     tpm2_pcrread -Q sha256:0,1,2,3,4,5,6,7,8,9 -o pcrs

@@ -74,7 +74,7 @@ update_killed_at() {
     process_start update env "HOME=$perimeter" "$programs/cli/tccpctl" host update "${@:2}" "${addresses[@]}" \
         --perimeter "$(cat id)" --identity operator.key
     eventually 60 update -- perimeter_logged update "$1\|^tccpctl:\|RESULT"
-    process_signal update -KILL || true
+    process_signal update -KILL || true # It may have ended already.
     process_end update
     perimeter_logged update "$1"
 }
