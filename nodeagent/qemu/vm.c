@@ -1,6 +1,7 @@
 #include "nodeagent/qemu/vm.h"
 
 #include "lib/base/descriptor.h"
+#include "lib/base/refusal.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/qemu/drive.h"
 
@@ -28,7 +29,8 @@ struct vm_handle {
     struct qmp_handlers handlers;
     void *argument;
     struct qmp_script *script; /* the one that runs */
-    bool may_reset;            /* it is vm_run()'s, and has not tried that */
+    bool may_reset;            /* vm_run() is under way, and has not tried a reset */
+    struct refusal run_error;  /* why QEMU refused vm_run() */
     vm_on_done on_done;
     void *done_argument;
     struct question *questions; /* that wait for an answer */
@@ -219,19 +221,44 @@ struct qmp *vm_qmp(struct vm_handle *vm)
 
 /* --- sequences --- */
 
+static void script_done(void *argument, enum status status, const char *error);
+
+/* QEMU refuses to continue from these run states. */
+static bool needs_reset(const char *state)
+{
+    return state && (strcmp(state, "shutdown") == 0 || strcmp(state, "guest-panicked") == 0 ||
+                     strcmp(state, "internal-error") == 0);
+}
+
+static void run_state_answer(void *argument, const struct qmp_reply *reply)
+{
+    struct vm_handle *vm = argument;
+
+    vm->may_reset = false;
+    if (reply->status != STATUS_OK || !needs_reset(qmp_value_string(reply->value, "status"))) {
+        const struct refusal error = vm->run_error; /* The callback may free the VM. */
+
+        vm->on_done(vm->done_argument, STATUS_REFUSED, error.detail);
+        return;
+    }
+    /* The guest has run before, so its images are open and need no keys. */
+    vm->script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+    qmp_script_add(vm->script, "system_reset", NULL);
+    qmp_script_add(vm->script, "cont", NULL);
+    qmp_script_run(vm->script, vm->qmp, script_done, vm);
+}
+
 static void script_done(void *argument, enum status status, const char *error)
 {
     struct vm_handle *vm = argument;
 
     vm->script = NULL;
-    /* QEMU's one sentence for a guest that has shut down. Its images are open: no keys. */
-    if (TAKE(vm->may_reset) && status == STATUS_REFUSED && strstr(error, "Resetting the Virtual")) {
-        vm->script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
-        qmp_script_add(vm->script, "system_reset", NULL);
-        qmp_script_add(vm->script, "cont", NULL);
-        qmp_script_run(vm->script, vm->qmp, script_done, vm);
+    if (vm->may_reset && status == STATUS_REFUSED) {
+        vm->run_error = refusal_make(REFUSAL_WRONG_STATE, "%s", error);
+        qmp_execute(vm->qmp, "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, run_state_answer, vm);
         return;
     }
+    vm->may_reset = false;
     vm->on_done(vm->done_argument, status, error);
 }
 
@@ -409,7 +436,7 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
     const bool has_store = keys->overlay.size == 0;
     OWN(qmp_script) struct qmp_script *script = NULL;
 
-    if (vm->script) {
+    if (vm->script || vm->may_reset) {
         vm_refuse(vm, STATUS_BUSY, on_done, argument);
         return;
     }
@@ -501,7 +528,7 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, const struct vm_or
 {
     OWN(qmp_script) struct qmp_script *script = NULL;
 
-    if (vm->script) {
+    if (vm->script || vm->may_reset) {
         vm_refuse(vm, STATUS_BUSY, on_done, argument);
         return;
     }
