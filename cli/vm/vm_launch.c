@@ -34,7 +34,7 @@ struct vm_launch {
     struct image_folder image;
     struct secret image_key, key; /* K_VM */
     struct guest_options guest;
-    unsigned guest_version;
+    bool has_setup; /* False only on a perimeter of the first release. */
     struct disk_options disk;
     struct launch_policy policy;
     bool names_restart;  /* else may_restart follows the disk */
@@ -311,12 +311,12 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
                             VIEW_OF_ARRAY(record->nonce), &launch->image.image);
     TRY(bytes_copy(private_key_spki(key), &record->cust_sign));
     TRY(bytes_copy(bytes_view(&launch->image.manifest_bytes), &record->image_manifest));
-    if (launch->guest_version == GUEST_VERSION_SETUP) {
+    if (launch->has_setup) {
         entropy_fill(salt, sizeof salt);
         TRY(bytes_copy(VIEW_OF_ARRAY(salt), &record->key_salt));
     }
     TRY(key_make(launch));
-    if (launch->guest_version == GUEST_VERSION_SETUP) {
+    if (launch->has_setup) {
         TRY(setup_make(launch, &scope, &setup));
     }
     TRY(ticket_make(launch, private_key_spki(key), &ticket));
@@ -446,7 +446,7 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
             "persistent disks, networks, boot data, second keys, UEFI and CPU levels need members "
             "and nodes of this release: ask the operator");
     }
-    launch->guest_version = GUEST_VERSION_FIRST;
+    launch->has_setup = false;
     launch->disk.lasts = false;
     CLI_TRY(record_keep(cli, launch));
     CLI_TRY(send(cli, launch, ret_response));
@@ -467,7 +467,7 @@ static void disk_warn(const struct cli *cli, const struct vm_launch *launch)
     }
     if (option_is_set(cli, "again")) {
         cause = "the original launch requested it that way";
-    } else if (launch->guest_version == GUEST_VERSION_FIRST) {
+    } else if (!launch->has_setup) {
         cause = "that needs members and nodes of this release";
     }
     note(cli,
@@ -553,7 +553,7 @@ static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
 static enum exit_code launch_run(struct cli *cli, struct cli_session *session, bool is_backup)
 {
     OWN(vm_launch)
-    struct vm_launch launch = {.guest_version = GUEST_VERSION_SETUP, .session = session};
+    struct vm_launch launch = {.has_setup = true, .session = session};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes proof = {0};
 
@@ -565,8 +565,7 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
     CLI_TRY(record_begin(cli, &launch));
     CLI_TRY(ask(cli, &launch, &response));
     disk_warn(cli, &launch);
-    if (launch.guest_version == GUEST_VERSION_SETUP &&
-        response->done->guest_version < GUEST_VERSION_DISPLAY &&
+    if (launch.has_setup && !guest_format_has(response->done->guest_version, FEATURE_DISPLAY) &&
         launch.image.manifest.kernel.size == 0) {
         note(cli,
              "warning: %s has no display device, because members or nodes are not upgraded yet. "

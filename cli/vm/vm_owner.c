@@ -66,7 +66,7 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
         return report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "%s was deleted",
                       vm->name);
     }
-    if (vm->guest_version < GUEST_VERSION_SETUP) {
+    if (!guest_format_has(vm->guest_version, FEATURE_SETUP)) {
         refusal = refusal_make(REFUSAL_NO_CONSOLE,
                                "%s was launched by an earlier release, without console, network or "
                                "a key of its own",

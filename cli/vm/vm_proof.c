@@ -297,7 +297,7 @@ static enum exit_code proof_get_by_name(struct cli *cli)
         return report_status(cli, "get the proof", STATUS_NO_MEMORY);
     }
     CLI_TRY(bundle_ask(cli, session, &record.bundle));
-    if (owned.status->guest_version >= GUEST_VERSION_DISPLAY) {
+    if (guest_format_has(owned.status->guest_version, FEATURE_HOST_PROFILE)) {
         CLI_TRY(closed_members_ask(cli, session, &record.closed_members));
     }
     CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));

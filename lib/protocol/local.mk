@@ -19,6 +19,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/guest_machine.c %D%/vm/guest_machine.h \
 	%D%/vm/guest_machine_digest.c \
 	%D%/net/guest_card.c %D%/net/guest_card.h \
+	%D%/vm/guest_format.h \
 	%D%/vm/guest_platform.h \
 	%D%/vm/guest_setup.c %D%/vm/guest_setup.h \
 	%D%/vm/guest_setup_message.h \

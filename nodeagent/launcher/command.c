@@ -145,7 +145,7 @@ enum status qemu_command_build(const char *program, enum accelerator accelerator
     if (guest_machine_has_setup(machine)) {
         add_setup(&command, start, &board);
     }
-    if (machine->version >= GUEST_VERSION_DISPLAY) {
+    if (guest_format_has(machine->version, FEATURE_DISPLAY)) {
         add_option(&command, "-device", "%s", board.display);
         add_option(&command, "-uuid", "%s", guest_machine_uuid(&start->vm).text);
     }

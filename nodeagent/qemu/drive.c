@@ -29,7 +29,7 @@ struct drive_name drive_base_name(unsigned slot)
 /* Released programs cannot open a disk after a discard, and they may have to run older VMs. */
 static bool passes_discards(const struct guest_machine *machine)
 {
-    return machine->version >= GUEST_VERSION_DISCARD;
+    return guest_format_has(machine->version, FEATURE_DISCARD);
 }
 
 void drive_add_discard(struct qmp_arguments *node, const struct guest_machine *machine)

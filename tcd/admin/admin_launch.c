@@ -289,7 +289,8 @@ static enum status profile_check(const struct launch *launch, const struct launc
     }
     /* A client that sets the old flag has sealed its ticket without verifying the members. */
     if (policy->needs_host_profile || !launch->request.guest ||
-        launch->call->request->vm_launch->guest_version_max < GUEST_VERSION_DISPLAY) {
+        !guest_format_has(launch->call->request->vm_launch->guest_version_max,
+                          FEATURE_HOST_PROFILE)) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
                       "this tccpctl cannot verify the host profile: launch with a current one");
     }

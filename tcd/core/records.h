@@ -255,7 +255,7 @@ struct disk {
     uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
     bool shares_name;       /* it was found after a recovery, when another disk had its name */
-    bool may_have_discards; /* Then only nodes that run GUEST_VERSION_DISCARD can open its files. */
+    bool may_have_discards; /* Then only nodes with FEATURE_DISCARD can open its files. */
     enum disk_hosts hosts;
 };
 bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id);
@@ -381,7 +381,7 @@ struct vm {
     uint64_t last_migration;
     bool last_migration_done;
 
-    uint32_t guest_version; /* GUEST_VERSION_FIRST to GUEST_VERSION_LATEST */
+    uint32_t guest_version; /* for guest_format_has() */
     struct vm_guest guest;
     struct disk disk; /* the boot disk */
     /* Its persistent disks by rising slot, so the boot disk comes first. An ephemeral VM has none.

@@ -86,6 +86,11 @@ system popen
 # Nor in its own code. Libraries have them to check signatures, and for other programs' texts and heaps.
 LAUNCHER_OWN_FORBIDDEN='secret_.* EVP_.*'
 
+# The files (prefixes) that encode, decode or negotiate a VM format.
+FORMAT_EDGES='lib/protocol/vm/guest_format.h lib/protocol/vm/guest_machine.c lib/protocol/vm/launch_order.
+tcd/core/codec/ tcd/admin/launch_version.c nodeagent/launcher/firmware.c nodeagent/launcher/message.c
+nodeagent/qemu/launcher_ cli/vm/vm_launch.c'
+
 # What each program has to define for the C library.
 DEFINED_BY_EVERY_PROGRAM='main argp_program_version'
 
@@ -118,6 +123,7 @@ scripts()
     texts | while read -r file; do
         case $file in
         *.sh) printf '%s\n' "$file" ;;
+        *.[ch] | *.md | *.mk | *.bats) ;;
         *) [ "$(head -c 2 "$top/$file" | tr -d '\0')" != '#!' ] ||
             ! head -n 1 "$top/$file" | grep -qE '[/ ](ba|da)?sh( |$)' || printf '%s\n' "$file" ;;
         esac
@@ -373,6 +379,12 @@ rule_no_default_over_an_enum()
 {
     (cd "$top" && sources | grep -vE '^(tests|fuzz|bench)/' | xargs -r -d '\n' awk '
         /^[ \t]*default:/ && !/\/\*.*\*\/|\/\// { print FILENAME ":" FNR ": default: in a switch; say in a comment on the line why it is not over an enum" }')
+}
+
+rule_only_the_edges_name_a_vm_format()
+{
+    (cd "$top" && sources | grep -vE "^$(any_of "$FORMAT_EDGES tests/ fuzz/ bench/")" | xargs -r grep -l GUEST_VERSION_ |
+        sed 's/$/: names a VM format; ask guest_format_has() for a feature/')
 }
 
 rule_clang_format()

@@ -64,7 +64,7 @@ static enum status write_meta_data(struct file *file, const struct boot_volume_c
     add_format(file, "instance-id: \"tccp-%s\"\nlocal-hostname: \"%.*s\"\n",
                hex_short(digest_view(&content->vm)).text, (int)data->host_name.size,
                (const char *)data->host_name.data);
-    if (data->ssh_keys.size > 0 && content->version >= GUEST_VERSION_DISPLAY) {
+    if (data->ssh_keys.size > 0 && guest_format_has(content->version, FEATURE_TINY_CLOUD_KEYS)) {
         /* cloud-init reads the entries that are lists, and tiny-cloud those with `openssh-key`. */
         add_format(file, "public-keys:\n cloud-init: [");
         add_lines(file, "'", data->ssh_keys, "',");
@@ -206,7 +206,7 @@ static enum status write_network_config(struct file *file,
         return STATUS_OK;
     }
     /* With DHCP alone there are no routes, and only format 2 gives netplan the name servers. */
-    if (content->version >= GUEST_VERSION_DISPLAY && has_addresses(content)) {
+    if (guest_format_has(content->version, FEATURE_ROUTES) && has_addresses(content)) {
         add_format(file, "version: 1\nconfig:\n");
         for (unsigned i = 0; i < content->card_count; i++) {
             add_physical(file, content->cards, i);
@@ -264,7 +264,8 @@ static void add_source_routes(struct file *file, const struct guest_card *cards,
 /* The script is a part of its own, because a `bootcmd` in the user data would replace ours. */
 static enum status write_vendor_data(struct file *file, const struct boot_volume_content *content)
 {
-    const bool is_archive = content->version >= GUEST_VERSION_DISPLAY && has_secondary(content);
+    const bool is_archive =
+        guest_format_has(content->version, FEATURE_ROUTES) && has_secondary(content);
     const char *indent = is_archive ? "    " : "";
     OWN(secret) struct secret private_key = {0};
     struct ssh_public_key public_key;

@@ -15,7 +15,4 @@ enum {
 /* The most bytes that one request may discard, so that tccp-disk is never busy with it for long. */
 enum { DISK_DISCARD_SIZE_MAX = 16 << 20 };
 
-/* The first VM format whose disks free what the guest discards. */
-enum { GUEST_VERSION_DISCARD = 3 };
-
 #endif

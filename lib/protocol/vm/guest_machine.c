@@ -124,8 +124,7 @@ bool guest_machine_is_served(const struct guest_machine *machine)
     return guest_size_is_served(machine->vcpus, machine->memory_mib * IMAGE_MEMORY_UNIT) &&
            (guest_machine_has_setup(machine)
                 ? setup_is_served(machine)
-                : machine->version <= GUEST_VERSION_FIRST && machine->card_count == 0 &&
-                      guest_platform_is_first(&machine->platform));
+                : machine->card_count == 0 && guest_platform_is_first(&machine->platform));
 }
 
 struct guest_board guest_machine_board(const struct guest_machine *machine)
@@ -148,7 +147,7 @@ struct guest_board guest_machine_board(const struct guest_machine *machine)
         board.devices = q35_devices;
         board.device_count = ARRAY_SIZE(q35_devices) - (is_secure ? 0 : 1);
     }
-    if (machine->version >= GUEST_VERSION_DISPLAY) {
+    if (guest_format_has(machine->version, FEATURE_DISPLAY)) {
         board.display = DISPLAY;
         board.display_rom = DISPLAY_ROM;
         /* Debian 13's kernel panics where QEMU 7.2 emulates cx16. A CPU level promises it. */

@@ -57,7 +57,7 @@ struct guest_machine {
     uint16_t vcpus;
     bool has_kernel;          /* and an initrd; otherwise it boots from its disk */
     struct view command_line; /* of the kernel; empty where there is none */
-    unsigned version;         /* less than GUEST_VERSION_SETUP has nothing below */
+    unsigned version;         /* without FEATURE_SETUP, it has nothing below */
     struct guest_platform platform;
     unsigned card_count;
     struct machine_card cards[GUEST_CARD_COUNT_MAX];
@@ -71,7 +71,7 @@ struct guest_machine guest_machine_with_setup(const struct image_manifest *manif
                                               unsigned card_count);
 static inline bool guest_machine_has_setup(const struct guest_machine *machine)
 {
-    return machine->version >= GUEST_VERSION_SETUP;
+    return guest_format_has(machine->version, FEATURE_SETUP);
 }
 /* Within the limits above. */
 bool guest_machine_is_served(const struct guest_machine *machine);

@@ -72,7 +72,7 @@ struct digest guest_machine_configuration(const struct guest_machine *machine,
 
         canonical_field(&canonical, view_string(card.text));
     }
-    if (machine->version >= GUEST_VERSION_DISPLAY) {
+    if (guest_format_has(machine->version, FEATURE_DISPLAY)) {
         canonical_number(&canonical, machine->version);
         canonical_field(&canonical, view_string(board.display));
     }

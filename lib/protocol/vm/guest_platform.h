@@ -3,27 +3,7 @@
 #ifndef TCCP_PROTOCOL_GUEST_PLATFORM_H
 #define TCCP_PROTOCOL_GUEST_PLATFORM_H
 
-#include <stdbool.h>
-
-/* What a VM needs of a node, and what a node runs. */
-enum {
-    GUEST_VERSION_FIRST = 1,   /* a disk and nothing else; K_VM is the image's key */
-    GUEST_VERSION_SETUP = 2,   /* launched with a GuestSetup: cards, console, boot data, power */
-    GUEST_VERSION_DISPLAY = 3, /* the same, with a display device and a machine UUID */
-    GUEST_VERSION_LATEST = GUEST_VERSION_DISPLAY,
-};
-
-/* Orders and the state name the version only from 3 on, so that older programs can read them for
- * every other VM. These convert such a field, of a VM with a GuestSetup. */
-static inline unsigned guest_version_of_field(unsigned field)
-{
-    return field > GUEST_VERSION_SETUP ? field : GUEST_VERSION_SETUP;
-}
-
-static inline unsigned guest_version_to_field(unsigned version)
-{
-    return version > GUEST_VERSION_SETUP ? version : 0;
-}
+#include "lib/protocol/vm/guest_format.h"
 
 enum guest_firmware { FIRMWARE_BIOS, FIRMWARE_UEFI, FIRMWARE_UEFI_SECURE_BOOT, FIRMWARE_COUNT };
 /* From CPU_V2 on, each has all that those before it have. CPU_HOST: whatever the node has. */

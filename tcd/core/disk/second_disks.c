@@ -95,7 +95,7 @@ static void attach_in_slot(struct registry *registry, struct disk *disk, struct 
     second_disks_enlist(vm, disk);
     give_up_search(vm);
     disk->vm_id = vm->id;
-    disk->may_have_discards |= vm->guest_version >= GUEST_VERSION_DISCARD;
+    disk->may_have_discards |= guest_format_has(vm->guest_version, FEATURE_DISCARD);
     disk->hosts = hosts_of(vm);
     disk->key_box = state_copy(key_box);
     disk->changed_at_s = registry->time_s;
@@ -316,7 +316,8 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
                             "copy its data to a new disk");
     }
     if (disk->may_have_discards && is_bound_to_node(vm) &&
-        node_find(registry, vm->owner.node)->host.guest_version < GUEST_VERSION_DISCARD) {
+        !guest_format_has(node_find(registry, vm->owner.node)->host.guest_version,
+                          FEATURE_DISCARD)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "the disk was used by a VM of format 3, and this VM's node cannot read "
                             "it until the operator upgrades the node");

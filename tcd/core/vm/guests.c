@@ -15,7 +15,7 @@ enum { UNSEEN_MARGIN_S = 600 };
 
 bool vm_has_setup(const struct vm *vm)
 {
-    return vm->guest_version >= GUEST_VERSION_SETUP;
+    return guest_format_has(vm->guest_version, FEATURE_SETUP);
 }
 
 static void set_allow(struct vm_guest *guest, const struct firewall_text *allow)

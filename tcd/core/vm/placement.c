@@ -27,9 +27,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
     }
     for (unsigned i = 0; i < vm->disk_count; i++) {
         demand.is_of_backup |= vm->disks[i]->origin.size > 0;
-        if (vm->disks[i]->may_have_discards && demand.guest_version < GUEST_VERSION_DISCARD) {
-            demand.guest_version = GUEST_VERSION_DISCARD;
-        }
+        demand.has_discards |= vm->disks[i]->may_have_discards;
     }
     if (vm_disk_is_local(vm) && runs_on) {
         demand.moving = vm;
@@ -145,10 +143,11 @@ static const char *lacking_network(const struct host_resources *host,
 static enum objection guest_objection(const struct host_resources *host,
                                       const struct placement_demand *demand)
 {
-    if (demand->guest_version <= GUEST_VERSION_FIRST) {
+    if (!guest_format_has(demand->guest_version, FEATURE_SETUP)) {
         return OBJECTION_NONE;
     }
-    if (host->guest_version < demand->guest_version) {
+    if (host->guest_version < demand->guest_version ||
+        (demand->has_discards && !guest_format_has(host->guest_version, FEATURE_DISCARD))) {
         return OBJECTION_RELEASE;
     }
     if (demand->has_second_disks && !host->second_disks) {
@@ -319,7 +318,7 @@ bool placement_is_for_old_node(const struct registry *registry,
     const struct node *node;
     size_t cursor = 0;
 
-    plain.guest_version = GUEST_VERSION_FIRST;
+    plain.guest_version = 0;
     plain.new_disk_size = 0;
     while ((node = registry_node_next(registry, &cursor))) {
         if ((!only || node == only) && guest_objection(&node->host, demand) == OBJECTION_RELEASE &&

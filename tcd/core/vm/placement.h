@@ -10,7 +10,7 @@ struct placement_demand {
     uint64_t memory_size;
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */
-    uint32_t guest_version;     /* 0: GUEST_VERSION_FIRST */
+    uint32_t guest_version;     /* 0: any node runs it */
     struct guest_platform platform;
     unsigned network_count;
     const char *networks[GUEST_CARD_COUNT_MAX];
@@ -23,6 +23,7 @@ struct placement_demand {
     const struct vm *moving;
     uint64_t moving_size;
     bool has_second_disks;
+    bool has_discards; /* A VM of a later format may have used one of its disks. */
     bool is_of_backup; /* its image names second disks, or one that it has began as such a one */
 };
 /* Both point into what they are made of. */

@@ -36,7 +36,7 @@ static const struct node *find_exporter(struct vm_orders *orders, const struct d
     const struct node *node =
         snapshots_holder(vm_orders_registry(orders), disk, before ? before : disk->vm->owner.node);
 
-    return node && node->host.guest_version >= GUEST_VERSION_SETUP &&
+    return node && guest_format_has(node->host.guest_version, FEATURE_SETUP) &&
                    node_link_reaches(&orders->config.nodes, node->registration.id)
                ? node
                : NULL;

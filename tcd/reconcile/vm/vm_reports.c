@@ -441,8 +441,9 @@ static bool runs_on_closed_hosts(const struct vm_orders *orders, const struct vm
     const struct node *node = registry_node_by_registration(registry, vm->owner.registration);
     const struct in_force *in_force = consensus_in_force(orders->config.consensus);
 
-    return vm->guest_version >= GUEST_VERSION_DISPLAY && node && node->standing == NODE_GOOD &&
-           (node_traits(node) >> TRAIT_HOST_PROFILE & 1) && in_force &&
+    return guest_format_has(vm->guest_version, FEATURE_HOST_PROFILE) && node &&
+           node->standing == NODE_GOOD && (node_traits(node) >> TRAIT_HOST_PROFILE & 1) &&
+           in_force &&
            closed_members_check(bytes_view(&registry_perimeter(registry)->closed_members),
                                 in_force->bundle, NULL) == STATUS_OK;
 }

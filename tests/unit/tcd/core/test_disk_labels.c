@@ -316,10 +316,10 @@ TEST(a_data_disk_that_comes_back_is_still_known_to_have_discards)
     struct command host = fixture_storage(&fixture, SHARING, "nfs", 0), launch;
 
     host.host_reported = fixture_node(&fixture, SHARING)->host;
-    host.host_reported.guest_version = GUEST_VERSION_DISCARD;
+    host.host_reported.guest_version = GUEST_VERSION_DISPLAY;
     assert_done(host);
     launch = fixture_lasting_launch(&fixture, VM, SHARING);
-    launch.launch_authorized.guest.traits.version = GUEST_VERSION_DISCARD;
+    launch.launch_authorized.guest.traits.version = GUEST_VERSION_DISPLAY;
     assert_done(launch);
     fixture_bring_up(&fixture, VM);
     survivor_falls_behind();

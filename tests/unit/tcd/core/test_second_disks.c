@@ -122,8 +122,8 @@ TEST(a_disk_that_a_vm_of_format_3_has_used_stays_off_older_nodes)
 {
     struct command launch = fixture_lasting_launch(&fixture, VM, SHARING);
 
-    node_runs_format(SHARING, GUEST_VERSION_DISCARD);
-    launch.launch_authorized.guest.traits.version = GUEST_VERSION_DISCARD;
+    node_runs_format(SHARING, GUEST_VERSION_DISPLAY);
+    launch.launch_authorized.guest.traits.version = GUEST_VERSION_DISPLAY;
     assert_done(launch);
     fixture_bring_up(&fixture, VM);
     assert_done(OF_DISK(COMMAND_DISK_ADDED, DATA));
@@ -133,7 +133,7 @@ TEST(a_disk_that_a_vm_of_format_3_has_used_stays_off_older_nodes)
     assert_int_equal(objection_to_other_vm(ALSO_SHARING), OBJECTION_NONE);
     node_runs_format(SHARING, GUEST_VERSION_SETUP);
     assert_refusal(of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA), "no-placement", "format 3");
-    node_runs_format(SHARING, GUEST_VERSION_DISCARD);
+    node_runs_format(SHARING, GUEST_VERSION_DISPLAY);
     assert_done(of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA));
     assert_int_equal(objection_to_other_vm(ALSO_SHARING), OBJECTION_RELEASE);
 }

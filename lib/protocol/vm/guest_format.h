@@ -1,0 +1,41 @@
+/*
+ * What each VM format has. Only codecs and the code that negotiates a format name its number. All
+ * other code asks for a feature. A node runs the format that it reports, and all earlier ones.
+ */
+#ifndef TCCP_PROTOCOL_GUEST_FORMAT_H
+#define TCCP_PROTOCOL_GUEST_FORMAT_H
+
+#include <stdbool.h>
+
+enum { GUEST_VERSION_FIRST = 1, GUEST_VERSION_SETUP = 2, GUEST_VERSION_DISPLAY = 3 };
+enum { GUEST_VERSION_LATEST = GUEST_VERSION_DISPLAY };
+
+/* The value is the first format with that feature. */
+enum guest_feature {
+    /* NICs, console, boot data, power button and a key of its own instead of the image's. */
+    FEATURE_SETUP = GUEST_VERSION_SETUP,
+    FEATURE_DISPLAY = GUEST_VERSION_DISPLAY,         /* a VGA device and a machine UUID */
+    FEATURE_DISCARD = GUEST_VERSION_DISPLAY,         /* disks that free what it discards */
+    FEATURE_TINY_CLOUD_KEYS = GUEST_VERSION_DISPLAY, /* SSH keys that tiny-cloud reads too */
+    FEATURE_ROUTES = GUEST_VERSION_DISPLAY,          /* routes for each of its networks */
+    FEATURE_HOST_PROFILE = GUEST_VERSION_DISPLAY,    /* a proof that can show closed hosts */
+};
+
+static inline bool guest_format_has(unsigned version, enum guest_feature feature)
+{
+    return version >= (unsigned)feature;
+}
+
+/* Orders and the state name the version only from 3 on, so that older programs can read them for
+ * every other VM. These convert such a field, of a VM with a GuestSetup. */
+static inline unsigned guest_version_of_field(unsigned field)
+{
+    return field > GUEST_VERSION_SETUP ? field : GUEST_VERSION_SETUP;
+}
+
+static inline unsigned guest_version_to_field(unsigned version)
+{
+    return version > GUEST_VERSION_SETUP ? version : 0;
+}
+
+#endif
