@@ -23,6 +23,8 @@ static unsigned callers_of(Tccp__AdminRequest__KindCase kind)
         return callers;
         ADMIN_REQUEST_LIST(X) /* NOLINT(bugprone-branch-clone) */
 #undef X
+    case TCCP__ADMIN_REQUEST__KIND_METRICS_GET:
+    case TCCP__ADMIN_REQUEST__KIND_EVENTS_GET:
     case TCCP__ADMIN_REQUEST__KIND__NOT_SET:
     case _TCCP__ADMIN_REQUEST__KIND__CASE_IS_INT_SIZE:
         break;
