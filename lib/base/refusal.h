@@ -82,6 +82,14 @@ enum refusal_cause {
     X(RECOVERY_VOID, "recovery-void", FAILED, ASKER,                                               \
       "this recovery cannot be carried out any more",                                              \
       "if the majority is still lost, make a new request with `tccpctl cluster recover`")          \
+    X(BACKUP_DAMAGED, "backup-damaged", UNTRUSTED, ASKER,                                          \
+      "the backup is not as the coordinator wrote it", "use another copy, or an earlier backup")   \
+    X(SHARE_DAMAGED, "share-damaged", UNTRUSTED, ASKER,                                            \
+      "a key holder's share of the seed is damaged",                                               \
+      "that holder runs `tccpctl ete recover` again, which replaces the share in the order")       \
+    X(TOO_FEW_SHARES, "too-few-shares", UNTRUSTED, ASKER,                                          \
+      "too few key holders have released their shares of the seed",                                \
+      "pass the order on to another key holder, who runs `tccpctl ete recover`")                   \
     /* certificates and connections */                                                             \
     X(CERTIFICATE_CHAIN, "certificate-chain", UNTRUSTED, ASKER,                                    \
       "the certificate does not chain to the endorsed coordinator", "")                            \

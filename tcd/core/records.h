@@ -34,6 +34,12 @@ struct perimeter {
     uint64_t epoch; /* its epoch; 0 before the first */
     uint64_t endorsed_until_s;
     struct digest tc_keys; /* SHA-256 of tc_sign and tc_kem, each length-prefixed */
+
+    /* The last backup that was fetched, according to whoever fetched it. */
+    struct {
+        uint64_t fetched_s, epoch, succession;
+    } backup;
+    uint64_t succession_epoch; /* The last epoch during which the key holders changed, or 0. */
 };
 
 /* The bytes of a reference set. They stay while anybody holds them, who may then read them on

@@ -251,6 +251,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_REFERENCE_CHUNK] = reference_add_chunk,
     [COMMAND_LEVEL_RAISED] = level_raise,
     [COMMAND_RECOVERED] = recovery_apply,
+    [COMMAND_BACKUP_FETCHED] = recovery_note_backup,
     [COMMAND_NETWORK_ADDED] = network_add,
     [COMMAND_NETWORK_REMOVED] = network_remove,
     [COMMAND_QUOTA_SET] = quota_set,

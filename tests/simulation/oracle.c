@@ -292,6 +292,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_USER_REMOVED:
     case COMMAND_REFERENCE_CHUNK:
     case COMMAND_LEVEL_RAISED:
+    case COMMAND_BACKUP_FETCHED:
     case COMMAND_RECOVERED:
     case COMMAND_VM_LOCATED:
     case COMMAND_NODE_CORDONED:

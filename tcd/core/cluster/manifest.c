@@ -67,6 +67,10 @@ static enum refusal_code check_manifest(struct registry *registry,
         return state_refuse(registry, REFUSAL_OLD_EPOCH, "epoch %llu is in force",
                             (unsigned long long)perimeter->manifest_epoch);
     }
+    /* A lost manifest may have declared a replacement, and reference sets can be added later. */
+    if (change->catches_up) {
+        return nodes_check_count(registry, facts);
+    }
     if (perimeter->manifest_version > 0) {
         TRY_VERDICT(references_check_manifest(registry, facts));
     }
@@ -175,6 +179,9 @@ enum refusal_code perimeter_apply(struct registry *registry, const struct comman
     struct perimeter *perimeter = &registry->perimeter;
 
     TRY_VERDICT(check_change(registry, change));
+    if (change->succession_count > 0 && registry->level >= LEVEL_RESTORE) {
+        perimeter->succession_epoch = perimeter->epoch;
+    }
     for (unsigned i = 0; i < change->succession_count; i++) {
         perimeter->successions[perimeter->succession_count++] = state_copy(change->successions[i]);
     }

@@ -108,13 +108,19 @@ static void node_stand(const struct registry *registry, struct node *node,
     state_text(node->detail, sizeof node->detail, detail);
 }
 
-enum refusal_code nodes_check_manifest(struct registry *registry,
-                                       const struct manifest_facts *facts)
+enum refusal_code nodes_check_count(struct registry *registry, const struct manifest_facts *facts)
 {
     if (registry->nodes.count + facts->node_count > CORE_NODE_RECORD_COUNT_MAX) {
         return state_refuse(registry, REFUSAL_LIMIT, "%zu nodes hold VMs outside the manifest",
                             registry->nodes.count);
     }
+    return REFUSAL_NONE;
+}
+
+enum refusal_code nodes_check_manifest(struct registry *registry,
+                                       const struct manifest_facts *facts)
+{
+    TRY_VERDICT(nodes_check_count(registry, facts));
     for (unsigned i = 0; i < facts->node_count; i++) {
         const struct node_entry *entry = &facts->nodes[i];
         const struct node *former = table_find(&registry->nodes_by_name, &entry->name);

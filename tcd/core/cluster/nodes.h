@@ -16,6 +16,8 @@
 /* There is room for them; and new hardware under an old name says what it replaces. */
 enum refusal_code nodes_check_manifest(struct registry *registry,
                                        const struct manifest_facts *facts);
+/* The part of that check which only limits the number of records. */
+enum refusal_code nodes_check_count(struct registry *registry, const struct manifest_facts *facts);
 void nodes_of_manifest(struct registry *registry, const struct manifest_facts *facts);
 
 enum refusal_code node_cordon(struct registry *registry, const struct command *command);

@@ -96,6 +96,24 @@ const struct sighting *recovery_choose(const struct vm *vm, const struct sightin
     return best && (may_revert || !may_be_behind(vm, best, sightings, count)) ? best : NULL;
 }
 
+/* --- BACKUP_FETCHED --- */
+
+enum refusal_code recovery_note_backup(struct registry *registry, const struct command *command)
+{
+    struct perimeter *perimeter = &registry->perimeter;
+
+    if (!perimeter->adopted) {
+        return state_refuse(registry, REFUSAL_NOT_READY, "no perimeter was adopted");
+    }
+    perimeter->backup.fetched_s = registry->time_s;
+    perimeter->backup.epoch = command->backup_fetched.epoch;
+    perimeter->backup.succession = command->backup_fetched.succession;
+    digest_touch_perimeter(registry);
+    audit_begin(registry);
+    audit_digest(registry, "backup", &command->backup_fetched.id);
+    return REFUSAL_NONE;
+}
+
 /* --- RECOVERED --- */
 
 static void members_leave(struct registry *registry, const struct member *survivor)

@@ -44,6 +44,7 @@
     X(REFERENCE_CHUNK, "reference-chunk", 0, BY_OPERATOR)                                          \
     X(LEVEL_RAISED, "level-raised", 0, BY_OPERATOR)                                                \
     X(RECOVERED, "recovered", 0, 0)                                                                \
+    X(BACKUP_FETCHED, "backup-fetched", 0, BY_OPERATOR | BY_AUDITOR)                               \
     X(NETWORK_ADDED, "network-added", 0, BY_OPERATOR)                                              \
     X(NETWORK_REMOVED, "network-removed", 0, BY_OPERATOR)                                          \
     X(QUOTA_SET, "quota-set", 0, BY_OPERATOR)                                                      \
@@ -333,6 +334,7 @@ struct perimeter_change {
     struct view endorsement;
     struct endorsement_facts *endorsement_facts;
     struct view closed_members;
+    bool catches_up; /* The state comes from a backup, and may have missed earlier changes. */
 };
 
 struct renewal {
@@ -439,6 +441,10 @@ struct command {
             struct core_name member;
             struct digest order;
         } recovered;
+        struct {
+            struct digest id;
+            uint64_t epoch, succession;
+        } backup_fetched;
         struct network_settings network_added;
         struct {
             struct core_name name;

@@ -26,6 +26,7 @@ enum {
     LEVEL_DISPLAY = 7,       /* VMs of guest version 3 */
     LEVEL_EXAMINATION = 7,   /* snapshots of suspended VMs, and grace periods */
     LEVEL_HOST_PROFILE = 7,  /* that trait, and the statement on closed members */
+    LEVEL_RESTORE = 7,       /* fetched backups are recorded, and a restored state catches up */
     LEVEL_LATEST = 7,        /* that this version knows */
 };
 

@@ -366,6 +366,7 @@ static LAYOUT(label_snapshot, struct label_snapshot,
 #define CHANGE_ROWS                                                                                \
     VIEW_LIST(successions, manifest_applied.successions, manifest_applied.succession_count,        \
               COMMAND_SIZE_MAX),                                                                   \
+    VALUE(catches_up, manifest_applied.catches_up),                                                \
     VIEW(manifest, manifest_applied.manifest, 0, COMMAND_SIZE_MAX),                                \
     VIEW(endorsement, manifest_applied.endorsement, 0, COMMAND_SIZE_MAX),                          \
     VIEW(closed_members, manifest_applied.closed_members, 0, COMMAND_SIZE_MAX)
@@ -408,6 +409,10 @@ BODY(REFERENCE_CHUNK, reference_chunk,
     VIEW(data, reference_chunk.data, 1, REFERENCE_CHUNK_SIZE_MAX));
 BODY(LEVEL_RAISED, level_raised,
     VALUE(level, level_raised.level));
+BODY(BACKUP_FETCHED, backup_fetched,
+    DIGEST(id, backup_fetched.id),
+    VALUE(epoch, backup_fetched.epoch),
+    VALUE(succession, backup_fetched.succession));
 BODY(RECOVERED, recovered,
     VALUE_IN(era, recovered.era, 0, ERA_MAX),
     NAME(member, recovered.member),
@@ -699,6 +704,10 @@ LAYOUT(perimeter_record, struct perimeter,
     VALUE(expired, expired),
     VALUE(era, era),
     VALUE(manifest_version_min, manifest_version_min),
+    VALUE(backup_fetched_s, backup.fetched_s),
+    VALUE(backup_epoch, backup.epoch),
+    VALUE(backup_succession, backup.succession),
+    VALUE(succession_epoch, succession_epoch),
     BYTES(closed_members, closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX));
 
 LAYOUT(member_record, struct member,

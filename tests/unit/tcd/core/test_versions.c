@@ -33,6 +33,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_REFERENCE_CHUNK] = "",
     [COMMAND_LEVEL_RAISED] = "",
     [COMMAND_RECOVERED] = "",
+    [COMMAND_BACKUP_FETCHED] = "",
     [COMMAND_NETWORK_ADDED] = "",
     [COMMAND_NETWORK_REMOVED] = "",
     [COMMAND_QUOTA_SET] = "",
@@ -389,6 +390,10 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_chunk(fixture, &digest, FIXTURE_SET_SIZE, 0, fixture_set(0, set));
         break;
     }
+    case COMMAND_BACKUP_FETCHED:
+        fixture_raise_level(fixture->registry);
+        command.backup_fetched.id = sha256(view_string("backup"));
+        break;
     case COMMAND_RECOVERED:
         command = fixture_recovery(fixture);
         break;
