@@ -211,6 +211,10 @@ static void line_read(struct service_history *history, const char *text, uint64_
         return;
     }
     line.fields = text + end;
+    /* The rate limit has held this line back, so lines before it may be more recent. */
+    if (*field(&line, "repeated").text) {
+        return;
+    }
     for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         if (strcmp(line.event, events[i].name) == 0) {
             events[i].handle(history, &line);

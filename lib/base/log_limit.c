@@ -38,22 +38,22 @@ static struct digest line_key(enum log_level level, const char *line)
 }
 
 static void stage_pass(const struct stage *stage, enum log_level level, const char *line,
-                       unsigned repeated);
+                       unsigned late);
 
 static void stage_emit(const struct stage *stage, enum log_level level, const char *line,
-                       unsigned repeated)
+                       unsigned late)
 {
     if (stage->next) {
-        stage_pass(stage->next, level, line, repeated);
+        stage_pass(stage->next, level, line, late);
     } else {
-        stage->write(level, line, repeated);
+        stage->write(level, line, late);
     }
 }
 
 static void period_end(const struct stage *stage, struct log_limit_line *entry)
 {
     if (entry->omitted > 0) {
-        stage_emit(stage, entry->level, entry->text, entry->omitted - 1);
+        stage_emit(stage, entry->level, entry->text, entry->omitted);
     }
     entry->times = entry->omitted = 0;
 }
@@ -79,7 +79,7 @@ static struct log_limit_line *entry_of(const struct stage *stage, struct digest 
 }
 
 static void stage_pass(const struct stage *stage, enum log_level level, const char *line,
-                       unsigned repeated)
+                       unsigned late)
 {
     const struct view event = {(const uint8_t *)line, strcspn(line, " ")};
     const unsigned budget = level <= LOG_WARNING ? LOG_LIMIT_WARNINGS : LOG_LIMIT_NOTICES;
@@ -88,10 +88,10 @@ static void stage_pass(const struct stage *stage, enum log_level level, const ch
 
     if (entry->times < (stage->next ? LOG_LIMIT_TIMES : budget)) {
         entry->times++;
-        stage_emit(stage, level, line, repeated);
+        stage_emit(stage, level, line, late);
         return;
     }
-    entry->omitted += 1 + repeated;
+    entry->omitted += late > 0 ? late : 1;
     entry->level = level;
     (void)snprintf(entry->text, sizeof entry->text, "%s", line);
 }

@@ -31,8 +31,8 @@ struct log_limit {
     } lines[LOG_LIMIT_LINES], events[LOG_LIMIT_LINES];
 };
 
-/* repeated: how many more lines there were, which are not written. */
-typedef void (*log_limit_write)(enum log_level level, const char *line, unsigned repeated);
+/* late: 0 for a line that is on time. Otherwise the number of left-out lines that it stands for. */
+typedef void (*log_limit_write)(enum log_level level, const char *line, unsigned late);
 
 /*
  * Passes to `write` what is due: lines that were left out in a period that is over, then this one,

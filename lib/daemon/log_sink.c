@@ -50,13 +50,13 @@ static bool write_at_once(const char *line, size_t size)
 
 /* One write a line: lines of several processes on one stream stay whole. A stream that is gone, or
  * full because nobody reads it, neither stops the program nor holds it up. */
-static void line_write(char text[LINE_SIZE_MAX], unsigned repeated)
+static void line_write(char text[LINE_SIZE_MAX], unsigned late)
 {
     const unsigned missing = atomic_exchange(&dropped, 0);
     size_t size = strlen(text);
 
-    if (repeated > 0) {
-        size += (size_t)snprintf(text + size, END_SIZE_MAX / 2, " repeated=%u", repeated);
+    if (late > 0) {
+        size += (size_t)snprintf(text + size, END_SIZE_MAX / 2, " repeated=%u", late - 1);
     }
     if (missing > 0) {
         size += (size_t)snprintf(text + size, END_SIZE_MAX / 2, " lines_dropped=%u", missing);
@@ -67,15 +67,15 @@ static void line_write(char text[LINE_SIZE_MAX], unsigned repeated)
     }
 }
 
-static void journal_write(enum log_level level, const char *line, unsigned repeated)
+static void journal_write(enum log_level level, const char *line, unsigned late)
 {
     char text[LINE_SIZE_MAX];
 
     (void)snprintf(text, TEXT_SIZE_MAX, "<%d>%s", (int)level, line);
-    line_write(text, repeated);
+    line_write(text, late);
 }
 
-static void plain_write(enum log_level level, const char *line, unsigned repeated)
+static void plain_write(enum log_level level, const char *line, unsigned late)
 {
     char text[LINE_SIZE_MAX], when[32];
     struct timespec now;
@@ -94,7 +94,7 @@ static void plain_write(enum log_level level, const char *line, unsigned repeate
     }
     (void)snprintf(text, TEXT_SIZE_MAX, "%s.%03dZ %s %s", when, (int)(now.tv_nsec / 1000000), name,
                    line);
-    line_write(text, repeated);
+    line_write(text, late);
 }
 
 /* The lock is held only briefly, because line_write() does not wait for the reader. */

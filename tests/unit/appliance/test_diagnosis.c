@@ -95,3 +95,20 @@ TEST(a_registration_ends_with_the_service_but_not_with_chronyd)
                           view_string(LINE("init", "service-ended program=tccp-launcher")), 1);
     expect(&facts, 0, "service-failed", "tccp-launcher");
 }
+
+TEST(lines_that_the_rate_limit_held_back_do_not_undo_later_ones)
+{
+    const char *const late[] = {
+        LINE("tcd", "seed-current manifest=1 repeated=4"),
+        LINE("tccp-launcher", "tpm-unavailable reason=\"gone\" repeated=0"),
+        LINE("init", "service-ended program=tccp-launcher repeated=1"),
+    };
+    struct host_facts facts =
+        facts_of(REGISTERED("tccp-launcher") LINE("tcd", "seed-current manifest=2"));
+
+    for (size_t i = 0; i < ARRAY_SIZE(late); i++) {
+        service_history_parse(&facts.history, view_string(late[i]), 1);
+    }
+    assert_int_equal(facts.history.sealed_manifest, 2);
+    expect(&facts, 0, "ok", "registered");
+}

@@ -14,10 +14,10 @@ static struct {
     char last[LOG_LINE_SIZE_MAX];
 } seen;
 
-static void see(enum log_level level, const char *line, unsigned repeated)
+static void see(enum log_level level, const char *line, unsigned late)
 {
     seen.written++;
-    seen.repeated += repeated;
+    seen.repeated += late > 0 ? late - 1 : 0;
     seen.level = level;
     (void)snprintf(seen.last, sizeof seen.last, "%s", line);
 }
