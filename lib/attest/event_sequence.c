@@ -197,7 +197,7 @@ static enum status unexpected(const struct event *event, const struct event *pre
                    expected && expected->type != event->type ? ", another kind of event" : "");
     return refuse_about(refusal, REFUSAL_EVENT_UNEXPECTED,
                         (struct finding_texts){subject.text, wanted.text, shown},
-                        "%s: digest %s, expected was %s", subject.text, seen.text,
+                        "%s: digest %s, but the policy expects: %s", subject.text, seen.text,
                         expected ? expected->name : "no further event");
 }
 

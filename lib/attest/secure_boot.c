@@ -55,7 +55,7 @@ static enum status misplaced(const struct event *event, const char *expected,
 
     return refuse_about(refusal, REFUSAL_SECURE_BOOT,
                         (struct finding_texts){subject.text, expected, "something else"},
-                        "%s: expected was %s", subject.text, expected);
+                        "%s: the policy expects %s", subject.text, expected);
 }
 
 struct dbx_walk {
