@@ -114,6 +114,7 @@ static void service_ended(struct host_services *services, enum service_kind kind
     struct host_service *service = &services->all[kind];
     const bool was_unlocking =
         kind == SERVICE_MAIN && host_services_state(services) == SERVICE_UNLOCKING;
+    const bool was_restarted = TAKE(service->is_restarting);
 
     service->pid = 0;
     host_services_drop_link(services, kind);
@@ -123,7 +124,7 @@ static void service_ended(struct host_services *services, enum service_kind kind
         service->pause_s = 0;
         return;
     }
-    if (!was_unlocking || !WIFEXITED(status)) {
+    if (!was_restarted && (!was_unlocking || !WIFEXITED(status))) {
         log_event(LOG_WARNING, "service-ended", "program=%s %s=%d",
                   program_of(services, kind).arguments[0], WIFEXITED(status) ? "status" : "signal",
                   WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
@@ -164,6 +165,7 @@ void host_services_restart(struct host_services *services, enum service_kind kin
     if (service->pid > 0) {
         /* SIGTERM would let `nodeagent --try` exit with 0 although it has not finished. */
         (void)kill(service->pid, SIGKILL);
+        service->is_restarting = true;
     }
 }
 

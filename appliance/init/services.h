@@ -23,6 +23,7 @@ struct host_services {
         int link;         /* -1 if it has none. */
         uint64_t start_s; /* When it was started, or will be. */
         unsigned pause_s;
+        bool is_restarting; /* init has killed it, so its end is no failure. */
     } all[SERVICE_KIND_COUNT];
 };
 

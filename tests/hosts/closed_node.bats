@@ -15,6 +15,7 @@ setup_file() {
     closed_found
     [ "$(closed_status n1 .volume_mounted)" = true ]
     [ "$(tccpctl status -o json | jq .development)" = false ]
+    refute grep -a 'service-ended.*signal=' "$run/tc1.log"
 }
 
 @test "a VM runs there, and its proof says that it has the host profile" {
