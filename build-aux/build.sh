@@ -1,6 +1,10 @@
 # Shared by quickstart and check; sourced by bash. Expects $top, the root of the source tree.
 # shellcheck shell=bash disable=SC2154  # top is the caller's
 
+# Line numbers are enough for a backtrace, and full debug information slows down every compilation and link.
+# shellcheck disable=SC2034  # for the callers, which share one build directory
+BUILD_CFLAGS='-O2 -g1'
+
 # The compiler, through ccache where there is one.
 build_compiler()
 {

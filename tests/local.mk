@@ -63,9 +63,11 @@ check_LIBRARIES += tests/support/libtoyguest.a
 tests_support_libtoyguest_a_SOURCES = %D%/support/health/toy_guest.c %D%/support/health/toy_guest.h
 LINK_TOY_GUEST = tests/support/libtoyguest.a $(LINK_SCAN)
 
-# ./check says UNIT_OPTIMIZE=-O0: optimizing a unit test takes longer than running it. What it tests is optimized.
+# ./check says UNIT_OPTIMIZE=-O0: optimizing such a test takes longer than running it. What it tests is optimized.
 UNIT_OPTIMIZE =
 tests/unit/%.o: CFLAGS += $(UNIT_OPTIMIZE)
+tests/protocol/%.o: CFLAGS += $(UNIT_OPTIMIZE)
+tests/system/%.o: CFLAGS += $(UNIT_OPTIMIZE)
 
 # For ./check: what `make check` would build, one a line.
 .PHONY: list-test-programs

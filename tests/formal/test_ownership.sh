@@ -66,12 +66,12 @@ breaks()
 two_run='(copy[0]==3)&&(copy[1]==3)'
 vm_lost='(copy[0]>=2)||(copy[1]>=2)'
 
+withdrawals=(-DRESTARTS_MAX=1)
 if [ "${TCCP_CHECK_LEVEL:-normal}" = all ]; then
-    migrations=(-DWITHDRAWALS_MAX=0) withdrawals=(-DRESTARTS_MAX=1)
+    holds the_vm_runs_exactly_once "$(verify -O2 all -DWITHDRAWALS_MAX=0)"
 else
-    migrations=(-DRESTARTS_MAX=1 -DWITHDRAWALS_MAX=0) withdrawals=(-DRESTARTS_MAX=1 -DMIGRATIONS_MAX=1)
+    withdrawals+=(-DMIGRATIONS_MAX=1)
 fi
-holds the_vm_runs_exactly_once "$(verify -O2 all "${migrations[@]}")"
 withdrawn=$(verify -O2 withdrawn "${withdrawals[@]}")
 holds a_withdrawn_grant_serves_no_more "$withdrawn"
 reaches_everything "$withdrawn"

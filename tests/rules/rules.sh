@@ -469,9 +469,11 @@ rule_headers_document_their_functions()
     done)
 }
 
+# The build has already shown this for each header that some source includes first.
 rule_headers_compile_alone()
 {
-    (cd "$built" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/.*\.h$' | while read -r header; do
+    (cd "$built" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/.*\.h$' |
+        grep -vxFf <(includes | awk '$1 ~ /\.c$/ && !seen[$1]++ { print $4 }') | while read -r header; do
         # shellcheck disable=SC2086  # a list of flags
         ${TCCP_CC:-gcc} -std=gnu11 $TCCP_CPPFLAGS -fsyntax-only -x c "$top/$header" >/dev/null 2>&1 ||
             printf '%s: does not compile on its own\n' "$header"
