@@ -7,7 +7,6 @@
 #include "cli/common/wire.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
-#include "cli/policy/policy_ends.h"
 #include "cli/policy/policy_store.h"
 
 #include "lib/base/protobuf.h"
@@ -293,6 +292,7 @@ static void problem_add(void *argument, const struct problem *problem)
                    problem->next);
     value_add(lists->attention, value_string(text));
     value_set_string(object, "code", problem->code);
+    value_set_string(object, "severity", severity_name(problem->severity));
     value_set_string(object, "subject", problem->subject);
     value_set_string(object, "text", problem->text);
     value_set_string(object, "next", problem->next);
@@ -309,6 +309,7 @@ static const struct answer_rule status_rules[] = {
     {"manifest_version_min", .show = SHOW_NEVER},
     {"vms_sought", .show = SHOW_NEVER},
     {"nodes_expired", .show = SHOW_NEVER},
+    {"nodes_disk_low", .show = SHOW_NEVER},
     {"nodes_revoked", .show = SHOW_NEVER},
     {"nodes_ek_ending", .show = SHOW_NEVER},
     {"nodes_ek_first_end_s", .show = SHOW_NEVER},
@@ -397,43 +398,15 @@ static enum exit_code cluster_status(struct cli *cli)
     return output_object(cli, object, status_columns);
 }
 
-static void reference_look(const Tccp__ReferencesReply *references,
-                           const Tccp__ReferenceStatus *set, struct report_lists *lists)
-{
-    const struct hex_short digest = hex_short(protobuf_view(set->digest));
-    struct problem problem = {.code = "reference-ends",
-                              .subject = digest.text,
-                              .next = "`tccpctl policy list` shows what is enforced"};
-    OWN(value) struct value *texts = value_list();
-
-    policy_ends_add(references, set, texts);
-    for (size_t i = 0; i < value_count(texts); i++) {
-        char *text = value_text(value_at(texts, i));
-
-        (void)snprintf(problem.text, sizeof problem.text, "%s", text);
-        free(text);
-        problem_add(lists, &problem);
-    }
-}
-
 /* The reference sets that end. */
 static void references_look(const struct cli *cli, struct report_lists *lists)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    struct problem problem = {.code = "references-unknown", .subject = ""};
+    const bool is_known = cli_session_open(cli, false, &session) == EXIT_DONE &&
+                          policy_store_list(session, &response) == EXIT_DONE;
 
-    if (cli_session_open(cli, false, &session) != EXIT_DONE ||
-        policy_store_list(session, &response) != EXIT_DONE) {
-        (void)snprintf(
-            problem.text, sizeof problem.text,
-            "the reference sets could not be read, so it is not known whether any expire soon");
-        problem_add(lists, &problem);
-        return;
-    }
-    for (size_t i = 0; i < response->references->n_references; i++) {
-        reference_look(response->references, response->references->references[i], lists);
-    }
+    problems_find_in_references(is_known ? response->references : NULL, problem_add, lists);
 }
 
 /* The same with what the leader knows of the members and of the policies. */

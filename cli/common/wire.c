@@ -1,20 +1,10 @@
 #include "cli/common/wire.h"
 
+#include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/disk/disk_state.h"
 
 #include <stdio.h>
 #include <string.h>
-
-/* The index of `name` among `names`, or 0. The first entry stands for all other names. */
-static unsigned name_index(const char *const *names, size_t count, const char *name)
-{
-    for (unsigned i = 1; *name && i < count; i++) {
-        if (strcmp(names[i], name) == 0) {
-            return i;
-        }
-    }
-    return 0;
-}
 
 enum wire_vm_state wire_vm_state_of(const char *name)
 {
@@ -25,7 +15,7 @@ enum wire_vm_state wire_vm_state_of(const char *name)
         [WIRE_VM_DELETED] = "deleted",
     };
 
-    return name_index(names, ARRAY_SIZE(names), name);
+    return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
 enum wire_disk_condition wire_disk_condition_of(const char *name)
@@ -46,7 +36,7 @@ enum wire_disk_condition wire_disk_condition_of(const char *name)
     if (view_begins_with(view_string(name), "disk-")) {
         return WIRE_DISK_REFUSED;
     }
-    return name_index(names, ARRAY_SIZE(names), name);
+    return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
 enum wire_snapshot_state wire_snapshot_state_of(const char *name)
@@ -57,7 +47,7 @@ enum wire_snapshot_state wire_snapshot_state_of(const char *name)
         [WIRE_SNAPSHOT_FAILED] = "failed",
     };
 
-    return name_index(names, ARRAY_SIZE(names), name);
+    return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
 enum wire_boot_condition wire_boot_condition_of(const char *name)
@@ -67,7 +57,7 @@ enum wire_boot_condition wire_boot_condition_of(const char *name)
         [WIRE_BOOT_SILENT] = "silent",
     };
 
-    return name_index(names, ARRAY_SIZE(names), name);
+    return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
 enum wire_node_state wire_node_state_of(const char *name)
@@ -79,7 +69,7 @@ enum wire_node_state wire_node_state_of(const char *name)
         [WIRE_NODE_REVOKED] = "revoked",
     };
 
-    return name_index(names, ARRAY_SIZE(names), name);
+    return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
 enum health_verdict wire_verdict_of(const char *name)
@@ -123,7 +113,7 @@ enum certificate_role wire_user_role_of(const char *name)
 
 bool wire_member_answers(const Tccp__MemberStatus *member)
 {
-    return strcmp(member->contact, "answers") == 0;
+    return wire_contact_of(member->contact) == WIRE_CONTACT_ANSWERS;
 }
 
 enum wire_failure wire_failure_of(const char *reason)
@@ -134,7 +124,7 @@ enum wire_failure wire_failure_of(const char *reason)
         [WIRE_FAILURE_OUTCOME_UNKNOWN] = "outcome-unknown",
     };
 
-    return name_index(names, ARRAY_SIZE(names), reason);
+    return wire_name_index(names, ARRAY_SIZE(names), reason);
 }
 
 enum wire_cause wire_cause_of(const struct refusal *refusal)

@@ -4,6 +4,7 @@
 #include "cli/node/node.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/cluster/problems.h"
 #include "lib/transport/timer.h"
 
@@ -114,7 +115,8 @@ static enum exit_code standing_fetch(const struct update_job *job, uint64_t inde
     *ret_standing = (struct member_standing){0};
     for (size_t i = 0; i < response->members->n_members; i++) {
         const Tccp__MemberStatus *member = response->members->members[i];
-        const bool votes = strcmp(member->role, "voter") == 0 && wire_member_answers(member);
+        const bool votes =
+            wire_role_of(member->role) == WIRE_ROLE_VOTER && wire_member_answers(member);
 
         if (strcmp(member->name, job->name) == 0) {
             ret_standing->votes = votes;

@@ -4,16 +4,9 @@
 
 #include "cli/common/value.h"
 
-#include "proto/admin.pb-c.h"
+#include "lib/protocol/cluster/problems.h"
 
-/* So long before its end something needs attention. */
-enum { ENDS_SOON_S = 5 * 86400 };
-
-/*
- * Adds a text for each policy with nodes that enforces the set only for a short while, or did until
- * it ended: when, how many nodes rest on that, and whether another set is enforced after it.
- * `references`: the answer of which the set is a part.
- */
+/* Adds the text of each problem that problems_find_in_reference() finds. */
 void policy_ends_add(const Tccp__ReferencesReply *references, const Tccp__ReferenceStatus *set,
                      struct value *texts);
 

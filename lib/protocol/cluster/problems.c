@@ -2,25 +2,58 @@
 
 #include "lib/attest/ek_certificate.h"
 #include "lib/base/format.h"
+#include "lib/base/protobuf.h"
 #include "lib/base/refusal.h"
+#include "lib/base/text.h"
 #include "lib/base/time_text.h"
+#include "lib/protocol/cluster/member_status.h"
 
 #include <stdio.h>
 #include <string.h>
 
+static const struct {
+    const char *code;
+    enum severity severity;
+} kinds[PROBLEM_KIND_COUNT] = {
+#define X(kind, code, severity) {code, SEVERITY_##severity},
+    PROBLEM_LIST(X)
+#undef X
+};
+
+const char *problem_code(enum problem_kind kind)
+{
+    return kinds[kind].code;
+}
+
+enum severity problem_severity(enum problem_kind kind)
+{
+    return kinds[kind].severity;
+}
+
+const char *severity_name(enum severity severity)
+{
+    static const char *const names[] = {
+        [SEVERITY_NONE] = "none", [SEVERITY_TICKET] = "ticket", [SEVERITY_PAGE] = "page"};
+
+    return names[severity];
+}
+
 struct finder {
     const Tccp__StatusReply *status;
-    void (*found)(void *argument, const struct problem *problem);
+    problem_found found;
     void *argument;
 };
 
 /* `next` is written as it is. build-aux/code-tables builds docs/reference/problem-codes.md from the
- * calls of this function, so `code`, `next` and `format` have to be string constants. */
+ * calls of this function, so `kind`, `next` and `format` have to be constants. */
 PRINTF_LIKE(5, 6)
-static void tell(const struct finder *finder, const char *code, const char *subject,
+static void tell(const struct finder *finder, enum problem_kind kind, const char *subject,
                  const char *next, const char *format, ...)
 {
-    struct problem problem = {.code = code, .subject = subject};
+    struct problem problem = {.kind = kind,
+                              .code = problem_code(kind),
+                              .severity = problem_severity(kind),
+                              .subject = subject};
 
     FORMAT_ARGUMENTS(problem.text, sizeof problem.text, format);
     (void)snprintf(problem.next, sizeof problem.next, "%s", next);
@@ -42,11 +75,11 @@ struct quorum quorum_of(const Tccp__MembersReply *members)
 
     for (size_t i = 0; members && i < members->n_members; i++) {
         const Tccp__MemberStatus *member = members->members[i];
+        const enum wire_contact contact = wire_contact_of(member->contact);
 
-        if (strcmp(member->role, "voter") == 0) {
+        if (wire_role_of(member->role) == WIRE_ROLE_VOTER) {
             quorum.voters++;
-            quorum.answering +=
-                strcmp(member->contact, "silent") != 0 && strcmp(member->contact, "behind") != 0;
+            quorum.answering += contact != WIRE_CONTACT_SILENT && contact != WIRE_CONTACT_BEHIND;
         }
     }
     majority = quorum.voters / 2 + 1;
@@ -77,37 +110,37 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
     uint64_t off_s = member->clock_ahead_s < 0 ? 0 - ahead_s : ahead_s;
     char duration[32], end[TIME_TEXT_SIZE];
 
-    if (strcmp(member->contact, "behind") == 0) {
-        tell(finder, "member-behind", member->name,
+    if (wire_contact_of(member->contact) == WIRE_CONTACT_BEHIND) {
+        tell(finder, PROBLEM_MEMBER_BEHIND, member->name,
              "check its disk, and that the leader can reach its `raft_address`",
              "member %s answers but does not replicate, so it does not count", member->name);
     }
     if (member->address_unbound) {
-        tell(finder, "member-address-unbound", member->name,
+        tell(finder, PROBLEM_MEMBER_ADDRESS_UNBOUND, member->name,
              "give the machine that address before tcd restarts; `journalctl -u tcd` shows the "
              "error",
              "member %s cannot listen on its address in the manifest", member->name);
     }
     if (member->disk_low) {
-        tell(finder, "disk-low", member->name,
+        tell(finder, PROBLEM_DISK_LOW, member->name,
              "free some space for its state directory; see `df -h /var/lib/tccp`",
              "member %s cannot lead: %llu MiB are left on its disk", member->name,
              (unsigned long long)(member->disk_free >> 20));
     }
     if (member->clock_wrong) {
         duration_print(off_s, duration, sizeof duration);
-        tell(finder, "clock-wrong", member->name, "set that machine's clock with `timedatectl`",
-             "the clock of member %s is %s %s", member->name, duration,
-             member->clock_ahead_s < 0 ? "behind" : "ahead");
+        tell(finder, PROBLEM_CLOCK_WRONG, member->name,
+             "set that machine's clock with `timedatectl`", "the clock of member %s is %s %s",
+             member->name, duration, member->clock_ahead_s < 0 ? "behind" : "ahead");
     }
     if (member->reported && !member->tpm_well) {
-        tell(finder, "tpm-unavailable", member->name,
+        tell(finder, PROBLEM_TPM_UNAVAILABLE, member->name,
              "`journalctl -u tcd` on that machine says why",
              "the TPM of member %s does not work, so it cannot register any host", member->name);
     }
     if (member->ek_needs_decision) {
         time_said_print(member->ek_not_after_s, end);
-        tell(finder, "member-ek-ends", member->name, EK_EXPIRED_REMEDY,
+        tell(finder, PROBLEM_MEMBER_EK_ENDS, member->name, EK_EXPIRED_REMEDY,
              "the EK certificate of member %s is valid until %s: after that it cannot join again",
              member->name, end);
     }
@@ -122,17 +155,17 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
         const Tccp__MemberStatus *member = members->members[i];
 
         if (member->leaving) {
-            tell(finder, "member-leaving", member->name,
+            tell(finder, PROBLEM_MEMBER_LEAVING, member->name,
                  "keep it running: it is removed as soon as a majority of the others replicates",
                  "member %s is no longer in the manifest, but still votes", member->name);
-        } else if (strcmp(member->contact, "silent") == 0) {
+        } else if (wire_contact_of(member->contact) == WIRE_CONTACT_SILENT) {
             time_said_print(member->silent_since_s, since);
-            tell(finder, "member-silent", member->name,
+            tell(finder, PROBLEM_MEMBER_SILENT, member->name,
                  "run `systemctl status tcd` on that machine; if its disk is lost, it rejoins "
                  "automatically",
                  "member %s has not answered since %s", member->name, since);
-        } else if (strcmp(member->role, "absent") == 0) {
-            tell(finder, "member-absent", member->name,
+        } else if (wire_role_of(member->role) == WIRE_ROLE_ABSENT) {
+            tell(finder, PROBLEM_MEMBER_ABSENT, member->name,
                  "start tcd on that machine, with the same bundle", "member %s has not joined",
                  member->name);
         } else {
@@ -140,11 +173,11 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
         }
     }
     if (members->clocks_differ) {
-        tell(finder, "clocks-differ", "", "check each clock with `timedatectl`",
+        tell(finder, PROBLEM_CLOCKS_DIFFER, "", "check each clock with `timedatectl`",
              "the members' clocks differ, and too few agree to tell whose is wrong");
     }
     if (quorum.voters >= 3 && quorum.tolerance == 0 && *finder->status->leader) {
-        tell(finder, "no-failure-tolerated", "", "bring back the members that do not answer",
+        tell(finder, PROBLEM_NO_FAILURE_TOLERATED, "", "bring back the members that do not answer",
              "%u of %u members answer: if one more fails, the coordinator stops working",
              quorum.answering, quorum.voters);
     }
@@ -159,7 +192,7 @@ static bool is_past(const Tccp__StatusReply *status, uint64_t time_s)
 
 static bool is_waiting(const Tccp__StatusReply *status)
 {
-    return strcmp(status->phase, "endorsement-expired") == 0;
+    return wire_phase_of(status->phase) == WIRE_PHASE_ENDORSEMENT_EXPIRED;
 }
 
 /* Has the endorsement that the member shows expired? Then nobody reaches it over the network. */
@@ -176,15 +209,16 @@ static void look_at_endorsement(const struct finder *finder)
 
     time_said_print(status->endorsement_not_after_s, end);
     if (is_waiting(status) && !is_cut_off(status)) {
-        tell(finder, "clock-wrong", status->member, "set that machine's clock with `timedatectl`",
+        tell(finder, PROBLEM_CLOCK_WRONG, status->member,
+             "set that machine's clock with `timedatectl`",
              "by the clock of member %s, its endorsement is not valid yet", status->member);
     } else if (is_cut_off(status)) {
-        tell(finder, "endorsement-ended", "",
+        tell(finder, PROBLEM_ENDORSEMENT_ENDED, "",
              "check the clock, then " ENDORSEMENT_EXPIRED_REMEDY ". If the others were renewed "
              "already, this member only needs their bundle (`tccpctl perimeter show --out`)",
              "the endorsement ended at %s", end);
     } else if (is_past(status, status->endorsement_not_after_s)) {
-        tell(finder, "endorsement-ended", "",
+        tell(finder, PROBLEM_ENDORSEMENT_ENDED, "",
              "give a majority of the members that bundle, then run "
              "`tccpctl perimeter apply --endorsement FILE`, with the next manifest if that has "
              "expired too",
@@ -193,7 +227,7 @@ static void look_at_endorsement(const struct finder *finder)
              end);
     } else if (status->endorsement_not_after_s &&
                status->endorsement_not_after_s < status->now_s + DOCUMENT_ENDS_SOON_S) {
-        tell(finder, "endorsement-ends", "",
+        tell(finder, PROBLEM_ENDORSEMENT_ENDS, "",
              "run `tccpctl cluster request`, have the key holders sign it (`tccpctl ete endorse`), "
              "then run `tccpctl perimeter apply --endorsement`",
              "the endorsement expires at %s", end);
@@ -203,12 +237,12 @@ static void look_at_endorsement(const struct finder *finder)
 static void look_at_expired_manifest(const struct finder *finder)
 {
     if (is_cut_off(finder->status)) {
-        tell(finder, "manifest-expired", "",
+        tell(finder, PROBLEM_MANIFEST_EXPIRED, "",
              "sign a newer one (`tccpctl ete sign`), and use it in each step that renews the "
              "endorsement",
              "the manifest has expired, and so has the endorsement");
     } else {
-        tell(finder, "manifest-expired", "",
+        tell(finder, PROBLEM_MANIFEST_EXPIRED, "",
              "sign a newer one (`tccpctl ete sign`), then run `tccpctl perimeter apply`",
              "the manifest has expired, which blocks new nodes, launches, restarts and migrations");
     }
@@ -222,7 +256,7 @@ static void look_at_documents(const struct finder *finder)
 
     if (status->manifest_version < status->manifest_version_min) {
         tell(
-            finder, "manifest-behind", "",
+            finder, PROBLEM_MANIFEST_BEHIND, "",
             "apply that version or a newer one with `tccpctl perimeter apply`",
             "nobody can register: the member that was recovered lacks version %llu of the manifest",
             (unsigned long long)status->manifest_version_min);
@@ -230,7 +264,7 @@ static void look_at_documents(const struct finder *finder)
         look_at_expired_manifest(finder);
     } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
         time_print(status->manifest_not_after_s, end);
-        tell(finder, "manifest-ends", "",
+        tell(finder, PROBLEM_MANIFEST_ENDS, "",
              "sign a newer one (`tccpctl ete sign`), then run `tccpctl perimeter apply`",
              "the manifest expires at %s", end);
     }
@@ -245,12 +279,12 @@ static void look_at_leader(const struct finder *finder)
     const bool is_rejoining = own && *own->rejoin_reason;
 
     if (is_rejoining && own->seed_locked) {
-        tell(finder, "seed-locked", status->member,
+        tell(finder, PROBLEM_SEED_LOCKED, status->member,
              "keep its state directory, and reboot it into the approved boot that it last ran in; "
              "the coordinator resumes when a majority is back (docs/operate/emergencies.md)",
              "the state of member %s is intact, but %s", status->member, own->rejoin_reason);
     } else if (is_rejoining) {
-        tell(finder, "member-rejoining", status->member,
+        tell(finder, PROBLEM_MEMBER_REJOINING, status->member,
              "it rejoins by itself while another member leads; `journalctl -u tcd` shows its "
              "attempts",
              "member %s cannot continue from its state: %s", status->member, own->rejoin_reason);
@@ -259,11 +293,11 @@ static void look_at_leader(const struct finder *finder)
         return;
     }
     if (is_rejoining || is_cut_off(status) || is_waiting(status)) {
-        tell(finder, "no-leader", "",
+        tell(finder, PROBLEM_NO_LEADER, "",
              "`tccpctl cluster status` on each other member shows its state",
              "this member cannot take part in the coordinator, so it knows no leader");
     } else {
-        tell(finder, "no-leader", "",
+        tell(finder, PROBLEM_NO_LEADER, "",
              "a majority of the members must be running and connected: `tccpctl cluster status` on "
              "each says what it needs; use `tccpctl cluster recover` only if a majority is lost "
              "for good",
@@ -278,25 +312,25 @@ static void look_at_guests(const struct finder *finder)
     const Tccp__StatusReply *status = finder->status;
 
     if (status->nodes_untrusted) {
-        tell(finder, "nodes-untrusted", "",
+        tell(finder, PROBLEM_NODES_UNTRUSTED, "",
              "`tccpctl node list` names them, `tccpctl node explain NAME` says why",
              "nodes are not trusted (%u)", status->nodes_untrusted);
     }
     if (status->nodes_expired) {
-        tell(finder, "nodes-expired", "",
+        tell(finder, PROBLEM_NODES_EXPIRED, "",
              "`tccpctl node list` names them; run `systemctl status tccp-launcher nodeagent` on "
              "each",
              "nodes have lost their leases (%u)", status->nodes_expired);
     }
     if (status->nodes_unmarked) {
-        tell(finder, "nodes-unmarked", "",
+        tell(finder, PROBLEM_NODES_UNMARKED, "",
              "for operators, `tccpctl node list` names the keys in nodeagent.conf; mount that "
              "directory, and only if it is new, run `nodeagent --mark-storage PATH` as the agent's "
              "user",
              "nodes have storage that is not mounted or not marked (%u)", status->nodes_unmarked);
     }
     if (status->nodes_revoked) {
-        tell(finder, "nodes-revoked", "",
+        tell(finder, PROBLEM_NODES_REVOKED, "",
              "remove them from the manifest, or run `tccpctl node replace NAME`",
              "the manifest names nodes that were revoked (%u)", status->nodes_revoked);
     }
@@ -304,46 +338,46 @@ static void look_at_guests(const struct finder *finder)
         char end[TIME_TEXT_SIZE];
 
         time_said_print(status->nodes_ek_first_end_s, end);
-        tell(finder, "nodes-ek-end", "",
+        tell(finder, PROBLEM_NODES_EK_END, "",
              "`tccpctl node list -o wide` has the dates; " EK_EXPIRED_REMEDY,
              "nodes have EK certificates that expire soon or have expired (%u), the first at %s: "
              "after that they cannot register again",
              status->nodes_ek_ending, end);
     }
     if (status->vms_lost) {
-        tell(finder, "vms-lost", "",
+        tell(finder, PROBLEM_VMS_LOST, "",
              "`tccpctl vm list` says why, `tccpctl vm start NAME` starts one", "VMs are lost (%u)",
              status->vms_lost);
     }
     if (status->vms_panicked) {
-        tell(finder, "vms-panicked", "",
+        tell(finder, PROBLEM_VMS_PANICKED, "",
              "`tccpctl vm list` names them; `tccpctl vm get NAME` shows an owner the console log",
              "the kernels of VMs have panicked (%u)", status->vms_panicked);
     }
     if (status->vms_unhealthy) {
-        tell(finder, "vms-unhealthy", "",
+        tell(finder, PROBLEM_VMS_UNHEALTHY, "",
              "`tccpctl vm list` names them; `tccpctl vm health NAME` shows an owner why",
              "VMs are unhealthy (%u)", status->vms_unhealthy);
     }
     if (status->vms_held) {
-        tell(finder, "vms-held", "",
+        tell(finder, PROBLEM_VMS_HELD, "",
              "an owner should read `tccpctl vm health NAME`, and can then run `tccpctl vm resume "
              "NAME` or start the VM",
              "VMs are held because of a health verdict (%u)", status->vms_held);
     }
     if (status->vms_network_problem) {
-        tell(finder, "vms-network-problem", "",
+        tell(finder, PROBLEM_VMS_NETWORK_PROBLEM, "",
              "`tccpctl vm list` names them, `tccpctl vm get NAME` says what it is",
              "VMs have a problem with a NIC (%u)", status->vms_network_problem);
     }
     if (status->vms_sought) {
-        tell(finder, "vms-sought", "", "`tccpctl node list` says which nodes are not back",
+        tell(finder, PROBLEM_VMS_SOUGHT, "", "`tccpctl node list` says which nodes are not back",
              "after the recovery, VMs are waiting for all nodes to return, for at most a lease "
              "plus their --after (%u)",
              status->vms_sought);
     }
     if (status->vms_unknown) {
-        tell(finder, "vms-unknown", "",
+        tell(finder, PROBLEM_VMS_UNKNOWN, "",
              "`tccpctl vm list` names them; only the coordinator that launched them can resume "
              "them. If it is gone for good, ask their owners before `tccpctl vm delete NAME`",
              "nodes hold frozen VMs that this coordinator does not know (%u)", status->vms_unknown);
@@ -354,40 +388,47 @@ static void look_at_disks(const struct finder *finder)
 {
     const Tccp__StatusReply *status = finder->status;
 
+    if (status->nodes_disk_low) {
+        tell(finder, PROBLEM_NODE_DISK_LOW, "",
+             "`tccpctl node list` names the directories; free some space, because guests are "
+             "paused when theirs is full",
+             "nodes have a directory with less than a tenth of its space free (%u)",
+             status->nodes_disk_low);
+    }
     if (status->vms_disk_refused) {
-        tell(finder, "vms-disk-refused", "",
+        tell(finder, PROBLEM_VMS_DISK_REFUSED, "",
              "`tccpctl vm list` says why; an operator should restore the latest files. Only if "
              "they are gone should an owner run `tccpctl vm disk accept NAME`",
              "the disks of VMs were refused (%u)", status->vms_disk_refused);
     }
     if (status->vms_disk_waiting) {
-        tell(finder, "vms-disk-waiting", "",
+        tell(finder, PROBLEM_VMS_DISK_WAITING, "",
              "`tccpctl vm list` says why; if a directory is full, they resume as soon as an "
              "operator frees some space",
              "guests are paused and wait for their disks (%u)", status->vms_disk_waiting);
     }
     if (status->vms_waiting_for_node) {
-        tell(finder, "vms-waiting-for-node", "",
+        tell(finder, PROBLEM_VMS_WAITING_FOR_NODE, "",
              "an operator has to bring the node back; `tccpctl vm disk list NAME -o wide` shows "
              "operators its name",
              "lost VMs wait for a node that reaches their disks (%u)",
              status->vms_waiting_for_node);
     }
     if (status->vms_not_erased) {
-        tell(finder, "vms-not-erased", "",
+        tell(finder, PROBLEM_VMS_NOT_ERASED, "",
              "`tccpctl vm list --all -o wide` names them; bring back their nodes, or `tccpctl node "
              "revoke NAME` one that is gone for good",
              "the disks of deleted VMs cannot be erased yet (%u)", status->vms_not_erased);
     }
     if (status->second_disks_not_erased) {
-        tell(finder, "disks-not-erased", "",
+        tell(finder, PROBLEM_DISKS_NOT_ERASED, "",
              "`tccpctl vm disk list --all -o wide` names them; bring back their nodes, or `tccpctl "
              "node revoke NAME` one that is gone for good",
              "removed disks cannot be erased yet (%u)", status->second_disks_not_erased);
     }
     if (status->snapshots_failed) {
         tell(
-            finder, "snapshots-failed", "",
+            finder, PROBLEM_SNAPSHOTS_FAILED, "",
             "`tccpctl vm list` names the VMs, and `tccpctl vm snapshot list NAME` says why; create "
             "them again, or delete them",
             "snapshots have failed (%u)", status->snapshots_failed);
@@ -399,13 +440,13 @@ static void look_at_networks(const struct finder *finder)
     const Tccp__StatusReply *status = finder->status;
 
     for (size_t i = 0; i < status->n_networks_without_node; i++) {
-        tell(finder, "network-without-node", status->networks_without_node[i],
+        tell(finder, PROBLEM_NETWORK_WITHOUT_NODE, status->networks_without_node[i],
              "name its bridge under `networks` in the nodes' launcher.conf, or run `tccpctl "
              "network remove NAME`",
              "no live node has the network %s", status->networks_without_node[i]);
     }
     for (size_t i = 0; i < status->n_networks_nearly_full; i++) {
-        tell(finder, "network-nearly-full", status->networks_nearly_full[i],
+        tell(finder, PROBLEM_NETWORK_NEARLY_FULL, status->networks_nearly_full[i],
              "`tccpctl network list` shows what is left; add another network",
              "a tenth or less of the addresses of network %s is free",
              status->networks_nearly_full[i]);
@@ -413,12 +454,13 @@ static void look_at_networks(const struct finder *finder)
 }
 
 void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *members,
-                   void (*found)(void *argument, const struct problem *problem), void *argument)
+                   problem_found found, void *argument)
 {
     const struct finder finder = {status, found, argument};
 
     if (status->development) {
-        tell(&finder, "development", "", "for real VMs, sign a manifest without `development`",
+        tell(&finder, PROBLEM_DEVELOPMENT, "",
+             "for real VMs, sign a manifest without `development`",
              "this is a development perimeter: its PCRs protect nothing");
     }
     look_at_leader(&finder);
@@ -429,4 +471,86 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
     look_at_guests(&finder);
     look_at_disks(&finder);
     look_at_networks(&finder);
+}
+
+/* --- reference sets --- */
+
+/* Whether the policy enforces a set beyond that time. */
+static bool is_enforced_after(const Tccp__ReferencesReply *references, const char *policy,
+                              uint64_t time_s)
+{
+    for (size_t i = 0; i < references->n_references; i++) {
+        const Tccp__ReferenceStatus *set = references->references[i];
+
+        for (size_t k = 0; k < set->n_uses; k++) {
+            const Tccp__ReferenceUse *use = set->uses[k];
+
+            if (!use->staged && strcmp(use->policy, policy) == 0 &&
+                (use->not_after_s == 0 || use->not_after_s > time_s)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void check_reference_use(const struct finder *finder,
+                                const Tccp__ReferencesReply *references,
+                                const Tccp__ReferenceStatus *set, const Tccp__ReferenceUse *use)
+{
+    const struct hex_short digest = hex_short(protobuf_view(set->digest));
+    char end[TIME_TEXT_SIZE];
+
+    time_print(use->not_after_s, end);
+    if (use->not_after_s < references->now_s) {
+        tell(finder, PROBLEM_REFERENCE_ENDS, digest.text,
+             "`tccpctl policy list` shows what is enforced",
+             "reference set %s ended at %s: nodes of policy %s (%u) %s", digest.text, end,
+             use->policy, use->node_count,
+             is_enforced_after(references, use->policy, references->now_s)
+                 ? "must match another set; `tccpctl policy rollback` removes this one from the "
+                   "manifest"
+                 : "are refused: no other set is enforced");
+    } else {
+        tell(finder, PROBLEM_REFERENCE_ENDS, digest.text,
+             "`tccpctl policy list` shows what is enforced",
+             "reference set %s ends at %s: nodes of policy %s (%u) %s", digest.text, end,
+             use->policy, use->node_count,
+             is_enforced_after(references, use->policy, use->not_after_s)
+                 ? "must match another set by then; `tccpctl policy diff OLD NEW --nodes` shows "
+                   "which do not"
+                 : "will be refused: no other set is enforced then");
+    }
+}
+
+void problems_find_in_reference(const Tccp__ReferencesReply *references,
+                                const Tccp__ReferenceStatus *set, problem_found found,
+                                void *argument)
+{
+    const struct finder finder = {NULL, found, argument};
+
+    for (size_t i = 0; i < set->n_uses; i++) {
+        const Tccp__ReferenceUse *use = set->uses[i];
+
+        if (!use->staged && use->node_count != 0 && use->not_after_s != 0 &&
+            use->not_after_s <= TIME_TEXT_MAX_S &&
+            use->not_after_s <= references->now_s + REFERENCE_ENDS_SOON_S) {
+            check_reference_use(&finder, references, set, use);
+        }
+    }
+}
+
+void problems_find_in_references(const Tccp__ReferencesReply *references, problem_found found,
+                                 void *argument)
+{
+    const struct finder finder = {NULL, found, argument};
+
+    if (!references) {
+        tell(&finder, PROBLEM_REFERENCES_UNKNOWN, "", "`tccpctl policy list` says why",
+             "the reference sets could not be read, so it is not known whether any expire soon");
+        return;
+    }
+    for (size_t i = 0; i < references->n_references; i++) {
+        problems_find_in_reference(references, references->references[i], found, argument);
+    }
 }

@@ -16,18 +16,93 @@ enum {
     PROBLEM_TEXT_SIZE = 512,
     /* So long before its end the perimeter's documents need somebody: key holders take time. */
     DOCUMENT_ENDS_SOON_S = 14 * 86400,
+    REFERENCE_ENDS_SOON_S = 5 * 86400,
 };
 
+/* How urgently an operator has to act. The alert rules select problems by it. */
+enum severity {
+    SEVERITY_NONE,   /* it is intended, or only a VM's owner can fix it */
+    SEVERITY_TICKET, /* within a working day */
+    SEVERITY_PAGE,   /* now */
+};
+const char *severity_name(enum severity severity);
+
+/* kind, stable code, severity */
+#define PROBLEM_LIST(X)                                                                            \
+    X(CLOCK_WRONG, "clock-wrong", TICKET)                                                          \
+    X(CLOCKS_DIFFER, "clocks-differ", TICKET)                                                      \
+    X(DEVELOPMENT, "development", NONE)                                                            \
+    X(DISK_LOW, "disk-low", PAGE)                                                                  \
+    X(DISKS_NOT_ERASED, "disks-not-erased", TICKET)                                                \
+    X(ENDORSEMENT_ENDED, "endorsement-ended", PAGE)                                                \
+    X(ENDORSEMENT_ENDS, "endorsement-ends", TICKET)                                                \
+    X(MANIFEST_BEHIND, "manifest-behind", PAGE)                                                    \
+    X(MANIFEST_ENDS, "manifest-ends", TICKET)                                                      \
+    X(MANIFEST_EXPIRED, "manifest-expired", PAGE)                                                  \
+    X(MEMBER_ABSENT, "member-absent", TICKET)                                                      \
+    X(MEMBER_ADDRESS_UNBOUND, "member-address-unbound", TICKET)                                    \
+    X(MEMBER_BEHIND, "member-behind", TICKET)                                                      \
+    X(MEMBER_EK_ENDS, "member-ek-ends", TICKET)                                                    \
+    X(MEMBER_LEAVING, "member-leaving", TICKET)                                                    \
+    X(MEMBER_REJOINING, "member-rejoining", TICKET)                                                \
+    X(MEMBER_SILENT, "member-silent", TICKET)                                                      \
+    X(NETWORK_NEARLY_FULL, "network-nearly-full", TICKET)                                          \
+    X(NETWORK_WITHOUT_NODE, "network-without-node", TICKET)                                        \
+    X(NO_FAILURE_TOLERATED, "no-failure-tolerated", PAGE)                                          \
+    X(NO_LEADER, "no-leader", PAGE)                                                                \
+    X(NODE_DISK_LOW, "node-disk-low", TICKET)                                                      \
+    X(NODES_EK_END, "nodes-ek-end", TICKET)                                                        \
+    X(NODES_EXPIRED, "nodes-expired", TICKET)                                                      \
+    X(NODES_REVOKED, "nodes-revoked", TICKET)                                                      \
+    X(NODES_UNMARKED, "nodes-unmarked", TICKET)                                                    \
+    X(NODES_UNTRUSTED, "nodes-untrusted", TICKET)                                                  \
+    X(REFERENCE_ENDS, "reference-ends", TICKET)                                                    \
+    X(REFERENCES_UNKNOWN, "references-unknown", TICKET)                                            \
+    X(SEED_LOCKED, "seed-locked", TICKET)                                                          \
+    X(SNAPSHOTS_FAILED, "snapshots-failed", NONE)                                                  \
+    X(TPM_UNAVAILABLE, "tpm-unavailable", TICKET)                                                  \
+    X(VMS_DISK_REFUSED, "vms-disk-refused", TICKET)                                                \
+    X(VMS_DISK_WAITING, "vms-disk-waiting", PAGE)                                                  \
+    X(VMS_HELD, "vms-held", NONE)                                                                  \
+    X(VMS_LOST, "vms-lost", NONE)                                                                  \
+    X(VMS_NETWORK_PROBLEM, "vms-network-problem", TICKET)                                          \
+    X(VMS_NOT_ERASED, "vms-not-erased", TICKET)                                                    \
+    X(VMS_PANICKED, "vms-panicked", NONE)                                                          \
+    X(VMS_SOUGHT, "vms-sought", TICKET)                                                            \
+    X(VMS_UNHEALTHY, "vms-unhealthy", NONE)                                                        \
+    X(VMS_UNKNOWN, "vms-unknown", TICKET)                                                          \
+    X(VMS_WAITING_FOR_NODE, "vms-waiting-for-node", TICKET)
+
+enum problem_kind {
+#define X(kind, code, severity) PROBLEM_##kind,
+    PROBLEM_LIST(X)
+#undef X
+        PROBLEM_KIND_COUNT
+};
+const char *problem_code(enum problem_kind kind);
+enum severity problem_severity(enum problem_kind kind);
+
 struct problem {
+    enum problem_kind kind;
+    enum severity severity;
     const char *code;             /* stable: "member-silent" */
-    const char *subject;          /* which member or network, or "". Lasts as the answers do */
+    const char *subject;          /* which member, network or reference set, or "" */
     char text[PROBLEM_TEXT_SIZE]; /* what is wrong */
     char next[PROBLEM_TEXT_SIZE]; /* what to do */
 };
 
+typedef void (*problem_found)(void *argument, const struct problem *problem);
+
 /* members: of the leader, or as the status has them. Each problem lasts for the call of `found`. */
 void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *members,
-                   void (*found)(void *argument, const struct problem *problem), void *argument);
+                   problem_found found, void *argument);
+/* Enforced reference sets that expire soon or have expired. NULL: the leader did not list them. */
+void problems_find_in_references(const Tccp__ReferencesReply *references, problem_found found,
+                                 void *argument);
+/* The same for one of those sets. */
+void problems_find_in_reference(const Tccp__ReferencesReply *references,
+                                const Tccp__ReferenceStatus *set, problem_found found,
+                                void *argument);
 
 /* How many voters there are and how many of them are not known to be silent or behind; how many
  * may fail now before nothing is decided any more. */
