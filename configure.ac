@@ -42,7 +42,16 @@ PKG_CHECK_MODULES([SECCOMP], [libseccomp >= 2.5])
 PKG_CHECK_MODULES([NFTABLES], [libnftables >= 1.0.6])
 PKG_CHECK_MODULES([MNL], [libmnl >= 1.0.4])
 PKG_CHECK_MODULES([CURL], [libcurl >= 7.88])
-PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5])
+AC_ARG_WITH([web],
+  [AS_HELP_STRING([--without-web], [do not build tccp-web (by default it is built if libmicrohttpd is installed)])])
+AS_IF([test "x$with_web" != xno], [
+  PKG_CHECK_MODULES([MICROHTTPD], [libmicrohttpd >= 0.9.75], [with_web=yes], [
+    AS_IF([test "x$with_web" = xyes], [AC_MSG_ERROR([tccp-web needs libmicrohttpd: install libmicrohttpd-dev])])
+    AC_MSG_NOTICE([tccp-web will not be built, because libmicrohttpd is missing])])])
+AM_CONDITIONAL([HAVE_MICROHTTPD], [test "x$with_web" = xyes])
+PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [], [
+  CMOCKA_LIBS=-lcmocka
+  AC_MSG_NOTICE([cmocka is missing: the programs will build, but "make check" needs libcmocka-dev])])
 # Only bench/commit's client for etcd needs it.
 PKG_CHECK_MODULES([NGHTTP2], [libnghttp2], [have_nghttp2=yes], [have_nghttp2=no])
 AM_CONDITIONAL([HAVE_NGHTTP2], [test "$have_nghttp2" = yes])
@@ -74,6 +83,9 @@ AC_SUBST([TCCP_WARNINGS])
 AC_SUBST([TCCP_HARDENING])
 AC_SUBST([TCCP_LDHARDENING])
 AC_SUBST([TCCP_FORTIFY])
+
+AS_CASE([$sysconfdir], ['${prefix}/etc' | /etc], [],
+  [AC_MSG_WARN([--sysconfdir has no effect: the configuration is always in /etc/tccp])])
 
 AC_CONFIG_FILES([Makefile])
 AC_OUTPUT

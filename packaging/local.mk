@@ -1,6 +1,6 @@
 # What the service manager of a machine needs.
 SYSTEMD_UNITS = packaging/systemd/tcd.service packaging/systemd/nodeagent.service packaging/systemd/tccp-launcher.service
-nodist_systemdunit_DATA = $(SYSTEMD_UNITS)
+noinst_DATA = $(SYSTEMD_UNITS)
 systemdunitdir = $(prefix)/lib/systemd/system
 sysusersdir = $(prefix)/lib/sysusers.d
 dist_sysusers_DATA = packaging/systemd/tccp.sysusers.conf
@@ -8,9 +8,32 @@ sysctldir = $(prefix)/lib/sysctl.d
 dist_sysctl_DATA = packaging/systemd/60-tccp.conf
 CLEANFILES += $(SYSTEMD_UNITS)
 
+# Only the programs move with the prefix. Configuration is always in /etc/tccp, and state in /var/lib.
+fill_in_unit = sed -e 's|[@]sbindir[@]|$(sbindir)|g' -e 's|[@]bindir[@]|$(bindir)|g'
+
 $(SYSTEMD_UNITS): %.service: %.service.in
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed -e 's|[@]sbindir[@]|$(sbindir)|g' -e 's|[@]sysconfdir[@]|$(sysconfdir)|g' \
-		-e 's|[@]libexecdir[@]|$(libexecdir)|g' $< >$@
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(fill_in_unit) $< >$@
+
+COMPLETIONS = bash:bash-completion/completions/tccpctl zsh:zsh/site-functions/_tccpctl \
+	fish:fish/vendor_completions.d/tccpctl.fish
+
+# Paths are filled in during installation, so that they are also right after `make install prefix=...`.
+install-data-hook: cli/tccpctl$(EXEEXT)
+	umask 022 && $(MKDIR_P) '$(DESTDIR)$(systemdunitdir)' && for unit in $(SYSTEMD_UNITS); do \
+		$(fill_in_unit) $(top_srcdir)/$$unit.in >'$(DESTDIR)$(systemdunitdir)'/$${unit##*/} || exit; \
+	done
+	for page in $(notdir $(dist_man_MANS)); do \
+		sed -E -i -e 's,/usr/sbin/(tcd|nodeagent|tccp),$(sbindir)/\1,g' -e 's,/usr/bin/tccp,$(bindir)/tccp,g' \
+			-e 's,/usr/share/tccp,$(pkgdatadir),g' '$(DESTDIR)$(mandir)'/man$${page##*.}/$$page || exit; \
+	done
+	umask 022 && for entry in $(COMPLETIONS); do \
+		file='$(DESTDIR)$(datadir)'/$${entry#*:}; \
+		$(MKDIR_P) "$${file%/*}" && cli/tccpctl$(EXEEXT) completion $${entry%:*} >"$$file" || exit; \
+	done
+
+uninstall-local:
+	for unit in $(notdir $(SYSTEMD_UNITS)); do rm -f '$(DESTDIR)$(systemdunitdir)'/$$unit; done
+	for entry in $(COMPLETIONS); do rm -f '$(DESTDIR)$(datadir)'/$${entry#*:}; done
 
 dist_man_MANS += docs/man/tcd.8 docs/man/tcd.conf.5 docs/man/manifest.5
 

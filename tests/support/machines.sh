@@ -117,7 +117,7 @@ case $* in
     ;;
 *) exit 64 ;;
 esac
-setting() { sed -n "s/^$1=//p" "$unit" | sed 's|@sbindir@|/usr/sbin|g; s|@sysconfdir@|/etc|g'; }
+setting() { sed -n "s/^$1=//p" "$unit" | sed 's|@sbindir@|/usr/sbin|g'; }
 user=$(setting User)
 for file in tcd nodeagent; do
     [ ! -e /etc/tccp/$file.conf ] || grep -q ^tcti /etc/tccp/$file.conf ||
