@@ -266,7 +266,7 @@ static void take_renew_challenge(struct fleet_host *host, struct view payload)
                        time_boot_ms(), &evidence);
     view = soft_evidence_view(&host->node, &evidence);
     view.ima_log = bytes_view(&log);
-    ASSERT(renewal_evidence(&view, &message) == STATUS_OK);
+    ASSERT(renewal_evidence(&view, NULL, &message) == STATUS_OK);
     /* Where it cannot be sent the connection has ended, and on_failure follows. */
     (void)!evidence_outbox_send(
         &host->outbox, host->client,

@@ -330,6 +330,13 @@ static bool on_vm_message(void *argument, Tccp__NodeMessageKind kind, struct vie
     return vms_message(program->vms, kind, payload);
 }
 
+static struct storage_space free_space(void *argument)
+{
+    const struct program *program = argument;
+
+    return storage_watch_space(program->storage);
+}
+
 static bool holds_vms(void *argument)
 {
     const struct program *program = argument;
@@ -408,7 +415,7 @@ static enum status registrant_begin(struct program *program)
             .attempt_max =
                 program->options->try_once ? TRY_ROUNDS * (unsigned)config->coordinator_count : 0,
             .callbacks = {on_registered, on_registration_lost, on_refused, on_failure, on_renewed,
-                          on_vm_message, on_tpm, holds_vms},
+                          on_vm_message, on_tpm, holds_vms, free_space},
             .argument = program,
         },
         &program->registrant);

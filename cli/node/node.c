@@ -4,6 +4,7 @@
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
+#include "cli/common/size_text.h"
 #include "cli/node/node_evidence.h"
 #include "cli/perimeter/effect.h"
 
@@ -23,6 +24,7 @@ static const struct column columns[] = {
     {"CORDONED", "cordoned", 0},
     {"REGISTRATION", "registration", 0},
     {"UNMARKED", "unmarked", 0},
+    {"DISK LOW", "disk_low", 0},
     {"MEMORY", "memory_size", COLUMN_WIDE | COLUMN_BYTES},
     {"TAKEN", "memory_taken", COLUMN_WIDE | COLUMN_BYTES},
     {"CPUS", "cpu_count", COLUMN_WIDE},
@@ -69,8 +71,10 @@ static const struct column detail_columns[] = {
     {"NETWORKS", "networks", 0},
     {"STORAGE", "storage", 0},
     {"UNMARKED", "unmarked", 0},
+    {"DISK LOW", "disk_low", 0},
     {"DISK SPACE", "disk_space", COLUMN_BYTES},
     {"DISK TAKEN", "disk_taken", COLUMN_BYTES},
+    {"FREE SPACE", "space_text", 0},
     {"VM FORMAT", "guest_version", COLUMN_WIDE},
     {"FINDING", "finding", 0},
     {"LAST REFUSAL", "last_refusal", 0},
@@ -135,6 +139,25 @@ const char *node_appraised_by(const Tccp__NodeStatus *node)
                : "older";
 }
 
+static void space_set(struct value *object, const Tccp__NodeStatus *node)
+{
+    struct value *low = value_list(), *texts = value_list();
+
+    for (size_t i = 0; i < node->n_space; i++) {
+        const Tccp__NodeSpace *space = node->space[i];
+        char text[128];
+
+        (void)snprintf(text, sizeof text, "%.32s: %s of %s", space->directory,
+                       size_show_rounded(space->free).text, size_show_rounded(space->size).text);
+        value_add(texts, value_string(text));
+        if (space->low) {
+            value_add(low, value_string(space->directory));
+        }
+    }
+    value_set(object, "disk_low", low);
+    value_set(object, "space_text", texts);
+}
+
 static struct value *node_value(const Tccp__NodeStatus *node)
 {
     struct value *object = answer_value(&node->base, node_rules), *attributes = value_object();
@@ -144,6 +167,7 @@ static struct value *node_value(const Tccp__NodeStatus *node)
         value_set_string(attributes, node->attributes[i]->key, node->attributes[i]->value);
     }
     value_set(object, "attributes", attributes);
+    space_set(object, node);
     return object;
 }
 

@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct uv_loop_s;
 
@@ -42,6 +43,8 @@ WARN_UNUSED enum status daemon_harden(const struct daemon_hardening *hardening, 
  * line that cannot be written at once is dropped; the next one that is written ends with how many
  * were. */
 void daemon_log_start(enum log_level most_verbose);
+/* How many lines were dropped since the program started. */
+uint64_t daemon_log_dropped(void);
 /* "error", "warning", "notice", "info", "debug"; STATUS_NOT_FOUND otherwise. */
 WARN_UNUSED enum status log_level_of_name(const char *name, enum log_level *ret_level);
 

@@ -20,6 +20,7 @@ _Static_assert(LINE_SIZE_MAX <= PIPE_BUF, "a pipe with any room must take a whol
 
 /* Lines, since the last one that was written. */
 static atomic_uint dropped;
+static atomic_ullong dropped_ever;
 
 static struct {
     pthread_mutex_t lock;
@@ -64,7 +65,13 @@ static void line_write(char text[LINE_SIZE_MAX], unsigned late)
     text[size++] = '\n';
     if (!write_at_once(text, size)) {
         atomic_fetch_add(&dropped, missing + 1);
+        atomic_fetch_add(&dropped_ever, 1);
     }
+}
+
+uint64_t daemon_log_dropped(void)
+{
+    return atomic_load(&dropped_ever);
 }
 
 static void journal_write(enum log_level level, const char *line, unsigned late)

@@ -71,6 +71,11 @@ uint64_t time_boot_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+uint64_t time_monotonic_us(void)
+{
+    return uv_hrtime() / 1000;
+}
+
 uint64_t time_wall_s(void)
 {
     return (uint64_t)time(NULL);

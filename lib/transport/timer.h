@@ -23,6 +23,8 @@ DEFINE_OWN_POINTER(timer, timer_free)
 /* CLOCK_BOOTTIME in milliseconds: goes on while the machine sleeps, never jumps. Lease arithmetic
  * uses this and nothing else. */
 uint64_t time_boot_ms(void);
+/* For measuring how long something takes. */
+uint64_t time_monotonic_us(void);
 /* Seconds since 1970 UTC, for records and certificates. */
 uint64_t time_wall_s(void);
 

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define EXPORTS_MARKED_NAME "exports-marked"
@@ -27,7 +28,9 @@ struct watched {
     struct worker *worker; /* NULL: the node has no such directory */
     enum condition condition;
     uint64_t checking_since_ms; /* 0: no check is under way */
+    struct directory_space space;
     /* These belong to the thread during a check. */
+    struct directory_space measured;
     struct known_files known;
     enum status status;
     struct refusal refusal;
@@ -77,6 +80,17 @@ static void condition_set(struct watched *watched, enum condition condition, con
     }
 }
 
+static struct directory_space space_measure(const char *path)
+{
+    struct statvfs system;
+
+    if (statvfs(path, &system) != 0) {
+        return (struct directory_space){0};
+    }
+    return (struct directory_space){.size = (uint64_t)system.f_blocks * system.f_frsize,
+                                    .free = (uint64_t)system.f_bavail * system.f_frsize};
+}
+
 static void check_work(void *argument)
 {
     struct watched *watched = argument;
@@ -89,6 +103,7 @@ static void check_work(void *argument)
         watched->status =
             storage_open(path, "it", &watched->known.files[i], &fd, &watched->refusal);
     }
+    watched->measured = space_measure(watched->watch->config.directories[watched->role].path);
 }
 
 static void check_done(void *argument)
@@ -96,6 +111,7 @@ static void check_done(void *argument)
     struct watched *watched = argument;
 
     watched->checking_since_ms = 0;
+    watched->space = watched->measured;
     if (watched->watch->timer) {
         condition_set(watched, watched->status == STATUS_OK ? CONDITION_MARKED : CONDITION_UNMARKED,
                       watched->refusal.detail);
@@ -180,6 +196,20 @@ uint32_t storage_watch_unmarked(const struct storage_watch *watch)
         }
     }
     return roles;
+}
+
+struct storage_space storage_watch_space(const struct storage_watch *watch)
+{
+    const uint32_t unmarked = storage_watch_unmarked(watch);
+    struct storage_space space = {0};
+
+    for (unsigned role = 0; watch && role < STORAGE_ROLE_COUNT; role++) {
+        /* Without its mount, the figures are those of another file system. */
+        if (!(unmarked & 1U << role)) {
+            space.directories[role] = watch->watched[role].space;
+        }
+    }
+    return space;
 }
 
 void storage_watch_expect(struct storage_watch *watch, const struct known_file *known)

@@ -10,6 +10,7 @@
 #ifndef TCCP_NODEAGENT_STORAGE_WATCH_H
 #define TCCP_NODEAGENT_STORAGE_WATCH_H
 
+#include "lib/protocol/disk/storage_space.h"
 #include "nodeagent/host/storage_mark.h"
 
 struct uv_loop_s;
@@ -30,6 +31,8 @@ void storage_watch_close(struct storage_watch *watch);
 
 /* Bit n: the directory of role n cannot be used, or has not been checked yet. 0 for NULL. */
 uint32_t storage_watch_unmarked(const struct storage_watch *watch);
+/* The free space of the usable directories at their last check. Zeroes for NULL. */
+struct storage_space storage_watch_space(const struct storage_watch *watch);
 /* From now on, an unmarked directory of disks is marked if it holds this file. NULL is fine. */
 void storage_watch_expect(struct storage_watch *watch, const struct known_file *known);
 /* The path by which new exports are to be written. */

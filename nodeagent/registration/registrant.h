@@ -21,6 +21,7 @@
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
 #include "lib/crypto/keys.h"
+#include "lib/protocol/disk/storage_space.h"
 
 #include "proto/node.pb-c.h"
 
@@ -64,6 +65,8 @@ struct registrant_callbacks {
     /* Asked before each registration; see `holds_vms` in lib/protocol/registration/registration.h.
      */
     bool (*holds_vms)(void *argument);
+    /* Asked for each renewal, and must not block. May be NULL. */
+    struct storage_space (*free_space)(void *argument);
 };
 
 struct registrant_config {

@@ -51,6 +51,7 @@ static void quoted(void *argument, struct host_report *report)
     const struct evidence_view evidence = host_evidence_view(&report->evidence);
     const struct own_registration *own = &registrant->own;
     OWN(bytes) struct bytes payload = {0};
+    struct storage_space space = {0};
 
     if (report->status == STATUS_TIMEOUT) {
         /* The host reports it if the TPM hangs. Nothing is left to be said in this lease. */
@@ -70,7 +71,10 @@ static void quoted(void *argument, struct host_report *report)
         registrant_fail(registrant, STATUS_CONFLICT, "the TPM was reset: the node registers again");
         return;
     }
-    if (renewal_evidence(&evidence, &payload) != STATUS_OK) {
+    if (registrant->config.callbacks.free_space) {
+        space = registrant->config.callbacks.free_space(registrant->config.argument);
+    }
+    if (renewal_evidence(&evidence, &space, &payload) != STATUS_OK) {
         registrant_fail(registrant, STATUS_TOO_LARGE, "the evidence could not be put together");
         return;
     }

@@ -117,6 +117,33 @@ static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool wi
     }
 }
 
+/* A longer list has only the directories that are nearly full, so that it fits into a frame. */
+enum { ALL_SPACE_NODE_COUNT_MAX = 5000 };
+
+struct space_messages {
+    Tccp__NodeSpace messages[STORAGE_ROLE_COUNT], *pointers[STORAGE_ROLE_COUNT];
+};
+
+static void fill_space(const struct admin *admin, Tccp__NodeStatus *item, bool only_low,
+                       struct space_messages *parts)
+{
+    const struct storage_space space = node_server_space(admin->node_server, item->registration_id);
+
+    item->space = parts->pointers;
+    for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
+        Tccp__NodeSpace *message = &parts->messages[role];
+
+        tccp__node_space__init(message);
+        message->directory = protobuf_string(storage_role_key(role));
+        message->size = space.directories[role].size;
+        message->free = space.directories[role].free;
+        message->low = directory_space_is_low(&space.directories[role]);
+        if (only_low ? message->low : message->size != 0) {
+            item->space[item->n_space++] = message;
+        }
+    }
+}
+
 static void count(const struct registry *registry, size_t *ret_nodes, size_t *ret_attributes,
                   size_t *ret_networks)
 {
@@ -141,6 +168,7 @@ void admin_nodes_list(struct admin_call *call)
     OWN(admin_list) struct admin_list list = {0};
     OWN(admin_list) struct admin_list attributes = {0};
     OWN(admin_list) struct admin_list names = {0};
+    OWN(admin_list) struct admin_list spaces = {0};
     Tccp__NodeStatus *items;
 
     count(registry, &node_count, &attribute_count, &network_count);
@@ -148,6 +176,7 @@ void admin_nodes_list(struct admin_call *call)
     if (!admin_list_make(call, node_count * FIXED_NAME_COUNT + network_count, sizeof(char *),
                          &names) ||
         !admin_list_make(call, node_count, sizeof *items, &list) ||
+        !admin_list_make(call, node_count, sizeof(struct space_messages), &spaces) ||
         !admin_list_make(call, attribute_count, sizeof(Tccp__Attribute), &attributes)) {
         return;
     }
@@ -157,6 +186,7 @@ void admin_nodes_list(struct admin_call *call)
 
         fill_node(admin, &items[i], node, (Tccp__Attribute *)attributes.items + used,
                   (Tccp__Attribute **)attributes.pointers + used);
+        fill_space(admin, &items[i], node_count > ALL_SPACE_NODE_COUNT_MAX, spaces.pointers[i]);
         used += node->attribute_count;
         fill_guests(&items[i], node, network_count > 0, (char **)names.items + named);
         named +=
@@ -251,6 +281,7 @@ void admin_node_get(struct admin_call *call)
     Tccp__NodeFinding finding;
     struct refusal_message last;
     struct staged_messages staged;
+    struct space_messages space;
     struct refusal refusal;
 
     if (!node) {
@@ -260,6 +291,7 @@ void admin_node_get(struct admin_call *call)
     }
     fill_node(admin, &status, node, attributes, pointers);
     fill_guests(&status, node, true, names);
+    fill_space(admin, &status, false, &space);
     detail.status = &status;
     detail.detail = protobuf_string(node->detail);
     detail.finding = fill_finding(&finding, &node->finding);

@@ -59,6 +59,19 @@ static void count_nodes(const struct admin *admin, Tccp__StatusReply *reply)
     }
 }
 
+static void count_low_disks(const struct admin *admin, Tccp__StatusReply *reply)
+{
+    const struct node *node;
+    size_t cursor = 0;
+
+    while ((node = registry_node_next(admin_registry(admin), &cursor))) {
+        const struct storage_space space =
+            node_server_space(admin->node_server, node->registration.id);
+
+        reply->nodes_disk_low += storage_space_is_low(&space);
+    }
+}
+
 static void count_guest(const struct admin_session *session, struct disk_survey *survey,
                         const struct vm *vm, Tccp__StatusReply *reply)
 {
@@ -189,6 +202,7 @@ void admin_status(struct admin_call *call)
     count_nodes(admin, &reply);
     count_vms(call->session, registry, &reply);
     if (call->session->caller != CALLER_CUSTOMER) {
+        count_low_disks(admin, &reply);
         admin_networks_look(registry, &troubles, &reply);
     }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_STATUS;

@@ -317,6 +317,7 @@ static void work_renewal(void *argument)
         .more_pcrs = session->is_whole ? 0 : registered->progress.boot_pcr_mask,
         .ak_name = &registered->ak_name,
         .previous = &previous,
+        .ret_space = &task->space,
         .now_s = time_wall_s(),
     };
 
@@ -524,6 +525,7 @@ static void renewed(struct node_session *session, uint64_t renewal)
         return;
     }
     session->quoted = session->task->appraisal.pcrs;
+    session->space = session->task->space;
     node_renewal_live(session);
     node_session_send(session, TCCP__NODE_MESSAGE_KIND__RENEW_ACCEPTED, bytes_view(&bytes));
     node = registry_node_by_registration(node_server_registry(server), registration_id);

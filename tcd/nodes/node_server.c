@@ -252,6 +252,7 @@ void node_session_refuse(struct node_session *session, const struct refusal *ref
     struct bytes frame = {0};
 
     if (node && refusal_cause(refusal->code) == REFUSAL_CAUSE_ASKER) {
+        session->server->refused_count++;
         refusals_note(server->config.refusals, node, refusal, sight.is_proven,
                       node_session_address(session), time_wall_s());
     }
@@ -295,12 +296,14 @@ struct job {
     struct node_session *session;
     void (*work)(void *session);
     void (*done)(struct node_session *session);
+    uint64_t queued_us, started_us;
 };
 
 static void job_work(void *argument)
 {
     struct job *job = argument;
 
+    job->started_us = time_monotonic_us();
     job->work(job->session);
     /* Here: to give back the memory of a long log takes the loop milliseconds. */
     bytes_free(&job->session->task->input);
@@ -311,6 +314,7 @@ static void job_done(void *argument)
     struct job job = *(struct job *)argument;
 
     free(argument);
+    histogram_add(&job.session->server->verify_waits, job.started_us - job.queued_us);
     if (node_session_job_ended(job.session)) {
         node_transfer_drop(job.session);
         job.done(job.session);
@@ -324,7 +328,8 @@ void node_session_work(struct node_session *session, void (*work)(void *session)
 
     session->state = NODE_SESSION_BUSY;
     if (job) {
-        *job = (struct job){.session = session, .work = work, .done = done};
+        *job = (struct job){
+            .session = session, .work = work, .done = done, .queued_us = time_monotonic_us()};
         session->has_job = true;
         if ((session->task->input.size > LONG_INPUT_MIN ? worker_submit_long : worker_submit)(
                 session->server->config.verifiers, job_work, job_done, job) == STATUS_OK) {
@@ -453,6 +458,20 @@ const struct pcr_bank *node_server_quoted_pcrs(const struct node_server *server,
     const struct node_session *session = node_session_find(server, registration_id);
 
     return session ? &session->quoted : NULL;
+}
+
+struct storage_space node_server_space(const struct node_server *server, uint64_t registration_id)
+{
+    const struct node_session *session = node_session_find(server, registration_id);
+
+    return session ? session->space : (struct storage_space){0};
+}
+
+void node_server_measure(const struct node_server *server, struct measures *measures)
+{
+    measures->values[MEASURE_REGISTRATIONS_REFUSED] = server->refused_count;
+    measures->values[MEASURE_NODE_CONNECTIONS] = server->by_registration.count;
+    measures->timings[TIMING_VERIFY_WAIT] = server->verify_waits;
 }
 
 bool node_server_reaches(const struct node_server *server, uint64_t registration_id)

@@ -10,6 +10,8 @@
 #define TCCP_TCD_NODE_SERVER_H
 
 #include "lib/daemon/worker.h"
+#include "lib/protocol/cluster/measures.h"
+#include "lib/protocol/disk/storage_space.h"
 #include "tcd/keys/keyring.h"
 #include "tcd/keys/quoter.h"
 #include "tcd/nodes/api_session.h"
@@ -83,5 +85,10 @@ bool node_server_reaches(const struct node_server *server, uint64_t registration
  * connection. */
 const struct pcr_bank *node_server_quoted_pcrs(const struct node_server *server,
                                                uint64_t registration_id);
+/* The free space that was last reported on that connection; zeroes if there is none. */
+struct storage_space node_server_space(const struct node_server *server, uint64_t registration_id);
+
+/* Sets the measures that only this server knows. */
+void node_server_measure(const struct node_server *server, struct measures *measures);
 
 #endif

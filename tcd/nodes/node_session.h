@@ -64,6 +64,7 @@ struct node_task {
     /* renewal */
     struct registration registered; /* as it was when the challenge was sent */
     struct appraisal appraisal;
+    struct storage_space space;
     bool keeps_verdict; /* that is older than policy and sets; it is asked for the rest later */
     size_t reappraisal_size; /* of the server's */
 };
@@ -96,9 +97,10 @@ struct node_session {
     uint64_t registration_id;
     uint8_t nonce[NONCE_SIZE];
     uint64_t challenge_due_ms;
-    struct pcr_bank quoted; /* in the last evidence that was accepted */
-    bool is_whole;          /* the next renewal is asked for whole evidence, or was */
-    uint64_t tap_due_ms;    /* not before is it asked for more evidence than its lease needs */
+    struct pcr_bank quoted;     /* in the last evidence that was accepted */
+    struct storage_space space; /* as reported with the last renewal */
+    bool is_whole;              /* the next renewal is asked for whole evidence, or was */
+    uint64_t tap_due_ms;        /* not before is it asked for more evidence than its lease needs */
 };
 
 /* Renewals that came in since the last one was proposed: they are committed together. */
@@ -134,6 +136,8 @@ struct node_server {
     struct registration_places registration_places;
     struct renewal_batch *batch; /* collects; NULL while empty */
     struct evidence_budget evidence_budget;
+    uint64_t refused_count; /* registrations of the manifest's nodes */
+    struct histogram verify_waits;
     size_t reappraisal_size;  /* bytes: long logs that renewals are asked for, about */
     bool registrations_moved; /* some may have ended since the sessions were looked at */
 };

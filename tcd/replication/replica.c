@@ -143,6 +143,9 @@ static void round_done(struct replica *replica, int error)
     struct reads reads;
 
     round_end(round, &proposals, &reads);
+    if (kind == ROUND_BATCH && is_good) {
+        histogram_add(&replica->commits, time_monotonic_us() - replica->batch_began_us);
+    }
     if (kind == ROUND_FIRST && is_good && replica->led_term == term && !replica->is_closing) {
         replica->ready_term = term;
         replica->config.callbacks.on_leadership(replica->config.callbacks.argument, true, term);
@@ -231,6 +234,7 @@ static void batch_start(struct replica *replica)
     int error;
 
     round_begin(replica, ROUND_BATCH);
+    replica->batch_began_us = time_monotonic_us();
     while (replica->waiting.first && round->proposals.count < ENTRY_COMMAND_MAX &&
            (round->proposals.count == 0 ||
             entry_size(round->proposals.count + 1, size + replica->waiting.first->size) <=

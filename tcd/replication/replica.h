@@ -13,6 +13,7 @@
 #ifndef TCCP_TCD_REPLICA_H
 #define TCCP_TCD_REPLICA_H
 
+#include "lib/base/histogram.h"
 #include "lib/base/sha256.h"
 #include "lib/transport/tls.h"
 #include "tcd/replication/log_chain.h"
@@ -290,6 +291,7 @@ struct replica_statistics {
     uint64_t snapshots_taken, snapshots_restored;
     uint64_t disk_free; /* bytes */
     bool is_disk_low;
+    struct histogram commits, syncs; /* of its own batches, and of all writes to its log */
 };
 void replica_statistics(const struct replica *replica, struct replica_statistics *ret_statistics);
 

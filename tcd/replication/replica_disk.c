@@ -13,6 +13,7 @@ struct append {
     raft_io_append_cb done;
     const struct raft_entry *entries; /* libraft's, until done() */
     unsigned count;
+    uint64_t began_us;
 };
 
 static void on_appended(struct raft_io_append *request, int error)
@@ -21,6 +22,7 @@ static void on_appended(struct raft_io_append *request, int error)
     struct raft_io_append *outer = append->outer;
     raft_io_append_cb done = append->done;
 
+    histogram_add(&append->replica->syncs, time_monotonic_us() - append->began_us);
     append->replica->appends--;
     append->replica->append_progress_ms = time_boot_ms();
     append->replica->postponed.is_due = true;
@@ -38,6 +40,7 @@ static int append_begin(struct append *append)
     if (replica->appends++ == 0) {
         replica->append_progress_ms = time_boot_ms();
     }
+    append->began_us = time_monotonic_us();
     error = replica->inner.append(&replica->io, &append->request, append->entries, append->count,
                                   on_appended);
     if (error != 0) {

@@ -114,6 +114,8 @@ struct replica {
     struct replica_snapshot snapshot; /* that libraft is writing; release NULL: none */
     uint64_t log_bytes, log_entries;  /* since the last snapshot */
     uint64_t entries_proposed, commands_proposed, snapshots_taken, snapshots_restored;
+    uint64_t batch_began_us;
+    struct histogram commits, syncs;
 
     unsigned appends;            /* under way */
     uint64_t append_progress_ms; /* when one began with none before it, or ended, or could not */

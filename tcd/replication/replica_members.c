@@ -235,5 +235,7 @@ void replica_statistics(const struct replica *replica, struct replica_statistics
         .snapshots_restored = replica->snapshots_restored,
         .disk_free = replica->disk_free,
         .is_disk_low = replica->is_disk_low,
+        .commits = replica->commits,
+        .syncs = replica->syncs,
     };
 }

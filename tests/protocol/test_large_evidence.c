@@ -230,7 +230,7 @@ TEST(evidence_larger_than_any_may_be_is_not_even_made)
     OWN(bytes) struct bytes message = {0};
 
     evidence.ima_log = bytes_view(&log);
-    assert_status(renewal_evidence(&evidence, &message), STATUS_TOO_LARGE);
+    assert_status(renewal_evidence(&evidence, NULL, &message), STATUS_TOO_LARGE);
 }
 
 /* --- the good case --- */
@@ -269,14 +269,14 @@ TEST(and_renews_with_all_of_them)
     appraiser.previous = &run.facts.appraisal.boot;
     quoted = test_host_quote(host, digest_view(&qualifying), run.task.demand.pcr_mask);
     quoted.view.ima_log = bytes_view(&many_log);
-    assert_ok(renewal_evidence(&quoted.view, &message));
+    assert_ok(renewal_evidence(&quoted.view, NULL, &message));
     received = transfer(&message, NONE_TWICE);
     assert_ok(
         renewal_appraise(&binding, bytes_view(&received), &appraiser, &appraisal, &run.refusal));
     assert_int_equal(appraisal.boot.ima.count, FILE_COUNT);
     /* A part that came twice is no log of this host. */
     bytes_free(&received);
-    assert_ok(renewal_evidence(&quoted.view, &message));
+    assert_ok(renewal_evidence(&quoted.view, NULL, &message));
     received = transfer(&message, 1);
     assert_refused(
         renewal_appraise(&binding, bytes_view(&received), &appraiser, &appraisal, &run.refusal),

@@ -72,7 +72,7 @@ static enum status renew(struct renewal_case *renewal, struct test_host *host,
     OWN(bytes) struct bytes message = {0};
     struct appraisal appraisal;
 
-    assert_ok(renewal_evidence(&evidence.view, &message));
+    assert_ok(renewal_evidence(&evidence.view, NULL, &message));
     return renewal_appraise(&renewal->binding, bytes_view(&message),
                             &(struct renewal_appraiser){
                                 .policy = &node->policy->pcrs,

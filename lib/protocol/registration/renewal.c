@@ -61,13 +61,41 @@ struct digest renewal_quote_input(const struct renewal_binding *binding)
                               binding->trusted_key, &binding->channel);
 }
 
-enum status renewal_evidence(const struct evidence_view *evidence, struct bytes *ret_evidence)
+enum status renewal_evidence(const struct evidence_view *evidence,
+                             const struct storage_space *space, struct bytes *ret_evidence)
 {
     Tccp__RenewEvidence message = TCCP__RENEW_EVIDENCE__INIT;
     Tccp__Evidence inner = evidence_view_to_message(evidence);
+    Tccp__DirectorySpace items[STORAGE_ROLE_COUNT], *pointers[STORAGE_ROLE_COUNT];
 
     message.evidence = &inner;
+    message.space = pointers;
+    for (unsigned role = 0; space && role < STORAGE_ROLE_COUNT; role++) {
+        if (space->directories[role].size != 0) {
+            tccp__directory_space__init(&items[role]);
+            items[role].role = role;
+            items[role].size = space->directories[role].size;
+            items[role].free = space->directories[role].free;
+            pointers[message.n_space++] = &items[role];
+        }
+    }
     return protobuf_pack(&message.base, EVIDENCE_MESSAGE_SIZE_MAX, ret_evidence);
+}
+
+/* A figure that makes no sense is ignored, because it must not cost the node its lease. */
+static struct storage_space space_of_message(const Tccp__RenewEvidence *message)
+{
+    struct storage_space space = {0};
+
+    for (size_t i = 0; i < message->n_space; i++) {
+        const Tccp__DirectorySpace *item = message->space[i];
+
+        if (item->role < STORAGE_ROLE_COUNT && item->free <= item->size &&
+            item->size <= INT64_MAX) {
+            space.directories[item->role] = (struct directory_space){item->size, item->free};
+        }
+    }
+    return space;
 }
 
 enum status renewal_appraise(const struct renewal_binding *binding, struct view evidence,
@@ -84,6 +112,9 @@ enum status renewal_appraise(const struct renewal_binding *binding, struct view 
     if (!message || !message->evidence) {
         status = refuse(ret_refusal, REFUSAL_MALFORMED, "RenewEvidence");
     } else {
+        if (appraiser->ret_space) {
+            *appraiser->ret_space = space_of_message(message);
+        }
         view = evidence_view_of_message(message->evidence);
         status = appraisal_run(&view,
                                &(struct appraisal_inputs){

@@ -6,6 +6,7 @@
 #ifndef TCCP_PROTOCOL_RENEWAL_H
 #define TCCP_PROTOCOL_RENEWAL_H
 
+#include "lib/protocol/disk/storage_space.h"
 #include "lib/protocol/registration/registration.h"
 
 /* What binds a renewal's quote: computed by both sides. */
@@ -37,7 +38,9 @@ WARN_UNUSED enum status renewal_read_challenge(struct view challenge, uint64_t r
                                                struct evidence_demand *ret_demand,
                                                struct refusal *ret_refusal);
 struct digest renewal_quote_input(const struct renewal_binding *binding);
+/* `space` may be NULL. */
 WARN_UNUSED enum status renewal_evidence(const struct evidence_view *evidence,
+                                         const struct storage_space *space,
                                          struct bytes *ret_evidence);
 
 /* By what the coordinator appraises the answer: what is in force now. */
@@ -52,6 +55,7 @@ struct renewal_appraiser {
                                          brings its public area */
     const struct boot_state *previous; /* that the last accepted appraisal left */
     uint64_t now_s;
+    struct storage_space *ret_space; /* receives what the node reports; may be NULL */
 };
 
 /* As appraisal_run(). */
