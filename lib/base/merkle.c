@@ -10,7 +10,7 @@ struct digest merkle_leaf_hash(struct view leaf)
     return sha256_two((struct view){&prefix, 1}, leaf);
 }
 
-static struct digest node_hash(const struct digest *left, const struct digest *right)
+struct digest merkle_node_hash(const struct digest *left, const struct digest *right)
 {
     static const uint8_t prefix = 0x01;
 
@@ -30,7 +30,7 @@ void merkle_append(struct merkle_frontier *frontier, const struct digest *leaf_h
     /* As in binary addition: each trailing one bit of the size is a complete subtree that the carry
      * swallows. */
     for (uint64_t size = frontier->size; size & 1; size >>= 1) {
-        hash = node_hash(&frontier->peaks[--count], &hash);
+        hash = merkle_node_hash(&frontier->peaks[--count], &hash);
     }
     frontier->peaks[count] = hash;
     frontier->size++;
@@ -46,7 +46,7 @@ struct digest merkle_root(const struct merkle_frontier *frontier)
     }
     root = frontier->peaks[--count];
     while (count > 0) {
-        root = node_hash(&frontier->peaks[--count], &root);
+        root = merkle_node_hash(&frontier->peaks[--count], &root);
     }
     return root;
 }
@@ -85,7 +85,7 @@ enum status merkle_tree_make(const struct digest *leaf_hashes, size_t count,
 
         /* The last one of an odd level stands for itself above. */
         for (size_t i = 0; i < left; i += 2) {
-            above[i / 2] = i + 1 < left ? node_hash(&level[i], &level[i + 1]) : level[i];
+            above[i / 2] = i + 1 < left ? merkle_node_hash(&level[i], &level[i + 1]) : level[i];
         }
         level = above;
     }
@@ -161,13 +161,13 @@ bool merkle_inclusion_root(const struct digest *leaf_hash, uint64_t index, uint6
             return false;
         }
         if ((node & 1) || node == last) {
-            hash = node_hash(&proof->nodes[i], &hash);
+            hash = merkle_node_hash(&proof->nodes[i], &hash);
             while (!(node & 1) && node != 0) {
                 node >>= 1;
                 last >>= 1;
             }
         } else {
-            hash = node_hash(&hash, &proof->nodes[i]);
+            hash = merkle_node_hash(&hash, &proof->nodes[i]);
         }
         node >>= 1;
         last >>= 1;
@@ -215,14 +215,14 @@ bool merkle_consistency_holds(uint64_t old_size, const struct digest *old_root, 
             return false;
         }
         if ((node & 1) || node == last) {
-            old_hash = node_hash(&proof->nodes[next], &old_hash);
-            hash = node_hash(&proof->nodes[next], &hash);
+            old_hash = merkle_node_hash(&proof->nodes[next], &old_hash);
+            hash = merkle_node_hash(&proof->nodes[next], &hash);
             while (!(node & 1) && node != 0) {
                 node >>= 1;
                 last >>= 1;
             }
         } else {
-            hash = node_hash(&hash, &proof->nodes[next]);
+            hash = merkle_node_hash(&hash, &proof->nodes[next]);
         }
         node >>= 1;
         last >>= 1;

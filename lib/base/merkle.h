@@ -12,6 +12,8 @@ enum { MERKLE_DEPTH_MAX = 64 };
 
 /* SHA-256(0x00 | leaf), section 2.1.1. */
 struct digest merkle_leaf_hash(struct view leaf);
+/* SHA-256(0x01 | left | right). */
+struct digest merkle_node_hash(const struct digest *left, const struct digest *right);
 
 /* A tree that only grows: the roots of its complete subtrees, largest first. All that appending
  * needs. */

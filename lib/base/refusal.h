@@ -303,6 +303,16 @@ enum refusal_cause {
     X(IMAGE_STORE, "image-store", FAILED, ASKER, "the image store cannot be used",                 \
       "run the command again, which keeps what was uploaded; if it fails again, tell the "         \
       "operator")                                                                                  \
+    /* the audit log */                                                                            \
+    X(AUDIT_ALTERED, "audit-altered", UNTRUSTED, ASKER, "the audit data were changed or cut off",  \
+      "do not rely on them; get a new copy with `tccpctl audit export`")                           \
+    X(AUDIT_FORK, "audit-fork", UNTRUSTED, ASKER,                                                  \
+      "the audit log contradicts what the coordinator has signed",                                 \
+      "keep your exports as evidence, and tell the ETE's key holders")                             \
+    X(AUDIT_ROLLBACK, "audit-rollback", UNTRUSTED, ASKER, "the audit log was rolled back",         \
+      "keep your exports as evidence, and tell the ETE's key holders")                             \
+    X(AUDIT_GAP, "audit-gap", UNTRUSTED, ASKER, "entries of the audit log are missing",            \
+      "an operator can restore them from an export with `tccpctl audit import`")                   \
     /* closed hosts */                                                                             \
     X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")
 

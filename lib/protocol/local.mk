@@ -1,6 +1,10 @@
 # SANS-IO: both sides of every protocol, step by step.
 noinst_LIBRARIES += lib/protocol/libprotocol.a
 lib_protocol_libprotocol_a_SOURCES = \
+	%D%/audit/audit_entry.c %D%/audit/audit_entry.h \
+	%D%/audit/audit_head.c %D%/audit/audit_head.h \
+	%D%/audit/audit_slice.c %D%/audit/audit_slice.h \
+	%D%/audit/audit_verifier.c %D%/audit/audit_verifier.h \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
 	%D%/cloudinit/boot_data.c %D%/cloudinit/boot_data.h \
 	%D%/cloudinit/boot_volume.c %D%/cloudinit/boot_volume.h \

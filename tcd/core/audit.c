@@ -1,5 +1,6 @@
 #include "tcd/core/audit.h"
 
+#include "lib/base/fields.h"
 #include "lib/base/text.h"
 
 #include <inttypes.h>
@@ -80,6 +81,20 @@ static void leaves_grow(struct registry *registry)
     registry->leaf_capacity = capacity;
 }
 
+/* A proof shows the hashes of other customers' entries. Without this field, the contents of those
+ * could be guessed. The command is part of it because a recovery uses indexes again. */
+static void add_blind(struct registry *registry)
+{
+    enum { BLIND_SIZE = 16 };
+    uint8_t place[sizeof(uint64_t) + 15]; /* With the salt, this is one block of SHA-256. */
+    struct digest blind;
+
+    memcpy(big_endian_put(place, sizeof(uint64_t), registry->audit.size),
+           registry->command->digest.bytes, sizeof place - sizeof(uint64_t));
+    blind = sha256_two(digest_view(&registry->audit_salt), VIEW_OF_ARRAY(place));
+    audit_bytes(registry, "blind", (struct view){blind.bytes, BLIND_SIZE});
+}
+
 void audit_end(struct registry *registry)
 {
     struct bytes bytes;
@@ -87,6 +102,9 @@ void audit_end(struct registry *registry)
 
     if (!registry->leaf_open) {
         return;
+    }
+    if (registry->level >= LEVEL_AUDIT_LINKS) {
+        add_blind(registry);
     }
     registry->leaf_open = false;
     ASSERT(canonical_take(&registry->leaf, &bytes) == STATUS_OK);

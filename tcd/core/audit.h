@@ -1,5 +1,5 @@
 /*
- * Internal to the core: leaves of the audit log (docs/internals/protocol.md, section 7), made while
+ * Internal to the core: leaves of the audit log (docs/internals/audit.md), made while
  * applying.
  *
  * A leaf is a canonical input (lib/base/canonical.h) with the tag "tccp-audit-leaf" and the fields

@@ -31,7 +31,8 @@ struct perimeter {
     struct bytes endorsement; /* a SignedDocument; empty before the first */
     /* The last statement on closed members, or empty. Whoever uses it verifies it. */
     struct bytes closed_members;
-    uint64_t epoch; /* its epoch; 0 before the first */
+    struct bytes recovery_order; /* The SignedDocument that began this era; it may be empty. */
+    uint64_t epoch;              /* its epoch; 0 before the first */
     uint64_t endorsed_until_s;
     struct digest tc_keys; /* SHA-256 of tc_sign and tc_kem, each length-prefixed */
 
@@ -372,6 +373,7 @@ struct vm {
     uint8_t peer_pseudonym[PSEUDONYM_SIZE];
     bool stop_requested;
     uint64_t release_count; /* how often its key went to a node */
+    uint64_t last_entry;    /* in the audit log; 0: none since LEVEL_AUDIT_LINKS */
     struct digest measurement, proof;
     uint64_t changed_at_s;
     bool lost_with_node; /* in VM_LOST: it ran until it crashed or its node was lost */

@@ -227,6 +227,10 @@ static enum refusal_code level_raise(struct registry *registry, const struct com
         return state_refuse(registry, REFUSAL_STALE_VERSION, "the level is %u", registry->level);
     }
     registry->level++;
+    if (registry->level == LEVEL_AUDIT_LINKS) {
+        registry->audit_salt = command->level_raised.audit_salt;
+        registry->audit_linked_from = registry->audit.size;
+    }
     audit_begin(registry);
     audit_number(registry, "level", registry->level);
     return REFUSAL_NONE;
@@ -513,6 +517,17 @@ uint64_t registry_tombstone_horizon_s(const struct registry *registry)
 const struct merkle_frontier *registry_audit(const struct registry *registry)
 {
     return &registry->audit;
+}
+
+uint64_t registry_audit_linked_from(const struct registry *registry)
+{
+    return registry->level >= LEVEL_AUDIT_LINKS ? registry->audit_linked_from
+                                                : registry->audit.size;
+}
+
+uint64_t registry_audit_last_purge(const struct registry *registry)
+{
+    return registry->audit_last_purge;
 }
 
 const struct registry_counters *registry_counters(const struct registry *registry)

@@ -71,6 +71,11 @@ uint64_t registry_time_s(const struct registry *registry);
 uint64_t registry_tombstone_horizon_s(const struct registry *registry);
 /* The audit log's size and peaks. */
 const struct merkle_frontier *registry_audit(const struct registry *registry);
+/* The index from which each VM's entries are linked. Below LEVEL_AUDIT_LINKS it is the log's size.
+ */
+uint64_t registry_audit_linked_from(const struct registry *registry);
+/* The last "vm-purged" entry, or 0. Each of them names the one before it. */
+uint64_t registry_audit_last_purge(const struct registry *registry);
 
 struct registry_counters {
     uint64_t stale;    /* commands refused that nobody asked for */

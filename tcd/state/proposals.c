@@ -1,5 +1,6 @@
 #include "tcd/state/proposals.h"
 
+#include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
 
 #include <stdlib.h>
@@ -44,6 +45,9 @@ void propose(struct replica *replica, struct command *command, proposal_done don
     enum status status = STATUS_NO_MEMORY;
 
     command->time_s = time_wall_s();
+    if (command->kind == COMMAND_LEVEL_RAISED && command->level_raised.level == LEVEL_AUDIT_LINKS) {
+        entropy_fill(command->level_raised.audit_salt.bytes, SHA256_SIZE);
+    }
     if (proposal) {
         *proposal = (struct proposal){
             .slot = {.applied = applied},

@@ -238,6 +238,7 @@ void perimeter_clear(struct perimeter *perimeter)
     bytes_free(&perimeter->manifest);
     bytes_free(&perimeter->endorsement);
     bytes_free(&perimeter->closed_members);
+    bytes_free(&perimeter->recovery_order);
     free(perimeter->references);
     *perimeter = (struct perimeter){0};
 }

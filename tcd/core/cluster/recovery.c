@@ -197,6 +197,8 @@ enum refusal_code recovery_apply(struct registry *registry, const struct command
                             command->recovered.member.text);
     }
     perimeter->era = command->recovered.era;
+    bytes_free(&perimeter->recovery_order);
+    perimeter->recovery_order = state_copy(command->recovered.signed_order);
     perimeter->manifest_version_min = command->recovered.manifest_version;
     perimeter->expired |= perimeter->manifest_version < perimeter->manifest_version_min;
     registry->next_raft_id = registry->next_session = first;

@@ -435,11 +435,13 @@ struct command {
         } reference_chunk;
         struct {
             uint32_t level; /* one more than that of the state */
+            struct digest audit_salt;
         } level_raised;
         struct {
             uint64_t era, manifest_version;
             struct core_name member;
             struct digest order;
+            struct view signed_order;
         } recovered;
         struct {
             struct digest id;

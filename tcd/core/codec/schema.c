@@ -408,7 +408,8 @@ BODY(REFERENCE_CHUNK, reference_chunk,
     VALUE(offset, reference_chunk.offset),
     VIEW(data, reference_chunk.data, 1, REFERENCE_CHUNK_SIZE_MAX));
 BODY(LEVEL_RAISED, level_raised,
-    VALUE(level, level_raised.level));
+    VALUE(level, level_raised.level),
+    OPTIONAL_DIGEST(audit_salt, level_raised.audit_salt));
 BODY(BACKUP_FETCHED, backup_fetched,
     DIGEST(id, backup_fetched.id),
     VALUE(epoch, backup_fetched.epoch),
@@ -417,7 +418,8 @@ BODY(RECOVERED, recovered,
     VALUE_IN(era, recovered.era, 0, ERA_MAX),
     NAME(member, recovered.member),
     VALUE(manifest_version, recovered.manifest_version),
-    DIGEST(order, recovered.order));
+    DIGEST(order, recovered.order),
+    VIEW(signed_order, recovered.signed_order, 0, COMMAND_SIZE_MAX));
 BODY(NETWORK_ADDED, network_added,
     PART(network, network_added, network_settings));
 BODY(NETWORK_REMOVED, network_removed,
@@ -694,7 +696,10 @@ LAYOUT(snapshot_header, struct registry,
     VALUE(renewal_count, counters.renewals),
     VALUE(refused_renewal_count, counters.refused_renewals),
     BY_HAND(level),
-    VALUE(network_turn, network_turn));
+    VALUE(network_turn, network_turn),
+    OPTIONAL_DIGEST(audit_salt, audit_salt),
+    VALUE(audit_linked_from, audit_linked_from),
+    VALUE(audit_last_purge, audit_last_purge));
 
 LAYOUT(perimeter_record, struct perimeter,
     BYTES(root, root, 1, CORE_ROOT_SIZE_MAX),
@@ -708,7 +713,8 @@ LAYOUT(perimeter_record, struct perimeter,
     VALUE(backup_epoch, backup.epoch),
     VALUE(backup_succession, backup.succession),
     VALUE(succession_epoch, succession_epoch),
-    BYTES(closed_members, closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX));
+    BYTES(closed_members, closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    BYTES(recovery_order, recovery_order, 0, SNAPSHOT_RECORD_SIZE_MAX));
 
 LAYOUT(member_record, struct member,
     VALUE_IN(raft_id, raft_id, 1, UINT64_MAX),
@@ -902,6 +908,7 @@ LAYOUT(vm_record, struct vm,
     FIXED(peer_pseudonym, peer_pseudonym),
     VALUE(stop_requested, stop_requested),
     VALUE(release_count, release_count),
+    VALUE(last_entry, last_entry),
     OPTIONAL_DIGEST(measurement, measurement),
     OPTIONAL_DIGEST(proof, proof),
     VALUE(changed_at_s, changed_at_s),

@@ -491,6 +491,24 @@ bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *
            !disk_awaits_erasure(registry, &vm->disk);
 }
 
+/* This entry takes the place of the record, so that the owners can still find the VM's history. */
+static void purge_note(struct registry *registry, const struct vm *vm)
+{
+    if (registry->level < LEVEL_AUDIT_LINKS) {
+        return;
+    }
+    audit_begin_effect(registry, "vm-purged");
+    vm_audit(registry, vm);
+    audit_text(registry, "name", vm->name.text);
+    audit_digest(registry, "customer", &vm->customer);
+    if (!digest_is_zero(&vm->guest.traits.second_key)) {
+        audit_digest(registry, "second-key", &vm->guest.traits.second_key);
+    }
+    audit_number(registry, "releases", vm->release_count);
+    audit_number(registry, "previous-purge", registry->audit_last_purge);
+    registry->audit_last_purge = vm->last_entry;
+}
+
 enum refusal_code tombstones_purge(struct registry *registry, const struct command *command)
 {
     uint64_t horizon_s = command->tombstones_purged.horizon_s;
@@ -503,6 +521,7 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
     registry->tombstone_horizon_s = horizon_s;
     while ((vm = table_next(&registry->vms, &cursor))) {
         if (registry_vm_is_purgeable(registry, vm, horizon_s)) {
+            purge_note(registry, vm);
             cards_take_back(registry, &vm->guest);
             account_remove_tombstone(registry, &vm->customer, TOMBSTONE_VM);
             ASSERT(table_remove(&registry->vms, &vm->id) == vm);

@@ -324,6 +324,12 @@ void vm_audit(struct registry *registry, const struct vm *vm)
     audit_number(registry, "generation", vm->generation);
     audit_text(registry, "state", vm_state_name(vm->state));
     audit_bytes(registry, "pseudonym", (struct view){vm->pseudonym, PSEUDONYM_SIZE});
+    if (registry->level >= LEVEL_AUDIT_LINKS) {
+        struct vm *record = table_find(&registry->vms, &vm->id);
+
+        audit_number(registry, "previous", vm->last_entry);
+        record->last_entry = registry->audit.size;
+    }
 }
 
 void vm_note(struct registry *registry, struct vm *vm, enum vm_state state)
