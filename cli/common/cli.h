@@ -65,6 +65,10 @@ struct cli_command {
     enum exit_code (*run)(struct cli *cli);
 };
 
+struct cli_failure {
+    char message[1024], hint[1024];
+};
+
 struct cli {
     const struct cli_command *command;
     size_t argument_count;
@@ -80,6 +84,10 @@ struct cli {
     bool quiet, verbose, colorless, assume_yes;
     unsigned timeout_s;
     struct config_file *context; /* NULL where there is none */
+
+    /* For a program that opens sessions for as long as it runs. Each may be NULL. */
+    struct private_key *unlocked_key; /* of the identity, so that its passphrase is needed once */
+    struct cli_failure *failure;      /* receives the latest failure, which is then not printed */
 };
 
 /* An argument; NULL where fewer were given. */

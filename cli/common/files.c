@@ -107,7 +107,7 @@ static bool write_atomically(const char *path, mode_t mode, struct view content,
     OWN(fd) int parent = -1;
     bool done;
 
-    if (snprintf(temporary, sizeof temporary, "%s.%ld.new", path, (long)getpid()) >=
+    if (snprintf(temporary, sizeof temporary, "%s.%ld.new", path, (long)gettid()) >=
         (int)sizeof temporary) {
         errno = ENAMETOOLONG;
         return false;

@@ -16,7 +16,9 @@ enum { BARE_VALIDITY_S = 600 };
 
 void identity_free(struct identity *identity)
 {
-    private_key_free(identity->key);
+    if (!identity->borrows_key) {
+        private_key_free(identity->key);
+    }
     bytes_free(&identity->certificate);
 }
 
@@ -45,7 +47,11 @@ enum exit_code identity_load(const struct cli *cli, bool bare, struct identity *
         return report(cli, EXIT_DENIED, "run `tccpctl user enroll`",
                       "no certificate was issued for %s yet", path);
     }
-    CLI_TRY(key_load(cli, path, &ret_identity->key));
+    ret_identity->key = cli->unlocked_key;
+    ret_identity->borrows_key = cli->unlocked_key != NULL;
+    if (!ret_identity->borrows_key) {
+        CLI_TRY(key_load(cli, path, &ret_identity->key));
+    }
     if (!bare) {
         return file_load(cli, certificate, CERTIFICATE_SIZE_MAX, &ret_identity->certificate);
     }

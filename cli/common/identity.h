@@ -13,6 +13,7 @@
 struct identity {
     char path[4096];
     struct private_key *key;
+    bool borrows_key; /* it is cli->unlocked_key */
     struct bytes certificate;
 };
 void identity_free(struct identity *identity);

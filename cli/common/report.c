@@ -27,7 +27,10 @@ enum exit_code exit_code_of(enum refusal_code code)
 static void failure_print(const struct cli *cli, const char *code, const char *message,
                           const char *hint)
 {
-    if (cli->format == FORMAT_JSON) {
+    if (cli->failure) {
+        (void)snprintf(cli->failure->message, sizeof cli->failure->message, "%s", message);
+        (void)snprintf(cli->failure->hint, sizeof cli->failure->hint, "%s", hint ? hint : "");
+    } else if (cli->format == FORMAT_JSON) {
         OWN(value) struct value *document = value_object();
         struct value *error = value_object();
 

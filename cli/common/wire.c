@@ -12,7 +12,7 @@ enum wire_vm_state wire_vm_state_of(const char *name)
         [WIRE_VM_LAUNCHING] = "launching", [WIRE_VM_RUNNING] = "running",
         [WIRE_VM_MIGRATING] = "migrating", [WIRE_VM_PAUSED] = "paused",
         [WIRE_VM_STOPPED] = "stopped",     [WIRE_VM_LOST] = "lost",
-        [WIRE_VM_DELETED] = "deleted",
+        [WIRE_VM_DELETED] = "deleted",     [WIRE_VM_RESUMING] = "resuming",
     };
 
     return wire_name_index(names, ARRAY_SIZE(names), name);
@@ -67,6 +67,7 @@ enum wire_node_state wire_node_state_of(const char *name)
         [WIRE_NODE_GOOD] = "good",
         [WIRE_NODE_REFUSED] = "refused",
         [WIRE_NODE_REVOKED] = "revoked",
+        [WIRE_NODE_NEVER_SEEN] = "never-seen",
     };
 
     return wire_name_index(names, ARRAY_SIZE(names), name);

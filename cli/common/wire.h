@@ -24,6 +24,7 @@ enum wire_vm_state {
     WIRE_VM_RUNNING,
     WIRE_VM_MIGRATING,
     WIRE_VM_PAUSED,
+    WIRE_VM_RESUMING,
     WIRE_VM_STOPPED,
     WIRE_VM_LOST,
     WIRE_VM_DELETED,
@@ -71,6 +72,7 @@ enum wire_node_state {
     WIRE_NODE_GOOD,
     WIRE_NODE_REFUSED,
     WIRE_NODE_REVOKED,
+    WIRE_NODE_NEVER_SEEN,
 };
 enum wire_node_state wire_node_state_of(const char *name);
 
