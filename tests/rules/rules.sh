@@ -26,6 +26,7 @@ lz4.h         lib/profile/ tests/
 lzma.h        lib/profile/ tests/
 zlib.h        lib/profile/ cli/vm/user_data.c tests/
 zstd.h        lib/profile/ tests/
+microhttpd.h  cli/web/server.c
 libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
 curl/         lib/objects/ nodeagent/helpers/fetch/
