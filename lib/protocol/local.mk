@@ -56,6 +56,9 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/migration/migration_session.c %D%/migration/migration_session.h \
 	%D%/migration/migration_side.h \
 	%D%/migration/migration_ticket.c %D%/migration/migration_ticket.h \
+	%D%/cluster/measures.c %D%/cluster/measures.h \
+	%D%/cluster/member_status.h \
+	%D%/disk/storage_space.h \
 	%D%/cluster/problems.c %D%/cluster/problems.h \
 	%D%/vm/run_grant.c %D%/vm/run_grant.h \
 	%D%/wire/signed_message.c %D%/wire/signed_message.h \
