@@ -7,6 +7,13 @@ cli_libcli_a_SOURCES = \
 	%D%/common/answer.c %D%/common/answer.h \
 	%D%/policy/archived_files.c %D%/policy/archived_files.h \
 	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
+	%D%/audit/audit.c \
+	%D%/audit/audit_client.c %D%/audit/audit_client.h \
+	%D%/audit/audit_file.c %D%/audit/audit_file.h \
+	%D%/audit/audit_import.c %D%/audit/audit_import.h \
+	%D%/audit/audit_show.c %D%/audit/audit_show.h \
+	%D%/audit/audit_source.c %D%/audit/audit_source.h \
+	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
 	%D%/common/cli.h \
 	%D%/backup/backup_gap.c %D%/backup/backup_gap.h \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \

@@ -27,6 +27,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/server/survivor.c %D%/server/survivor.h \
 	%D%/server/tcd.h \
 	%D%/admin/admin.h \
+	%D%/admin/admin_audit.c \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
@@ -57,6 +58,11 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/change_check.c %D%/admin/change_check.h \
 	%D%/admin/change_effect.c %D%/admin/change_effect.h %D%/admin/change_effect_nodes.c \
 	%D%/admin/forecast.c %D%/admin/forecast.h \
+	%D%/audit/audit_budget.c %D%/audit/audit_budget.h \
+	%D%/audit/audit_log.c %D%/audit/audit_log.h \
+	%D%/audit/audit_repair.c %D%/audit/audit_repair.h \
+	%D%/audit/audit_search.c %D%/audit/audit_search.h \
+	%D%/audit/audit_store.c %D%/audit/audit_store.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/keyring.c %D%/keys/keyring.h \

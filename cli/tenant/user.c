@@ -1,4 +1,4 @@
-/* `user`: keys of people, and who they are to the coordinator. `audit note`. */
+/* `user`: keys of people, and who they are to the coordinator. */
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/files.h"
@@ -115,15 +115,6 @@ static enum exit_code user_list(struct cli *cli)
     return output_list(cli, list, columns);
 }
 
-static enum exit_code audit_note(struct cli *cli)
-{
-    Tccp__AuditNote message;
-
-    tccp__audit_note__init(&message);
-    message.text = protobuf_string(argument_at(cli, 0));
-    return change_once(cli, "write the note", ADMIN_REQUEST(audit_note, &message));
-}
-
 /* --- the commands --- */
 
 OPTIONS(user_new_options) = {
@@ -164,9 +155,5 @@ const struct cli_command user_commands[] = {
      "you are at a terminal, it asks for confirmation. The VMs and disks are not changed, but "
      "operators can then delete those that have no other owner.",
      user_remove_options, user_remove_run},
-    {"audit", "note", "TEXT", 1, 1, "write a note into the audit log",
-     "Example:\n"
-     "  tccpctl audit note \"Replaced the power supply of n1\"",
-     NULL, audit_note},
     {0},
 };

@@ -11,6 +11,7 @@
 #ifndef TCCP_TCD_ADMIN_H
 #define TCCP_TCD_ADMIN_H
 
+#include "tcd/audit/audit_log.h"
 #include "tcd/keys/keyring.h"
 #include "tcd/keys/quoter.h"
 #include "tcd/members/leadership.h"
@@ -38,6 +39,7 @@ struct admin {
     const struct consensus *consensus;
     const struct keyring *keyring;
     struct quoter *quoter;
+    struct audit_log *audit;
 
     const struct peers *peers;
     struct leadership *leadership;

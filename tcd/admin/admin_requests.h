@@ -27,6 +27,11 @@ enum admin_when {
     /* Every change has a user's name on it in the audit log: none can be asked for on the local   \
        socket. */                                                                                  \
     X(SESSION_OPEN, ENROLLED, AT_ONCE, admin_session_open)                                         \
+    X(AUDIT_HEAD_GET, ENROLLED, CONFIRMED, admin_audit_head_get)                                   \
+    X(AUDIT_HISTORY_GET, ENROLLED, CONFIRMED, admin_audit_history_get)                             \
+    X(AUDIT_PURGED_LIST, ENROLLED, CONFIRMED, admin_audit_purged_list)                             \
+    X(AUDIT_READ, OPERATOR | AUDITOR | MEMBER, AT_ONCE, admin_audit_read)                          \
+    X(AUDIT_IMPORT, OPERATOR, AT_ONCE, admin_audit_import)                                         \
     X(AUDIT_NOTE, ENROLLED, AT_ONCE, admin_audit_note)                                             \
     /* The documents carry the ETE's signatures, and name reference sets by their digests;         \
        whoever brings them adds nothing. */                                                        \

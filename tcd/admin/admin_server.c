@@ -235,7 +235,8 @@ static enum status caller_now(const struct admin_session *session, enum caller *
     const struct user *user;
 
     *ret_caller = session->caller;
-    if (session->caller == CALLER_LOCAL || session->caller == CALLER_UNKNOWN) {
+    if (session->caller == CALLER_LOCAL || session->caller == CALLER_UNKNOWN ||
+        session->caller == CALLER_MEMBER) {
         return STATUS_OK;
     }
     user = registry_user_by_key(admin_registry(session->admin), &session->key_id);
@@ -290,6 +291,13 @@ static void on_frame(struct api_session *api, struct view frame)
         admin_refuse(call, &refusal);
         return;
     }
+    /* Operators have no limit: they can stop the cloud anyway, and must be able to save it. */
+    if (request->id && caller != CALLER_OPERATOR && session->admin->audit &&
+        audit_budget_check(&session->admin->audit->budget, &session->key_id, time_wall_s(),
+                           &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+        return;
+    }
     if (!reads_state(request->kind_case)) {
         call->session->admin->dispatch(call);
         return;
@@ -336,6 +344,10 @@ static enum status identify(struct admin_session *session, const struct connecti
     session->caller =
         certificate.role == ROLE_NONE ? CALLER_UNKNOWN : caller_of_role(certificate.role);
     if (session->caller == CALLER_COUNT || certificate.spki_size == 0) {
+        return STATUS_DENIED;
+    }
+    if (session->caller == CALLER_MEMBER &&
+        !registry_member(admin_registry(session->admin), certificate.registration_id)) {
         return STATUS_DENIED;
     }
     TRY(bytes_copy(certificate_spki(&certificate), &session->spki));

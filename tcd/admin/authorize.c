@@ -11,6 +11,7 @@ enum {
     OPERATOR = 1 << CALLER_OPERATOR,
     AUDITOR = 1 << CALLER_AUDITOR,
     LOCAL = 1 << CALLER_LOCAL,
+    MEMBER = 1 << CALLER_MEMBER,
     ENROLLED = CUSTOMER | OPERATOR | AUDITOR,
 };
 
@@ -38,6 +39,7 @@ static const char *const names[CALLER_COUNT] = {
     [CALLER_OPERATOR] = "operator",
     [CALLER_AUDITOR] = "auditor",
     [CALLER_LOCAL] = "the member's local socket",
+    [CALLER_MEMBER] = "member",
 };
 
 enum caller caller_of_role(enum certificate_role role)
@@ -49,8 +51,9 @@ enum caller caller_of_role(enum certificate_role role)
         return CALLER_OPERATOR;
     case ROLE_AUDITOR:
         return CALLER_AUDITOR;
-    case ROLE_NONE:
     case ROLE_MEMBER:
+        return CALLER_MEMBER;
+    case ROLE_NONE:
     case ROLE_NODE:
         break;
     }

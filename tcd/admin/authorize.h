@@ -20,11 +20,12 @@ enum caller {
     CALLER_CUSTOMER,
     CALLER_OPERATOR,
     CALLER_AUDITOR,
-    CALLER_LOCAL, /* root or the service's own user, on this member's local socket */
+    CALLER_LOCAL,  /* root or the service's own user, on this member's local socket */
+    CALLER_MEMBER, /* another member, which fetches entries of the audit log */
     CALLER_COUNT
 };
 
-/* Of the certificate that was shown; nodes and members are no callers of this interface:
+/* Of the certificate that was shown; nodes are no callers of this interface:
  * CALLER_COUNT. */
 enum caller caller_of_role(enum certificate_role role);
 const char *caller_name(enum caller caller);

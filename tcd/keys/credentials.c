@@ -84,6 +84,7 @@ static enum status make_contexts(struct credentials *credentials, struct private
 {
     static const char *const api_protocols[] = {ALPN_NODE, ALPN_ADMIN, NULL};
     static const char *const raft_protocols[] = {ALPN_RAFT, NULL};
+    static const char *const admin_protocols[] = {ALPN_ADMIN, NULL};
     struct view chain[] = {bytes_view(&credentials->certificate),
                            bytes_view(&credentials->ca_certificate)};
     struct tls_config config = {
@@ -103,7 +104,9 @@ static enum status make_contexts(struct credentials *credentials, struct private
     config.verify = verify_member;
     TRY(tls_context_new(&config, &credentials->raft_server));
     config.role = TLS_CLIENT;
-    return tls_context_new(&config, &credentials->raft_client);
+    TRY(tls_context_new(&config, &credentials->raft_client));
+    config.alpn = admin_protocols;
+    return tls_context_new(&config, &credentials->admin_client);
 }
 
 enum status credentials_new(const struct authority *authority, const struct in_force *in_force,
@@ -149,6 +152,7 @@ void credentials_free(struct credentials *credentials)
     tls_context_release(credentials->api);
     tls_context_release(credentials->raft_server);
     tls_context_release(credentials->raft_client);
+    tls_context_release(credentials->admin_client);
     public_key_free(credentials->tc_sign);
     bytes_free(&credentials->ca_certificate);
     bytes_free(&credentials->certificate);

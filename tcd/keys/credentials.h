@@ -27,7 +27,8 @@ struct credentials {
     struct tls_context *api;         /* server: nodes, operators, customers */
     struct tls_context *raft_server; /* members only */
     struct tls_context *raft_client;
-    struct credentials *previous; /* that these replaced: kept until the end */
+    struct tls_context *admin_client; /* for requests to another member */
+    struct credentials *previous;     /* that these replaced: kept until the end */
 };
 void credentials_free(struct credentials *credentials);
 DEFINE_OWN_POINTER(credentials, credentials_free)

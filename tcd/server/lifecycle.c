@@ -294,6 +294,7 @@ static void on_tick(void *argument)
         tcd->has_set_aside = false;
         set_aside_drop(tcd->config.state_directory);
     }
+    audit_log_tick(&tcd->audit);
     node_server_expire(tcd->node_server, time_boot_ms());
     if (reference_sets_is_waiting(tcd->reference_sets)) {
         references_follow(tcd);
@@ -321,6 +322,7 @@ static void on_applied(void *argument, const struct command *command, const stru
 {
     struct tcd *tcd = argument;
 
+    audit_log_applied(&tcd->audit, command, outcome);
     leases_applied(tcd->leases, tcd_registry(tcd), command, outcome, time_boot_ms());
     if (command->kind == COMMAND_REFERENCE_CHUNK && outcome->verdict == REFUSAL_NONE) {
         references_follow(tcd);
@@ -338,10 +340,18 @@ static void on_applied(void *argument, const struct command *command, const stru
     }
 }
 
+static enum status before_snapshot(void *argument)
+{
+    struct tcd *tcd = argument;
+
+    return audit_log_sync(&tcd->audit);
+}
+
 static void on_restored(void *argument)
 {
     struct tcd *tcd = argument;
 
+    audit_log_restored(&tcd->audit);
     leases_restart(tcd->leases, tcd_registry(tcd), time_boot_ms());
 }
 
@@ -376,6 +386,11 @@ void lifecycle_halt(const struct tcd *tcd, enum halt_kind kind, const char *reas
 static void on_machine_fatal(void *argument, const char *reason, const char *detail)
 {
     lifecycle_halt(argument, HALT_PERMANENT, reason, detail);
+}
+
+static void on_audit_fatal(void *argument, const char *detail)
+{
+    lifecycle_halt(argument, HALT_TRANSIENT, "disk", detail);
 }
 
 static void on_replica_fatal(void *argument, enum replica_fault fault, const char *detail)
@@ -476,6 +491,16 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
         return refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
     }
     ASSERT(!tcd->drive == !tcd->anchor);
+    TRY(audit_log_open(&tcd->audit,
+                       &(struct audit_log_config){
+                           .loop = tcd->loop,
+                           .state_directory = tcd->config.state_directory,
+                           .consensus = &tcd->consensus,
+                           .keyring = &tcd->keyring,
+                           .on_fatal = on_audit_fatal,
+                           .argument = tcd,
+                       },
+                       ret_refusal));
     TRY(state_keeper_new(tcd->host, directory, tcd->anchor, &tcd->state_keeper));
     status = replica_open(
         &(struct replica_config){
@@ -637,6 +662,7 @@ static enum status make_state(struct tcd *tcd)
 {
     struct machine_callbacks callbacks = {
         .on_applied = on_applied,
+        .before_snapshot = before_snapshot,
         .on_restored = on_restored,
         .on_in_force = on_in_force,
         .on_fatal = on_machine_fatal,
@@ -730,6 +756,7 @@ static struct admin admin_of(struct tcd *tcd)
         .keyring = &tcd->keyring,
         .quoter = tcd->quoter,
         .peers = &tcd->peers,
+        .audit = &tcd->audit,
         .leadership = &tcd->leadership,
         .levels = &tcd->levels,
         .node_server = tcd->node_server,
@@ -789,6 +816,7 @@ static void finish(struct tcd *tcd)
     refusals_free(tcd->refusals);
     staged_verdicts_free(tcd->staged_verdicts);
     evidence_tap_free(tcd->evidence_tap);
+    audit_log_close(&tcd->audit);
     machine_free(tcd->consensus.machine);
     while (tcd->keyring.credentials) {
         struct credentials *previous = tcd->keyring.credentials->previous;

@@ -65,6 +65,7 @@ struct tcd {
     struct consensus consensus;
     struct keyring keyring;
     struct custody custody;
+    struct audit_log audit;
     struct reference_sets *reference_sets;
     struct staged_verdicts *staged_verdicts;
     bool has_set_aside;                /* set_aside.h */

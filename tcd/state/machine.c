@@ -184,9 +184,14 @@ static void snapshot_release(void *owner)
 static enum status snapshot(void *context, struct replica_snapshot *ret_snapshot)
 {
     const struct machine *machine = context;
-    struct snapshot *made = calloc(1, sizeof *made);
-    enum status status = made ? registry_snapshot_parts(machine->registry, made) : STATUS_NO_MEMORY;
+    struct snapshot *made;
+    enum status status;
 
+    if (machine->callbacks.before_snapshot) {
+        TRY(machine->callbacks.before_snapshot(machine->callbacks.argument));
+    }
+    made = calloc(1, sizeof *made);
+    status = made ? registry_snapshot_parts(machine->registry, made) : STATUS_NO_MEMORY;
     if (status != STATUS_OK) {
         free(made);
         return status;

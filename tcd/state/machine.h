@@ -17,6 +17,8 @@ struct machine_callbacks {
     /* After each command, whoever proposed it. The outcome lasts for the call. */
     void (*on_applied)(void *argument, const struct command *command,
                        const struct outcome *outcome);
+    /* Raft is about to drop the commands applied so far. A failure prevents that. May be NULL. */
+    enum status (*before_snapshot)(void *argument);
     /* The whole state was replaced by a snapshot. */
     void (*on_restored)(void *argument);
     /* The perimeter's documents changed, and were verified. */

@@ -9,6 +9,7 @@ TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
 TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
 # Customers against operators and each other.
+TESTS += %D%/audit.bats
 TESTS += %D%/owners.bats %D%/certificates.bats
 # An endorsement that expires, and the procedures of docs/operate/emergencies.md.
 TESTS += %D%/expiry.bats %D%/emergencies.bats

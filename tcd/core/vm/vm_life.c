@@ -240,6 +240,9 @@ enum refusal_code vm_reissue_key(struct registry *registry, const struct command
     vm->release_count++;
     vm_note(registry, vm, vm->state);
     audit_text(registry, "to", command->vm.destination ? "destination" : "owner");
+    if (command->vm.destination && registry->level >= LEVEL_AUDIT_LINKS) {
+        audit_bytes(registry, "destination", VIEW_OF_ARRAY(vm->peer_pseudonym));
+    }
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }

@@ -13,10 +13,21 @@ static bool may(enum caller caller, Tccp__AdminRequest__KindCase kind)
     return status == STATUS_OK;
 }
 
-TEST(nodes_and_members_are_no_callers)
+TEST(a_member_may_only_read_the_audit_log_which_no_customer_may)
+{
+    for (unsigned i = 0; i < tccp__admin_request__descriptor.n_fields; i++) {
+        const Tccp__AdminRequest__KindCase kind = tccp__admin_request__descriptor.fields[i].id;
+
+        assert_int_equal(authorize(caller_of_role(ROLE_MEMBER), kind, NULL) == STATUS_OK,
+                         kind == TCCP__ADMIN_REQUEST__KIND_AUDIT_READ);
+    }
+    assert_false(may(CALLER_CUSTOMER, TCCP__ADMIN_REQUEST__KIND_AUDIT_READ));
+    assert_false(may(CALLER_AUDITOR, TCCP__ADMIN_REQUEST__KIND_AUDIT_IMPORT));
+}
+
+TEST(nodes_are_no_callers)
 {
     assert_int_equal(caller_of_role(ROLE_NODE), CALLER_COUNT);
-    assert_int_equal(caller_of_role(ROLE_MEMBER), CALLER_COUNT);
     assert_int_equal(caller_of_role(ROLE_NONE), CALLER_COUNT);
     assert_false(may(CALLER_COUNT, TCCP__ADMIN_REQUEST__KIND_STATUS));
 }

@@ -1,0 +1,36 @@
+/*
+ * Reads a signed head and its slices from an export or from the coordinator, and verifies them. All
+ * audit commands read through this file, so none of them shows or stores an unverified entry.
+ */
+#ifndef TCCP_CLI_AUDIT_SOURCE_H
+#define TCCP_CLI_AUDIT_SOURCE_H
+
+#include "cli/audit/audit_client.h"
+#include "cli/audit/audit_file.h"
+
+#include "lib/protocol/audit/audit_verifier.h"
+
+/* It starts as zeroes but for `cli`, and `session` if it reads from the coordinator. */
+struct audit_source {
+    const struct cli *cli;
+    struct cli_session *session; /* Borrowed. */
+    struct signed_head signed_head;
+    struct audit_file file;
+    uint64_t next; /* Of the whole log. A caller may raise it before it reads. */
+    /* A VM's slices arrive newest first, so they are collected. */
+    struct bytes *history;
+    size_t history_count;
+};
+void audit_source_close(struct audit_source *source);
+DEFINE_OWN_VALUE(audit_source, audit_source_close)
+
+enum exit_code audit_source_open_file(struct audit_source *source, const char *path);
+/* `vm` and `since` are as for audit_head_ask(). */
+enum exit_code audit_source_open(struct audit_source *source, const struct audit_vm *vm,
+                                 const struct signed_head *since);
+
+/* Gives the next slice to the verifier, and then to the caller. It is empty at the end. */
+enum exit_code audit_source_read(struct audit_source *source, struct audit_verifier *verifier,
+                                 struct bytes *ret_slice);
+
+#endif

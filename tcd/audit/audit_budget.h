@@ -1,0 +1,28 @@
+/*
+ * Counts how much each user has added to the audit log today. The log is never pruned, so without a
+ * limit one customer could fill the members' disks with notes or refused requests. Pure.
+ */
+#ifndef TCCP_TCD_AUDIT_BUDGET_H
+#define TCCP_TCD_AUDIT_BUDGET_H
+
+#include "lib/base/refusal.h"
+#include "lib/base/sha256.h"
+#include "lib/base/table.h"
+
+enum { AUDIT_DAILY_MIB_MAX = 32 };
+
+/* Zeroes are an unused budget. */
+struct audit_budget {
+    uint64_t day;
+    struct table users;
+};
+void audit_budget_free(struct audit_budget *budget);
+
+void audit_budget_spend(struct audit_budget *budget, const struct digest *user, size_t size,
+                        uint64_t time_s);
+/* REFUSAL_LIMIT once the user has spent the day's budget. */
+WARN_UNUSED enum status audit_budget_check(const struct audit_budget *budget,
+                                           const struct digest *user, uint64_t time_s,
+                                           struct refusal *ret_refusal);
+
+#endif

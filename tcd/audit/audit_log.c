@@ -1,0 +1,80 @@
+#include "tcd/audit/audit_log.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+enum status audit_log_open(struct audit_log *log, const struct audit_log_config *config,
+                           struct refusal *ret_refusal)
+{
+    char directory[PATH_MAX];
+
+    /* A founding or a join that failed is tried again in the same process. */
+    audit_log_close(log);
+    log->config = *config;
+    (void)snprintf(directory, sizeof directory, "%s/audit", config->state_directory);
+    if (audit_store_open(directory, &log->store) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY,
+                      "%s: %s; it must be a directory with regular files, or be absent", directory,
+                      strerror(errno));
+    }
+    return audit_repair_new(
+        &(struct audit_repair_config){config->loop, log->store, config->consensus, config->keyring},
+        &log->repair);
+}
+
+void audit_log_close(struct audit_log *log)
+{
+    if (log->repair) {
+        audit_repair_free(log->repair);
+    }
+    if (log->store) {
+        audit_store_free(log->store);
+    }
+    audit_budget_free(&log->budget);
+    *log = (struct audit_log){0};
+}
+
+static void halt_on_failure(const struct audit_log *log, enum status status)
+{
+    char detail[128];
+
+    if (status != STATUS_OK && status != STATUS_FULL) {
+        (void)snprintf(detail, sizeof detail, "cannot write the audit log: %s",
+                       status == STATUS_IO ? strerror(errno) : "no space on the disk or in memory");
+        log->config.on_fatal(log->config.argument, detail);
+    }
+}
+
+void audit_log_applied(struct audit_log *log, const struct command *command,
+                       const struct outcome *outcome)
+{
+    for (size_t i = 0; i < outcome->leaf_count; i++) {
+        halt_on_failure(log, audit_store_append(log->store, outcome->leaves[i]));
+        audit_budget_spend(&log->budget, &command->actor, outcome->leaves[i].size, command->time_s);
+    }
+}
+
+void audit_log_restored(struct audit_log *log)
+{
+    const struct merkle_frontier *frontier =
+        registry_audit(consensus_registry(log->config.consensus));
+    const uint64_t former_size = audit_store_tree(log->store).size;
+
+    halt_on_failure(log, audit_store_restore(log->store, frontier));
+    audit_repair_check(log->repair, former_size, frontier->size);
+}
+
+void audit_log_tick(struct audit_log *log)
+{
+    halt_on_failure(log, audit_store_flush(log->store));
+}
+
+enum status audit_log_sync(struct audit_log *log)
+{
+    const enum status status = audit_store_sync(log->store);
+
+    halt_on_failure(log, status);
+    return status;
+}

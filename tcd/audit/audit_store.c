@@ -1,0 +1,393 @@
+#include "tcd/audit/audit_store.h"
+
+#include "lib/base/descriptor.h"
+#include "lib/base/fields.h"
+#include "lib/daemon/file.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum {
+    /* A location is an entry's offset, followed by LENGTH_BITS of its length. */
+    LOCATION_SIZE = 8,
+    LENGTH_BITS = 17,
+    FLUSH_SIZE = 256 * 1024,
+    BUFFER_SIZE_MAX = 16 * 1024 * 1024,
+    RECORDS_SIZE_MAX =
+        AUDIT_SLICE_COUNT_MAX * (LOCATION_SIZE + 2 * SHA256_SIZE) + AUDIT_HEIGHT_MAX * SHA256_SIZE,
+};
+
+struct log_file {
+    int fd;
+    uint64_t offset; /* The buffer belongs here. */
+    struct writer buffer;
+};
+
+struct audit_store {
+    struct log_file entries, tree;
+    struct merkle_frontier frontier;
+    uint64_t found_tree_size; /* The file's size at the start. A replay passes through that part. */
+
+    /* The slice that is being read or written. */
+    uint8_t records[RECORDS_SIZE_MAX];
+    uint8_t texts[AUDIT_SLICE_ENTRIES_SIZE_MAX];
+    struct digest left[AUDIT_HEIGHT_MAX], right[2 * AUDIT_HEIGHT_MAX];
+};
+
+/* --- the files --- */
+
+/* An entry's record holds its location, its hash, and the roots of the subtrees that it completes.
+ * The complete subtrees of n entries have 2n - popcount(n) nodes. */
+static uint64_t record_offset(uint64_t index)
+{
+    return index * LOCATION_SIZE +
+           (2 * index - (unsigned)__builtin_popcountll(index)) * SHA256_SIZE;
+}
+
+static uint64_t node_offset(struct audit_node node)
+{
+    return record_offset(node.end - 1) + LOCATION_SIZE + (uint64_t)node.height * SHA256_SIZE;
+}
+
+/* What cannot be read becomes zeroes, which then fail to verify like any other damage. */
+static void read_at(const struct log_file *file, uint64_t offset, size_t size, uint8_t *ret_data)
+{
+    const ssize_t count = TEMP_FAILURE_RETRY(pread(file->fd, ret_data, size, (off_t)offset));
+    const size_t done = count > 0 ? (size_t)count : 0;
+
+    memset(ret_data + done, 0, size - done);
+}
+
+static enum status write_at(const struct log_file *file, uint64_t offset, struct view data)
+{
+    if (lseek(file->fd, (off_t)offset, SEEK_SET) >= 0 && fd_write_all(file->fd, data)) {
+        return STATUS_OK;
+    }
+    return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
+}
+
+/* Checking an intact log must not rewrite it. */
+static enum status tree_update(struct audit_store *store, uint64_t offset, struct view data)
+{
+    read_at(&store->tree, offset, data.size, store->texts);
+    return view_equal(data, (struct view){store->texts, data.size})
+               ? STATUS_OK
+               : write_at(&store->tree, offset, data);
+}
+
+static enum status log_file_open(int directory, const char *name, struct log_file *ret_file)
+{
+    struct stat info;
+
+    ret_file->buffer = writer_new(BUFFER_SIZE_MAX);
+    ret_file->fd = fd_open_regular(directory, name, O_RDWR | O_CREAT | O_NOFOLLOW);
+    if (ret_file->fd < 0 || fstat(ret_file->fd, &info) != 0) {
+        return STATUS_IO;
+    }
+    ret_file->offset = (uint64_t)info.st_size;
+    return STATUS_OK;
+}
+
+static enum status log_file_flush(struct log_file *file)
+{
+    TRY(file->buffer.status);
+    if (file->buffer.size > 0) {
+        TRY(write_at(file, file->offset, (struct view){file->buffer.data, file->buffer.size}));
+        file->offset += TAKE(file->buffer.size);
+    }
+    return STATUS_OK;
+}
+
+enum status audit_store_open(const char *directory, struct audit_store **ret_store)
+{
+    OWN(audit_store) struct audit_store *store = calloc(1, sizeof *store);
+    OWN(fd) int fd = -1;
+
+    if (!store) {
+        return STATUS_NO_MEMORY;
+    }
+    store->entries.fd = store->tree.fd = -1;
+    TRY(file_make_folder(directory));
+    fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || log_file_open(fd, "entries", &store->entries) != STATUS_OK ||
+        log_file_open(fd, "tree", &store->tree) != STATUS_OK || fsync(fd) != 0) {
+        return STATUS_IO;
+    }
+    store->found_tree_size = TAKE(store->tree.offset);
+    *ret_store = TAKE(store);
+    return STATUS_OK;
+}
+
+void audit_store_free(struct audit_store *store)
+{
+    struct log_file *files[] = {&store->entries, &store->tree};
+
+    for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+        (void)log_file_flush(files[i]);
+        writer_free(&files[i]->buffer);
+        fd_close(&files[i]->fd);
+    }
+    free(store);
+}
+
+enum status audit_store_flush(struct audit_store *store)
+{
+    TRY(log_file_flush(&store->entries));
+    return log_file_flush(&store->tree);
+}
+
+enum status audit_store_sync(struct audit_store *store)
+{
+    TRY(audit_store_flush(store));
+    return fdatasync(store->entries.fd) == 0 && fdatasync(store->tree.fd) == 0 ? STATUS_OK
+                                                                               : STATUS_IO;
+}
+
+/* --- records and entries --- */
+
+static void records_load(struct audit_store *store, uint64_t first, uint64_t end)
+{
+    read_at(&store->tree, record_offset(first), record_offset(end) - record_offset(first),
+            store->records);
+}
+
+/* One of the records that were loaded from `first` on. */
+static uint8_t *record_at(struct audit_store *store, uint64_t first, size_t number)
+{
+    return store->records + (record_offset(first + number) - record_offset(first));
+}
+
+/* ret_text holds AUDIT_ENTRY_SIZE_MAX bytes. The view is empty if the record names no entry. */
+static struct view entry_load(const struct audit_store *store, const uint8_t *record,
+                              uint8_t *ret_text)
+{
+    struct reader reader = reader_of((struct view){record, LOCATION_SIZE});
+    const uint64_t location = reader_u64(&reader);
+    const size_t length = location & ((1U << LENGTH_BITS) - 1);
+
+    if (length == 0 || length > AUDIT_ENTRY_SIZE_MAX) {
+        return (struct view){0};
+    }
+    read_at(&store->entries, location >> LENGTH_BITS, length, ret_text);
+    return (struct view){ret_text, length};
+}
+
+/* Makes the record point to this entry, which is appended unless it is already there. */
+static void entry_place(struct audit_store *store, struct view entry, uint8_t *record)
+{
+    struct log_file *file = &store->entries;
+
+    if (!view_equal(entry, entry_load(store, record, store->texts))) {
+        (void)big_endian_put(record, LOCATION_SIZE,
+                             (file->offset + file->buffer.size) << LENGTH_BITS | entry.size);
+        writer_view(&file->buffer, entry);
+    }
+}
+
+/* --- following the state --- */
+
+enum status audit_store_restore(struct audit_store *store, const struct merkle_frontier *frontier)
+{
+    const enum status status = audit_store_flush(store);
+    const struct digest *peak = frontier->peaks;
+
+    store->frontier = *frontier;
+    store->tree.offset = record_offset(frontier->size);
+    store->tree.buffer.size = 0;
+    /* These hashes prove all later entries, even if every earlier one is lost. */
+    for (struct audit_node node = {0}; audit_node_next(&node, frontier->size); peak++) {
+        TRY(tree_update(store, node_offset(node), digest_view(peak)));
+    }
+    return status;
+}
+
+static void buffer_node(void *argument, struct audit_node node, const struct digest *hash)
+{
+    (void)node;
+    writer_view(argument, digest_view(hash));
+}
+
+enum status audit_store_append(struct audit_store *store, struct view entry)
+{
+    const uint64_t offset = record_offset(store->frontier.size);
+    uint8_t location[LOCATION_SIZE] = {0};
+
+    if (offset < store->found_tree_size) {
+        read_at(&store->tree, offset, sizeof location, location);
+    }
+    entry_place(store, entry, location);
+    writer_view(&store->tree.buffer, VIEW_OF_ARRAY(location));
+    audit_frontier_append(&store->frontier, 0, merkle_leaf_hash(entry),
+                          &(struct audit_visitor){buffer_node, &store->tree.buffer});
+    if (store->entries.buffer.size + store->tree.buffer.size >= FLUSH_SIZE) {
+        TRY(audit_store_flush(store));
+        /* Starting the writeback now keeps audit_store_sync() short. That reports any error. */
+        (void)sync_file_range(store->entries.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+        (void)sync_file_range(store->tree.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    }
+    return STATUS_OK;
+}
+
+/* --- filling in --- */
+
+struct filling {
+    struct audit_store *store;
+    uint64_t first, end;
+    enum status status;
+};
+
+static void fill_node(void *argument, struct audit_node node, const struct digest *hash)
+{
+    struct filling *filling = argument;
+
+    if (node.end > filling->first && node.end <= filling->end) {
+        memcpy(filling->store->records + (node_offset(node) - record_offset(filling->first)),
+               hash->bytes, SHA256_SIZE);
+    } else if (filling->status == STATUS_OK) {
+        filling->status = tree_update(filling->store, node_offset(node), digest_view(hash));
+    }
+}
+
+enum status audit_store_put(struct audit_store *store, const struct audit_tree *tree,
+                            const struct audit_slice *slice)
+{
+    struct filling filling = {store, slice->first, slice->first + slice->count, STATUS_OK};
+    const uint64_t offset = record_offset(filling.first);
+
+    if (!audit_slice_holds(slice, tree->size, &tree->root)) {
+        return STATUS_UNTRUSTED;
+    }
+    TRY(audit_store_flush(store));
+    records_load(store, filling.first, filling.end);
+    for (size_t i = 0; i < slice->count; i++) {
+        entry_place(store, slice->entries[i], record_at(store, slice->first, i));
+    }
+    (void)audit_slice_root(slice, &(struct audit_visitor){fill_node, &filling});
+    TRY(filling.status);
+    TRY(audit_store_flush(store));
+    return tree_update(store, offset,
+                       (struct view){store->records, record_offset(filling.end) - offset});
+}
+
+/* --- reading --- */
+
+static struct view hashes_load(const struct audit_store *store, uint64_t first, uint64_t end,
+                               struct digest *ret_hashes)
+{
+    size_t count = 0;
+
+    for (struct audit_node node = {.end = first}; audit_node_next(&node, end); count++) {
+        read_at(&store->tree, node_offset(node), SHA256_SIZE, ret_hashes[count].bytes);
+    }
+    return (struct view){(const uint8_t *)ret_hashes, count * SHA256_SIZE};
+}
+
+/* Adds the hashes on both sides, and says whether the slice then holds. */
+static bool slice_prove(struct audit_store *store, const struct audit_tree *tree,
+                        struct audit_slice *slice)
+{
+    slice->size = tree->size;
+    slice->left = hashes_load(store, 0, slice->first, store->left);
+    slice->right = hashes_load(store, slice->first + slice->count, tree->size, store->right);
+    return audit_slice_holds(slice, tree->size, &tree->root);
+}
+
+struct audit_tree audit_store_tree(const struct audit_store *store)
+{
+    return (struct audit_tree){store->frontier.size, merkle_root(&store->frontier)};
+}
+
+enum status audit_store_tree_at(struct audit_store *store, uint64_t size,
+                                struct audit_tree *ret_tree)
+{
+    struct audit_slice slice = {.first = size};
+
+    *ret_tree = audit_store_tree(store);
+    if (size == ret_tree->size) {
+        return STATUS_OK;
+    }
+    TRY(audit_store_flush(store));
+    if (size > ret_tree->size || !slice_prove(store, ret_tree, &slice)) {
+        return STATUS_NOT_FOUND;
+    }
+    *ret_tree = (struct audit_tree){size, audit_slice_prefix_root(&slice)};
+    return STATUS_OK;
+}
+
+static void entries_load(struct audit_store *store, size_t count, struct audit_slice *slice)
+{
+    size_t used = 0;
+
+    records_load(store, slice->first, slice->first + count);
+    while (slice->count < count && used + AUDIT_ENTRY_SIZE_MAX <= sizeof store->texts) {
+        const struct view entry =
+            entry_load(store, record_at(store, slice->first, slice->count), store->texts + used);
+
+        slice->entries[slice->count++] = entry;
+        used += entry.size;
+    }
+}
+
+/* The number of entries at the slice's start that match their stored hashes, or that do not. */
+static size_t run_length(struct audit_store *store, const struct audit_slice *slice, bool matching)
+{
+    for (size_t i = 0; i < slice->count; i++) {
+        const struct digest hash = merkle_leaf_hash(slice->entries[i]);
+        const struct view stored = {record_at(store, slice->first, i) + LOCATION_SIZE, SHA256_SIZE};
+
+        if (view_equal(digest_view(&hash), stored) != matching) {
+            return i;
+        }
+    }
+    return slice->count;
+}
+
+/* Millions of entries that were never stored are a hole in a sparse file. */
+static uint64_t skip_unwritten(const struct audit_store *store, uint64_t index)
+{
+    const off_t data = lseek(store->tree.fd, (off_t)record_offset(index), SEEK_DATA);
+
+    return data < 0 ? index : MAX(index, (uint64_t)data / (LOCATION_SIZE + 2 * SHA256_SIZE));
+}
+
+enum status audit_store_read(struct audit_store *store, const struct audit_tree *tree,
+                             uint64_t first, uint64_t end, struct bytes *ret_slice,
+                             uint64_t *ret_next)
+{
+    struct audit_slice slice = {.first = first};
+    bool holds;
+
+    ASSERT(first <= end && end <= tree->size);
+    TRY(audit_store_flush(store));
+    entries_load(store, MIN(end - first, AUDIT_SLICE_COUNT_MAX), &slice);
+    holds = slice_prove(store, tree, &slice);
+    if (!holds) {
+        const size_t damaged = run_length(store, &slice, false);
+
+        if (damaged > 0) {
+            const uint64_t next = skip_unwritten(store, first + damaged);
+
+            *ret_next = MIN(next, end);
+            return STATUS_NOT_FOUND;
+        }
+        slice.count = run_length(store, &slice, true);
+        holds = slice_prove(store, tree, &slice);
+    }
+    *ret_next = first + slice.count;
+    return holds ? audit_slice_pack(&slice, ret_slice) : STATUS_NOT_FOUND;
+}
+
+enum status audit_store_peek(struct audit_store *store, uint64_t index,
+                             struct audit_entry *ret_entry)
+{
+    if (index >= store->frontier.size) {
+        return STATUS_NOT_FOUND;
+    }
+    TRY(audit_store_flush(store));
+    records_load(store, index, index + 1);
+    return audit_entry_parse(entry_load(store, store->records, store->texts), ret_entry) ==
+                       STATUS_OK &&
+                   ret_entry->index == index
+               ? STATUS_OK
+               : STATUS_NOT_FOUND;
+}
