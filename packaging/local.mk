@@ -8,6 +8,12 @@ sysctldir = $(prefix)/lib/sysctl.d
 dist_sysctl_DATA = packaging/systemd/60-tccp.conf
 CLEANFILES += $(SYSTEMD_UNITS)
 
+if HAVE_MICROHTTPD
+SYSTEMD_UNITS += packaging/systemd/tccp-web.service
+dist_sysusers_DATA += packaging/systemd/tccp-web.sysusers.conf
+dist_man_MANS += docs/man/tccp-web.1 docs/man/tccp-web.conf.5
+endif
+
 # Only the programs move with the prefix. Configuration is always in /etc/tccp, and state in /var/lib.
 fill_in_unit = sed -e 's|[@]sbindir[@]|$(sbindir)|g' -e 's|[@]bindir[@]|$(bindir)|g'
 

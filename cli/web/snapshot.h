@@ -8,11 +8,13 @@
 #ifndef TCCP_CLI_WEB_SNAPSHOT_H
 #define TCCP_CLI_WEB_SNAPSHOT_H
 
+#include "lib/protocol/health/health_report.h"
+
 #include "proto/admin.pb-c.h"
 
-#include <stdbool.h>
+#include <string.h>
 
-enum { WEB_MEMBER_COUNT_MAX = 16 };
+enum { WEB_MEMBER_COUNT_MAX = 16, WEB_VERIFIED_VM_COUNT_MAX = 20 };
 
 struct web_member {
     const char *name, *address;        /* remembered while no member answers */
@@ -24,16 +26,16 @@ struct web_member {
 /* A health report whose signature was verified on this machine, for an owner of the VM. */
 struct web_report {
     const Tccp__VmStatus *vm;
-    bool is_trusted; /* if not, `findings` says why, and the other fields are empty */
+    char failure[512]; /* why it could not be verified; if this is set, the content is empty */
+    struct health_report content;
     bool is_stale;
-    char property[64], verdict[16], findings[512];
-    uint64_t time_s;
 };
 
 struct web_snapshot {
     uint64_t polled_at_s;       /* 0: the first poll has not finished */
     const char *failure, *hint; /* why a reply of the leader is missing, or NULL */
     bool is_staff;              /* the identity is an operator's or an auditor's */
+    struct digest caller;       /* the identity's key id */
 
     struct web_member members[WEB_MEMBER_COUNT_MAX];
     size_t member_count; /* 0 until a member has answered once */
@@ -56,5 +58,17 @@ struct web_snapshot {
     const struct web_report *reports;
     size_t report_count;
 };
+
+/* What the leader knows about the member, or NULL. */
+static inline const Tccp__MemberStatus *web_member_listed(const struct web_snapshot *snapshot,
+                                                          const struct web_member *member)
+{
+    for (size_t i = 0; snapshot->membership && i < snapshot->membership->n_members; i++) {
+        if (strcmp(snapshot->membership->members[i]->name, member->name) == 0) {
+            return snapshot->membership->members[i];
+        }
+    }
+    return NULL;
+}
 
 #endif
