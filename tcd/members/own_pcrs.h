@@ -11,9 +11,12 @@
 struct own_pcrs {
     uint64_t manifest_version; /* under which they were last asked for */
     struct pcr_bank bank;      /* its mask is 0 until they were read, then PEER_PCR_MASK */
+    uint64_t probe_due_ms;
 };
 
-/* Every few hundred milliseconds. Reads the PCRs after the start and after each new manifest. */
+/* Every few hundred milliseconds. Reads the PCRs after the start and after each new manifest. It
+ * also probes the TPM once a minute, because a follower does not use it, and would otherwise find
+ * it broken only when it has to lead. */
 void own_pcrs_tick(struct own_pcrs *own, struct host *host, const struct registry *registry);
 
 #endif
