@@ -28,6 +28,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/server/tcd.h \
 	%D%/admin/admin.h \
 	%D%/admin/admin_audit.c \
+	%D%/admin/admin_activity.c \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
@@ -92,6 +93,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/nodes/registration_places.c %D%/nodes/registration_places.h \
 	%D%/nodes/shares.c %D%/nodes/shares.h \
 	%D%/nodes/staged_verdicts.c %D%/nodes/staged_verdicts.h \
+	%D%/state/activity.c %D%/state/activity.h \
+	%D%/state/event.c %D%/state/event.h \
 	%D%/state/consensus.c %D%/state/consensus.h \
 	%D%/state/in_force.c %D%/state/in_force.h \
 	%D%/state/machine.c %D%/state/machine.h \

@@ -37,6 +37,7 @@ struct admin {
     struct view image_store_ca;
 
     const struct consensus *consensus;
+    const struct activity *activity;
     const struct keyring *keyring;
     struct quoter *quoter;
     struct audit_log *audit;

@@ -22,6 +22,9 @@ enum admin_when {
     /* Logs name every program that ran on a host: who looks at them has a name. */                \
     X(EVIDENCE_GET, OPERATOR | AUDITOR, CONFIRMED, admin_evidence_get)                             \
     X(EVIDENCE_PART, OPERATOR | AUDITOR, AT_ONCE, admin_evidence_part)                             \
+    X(METRICS_GET, OPERATOR | AUDITOR | LOCAL, AT_ONCE, admin_metrics_get)                         \
+    /* Like the list of VMs, events say where VMs run, so the local socket gets none. */           \
+    X(EVENTS_GET, ENROLLED, CONFIRMED, admin_events_get)                                           \
     X(USERS_LIST, OPERATOR | AUDITOR | LOCAL, CONFIRMED, admin_users_list)                         \
     X(ENROLL, UNKNOWN, CONFIRMED, admin_enroll)                                                    \
     /* Every change has a user's name on it in the audit log: none can be asked for on the local   \

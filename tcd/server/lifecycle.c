@@ -23,6 +23,7 @@
 #include "tcd/server/joining.h"
 #include "tcd/server/startup.h"
 #include "tcd/server/survivor.h"
+#include "tcd/state/activity.h"
 #include "tcd/state/member_state.h"
 #include "tcd/state/set_aside.h"
 #include "tcd/state/state_keeper.h"
@@ -323,6 +324,8 @@ static void on_applied(void *argument, const struct command *command, const stru
     struct tcd *tcd = argument;
 
     audit_log_applied(&tcd->audit, command, outcome);
+    activity_applied(tcd->activity, tcd_registry(tcd), command, outcome,
+                     consensus_leads(&tcd->consensus), time_boot_ms());
     leases_applied(tcd->leases, tcd_registry(tcd), command, outcome, time_boot_ms());
     if (command->kind == COMMAND_REFERENCE_CHUNK && outcome->verdict == REFUSAL_NONE) {
         references_follow(tcd);
@@ -351,6 +354,7 @@ static void on_restored(void *argument)
 {
     struct tcd *tcd = argument;
 
+    activity_restored(tcd->activity, tcd_registry(tcd));
     audit_log_restored(&tcd->audit);
     leases_restart(tcd->leases, tcd_registry(tcd), time_boot_ms());
 }
@@ -677,6 +681,7 @@ static enum status make_state(struct tcd *tcd)
     };
 
     tcd->consensus.calls = consensus_raft_calls();
+    TRY(activity_new(&tcd->activity));
     TRY(reference_sets_new(&references, &tcd->reference_sets));
     return machine_new(&tcd->config.perimeter_id, &callbacks, &tcd->consensus.machine);
 }
@@ -759,6 +764,7 @@ static struct admin admin_of(struct tcd *tcd)
         .audit = &tcd->audit,
         .leadership = &tcd->leadership,
         .levels = &tcd->levels,
+        .activity = tcd->activity,
         .node_server = tcd->node_server,
         .leases = tcd->leases,
         .refusals = tcd->refusals,
@@ -812,6 +818,7 @@ static void finish(struct tcd *tcd)
     quoter_free(tcd->quoter);
     membership_free(tcd->membership);
     vm_orders_free(tcd->vm_orders);
+    activity_free(tcd->activity);
     leases_free(tcd->leases);
     refusals_free(tcd->refusals);
     staged_verdicts_free(tcd->staged_verdicts);

@@ -63,6 +63,7 @@ struct tcd {
     char log_fault[REPLICA_ERROR_SIZE]; /* why its log was refused; main() passes it to one start */
 
     struct consensus consensus;
+    struct activity *activity;
     struct keyring keyring;
     struct custody custody;
     struct audit_log audit;

@@ -25,6 +25,7 @@ UNIT_TCD = \
 	tests/unit/tcd/nodes/test_node_renewal \
 	tests/unit/tcd/nodes/test_node_transfer \
 	tests/unit/tcd/nodes/test_refusals \
+	tests/unit/tcd/state/test_activity \
 	tests/unit/tcd/nodes/test_registration_places \
 	tests/unit/tcd/nodes/test_staged_verdicts \
 	tests/unit/tcd/replication/test_address_book \
@@ -67,6 +68,7 @@ tests_unit_tcd_replication_test_replica_peers_LDADD = $(LINK_REPLICA_TEST)
 tests_unit_tcd_admin_test_authorize_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_registration_places_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_refusals_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_state_test_activity_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_evidence_tap_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_admin_test_admin_vms_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_guests_LDADD = $(LINK_LEADER_TEST)

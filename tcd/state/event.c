@@ -1,0 +1,258 @@
+#include "tcd/state/event.h"
+
+#include "lib/base/text.h"
+#include "tcd/core/disk/second_disks.h"
+
+#include <string.h>
+
+/* A kind without a row is described by the words of its name. */
+static const struct {
+    const char *phrase;
+    enum { NORMAL, WARNING, ROUTINE } weight;
+} kinds[COMMAND_KIND_COUNT + 1] = {
+    [COMMAND_PERIMETER_ADOPTED] = {"the cluster was founded", NORMAL},
+    [COMMAND_MANIFEST_APPLIED] = {"a manifest was applied", NORMAL},
+    [COMMAND_ENDORSEMENT_APPLIED] = {"an endorsement was applied", NORMAL},
+    [COMMAND_SUCCESSION_APPLIED] = {"the key holders have changed", NORMAL},
+    [COMMAND_MANIFEST_EXPIRED] = {"the manifest has expired", WARNING},
+    [COMMAND_MEMBER_JOINED] = {"joined the coordinator", NORMAL},
+    [COMMAND_MEMBER_REMOVED] = {"left the coordinator", NORMAL},
+    [COMMAND_AUDIT_NOTE] = {"note", NORMAL},
+    [COMMAND_USER_ADDED] = {"added", NORMAL},
+    [COMMAND_USER_REMOVED] = {"removed", NORMAL},
+    [COMMAND_NODE_CORDONED] = {"placement changed", NORMAL},
+    [COMMAND_NODE_REVOKED] = {"revoked", WARNING},
+    [COMMAND_REFERENCE_CHUNK] = {"a reference set was uploaded", NORMAL},
+    [COMMAND_LEVEL_RAISED] = {"the command level was raised", NORMAL},
+    [COMMAND_RECOVERED] = {"the cluster was recovered", WARNING},
+    [COMMAND_NETWORK_ADDED] = {"added", NORMAL},
+    [COMMAND_NETWORK_REMOVED] = {"removed", NORMAL},
+    [COMMAND_NODE_REGISTERED] = {"attested and registered", NORMAL},
+    [COMMAND_LEASE_EXPIRED] = {"lost its lease", WARNING},
+    [COMMAND_NODE_QUARANTINED] = {"quarantined", WARNING},
+    [COMMAND_LAUNCH_AUTHORIZED] = {"launching", NORMAL},
+    [COMMAND_RESTART_AUTHORIZED] = {"starting", NORMAL},
+    [COMMAND_LAUNCHED] = {"running", NORMAL},
+    [COMMAND_VM_STOP_REQUESTED] = {"stopping", NORMAL},
+    [COMMAND_VM_STOPPED] = {"stopped", NORMAL},
+    [COMMAND_VM_FENCED] = {"its node did not return in time", WARNING},
+    [COMMAND_VM_DELETED] = {"deleted", NORMAL},
+    [COMMAND_VM_READOPTED] = {"its node has registered again", NORMAL},
+    [COMMAND_GRANT_WITHDRAWN] = {"paused", WARNING},
+    [COMMAND_VM_LOCATED] = {"located after the recovery", NORMAL},
+    [COMMAND_VM_REBOOT_REQUESTED] = {"rebooting", NORMAL},
+    [COMMAND_VM_REBOOTED] = {"rebooted", NORMAL},
+    [COMMAND_VM_ALLOWED] = {"firewall changed", NORMAL},
+    [COMMAND_VM_RESIZED] = {"resized", NORMAL},
+    [COMMAND_MIGRATION_AUTHORIZED] = {"migrating", NORMAL},
+    [COMMAND_MIGRATION_DONE] = {"migrated", NORMAL},
+    [COMMAND_MIGRATION_ABORTED] = {"migration aborted", WARNING},
+    [COMMAND_RESUMED] = {"running again", NORMAL},
+    [COMMAND_OWNERSHIP_REVERTED] = {"returned to the source of its migration", WARNING},
+    [COMMAND_SNAPSHOT_FAILED] = {"snapshot failed", WARNING},
+    [COMMAND_ATTACH_FAILED] = {"the disk could not be attached", WARNING},
+    [COMMAND_SECOND_DISK_ERASED] = {"erased", NORMAL},
+    [COMMAND_HEALTH_WATCHED] = {"health subscription changed", NORMAL},
+    [COMMAND_HEALTH_JUDGED] = {"health checked", NORMAL},
+    [COMMAND_HEALTH_RESUMED] = {"resumed by an owner", NORMAL},
+    [COMMAND_HEALTH_PROFILED] = {"kernel profile set", NORMAL},
+    [COMMAND_KEY_REISSUED] = {NULL, ROUTINE},
+    [COMMAND_GRANT_ISSUED] = {NULL, ROUTINE},
+    [COMMAND_COPY_DESTROYED] = {NULL, ROUTINE},
+    [COMMAND_TOMBSTONES_PURGED] = {NULL, ROUTINE},
+    [COMMAND_MIGRATION_REPORTED] = {NULL, ROUTINE},
+    [COMMAND_DISKS_OPENED] = {NULL, ROUTINE},
+    [COMMAND_SNAPSHOT_ASSIGNED] = {NULL, ROUTINE},
+    [COMMAND_DISK_TIDIED] = {NULL, ROUTINE},
+    [COMMAND_DISK_INHERITED] = {NULL, ROUTINE},
+};
+
+/* The fields that are shown with their names, and those that are shown as they are. */
+static const char *const named_fields[] = {"version", "level",  "role",  "cordoned",
+                                           "vcpus",   "period", "allow", NULL};
+static const char *const bare_fields[] = {"snapshot", "property", "verdict", "response", "reason",
+                                          "cause",    "detail",   "text",    NULL};
+
+enum command_kind event_command_of(const struct audit_entry *entry)
+{
+    enum command_kind kind = 0;
+
+    while (kind < COMMAND_KIND_COUNT &&
+           !view_equal(entry->kind, view_string(command_kind_name(kind)))) {
+        kind++;
+    }
+    return kind;
+}
+
+bool event_is_routine(enum command_kind kind)
+{
+    return kinds[kind].weight == ROUTINE;
+}
+
+static struct core_name name_of(struct view text)
+{
+    struct core_name name = {0};
+
+    if (text.size > 0) {
+        memcpy(name.text, text.data,
+               text.size < sizeof name.text ? text.size : sizeof name.text - 1);
+    }
+    return name;
+}
+
+/* A text that is too long is cut between two UTF-8 characters, and ends with dots. */
+static void text_add(struct cluster_event *event, const char *separator, struct view more)
+{
+    const size_t most = EVENT_TEXT_SIZE - sizeof "...";
+    size_t used = strlen(event->text), size = more.size;
+
+    if (size == 0 || used + strlen(separator) >= most) {
+        return;
+    }
+    memcpy(event->text + used, separator, strlen(separator) + 1);
+    used += strlen(separator);
+    if (size > most - used) {
+        size = most - used;
+        while (size > 0 && (more.data[size] & 0xc0) == 0x80) {
+            size--;
+        }
+        memcpy(event->text + used + size, "...", sizeof "...");
+    }
+    memcpy(event->text + used, more.data, size);
+}
+
+static bool is_among(struct view name, const char *const *names)
+{
+    while (*names && !view_equal(name, view_string(*names))) {
+        names++;
+    }
+    return *names != NULL;
+}
+
+static void text_make(struct cluster_event *event, const char *phrase,
+                      const struct audit_entry *entry)
+{
+    struct reader fields = reader_of(entry->fields);
+    const char *separator = ": ";
+    struct view name, value;
+
+    text_add(event, "", phrase ? view_string(phrase) : entry->kind);
+    for (char *at = event->text; !phrase && (at = strchr(at, '-'));) {
+        *at = ' ';
+    }
+    while (audit_fields_next(&fields, &name, &value)) {
+        if (value.size > 0 && is_among(name, named_fields)) {
+            text_add(event, separator, name);
+            text_add(event, " ", value);
+            separator = ", ";
+        } else if (value.size > 0 && is_among(name, bare_fields)) {
+            text_add(event, separator, value);
+            separator = ", ";
+        }
+    }
+}
+
+/* The beginning of the key id stands for a user who has been removed. */
+static struct core_name user_name(const struct registry *registry, const struct digest *key_id)
+{
+    const struct user *user = registry_user_by_key(registry, key_id);
+
+    return user ? user->name : name_of(view_string(hex_short(digest_view(key_id)).text));
+}
+
+static void subject_set_vm(struct cluster_event *event, const struct registry *registry,
+                           const struct vm *vm)
+{
+    const struct node *node = registry_node(registry, vm->owner.node);
+
+    event->subject_type = "vm";
+    event->subject = vm->name;
+    event->subject_id = vm->id;
+    event->owners[0] = vm->customer;
+    event->owners[1] = vm->guest.traits.second_key;
+    if (node) {
+        event->node = node->name;
+    }
+}
+
+static void subject_set_disk(struct cluster_event *event, const struct disk *disk)
+{
+    event->subject_type = "disk";
+    event->subject = disk->name;
+    event->subject_id = disk->id;
+    event->owners[0] = disk->customer;
+    event->owners[1] = disk->second_key;
+}
+
+static void subject_set_other(struct cluster_event *event, const struct registry *registry,
+                              const struct audit_entry *entry)
+{
+    static const char *const types[] = {"vm", "disk", "node", "member", "user", "network"};
+    const struct digest customer = audit_entry_digest(entry, "customer");
+
+    for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
+        const struct view name = audit_entry_text(entry, types[i]);
+
+        if (name.size > 0) {
+            event->subject_type = types[i];
+            event->subject = name_of(name);
+            return;
+        }
+    }
+    if (!digest_is_zero(&customer)) {
+        event->subject_type = "user";
+        event->subject = user_name(registry, &customer);
+    }
+}
+
+void event_from_entry(const struct registry *registry, const struct audit_entry *entry,
+                      enum command_kind kind, enum refusal_code verdict,
+                      struct cluster_event *ret_event)
+{
+    const struct digest disk_id = audit_entry_digest(entry, "disk");
+    /* These entries list all disks that were closed, but are not about one of them. */
+    const struct disk *disk = kind == COMMAND_VM_STOPPED || kind == COMMAND_MIGRATION_DONE
+                                  ? NULL
+                                  : registry_second_disk(registry, &disk_id);
+    const struct vm *vm = registry_vm(registry, &entry->vm);
+    const bool is_loss = kind == COMMAND_VM_STOPPED && vm && vm->state == VM_LOST;
+    struct digest actor;
+
+    *ret_event = (struct cluster_event){
+        .era = registry_perimeter(registry)->era,
+        .index = entry->index,
+        .revision = entry->revision,
+        .time_s = entry->time_s,
+        .kind = name_of(entry->kind),
+        .refusal = verdict,
+        .subject_type = "perimeter",
+    };
+    if (digest_of_view(entry->actor, &actor) == STATUS_OK) {
+        ret_event->actor = user_name(registry, &actor);
+    }
+    /* The detail of a refusal may name a node, so a refusal has no owners. */
+    if (verdict != REFUSAL_NONE) {
+        text_add(ret_event, "refused ", entry->kind);
+        text_add(ret_event, ": ", view_string(refusal_name(verdict)));
+        text_add(ret_event, ": ", audit_entry_text(entry, "detail"));
+        return;
+    }
+    text_make(ret_event, is_loss ? "lost" : kinds[kind].phrase, entry);
+    ret_event->is_warning = is_loss || kinds[kind].weight == WARNING ||
+                            view_equal(audit_entry_text(entry, "verdict"),
+                                       view_string(health_verdict_name(VERDICT_UNHEALTHY)));
+    if (vm) {
+        subject_set_vm(ret_event, registry, vm);
+        text_add(ret_event, "; disk ", view_string(disk ? disk->name.text : ""));
+    } else if (disk) {
+        subject_set_disk(ret_event, disk);
+    } else {
+        subject_set_other(ret_event, registry, entry);
+    }
+}
+
+bool event_is_owned_by(const struct cluster_event *event, const struct digest *key_id)
+{
+    return !digest_is_zero(key_id) &&
+           (digest_equal(&event->owners[0], key_id) || digest_equal(&event->owners[1], key_id));
+}
