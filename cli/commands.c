@@ -34,6 +34,15 @@ const struct option_spec *command_noun_options(const struct cli_command *command
                : NULL;
 }
 
+OPTIONS(status_options) = {
+    {"watch", 0, NULL, "update the status every two seconds"},
+    OPTIONS_END,
+};
+OPTIONS(events_options) = {
+    {"follow", 'f', NULL, "keep printing new events"},
+    {"tail", 0, "N", "start with the last N events (default: 50, at most 4096)"},
+    OPTIONS_END,
+};
 OPTIONS(help_options) = {{"man", 0, NULL, "print the man page"}, OPTIONS_END};
 
 static const struct cli_command lone_commands[] = {
@@ -41,8 +50,21 @@ static const struct cli_command lone_commands[] = {
      "The section ATTENTION lists each problem that needs action, with the command to run "
      "next.\n"
      "With -o json, the key \"problems\" holds the same list as objects with the keys code, "
-     "subject, text and next. The codes are stable, so scripts can rely on them.",
-     NULL, status_run},
+     "severity, subject, text and next. The codes are stable, so scripts can rely on them.\n"
+     "With --watch, the command continues through outages until you interrupt it, and -o json "
+     "prints one line for each update.",
+     status_options, status_run},
+    {"events", NULL, "", 0, 0, "list recent events",
+     "Customers see the events of their own VMs and disks. Operators and auditors see all "
+     "events, and with -o wide, the node of each VM. The coordinator keeps at most the last 4096 "
+     "events, and only in memory.\n"
+     "With --follow, the command continues through outages until you interrupt it, and -o json "
+     "prints one line for each event. An event of the kind \"gap\" marks where some may be "
+     "missing.\n"
+     "Examples:\n"
+     "  tccpctl events --tail 200 -o wide\n"
+     "  tccpctl events --follow -o json >>events.jsonl",
+     events_options, events_run},
     {"config", NULL, "", 0, 0, "show the settings in effect",
      "An option overrides the environment, and the environment overrides the configuration "
      "file.",

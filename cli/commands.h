@@ -89,6 +89,8 @@ enum exit_code policy_download(struct cli *cli);
 
 /* The coordinator. */
 enum exit_code cluster_recover(struct cli *cli);
+enum exit_code cluster_status(struct cli *cli);
+enum exit_code events_run(struct cli *cli);
 enum exit_code status_run(struct cli *cli);
 
 /* Compute nodes. */

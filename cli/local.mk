@@ -19,6 +19,9 @@ cli_libcli_a_SOURCES = \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/perimeter/certificate_files.c %D%/perimeter/certificate_files.h \
 	%D%/perimeter/challenge.c %D%/perimeter/challenge.h \
+	%D%/cluster/events.c \
+	%D%/cluster/status.c \
+	%D%/cluster/watch.c %D%/cluster/watch.h \
 	%D%/cluster/cluster.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/completion.c \

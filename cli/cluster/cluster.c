@@ -7,12 +7,10 @@
 #include "cli/common/wire.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
-#include "cli/policy/policy_store.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/endorsement_request.h"
-#include "lib/protocol/cluster/problems.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -273,162 +271,6 @@ static enum exit_code cluster_members(struct cli *cli)
         value_add(list, object);
     }
     return output_list(cli, list, columns);
-}
-
-/* --- status --- */
-
-/* What somebody has to do something about: texts for people, and the same in parts. */
-struct report_lists {
-    struct value *attention, *problems;
-};
-
-static void problem_add(void *argument, const struct problem *problem)
-{
-    struct report_lists *lists = argument;
-    struct value *object = value_object();
-    char text[2 * PROBLEM_TEXT_SIZE + 2];
-
-    (void)snprintf(text, sizeof text, "%s%s%s", problem->text, *problem->next ? ": " : "",
-                   problem->next);
-    value_add(lists->attention, value_string(text));
-    value_set_string(object, "code", problem->code);
-    value_set_string(object, "severity", severity_name(problem->severity));
-    value_set_string(object, "subject", problem->subject);
-    value_set_string(object, "text", problem->text);
-    value_set_string(object, "next", problem->next);
-    value_add(lists->problems, object);
-}
-
-static const struct answer_rule status_rules[] = {
-    {"perimeter_name", .key = "name"},
-    {"perimeter_id", .show = SHOW_NEVER},
-    {"level", .show = SHOW_NEVER},
-    {"members", .show = SHOW_NEVER},
-    /* These show as problems. */
-    {"own", .show = SHOW_NEVER},
-    {"manifest_version_min", .show = SHOW_NEVER},
-    {"vms_sought", .show = SHOW_NEVER},
-    {"nodes_expired", .show = SHOW_NEVER},
-    {"nodes_disk_low", .show = SHOW_NEVER},
-    {"nodes_revoked", .show = SHOW_NEVER},
-    {"nodes_ek_ending", .show = SHOW_NEVER},
-    {"nodes_ek_first_end_s", .show = SHOW_NEVER},
-    {"vms_panicked", .show = SHOW_NEVER},
-    {"vms_network_problem", .show = SHOW_NEVER},
-    {"second_disks_not_erased", .show = SHOW_NEVER},
-    {"networks_without_node", .show = SHOW_NEVER},
-    {"networks_nearly_full", .show = SHOW_NEVER},
-    {0},
-};
-
-/* members: NULL where nobody says anything about them. */
-static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__MembersReply *members,
-                                  struct report_lists *lists)
-{
-    const struct quorum quorum = quorum_of(members);
-    struct value *object = value_object();
-    struct digest perimeter_id;
-
-    if (digest_of_view(protobuf_view(reply->perimeter_id), &perimeter_id) == STATUS_OK) {
-        value_set_perimeter(object, "perimeter", &perimeter_id);
-    }
-    answer_set(object, &reply->base, status_rules);
-    /* The released key vms_stopped includes paused VMs. */
-    value_set_number(object, "vms_off", reply->vms_stopped - reply->vms_paused);
-    value_set_number(object, "level", reply->level ? reply->level : 1);
-    if (quorum.voters) {
-        value_set_number(object, "members", quorum.voters);
-        value_set_number(object, "members_answering", quorum.answering);
-        value_set_number(object, "failures_tolerated", quorum.tolerance);
-    }
-    *lists = (struct report_lists){value_list(), value_list()};
-    problems_find(reply, members, problem_add, lists);
-    value_set(object, "attention", lists->attention);
-    value_set(object, "problems", lists->problems);
-    return object;
-}
-
-static const struct column status_columns[] = {
-    {"PERIMETER", "perimeter", 0},
-    {"NAME", "name", 0},
-    {"EPOCH", "epoch", 0},
-    {"ERA", "era", COLUMN_WIDE},
-    {"MANIFEST", "manifest_version", 0},
-    {"VALID UNTIL", "manifest_not_after", 0},
-    {"ENDORSED UNTIL", "endorsement_not_after", 0},
-    {"DEVELOPMENT", "development", 0},
-    {"PHASE", "phase", 0},
-    {"MEMBER", "member", 0},
-    {"LEADER", "leader", 0},
-    {"TERM", "term", COLUMN_WIDE},
-    {"REVISION", "revision", 0},
-    {"LEVEL", "level", 0},
-    {"APPLIED", "applied_index", COLUMN_WIDE},
-    {"STATE DIGEST", "state_digest", COLUMN_WIDE},
-    {"AUDIT LEAVES", "audit_size", 0},
-    {"AUDIT ROOT", "audit_root", COLUMN_WIDE},
-    {"MEMBERS", "members", 0},
-    {"MEMBERS ANSWERING", "members_answering", 0},
-    {"FAILURES TOLERATED", "failures_tolerated", 0},
-    {"NODES LIVE", "nodes_live", 0},
-    {"NODES UNTRUSTED", "nodes_untrusted", 0},
-    {"NODES OTHER", "nodes_other", 0},
-    {"VMS RUNNING", "vms_running", 0},
-    {"VMS CHANGING", "vms_changing", 0},
-    {"VMS PAUSED", "vms_paused", 0},
-    {"VMS STOPPED", "vms_off", 0},
-    {"VMS LOST", "vms_lost", 0},
-    {"VMS UNKNOWN", "vms_unknown", COLUMN_WIDE},
-    {"DISKS ATTACHED", "second_disks_attached", COLUMN_WIDE},
-    {"DISKS DETACHED", "second_disks_detached", 0},
-    {"VERSION", "version", COLUMN_WIDE},
-    {"ATTENTION", "attention", 0},
-    {NULL, NULL, 0},
-};
-
-/* Of one member, whoever leads. */
-static enum exit_code cluster_status(struct cli *cli)
-{
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(value) struct value *object = NULL;
-    struct report_lists lists;
-
-    CLI_TRY(status_ask(cli, &response));
-    object = status_value(response->status, response->status->members, &lists);
-    return output_object(cli, object, status_columns);
-}
-
-/* The reference sets that end. */
-static void references_look(const struct cli *cli, struct report_lists *lists)
-{
-    OWN(cli_session) struct cli_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const bool is_known = cli_session_open(cli, false, &session) == EXIT_DONE &&
-                          policy_store_list(session, &response) == EXIT_DONE;
-
-    problems_find_in_references(is_known ? response->references : NULL, problem_add, lists);
-}
-
-/* The same with what the leader knows of the members and of the policies. */
-enum exit_code status_run(struct cli *cli)
-{
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(admin_response) Tccp__AdminResponse *members = NULL;
-    OWN(value) struct value *object = NULL;
-    struct report_lists lists;
-    bool is_led;
-
-    CLI_TRY(status_ask(cli, &response));
-    is_led = *response->status->leader;
-    object =
-        status_value(response->status,
-                     is_led && members_ask(cli, &members) == EXIT_DONE ? members->members
-                                                                       : response->status->members,
-                     &lists);
-    if (is_led) {
-        references_look(cli, &lists);
-    }
-    return output_object(cli, object, status_columns);
 }
 
 static enum exit_code cluster_step_down(struct cli *cli)

@@ -52,6 +52,7 @@ char *value_text(const struct value *value);
 
 /* With a newline at the end. */
 void value_print_json(const struct value *value, FILE *file);
+void value_print_json_line(const struct value *value, FILE *file); /* all on one line */
 void value_print_yaml(const struct value *value, FILE *file);
 /* A list that is never whole in memory: each item in turn, then how many they were. */
 void value_print_json_item(const struct value *item, size_t index, FILE *file);

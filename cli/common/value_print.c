@@ -134,7 +134,15 @@ static void put_scalar(const struct value *value, FILE *file)
     }
 }
 
-static void json_print(const struct value *value, FILE *file, unsigned depth)
+static void put_break(unsigned depth, bool is_one_line, FILE *file)
+{
+    if (!is_one_line) {
+        put("\n", file);
+        put_indent(depth, file);
+    }
+}
+
+static void json_print(const struct value *value, FILE *file, unsigned depth, bool is_one_line)
 {
     const bool is_object = value->kind == VALUE_OBJECT;
 
@@ -144,29 +152,34 @@ static void json_print(const struct value *value, FILE *file, unsigned depth)
     }
     put(is_object ? "{" : "[", file);
     for (size_t i = 0; i < value->parts->count; i++) {
-        put(i > 0 ? ",\n" : "\n", file);
-        put_indent(depth + 1, file);
+        put(i > 0 ? "," : "", file);
+        put_break(depth + 1, is_one_line, file);
         if (is_object) {
             put_string(value_key_at(value, i), file);
             put(": ", file);
         }
-        json_print(value->parts->entries[i].value, file, depth + 1);
+        json_print(value->parts->entries[i].value, file, depth + 1, is_one_line);
     }
-    put("\n", file);
-    put_indent(depth, file);
+    put_break(depth, is_one_line, file);
     put(is_object ? "}" : "]", file);
 }
 
 void value_print_json(const struct value *value, FILE *file)
 {
-    json_print(value, file, 0);
+    json_print(value, file, 0, false);
+    put("\n", file);
+}
+
+void value_print_json_line(const struct value *value, FILE *file)
+{
+    json_print(value, file, 0, true);
     put("\n", file);
 }
 
 void value_print_json_item(const struct value *item, size_t index, FILE *file)
 {
     put(index > 0 ? ",\n  " : "[\n  ", file);
-    json_print(item, file, 1);
+    json_print(item, file, 1, false);
 }
 
 void value_print_json_end(size_t count, FILE *file)
