@@ -61,12 +61,14 @@ status_is() {
     grep -q "its PCRs protect nothing" "$details"
     if [ "$(id -u)" = 0 ]; then
         grep -A 1 "^ok The VM booted on n1. Its web server at http://" <<<"$output" | grep -q "Hello from demo"
+        grep -q "status page is at http://127.0.0.1:7450/" <<<"$output"
         grep -q "^ok The customer checked the proof offline" <<<"$output"
         grep -q "^ok The VM moved from n1 to n2" <<<"$output"
         grep -q "^ok The VM moved from n2 to n1" <<<"$output"
         grep -q "^ok An image that was changed after the customer signed it did not start" <<<"$output"
         grep -q "The node reported: .*image-digest" "$details"
     fi
+    curl --silent --fail --noproxy '*' "$(sed -n 's/.*Its status page is at //p' <<<"$output")" | grep '>tc3<'
     # The story fits a terminal, and leaves the terms of the field to the details.
     story=$(grep -E '^(ok |[0-9]\. |   )' <<<"$output")
     refute grep -E '.{81}' <<<"$story"
