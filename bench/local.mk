@@ -6,6 +6,11 @@ bench_appraisal_SOURCES = %D%/appraisal.c
 bench_appraisal_CPPFLAGS = $(AM_CPPFLAGS) -DAPPRAISAL_INPUTS='"$(abs_top_srcdir)/bench/appraisal-inputs.tar.xz"'
 bench_appraisal_LDADD = $(LINK_ATTEST)
 
+# bench/audit: see its head
+check_PROGRAMS += bench/audit
+bench_audit_SOURCES = %D%/audit.c %D%/meter.c %D%/meter.h
+bench_audit_LDADD = $(LINK_TCD)
+
 # bench/commit: see its head
 check_PROGRAMS += bench/load_tccp bench/syncs
 bench_load_tccp_SOURCES = %D%/load_tccp.c %D%/meter.c %D%/meter.h

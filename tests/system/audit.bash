@@ -113,13 +113,19 @@ crash()
     done
 }
 
-start()
+start_each()
 {
     local name
 
     for name in "$@"; do
         perimeter_start "$name"
     done
+}
+
+# Starts these members, and waits until the cluster serves.
+start()
+{
+    start_each "$@"
     eventually 60 tc1 tc2 tc3 -- cluster_is_whole
 }
 
@@ -129,4 +135,24 @@ leads()
     [ "$(leader)" != "$1" ] || return 0
     as operator -q cluster step-down >/dev/null
     return 1
+}
+
+# flood USER: writes notes for two seconds, as fast as the leader takes them.
+flood()
+{
+    openssl x509 -inform DER -in "$1.key.crt" | cat "$1.key" - >"$1.pem"
+    "$TOP_BUILDDIR/bench/load_tccp" "$1.pem" 256 2 "127.0.0.1:$(perimeter_port "$(leader)" 3)"
+}
+
+# Floods the log unless the leader has taken a snapshot.
+has_snapshot()
+{
+    compgen -G "$(leader)/state/raft/snapshot-*" >/dev/null && return
+    flood operator
+    return 1
+}
+
+log_is_complete()
+{
+    [ "$(field operator '.complete and .entries == .tree_size' audit verify)" = true ]
 }

@@ -10,6 +10,7 @@ TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
 # Customers against operators and each other.
 TESTS += %D%/audit.bats
+LONG_TESTS += %D%/audit_faults.bats %D%/audit_upgrade.bats
 TESTS += %D%/owners.bats %D%/certificates.bats
 # An endorsement that expires, and the procedures of docs/operate/emergencies.md.
 TESTS += %D%/expiry.bats %D%/emergencies.bats

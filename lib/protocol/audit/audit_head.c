@@ -106,6 +106,15 @@ enum status audit_head_check_extends(const struct audit_head *head, const struct
                       " in era %" PRIu64,
                       known->size, known->era, head->size, head->era);
     }
+    if (digest_equal(&head->subject.vm, &known->subject.vm) && !digest_is_zero(&head->subject.vm) &&
+        (head->subject.last < known->subject.last ||
+         head->subject.releases < known->subject.releases)) {
+        return refuse(ret_refusal, REFUSAL_AUDIT_ROLLBACK, "the VM's history has become shorter");
+    }
+    if (known->linked_from < known->size && head->linked_from != known->linked_from) {
+        return refuse(ret_refusal, REFUSAL_AUDIT_FORK, "its links used to begin at entry %" PRIu64,
+                      known->linked_from);
+    }
     if (head->size > known->size) {
         if (proof.size == 0) {
             return refuse(ret_refusal, REFUSAL_AUDIT_GAP,

@@ -155,6 +155,11 @@ enum status audit_verifier_add(struct audit_verifier *verifier, struct view byte
             return refuse(ret_refusal, REFUSAL_AUDIT_ALTERED, "entry %" PRIu64 " is malformed",
                           slice.first + i);
         }
+        /* Otherwise a head could excuse any gap by calling all entries old. */
+        if (entry.index < head->linked_from && audit_entry_text(&entry, "blind").size > 0) {
+            return refuse(ret_refusal, REFUSAL_AUDIT_FORK,
+                          "entry %" PRIu64 " is of a later level than the head says", entry.index);
+        }
         TRY(digest_is_zero(&head->subject.vm) ? log_follow(verifier, &entry, ret_refusal)
                                               : history_follow(verifier, &entry, ret_refusal));
         verifier->next = entry.index + 1;

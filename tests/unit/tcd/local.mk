@@ -26,6 +26,8 @@ UNIT_TCD = \
 	tests/unit/tcd/nodes/test_node_transfer \
 	tests/unit/tcd/nodes/test_refusals \
 	tests/unit/tcd/state/test_activity \
+	tests/unit/tcd/audit/test_audit_proofs \
+	tests/unit/tcd/audit/test_audit_store \
 	tests/unit/tcd/nodes/test_registration_places \
 	tests/unit/tcd/nodes/test_staged_verdicts \
 	tests/unit/tcd/replication/test_address_book \
@@ -54,6 +56,8 @@ TESTS += $(UNIT_TCD)
 
 LINK_LEADER_TEST = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_TEST)
 LINK_SESSION_TEST = tests/support/libperimetertest.a tests/support/libsofttpm.a $(LINK_LEADER_TEST) tests/support/libnettest.a
+tests_unit_tcd_audit_test_audit_proofs_LDADD = $(LINK_SESSION_TEST)
+tests_unit_tcd_audit_test_audit_store_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_keys_test_authority_LDADD = $(LINK_AUTHORITY) $(LINK_SWTPM)
 tests_unit_tcd_replication_test_address_book_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_replication_test_entry_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)

@@ -1,0 +1,253 @@
+/* The audit store on real files: crashes, snapshots, forks and edits. */
+#include "lib/base/text.h"
+#include "tcd/audit/audit_budget.h"
+#include "tests/unit/tcd/audit/store_fixture.h"
+
+static struct hex_short text_of(const char *history, uint64_t index)
+{
+    const struct digest digest =
+        sha256_two(view_string(history), (struct view){(const uint8_t *)&index, sizeof index});
+
+    return hex_short(digest_view(&digest));
+}
+
+/* As the registry computes it, without any code of the store. */
+static struct merkle_frontier frontier_of(uint64_t size)
+{
+    struct merkle_frontier frontier = {0};
+
+    while (frontier.size < size) {
+        const struct hex_short text = text_of("true", frontier.size);
+        const struct digest hash = merkle_leaf_hash(view_string(text.text));
+
+        merkle_append(&frontier, &hash);
+    }
+    return frontier;
+}
+
+static void grow(const struct stored *stored, const char *history, uint64_t size)
+{
+    for (uint64_t i = audit_store_tree(stored->store).size; i < size; i++) {
+        const struct hex_short text = text_of(history, i);
+
+        assert_ok(audit_store_append(stored->store, view_string(text.text)));
+    }
+    assert_ok(audit_store_flush(stored->store));
+}
+
+static void restart_at(struct stored *stored, uint64_t size)
+{
+    const struct merkle_frontier frontier = frontier_of(size);
+
+    audit_store_free(stored->store);
+    assert_ok(audit_store_open(stored->path, &stored->store));
+    assert_ok(audit_store_restore(stored->store, &frontier));
+}
+
+/* Reads in steps of `width`, and returns how many entries there are. All must be the true ones. */
+static uint64_t count_readable(const struct stored *stored, uint64_t width)
+{
+    const struct audit_tree tree = audit_store_tree(stored->store);
+    uint64_t count = 0;
+
+    for (uint64_t next = 0; next < tree.size;) {
+        const uint64_t end = next + width < tree.size ? next + width : tree.size;
+        OWN(bytes) struct bytes bytes = {0};
+        struct audit_slice slice;
+
+        if (audit_store_read(stored->store, &tree, next, end, &bytes, &next) != STATUS_OK) {
+            continue;
+        }
+        assert_ok(audit_slice_parse(bytes_view(&bytes), &slice));
+        for (size_t i = 0; i < slice.count; i++, count++) {
+            const struct hex_short text = text_of("true", slice.first + i);
+
+            assert_true(view_equal(slice.entries[i], view_string(text.text)));
+        }
+    }
+    return count;
+}
+
+static enum status copy(const struct stored *from, const struct stored *to, uint64_t first,
+                        uint64_t end)
+{
+    const struct audit_tree tree = audit_store_tree(to->store);
+    OWN(bytes) struct bytes bytes = stored_slice(from, first, end);
+    struct audit_slice slice;
+
+    assert_ok(audit_slice_parse(bytes_view(&bytes), &slice));
+    return audit_store_put(to->store, &tree, &slice);
+}
+
+static off_t size_of(const struct stored *stored, const char *name)
+{
+    struct stat info;
+
+    assert_int_equal(fstatat(stored->directory, name, &info, 0), 0);
+    return info.st_size;
+}
+
+static void flip(const struct stored *stored, const char *name, off_t offset)
+{
+    OWN(fd) int fd = fd_open_regular(stored->directory, name, O_RDWR);
+    uint8_t byte = 0;
+
+    assert_int_equal(pread(fd, &byte, 1, offset), 1);
+    byte ^= 0x41;
+    assert_int_equal(pwrite(fd, &byte, 1, offset), 1);
+}
+
+TEST(a_slice_of_another_history_is_not_stored)
+{
+    OWN(stored) struct stored own = stored_new();
+    OWN(stored) struct stored other = stored_new();
+
+    restart_at(&own, 9);
+    grow(&other, "true", 8);
+    assert_status(copy(&other, &own, 0, 8), STATUS_UNTRUSTED);
+    grow(&other, "false", 9);
+    assert_status(copy(&other, &own, 0, 8), STATUS_UNTRUSTED);
+    assert_int_equal(size_of(&own, "entries"), 0);
+}
+
+TEST(no_changed_byte_of_the_files_is_served_and_each_can_be_repaired)
+{
+    enum { SIZE = 11 };
+    static const char *const names[] = {"entries", "tree"};
+    OWN(stored) struct stored own = stored_new();
+    OWN(stored) struct stored other = stored_new();
+
+    grow(&own, "true", SIZE);
+    grow(&other, "true", SIZE);
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        for (off_t offset = 0; offset < size_of(&other, names[i]); offset++) {
+            flip(&own, names[i], offset);
+            (void)count_readable(&own, 1);
+            assert_true(count_readable(&own, SIZE) >= SIZE - 1);
+            assert_ok(copy(&other, &own, 0, SIZE));
+            assert_int_equal(count_readable(&own, 1), SIZE);
+        }
+    }
+}
+
+TEST(a_link_in_place_of_a_file_is_not_followed)
+{
+    OWN(stored) struct stored own = stored_new();
+    struct audit_store *second;
+
+    assert_int_equal(unlinkat(own.directory, "tree", 0), 0);
+    assert_int_equal(symlinkat("entries", own.directory, "tree"), 0);
+    assert_status(audit_store_open(own.path, &second), STATUS_IO);
+}
+
+TEST(every_slice_leads_to_the_registrys_roots)
+{
+    OWN(stored) struct stored own = stored_new();
+
+    for (uint64_t size = 1; size <= 34; size++) {
+        const struct merkle_frontier frontier = frontier_of(size);
+        const struct digest root = merkle_root(&frontier);
+
+        grow(&own, "true", size);
+        for (uint64_t first = 0; first <= size; first++) {
+            const struct merkle_frontier prefix = frontier_of(first);
+            const struct digest prefix_root = merkle_root(&prefix);
+            struct audit_tree tree;
+
+            assert_ok(audit_store_tree_at(own.store, first, &tree));
+            assert_true(digest_equal(&tree.root, &prefix_root));
+            for (uint64_t end = first; end <= size; end++) {
+                OWN(bytes) struct bytes bytes = stored_slice(&own, first, end);
+                struct audit_slice slice;
+
+                assert_ok(audit_slice_parse(bytes_view(&bytes), &slice));
+                assert_true(audit_slice_holds(&slice, size, &root));
+            }
+        }
+    }
+}
+
+TEST(a_replay_restores_whatever_a_power_cut_took_from_either_file)
+{
+    OWN(stored) struct stored own = stored_new();
+    OWN(fd) int entries = fd_open_regular(own.directory, "entries", O_RDWR);
+    OWN(fd) int tree = fd_open_regular(own.directory, "tree", O_RDWR);
+    off_t synced_entries, synced_tree;
+
+    grow(&own, "true", 5);
+    synced_entries = size_of(&own, "entries");
+    synced_tree = size_of(&own, "tree");
+    for (off_t cut = 0; cut < 36; cut++) {
+        assert_int_equal(ftruncate(entries, synced_entries + cut % 6 * 13), 0);
+        assert_int_equal(ftruncate(tree, synced_tree + cut / 6 * 59), 0);
+        restart_at(&own, 5);
+        grow(&own, "true", 9);
+        assert_int_equal(count_readable(&own, 1), 9);
+    }
+}
+
+TEST(a_replay_stores_nothing_twice_and_overwrites_an_abandoned_fork)
+{
+    OWN(stored) struct stored own = stored_new();
+    off_t size;
+
+    grow(&own, "true", 20);
+    grow(&own, "false", 50);
+    size = size_of(&own, "entries");
+    restart_at(&own, 3);
+    grow(&own, "true", 20);
+    assert_int_equal(size_of(&own, "entries"), size);
+    restart_at(&own, 27);
+    grow(&own, "true", 40);
+    assert_int_equal(count_readable(&own, 1), 16 + 13);
+}
+
+TEST(entries_after_a_foreign_snapshot_are_proved_at_once_and_the_hole_is_filled_later)
+{
+    OWN(stored) struct stored own = stored_new();
+    OWN(stored) struct stored other = stored_new();
+
+    grow(&other, "true", 2100);
+    grow(&own, "true", 77);
+    restart_at(&own, 2077);
+    grow(&own, "true", 2100);
+    assert_int_equal(count_readable(&own, 2100), 23);
+    for (uint64_t first = 77; first < 2077; first += 250) {
+        assert_ok(copy(&other, &own, first, first + 250));
+    }
+    assert_int_equal(count_readable(&own, 1), 2100);
+}
+
+TEST(the_largest_entries_come_in_shorter_slices)
+{
+    static const uint8_t large[AUDIT_ENTRY_SIZE_MAX];
+    OWN(stored) struct stored own = stored_new();
+    OWN(bytes) struct bytes slice = {0};
+    struct audit_tree tree;
+    uint64_t next = 0;
+
+    for (unsigned i = 0; i < 20; i++) {
+        assert_ok(audit_store_append(own.store, VIEW_OF_ARRAY(large)));
+    }
+    tree = audit_store_tree(own.store);
+    assert_ok(audit_store_read(own.store, &tree, 0, 20, &slice, &next));
+    assert_int_equal(next, AUDIT_SLICE_ENTRIES_SIZE_MAX / sizeof large);
+}
+
+TEST(a_user_who_floods_the_log_blocks_nobody_else_and_only_for_the_day)
+{
+    enum { NOW_S = 1780000000, TOMORROW_S = NOW_S + 24 * 3600 };
+    const struct digest mallory = {{1}}, carol = {{2}};
+    struct audit_budget budget = {0};
+    struct refusal refusal;
+
+    audit_budget_spend(&budget, &mallory, (AUDIT_DAILY_MIB_MAX << 20) - 1, NOW_S);
+    assert_ok(audit_budget_check(&budget, &mallory, NOW_S, NULL));
+    audit_budget_spend(&budget, &mallory, 1, NOW_S);
+    assert_refused(audit_budget_check(&budget, &mallory, NOW_S, &refusal), refusal, REFUSAL_LIMIT);
+    assert_ok(audit_budget_check(&budget, &carol, NOW_S, NULL));
+    assert_ok(audit_budget_check(&budget, &mallory, TOMORROW_S, NULL));
+    audit_budget_spend(&budget, &mallory, 1, TOMORROW_S);
+    assert_ok(audit_budget_check(&budget, &mallory, TOMORROW_S, NULL));
+    audit_budget_free(&budget);
+}
