@@ -45,3 +45,6 @@ dist_man_MANS += docs/man/tcd.8 docs/man/tcd.conf.5 docs/man/manifest.5
 
 # tcd contains libraft, whose license requires the notice and both texts with every copy.
 dist_doc_DATA = LICENSE NOTICE docs/libraft/LGPL-3.0.txt docs/libraft/GPL-3.0.txt
+
+monitoringdir = $(pkgdatadir)/monitoring
+dist_monitoring_DATA = packaging/monitoring/tccp-alerts.yml packaging/monitoring/tccp-dashboard.json

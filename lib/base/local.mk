@@ -10,6 +10,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/fields.h \
 	%D%/firewall.c %D%/firewall.h \
 	%D%/format.h \
+	%D%/histogram.h \
 	%D%/ip.c %D%/ip.h \
 	%D%/ip_range.c %D%/ip_range.h \
 	%D%/log.c %D%/log.h \

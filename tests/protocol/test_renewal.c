@@ -30,6 +30,7 @@ static int perimeter_teardown(void **state)
 TESTS_HAVE(.before_all = perimeter_setup, .after_all = perimeter_teardown);
 
 struct renewal_case {
+    struct storage_space sent, received;
     struct renewal_binding binding;
     struct boot_state previous;
     bool is_whole;
@@ -72,13 +73,14 @@ static enum status renew(struct renewal_case *renewal, struct test_host *host,
     OWN(bytes) struct bytes message = {0};
     struct appraisal appraisal;
 
-    assert_ok(renewal_evidence(&evidence.view, NULL, &message));
+    assert_ok(renewal_evidence(&evidence.view, &renewal->sent, &message));
     return renewal_appraise(&renewal->binding, bytes_view(&message),
                             &(struct renewal_appraiser){
                                 .policy = &node->policy->pcrs,
                                 .is_whole = renewal->is_whole,
                                 .ak_name = &perimeter->node.ak_public.name,
                                 .previous = &renewal->previous,
+                                .ret_space = &renewal->received,
                                 .now_s = PERIMETER_TEST_NOW_S,
                             },
                             &appraisal, &renewal->refusal);
@@ -89,6 +91,16 @@ TEST(a_fresh_quote_renews)
     struct renewal_case renewal = renewal_new();
 
     assert_ok(renew(&renewal, &perimeter->node, &renewal.binding));
+}
+
+TEST(impossible_free_space_is_ignored_and_costs_no_lease)
+{
+    struct renewal_case renewal = renewal_new();
+    const struct storage_space expected = {{{100, 9}}};
+
+    renewal.sent = (struct storage_space){{{100, 9}, {100, 101}, {UINT64_MAX, 0}}};
+    assert_ok(renew(&renewal, &perimeter->node, &renewal.binding));
+    assert_memory_equal(&renewal.received, &expected, sizeof expected);
 }
 
 TEST(a_renewal_quote_for_anything_else_is_refused)

@@ -8,6 +8,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_node_drain \
 	tests/unit/cli/test_node_explain \
 	tests/unit/cli/test_policy_ends \
+	tests/unit/cli/test_web_metrics \
 	tests/unit/cli/test_policy_make \
 	tests/unit/cli/test_request \
 	tests/unit/cli/test_session \
@@ -44,6 +45,7 @@ tests_unit_cli_test_vm_snapshot_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_node_drain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_node_explain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_web_metrics_LDADD = $(LINK_WEB) $(LINK_TEST)
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_disk_key_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_user_data_LDADD = $(LINK_CLI) $(LINK_TEST)

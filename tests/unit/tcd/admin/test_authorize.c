@@ -77,6 +77,13 @@ TEST(nobody_founds_a_cluster_over_the_network)
     }
 }
 
+TEST(customers_get_no_metrics_and_the_local_socket_no_events)
+{
+    assert_false(may(CALLER_CUSTOMER, TCCP__ADMIN_REQUEST__KIND_METRICS_GET));
+    assert_false(may(CALLER_LOCAL, TCCP__ADMIN_REQUEST__KIND_EVENTS_GET));
+    assert_true(may(CALLER_AUDITOR, TCCP__ADMIN_REQUEST__KIND_METRICS_GET));
+}
+
 TEST(an_operator_launches_nothing_and_sees_no_proof)
 {
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH));
