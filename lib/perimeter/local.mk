@@ -3,6 +3,7 @@ noinst_LIBRARIES += lib/perimeter/libperimeter.a
 lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/bundle.c %D%/bundle.h \
 	%D%/closed_members.c %D%/closed_members.h \
+	%D%/cluster_backup.c %D%/cluster_backup.h \
 	%D%/cluster_trust.c %D%/cluster_trust.h \
 	%D%/endorsement.c %D%/endorsement.h \
 	%D%/endorsement_request.c %D%/endorsement_request.h \
@@ -21,5 +22,7 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/manifest_values.c \
 	%D%/memory.c %D%/memory.h %D%/memory_text.c \
 	%D%/recovery.c %D%/recovery.h %D%/era.h \
+	%D%/restore_order.c %D%/restore_order.h \
 	%D%/root.c %D%/root.h %D%/root_private.h %D%/root_succession.c \
+	%D%/seed_shares.c %D%/seed_shares.h \
 	%D%/signed_document.c %D%/signed_document.h %D%/signed_document_make.c

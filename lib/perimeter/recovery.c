@@ -8,12 +8,26 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FORMAT = 1, CLOCK_TOLERANCE_S = 3600 };
+enum { FORMAT = 1, FORMAT_WITH_BACKUP = 2, CLOCK_TOLERANCE_S = 3600 };
+
+static bool backup_fields_read(const Tccp__ClusterRecovery *message, struct recovery *recovery)
+{
+    struct reader recipient = reader_of(protobuf_view(message->recipient));
+
+    if (message->format == FORMAT) {
+        return message->backup.len == 0 && message->documents.len == 0 && recipient.left == 0;
+    }
+    recovery->has_backup = true;
+    reader_copy(&recipient, recovery->recipient, sizeof recovery->recipient);
+    return reader_done(&recipient) &&
+           digest_of_view(protobuf_view(message->backup), &recovery->backup) == STATUS_OK &&
+           digest_of_view(protobuf_view(message->documents), &recovery->documents) == STATUS_OK;
+}
 
 static enum status recovery_read(const Tccp__ClusterRecovery *message, struct recovery *recovery,
                                  struct refusal *ret_refusal)
 {
-    if (message->format != FORMAT) {
+    if (message->format != FORMAT && message->format != FORMAT_WITH_BACKUP) {
         return refuse(ret_refusal, REFUSAL_VERSION, "recovery of format %" PRIu32, message->format);
     }
     *recovery = (struct recovery){
@@ -27,6 +41,7 @@ static enum status recovery_read(const Tccp__ClusterRecovery *message, struct re
     };
     if (digest_of_view(protobuf_view(message->perimeter_id), &recovery->scope.perimeter_id) !=
             STATUS_OK ||
+        !backup_fields_read(message, recovery) ||
         strlen(message->member) >= sizeof recovery->member || message->last_index == 0 ||
         message->state_time_s > TIME_TEXT_MAX_S || message->requested_s > TIME_TEXT_MAX_S) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not an order to recover");
@@ -68,6 +83,12 @@ enum status recovery_build(const struct recovery *recovery, struct bytes *ret_do
     message.state_time_s = recovery->state_time_s;
     message.manifest_version = recovery->manifest_version;
     message.requested_s = recovery->requested_s;
+    if (recovery->has_backup) {
+        message.format = FORMAT_WITH_BACKUP;
+        message.backup = protobuf_data(digest_view(&recovery->backup));
+        message.documents = protobuf_data(digest_view(&recovery->documents));
+        message.recipient = protobuf_data(VIEW_OF_ARRAY(recovery->recipient));
+    }
     return protobuf_pack(&message.base, RECOVERY_SIZE_MAX, ret_document);
 }
 
@@ -157,4 +178,43 @@ enum status recovery_request_check(struct view request, const struct manifest *m
     status = request_read(message, manifest, now_s, ret_recovery, ret_refusal);
     tccp__recovery_request__free_unpacked(message, NULL);
     return status;
+}
+
+enum status recovery_request_summary(struct view request, struct bytes *ret_summary)
+{
+    Tccp__RecoveryRequest *message = (Tccp__RecoveryRequest *)protobuf_unpack(
+        &tccp__recovery_request__descriptor, request, RECOVERY_REQUEST_SIZE_MAX);
+
+    if (!message) {
+        return STATUS_MALFORMED;
+    }
+    *ret_summary = protobuf_take(&message->backup_summary);
+    tccp__recovery_request__free_unpacked(message, NULL);
+    return STATUS_OK;
+}
+
+enum status recovery_require_backup(const struct recovery *recovery,
+                                    const struct cluster_backup *backup,
+                                    struct refusal *ret_refusal)
+{
+    const struct backup_content *content = &backup->content;
+    const struct manifest *manifest = backup->bundle->manifest;
+
+    /* Another epoch may allow boots that must never see this seed. */
+    if (recovery->scope.epoch != manifest->epoch) {
+        return refuse(ret_refusal, REFUSAL_EPOCH_MISMATCH,
+                      "the backup is from epoch %" PRIu64 ", not %" PRIu64, manifest->epoch,
+                      recovery->scope.epoch);
+    }
+    if (recovery->manifest_version < manifest->version) {
+        return refuse(ret_refusal, REFUSAL_OLD_VERSION, "the backup has version %" PRIu64,
+                      manifest->version);
+    }
+    if (!digest_equal(&recovery->backup, &backup->id) || recovery->raft_id != content->raft_id ||
+        recovery->last_index != content->revision ||
+        recovery->state_time_s != content->state_time_s) {
+        return refuse(ret_refusal, REFUSAL_BACKUP_DAMAGED,
+                      "it is not the one that the member quoted");
+    }
+    return STATUS_OK;
 }

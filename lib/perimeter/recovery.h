@@ -8,6 +8,7 @@
 #ifndef TCCP_PERIMETER_RECOVERY_H
 #define TCCP_PERIMETER_RECOVERY_H
 
+#include "lib/perimeter/cluster_backup.h"
 #include "lib/perimeter/era.h"
 #include "lib/perimeter/manifest.h"
 #include "lib/perimeter/root.h"
@@ -27,6 +28,13 @@ struct recovery {
     uint64_t state_time_s;        /* of the last command there: what came later is lost */
     uint64_t manifest_version;    /* nobody registers under an older one */
     uint64_t requested_s;         /* it holds for RECOVERY_VALIDITY_S from then on */
+
+    /* With a backup, raft_id is that of its writer, and last_index is its revision. */
+    bool has_backup;
+    struct digest backup; /* Its id. */
+    struct digest
+        documents; /* founding_documents_digest() of those that the member will run under. */
+    uint8_t recipient[P256_POINT_SIZE]; /* The shares are sealed to this key. */
 };
 
 /* The document's bytes: well formed, one encoding. Not signatures, not dates. */
@@ -53,5 +61,12 @@ struct digest recovery_request_qualifying(const struct scope *scope, struct view
 WARN_UNUSED enum status recovery_request_check(struct view request, const struct manifest *manifest,
                                                uint64_t now_s, struct recovery *ret_recovery,
                                                struct refusal *ret_refusal);
+
+/* Returns the summary of the backup in a request, which is not verified yet. */
+WARN_UNUSED enum status recovery_request_summary(struct view request, struct bytes *ret_summary);
+/* Refuses unless the recovery names this backup, describes it truly, and has no older manifest. */
+WARN_UNUSED enum status recovery_require_backup(const struct recovery *recovery,
+                                                const struct cluster_backup *backup,
+                                                struct refusal *ret_refusal);
 
 #endif
