@@ -31,6 +31,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/documents.c %D%/perimeter/documents.h \
 	%D%/perimeter/effect.c %D%/perimeter/effect.h \
 	%D%/perimeter/ete.c \
+	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
 	%D%/perimeter/ete_endorse.c \
 	%D%/perimeter/ete_sign.c \
 	%D%/perimeter/ete_succeed.c \
@@ -113,6 +114,7 @@ cli_libcli_a_SOURCES = \
 	%D%/policy/policy_store.c %D%/policy/policy_store.h \
 	%D%/common/progress.c %D%/common/progress.h \
 	%D%/tenant/quota.c \
+	%D%/cluster/cluster_backup.c %D%/cluster/cluster_backup.h \
 	%D%/cluster/recover.c \
 	%D%/common/remember.c %D%/common/remember.h \
 	%D%/common/report.c \

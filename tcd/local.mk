@@ -23,12 +23,14 @@ tcd_libtcd_a_SOURCES = \
 	%D%/server/lifecycle.c %D%/server/lifecycle.h \
 	%D%/nodes/console_relay.c %D%/nodes/console_relay.h \
 	%D%/nodes/console_routes.c %D%/nodes/console_routes.h \
+	%D%/server/restore.c %D%/server/restore.h \
 	%D%/server/startup.c %D%/server/startup.h \
 	%D%/server/survivor.c %D%/server/survivor.h \
 	%D%/server/tcd.h \
 	%D%/admin/admin.h \
 	%D%/admin/admin_audit.c \
 	%D%/admin/admin_activity.c \
+	%D%/admin/admin_backups.c %D%/admin/admin_backups.h \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
@@ -64,6 +66,10 @@ tcd_libtcd_a_SOURCES = \
 	%D%/audit/audit_repair.c %D%/audit/audit_repair.h \
 	%D%/audit/audit_search.c %D%/audit/audit_search.h \
 	%D%/audit/audit_store.c %D%/audit/audit_store.h \
+	%D%/backup/backup_file.c %D%/backup/backup_file.h \
+	%D%/backup/backups.c %D%/backup/backups.h \
+	%D%/backup/catch_up.c %D%/backup/catch_up.h \
+	%D%/backup/state_stream.c %D%/backup/state_stream.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/keyring.c %D%/keys/keyring.h \
@@ -102,6 +108,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/proposals.c %D%/state/proposals.h \
 	%D%/state/reference_sets.c %D%/state/reference_sets.h \
 	%D%/state/set_aside.c %D%/state/set_aside.h \
+	%D%/state/split_bundle.c %D%/state/split_bundle.h \
 	%D%/state/state_anchor.c %D%/state/state_anchor.h \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
@@ -140,6 +147,7 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/replica_disk.c \
 	%D%/replication/replica_elections.c \
 	%D%/replication/replica_files.c \
+	%D%/replication/replica_import.c %D%/replication/replica_import.h \
 	%D%/replication/replica_machine.c \
 	%D%/replication/replica_macs.c \
 	%D%/replication/replica_members.c \

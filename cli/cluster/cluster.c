@@ -1,4 +1,5 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
+#include "cli/cluster/cluster_backup.h"
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/files.h"
@@ -315,6 +316,7 @@ OPTIONS(request_options) = {
     OPTIONS_END,
 };
 OPTIONS(recover_options) = {
+    {"backup", 0, "FILE", "recover from this backup, because no member has survived"},
     {"out", 0, "FILE", "write the request to this file (default: recovery-request)"},
     {"order", 0, "FILE", "carry out this recovery order, which the key holders have signed"},
     OPTIONS_END,
@@ -337,14 +339,29 @@ const struct cli_command cluster_commands[] = {
      "Example:\n"
      "  tccpctl cluster request --challenge $challenge --out request",
      request_options, cluster_request},
-    {"cluster", "recover", "", 0, 0, "recover from the permanent loss of a majority",
+    {"cluster", "backup", "FILE", 1, 1, "fetch an encrypted backup of the coordinator",
+     "The backup has the coordinator's current state and its seed, but no disks. Only a threshold "
+     "of "
+     "the key holders can open it. The command verifies it, and then replaces FILE as a whole. "
+     "Operators and auditors may run it.\n"
+     "Fetch a backup every hour, and keep it away from the members. `status` warns after a day "
+     "without one. See also `ete check` and `cluster recover`.\n"
+     "Example:\n"
+     "  tccpctl cluster backup coordinator.backup",
+     NULL, cluster_backup_fetch},
+    {"cluster", "recover", "", 0, 0, "recover from the permanent loss of most or all members",
      "Run this command twice on the surviving member's machine. The first run changes nothing, "
      "and writes a request for the key holders (see `ete recover`).\n"
      "The second run, with --order, makes this member the only one. The nodes then register "
      "again, VMs continue on the nodes where they are found, and other members can join as new "
      "members do.\n"
+     "If no member has survived, give the first run a --backup, on a member that is empty or "
+     "cannot "
+     "open its seed. That member must not restart between the two runs. For a closed member, add "
+     "--addr relay:HOST.\n"
      "Examples:\n"
      "  tccpctl cluster recover --out recovery\n"
+     "  tccpctl cluster recover --backup coordinator.backup --out recovery\n"
      "  tccpctl cluster recover --order recovery.order",
      recover_options, cluster_recover},
     {"cluster", "status", "", 0, 0, "show how one member sees the cluster",

@@ -1,20 +1,23 @@
 /* `cluster recover` and `ete recover`: a coordinator that lost its majority goes on from one
- * member (docs/internals/protocol.md, section 12). */
+ * member, or from a backup (docs/internals/protocol.md, section 12). */
+#include "cli/cluster/cluster_backup.h"
 #include "cli/commands.h"
 #include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/session.h"
+#include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
-#include "lib/perimeter/recovery.h"
+#include "lib/perimeter/restore_order.h"
 
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 enum { POLL_MS = 100 };
@@ -26,6 +29,7 @@ static enum exit_code recovery_show(const struct cli *cli, struct value *object,
         {"FILE", "file", 0},
         {"SIGNATURES", "signatures", 0},
         {"THRESHOLD", "threshold", 0},
+        {"SHARES", "shares", 0},
         {"COMPLETE", "complete", 0},
         {"PERIMETER", "perimeter", 0},
         {"MEMBER", "member", 0},
@@ -33,6 +37,7 @@ static enum exit_code recovery_show(const struct cli *cli, struct value *object,
         {"STATE AS OF", "state_time", 0},
         {"LAST ENTRY", "last_index", 0},
         {"MANIFEST", "manifest_version", 0},
+        {"BACKUP", "backup", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
 
@@ -42,25 +47,46 @@ static enum exit_code recovery_show(const struct cli *cli, struct value *object,
     value_set_time(object, "state_time", recovery->state_time_s);
     value_set_number(object, "last_index", recovery->last_index);
     value_set_number(object, "manifest_version", recovery->manifest_version);
+    if (recovery->has_backup) {
+        value_set_hex(object, "backup", digest_view(&recovery->backup));
+    }
     return output_object(cli, object, columns);
 }
 
 /* --- the request --- */
 
+static enum exit_code request_ask(const struct cli *cli, struct loaded_backup *backup,
+                                  Tccp__AdminResponse **ret_response)
+{
+    const char *path = option_value(cli, "backup");
+    OWN(cli_session) struct cli_session *session = NULL;
+    Tccp__RecoveryAsk ask = TCCP__RECOVERY_ASK__INIT;
+
+    if (!path) {
+        return ask_once(cli, SESSION_READ, "ask for a recovery", ADMIN_REQUEST(recovery_ask, &ask),
+                        ret_response);
+    }
+    CLI_TRY(cluster_backup_load(cli, path, NULL, backup));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(cluster_backup_upload(cli, session, bytes_view(&backup->file)));
+    return session_ask(session, SESSION_READ, "ask for a recovery",
+                       ADMIN_REQUEST(restore_ask, &ask), ret_response);
+}
+
 static enum exit_code request_get(const struct cli *cli, const char *out)
 {
-    Tccp__RecoveryAsk ask = TCCP__RECOVERY_ASK__INIT;
+    OWN(loaded_backup) struct loaded_backup backup = {0};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes bytes = {0};
+    Tccp__RecoveryRequest request;
     struct recovery draft;
 
-    CLI_TRY(ask_once(cli, SESSION_READ, "ask for a recovery", ADMIN_REQUEST(recovery_ask, &ask),
-                     &response));
-    if (recovery_parse(protobuf_view(response->recovery_request->draft), &draft, NULL) !=
-            STATUS_OK ||
-        protobuf_pack(&response->recovery_request->base, RECOVERY_REQUEST_SIZE_MAX, &bytes) !=
-            STATUS_OK) {
+    CLI_TRY(request_ask(cli, &backup, &response));
+    request = *response->recovery_request;
+    request.backup_summary = protobuf_data(backup.verified.summary);
+    if (recovery_parse(protobuf_view(request.draft), &draft, NULL) != STATUS_OK ||
+        protobuf_pack(&request.base, RECOVERY_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "the member made no request for a recovery");
     }
     CLI_TRY(file_store_message(cli, out, &tccp__recovery_request__descriptor, bytes_view(&bytes)));
@@ -68,6 +94,9 @@ static enum exit_code request_get(const struct cli *cli, const char *out)
          "Now the key holders run `tccpctl ete recover %s --manifest SIGNED --key KEY`,\nand then "
          "`tccpctl cluster recover --order %s.order` completes the recovery.",
          out, out);
+    if (draft.has_backup) {
+        note(cli, "Keep %s running until then, because a restart voids the request.", draft.member);
+    }
     value_set_string(object, "file", out);
     return recovery_show(cli, object, &draft);
 }
@@ -115,6 +144,14 @@ static enum exit_code order_sign(const struct cli *cli, const struct signing *si
     return recovery_show(cli, object, order);
 }
 
+static enum exit_code order_sign_with_share(const struct cli *cli, const struct restore_job *job)
+{
+    OWN(value) struct value *object = value_object();
+
+    CLI_TRY(ete_backup_release(cli, job, object));
+    return recovery_show(cli, object, job->order);
+}
+
 enum exit_code ete_recover(struct cli *cli)
 {
     const char *path = argument_at(cli, 0), *out = option_value(cli, "out");
@@ -143,6 +180,10 @@ enum exit_code ete_recover(struct cli *cli)
         return report_usage(cli, "--era takes a number from %" PRIu64 " to %d",
                             era_of(order.raft_id) + 1, ERA_MAX);
     }
+    if (order.has_backup) {
+        return order_sign_with_share(
+            cli, &(struct restore_job){&signing, manifest, bytes_view(&bytes), &order, out_path});
+    }
     return order_sign(cli, &signing, &order, out_path);
 }
 
@@ -169,24 +210,44 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
             *response->status->leader) {
             break;
         }
+        if (exit_code == EXIT_DONE && strcmp(response->status->phase, "endorsement-expired") == 0) {
+            return report(cli, EXIT_NOT_READY, ENDORSEMENT_EXPIRED_REMEDY,
+                          "the member has the seed and the state, and will continue as soon as "
+                          "its endorsement is renewed");
+        }
     }
     return exit_code;
 }
 
-static enum exit_code order_bring(const struct cli *cli, const char *path)
+static enum exit_code order_send(const struct cli *cli, const char *path,
+                                 struct recovery *ret_order)
 {
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(value) struct value *object = value_object();
+    OWN(restore_order) struct restore_order with_shares = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
-    struct recovery order;
+    OWN(bytes) struct bytes file = {0};
 
-    CLI_TRY(signed_document_load(cli, path, &document));
-    if (recovery_parse(protobuf_view(document->document), &order, &refusal) != STATUS_OK) {
-        return report_refusal(cli, "recover", &refusal);
+    CLI_TRY(file_load(cli, path, SIGNED_DOCUMENT_SIZE_MAX, &file));
+    if (restore_order_parse(bytes_view(&file), &with_shares, NULL) == STATUS_OK) {
+        *ret_order = with_shares.recovery;
+        return ask_once(cli, SESSION_READ, "recover",
+                        ADMIN_REQUEST(restore_order, with_shares.message), &response);
     }
-    CLI_TRY(
-        ask_once(cli, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document), &response));
+    if (signed_document_parse(bytes_view(&file), &document, &refusal) != STATUS_OK ||
+        recovery_parse(protobuf_view(document->document), ret_order, &refusal) != STATUS_OK) {
+        return report_about(cli, "recover with", path, STATUS_REFUSED, &refusal);
+    }
+    return ask_once(cli, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document),
+                    &response);
+}
+
+static enum exit_code order_bring(const struct cli *cli, const char *path)
+{
+    OWN(value) struct value *object = value_object();
+    struct recovery order = {0};
+
+    CLI_TRY(order_send(cli, path, &order));
     CLI_TRY(era_wait(cli, &order));
     note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.");
     return recovery_show(cli, object, &order);
@@ -199,6 +260,10 @@ enum exit_code cluster_recover(struct cli *cli)
     if (order && out) {
         return report_usage(cli, "--out and --order exclude each other: --out writes the request, "
                                  "and --order applies the answer");
+    }
+    if (order && option_value(cli, "backup")) {
+        return report_usage(cli,
+                            "give --order without --backup: the member has the backup already");
     }
     return order ? order_bring(cli, order) : request_get(cli, out ? out : "recovery-request");
 }

@@ -42,6 +42,9 @@ static const struct answer_rule status_rules[] = {
     /* These show as problems. */
     {"own", .show = SHOW_NEVER},
     {"manifest_version_min", .show = SHOW_NEVER},
+    {"backup_old", .show = SHOW_NEVER},
+    {"backup_outdated", .show = SHOW_NEVER},
+    {"seed_has_former_holders", .show = SHOW_NEVER},
     {"vms_sought", .show = SHOW_NEVER},
     {"nodes_expired", .show = SHOW_NEVER},
     {"nodes_disk_low", .show = SHOW_NEVER},
@@ -91,6 +94,7 @@ static const struct column status_columns[] = {
     {"MANIFEST", "manifest_version", 0},
     {"VALID UNTIL", "manifest_not_after", 0},
     {"ENDORSED UNTIL", "endorsement_not_after", 0},
+    {"LAST BACKUP", "backup_fetched_at", COLUMN_WIDE},
     {"DEVELOPMENT", "development", 0},
     {"PHASE", "phase", 0},
     {"MEMBER", "member", 0},

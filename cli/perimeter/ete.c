@@ -5,6 +5,7 @@
 #include "cli/common/passphrase.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
+#include "cli/perimeter/ete_backup.h"
 
 #include "lib/crypto/entropy.h"
 
@@ -206,6 +207,7 @@ OPTIONS(ete_endorse_options) = {
     ROOT_OPTION,
     {"manifest", 0, "FILE", "the signed manifest of this epoch"},
     {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
+    {"backup", 0, "FILE", "first check that your key could recover from this backup"},
     REVIEW_OPTIONS,
     {"validity", 0, "DURATION", "how long the endorsement is valid (default: 30d)"},
     {"out", 0, "FILE", "write the endorsement to this file (default: REQUEST.endorsement)"},
@@ -215,7 +217,7 @@ OPTIONS(ete_recover_options) = {
     KEY_OPTION,
     ROOT_OPTION,
     {"manifest", 0, "FILE", "the latest signed manifest"},
-    {"era", 0, "NUMBER", "the number of the new era (default: the one after the member's)"},
+    {"era", 0, "NUMBER", "the number of the new era (default: the next one)"},
     {"out", 0, "FILE", "write the order to this file (default: REQUEST.order)"},
     OPTIONS_END,
 };
@@ -227,6 +229,11 @@ OPTIONS(ete_succeed_options) = {
     {"threshold", 0, "NUMBER", "the number of keys that must sign afterwards"},
     {"out", 0, "FILE",
      "write the succession to this file (default: succession-N.signed beside the root)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_check_options) = {
+    {"key", 0, "FILE", "your private key"},
+    ROOT_OPTION,
     OPTIONS_END,
 };
 OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
@@ -271,16 +278,27 @@ const struct cli_command ete_commands[] = {
      "and then adds one signature. Without --challenge, the quote can be of any age.\n"
      "A key never endorses two different seeds for the same epoch. The file KEY.ledger records "
      "what the key has signed.\n"
+     "At each renewal, give the latest backup as --backup, which is then checked as by `ete "
+     "check`.\n"
      "To found an epoch with closed members, give every image that members may boot as --image. "
      "The command then also signs the statement on closed members, whose file name is the output's "
      "with .closed added. An epoch that began without it cannot get it later.\n"
      "Example:\n"
      "  tccpctl ete endorse request --manifest manifest.signed --key ete/key-1.pem",
      ete_endorse_options, ete_endorse},
-    {"ete", "recover", "REQUEST", 1, 1, "sign an order to recover from one member",
+    {"ete", "check", "BACKUP", 1, 1, "check that your key could recover from a backup",
+     "BACKUP comes from `cluster backup`. The command verifies the coordinator's signature over "
+     "the "
+     "whole file, and opens your share of the seed. It neither shows nor stores the share.\n"
+     "Example:\n"
+     "  tccpctl ete check coordinator.backup --key ete/key-1.pem",
+     ete_check_options, ete_check},
+    {"ete", "recover", "REQUEST", 1, 1, "sign an order to recover from a member or a backup",
      "REQUEST comes from `cluster recover`, and is valid for 3 days. With your signature you "
      "confirm that the other members are switched off, and you accept the loss of all changes "
      "that the surviving member has not received.\n"
+     "If the request names a backup, the command also adds your share of the seed to the order. "
+     "Only the appraised member can open it, and only until that member restarts.\n"
      "Example:\n"
      "  tccpctl ete recover recovery --manifest manifest.signed --key ete/key-1.pem",
      ete_recover_options, ete_recover},

@@ -4,6 +4,7 @@
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/closed_review.h"
+#include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
 
@@ -124,6 +125,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     job.document = bytes_view(&document);
     CLI_TRY(signing_look(cli, signing, &job, &so_far));
     CLI_TRY(closed_review_run(&review));
+    CLI_TRY(ete_backup_drill(cli, signing, &request->endorsement));
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
     note(cli,

@@ -7,7 +7,9 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 static const struct {
     const char *name, *what;
@@ -78,6 +80,26 @@ bool ledger_has_kind(struct view text, enum ledger_kind kind)
         }
     }
     return false;
+}
+
+uint64_t ledger_highest(struct view text, enum ledger_kind kind)
+{
+    struct reader reader = reader_of(text);
+    uint64_t highest = 0;
+
+    while (reader.left) {
+        const struct view line = ledger_line(&reader);
+        char start[48] = "";
+
+        if (view_begins_with(line, kinds[kind].name)) {
+            uint64_t number;
+
+            memcpy(start, line.data, MIN(line.size, sizeof start - 1));
+            number = strtoull(start + strlen(kinds[kind].name), NULL, 10);
+            highest = MAX(highest, number);
+        }
+    }
+    return highest;
 }
 
 static enum exit_code ledger_path(const struct cli *cli, const char *key_path,

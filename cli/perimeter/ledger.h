@@ -32,6 +32,9 @@ bool ledger_has(struct view text, enum ledger_kind kind, uint64_t number,
 /* Whether there is an entry of this kind, with any number. */
 bool ledger_has_kind(struct view text, enum ledger_kind kind);
 
+/* The highest number of this kind, or 0. */
+uint64_t ledger_highest(struct view text, enum ledger_kind kind);
+
 /* Notes that the key signs `what` under this number (version, epoch, era); the same again is fine.
  * Reports a refusal where it signed something else under it. */
 enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum ledger_kind kind,

@@ -13,8 +13,11 @@
 
 static enum status io_failed(const char *operation, const char *path)
 {
+    const int error = errno;
+
     log_event(LOG_ERROR, "file-failed", "operation=%s path=\"%s\" error=\"%s\"", operation, path,
-              strerror(errno));
+              strerror(error));
+    errno = error;
     return STATUS_IO;
 }
 
@@ -30,12 +33,9 @@ enum status file_read(const char *path, size_t size_max, struct bytes *ret_conte
                                                     : io_failed("read", path);
 }
 
-static enum status content_write(int fd, const char *path, struct view content)
+static enum status view_write(void *argument, int file)
 {
-    if (!fd_write_all(fd, content)) {
-        return io_failed("write", path);
-    }
-    return fsync(fd) == 0 ? STATUS_OK : io_failed("fsync", path);
+    return fd_write_all(file, *(const struct view *)argument) ? STATUS_OK : STATUS_IO;
 }
 
 /* Makes the name durable. */
@@ -56,6 +56,12 @@ static enum status folder_sync(const char *path)
 
 enum status file_replace(const char *path, struct view content)
 {
+    return file_replace_with(path, view_write, &content);
+}
+
+enum status file_replace_with(const char *path, enum status (*fill)(void *argument, int file),
+                              void *argument)
+{
     OWN(fd) int file = -1;
     char temporary[PATH_MAX];
     enum status status;
@@ -71,7 +77,13 @@ enum status file_replace(const char *path, struct view content)
     if (file < 0) {
         return io_failed("create", temporary);
     }
-    status = content_write(file, temporary, content);
+    status = fill(argument, file);
+    if (status == STATUS_IO) {
+        status = io_failed("write", temporary);
+    }
+    if (status == STATUS_OK && fsync(file) != 0) {
+        status = io_failed("fsync", temporary);
+    }
     if (status == STATUS_OK && rename(temporary, path) != 0) {
         status = io_failed("rename", temporary);
     }

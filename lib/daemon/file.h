@@ -15,6 +15,12 @@ WARN_UNUSED enum status file_read(const char *path, size_t size_max, struct byte
  */
 WARN_UNUSED enum status file_replace(const char *path, struct view content);
 
+/* The same for content that `fill` writes to the descriptor. With STATUS_IO, from `fill` or from
+ * here, errno is set. */
+WARN_UNUSED enum status file_replace_with(const char *path,
+                                          enum status (*fill)(void *argument, int file),
+                                          void *argument);
+
 /* A folder of mode 0700, durably; fine where it is there. STATUS_IO, logged. */
 WARN_UNUSED enum status file_make_folder(const char *path);
 

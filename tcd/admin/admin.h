@@ -53,6 +53,7 @@ struct admin {
     struct evidence_tap *evidence_tap;
     struct console_relay *console_relay;
     struct vm_orders *vm_orders;
+    struct backups *backups;
 
     /* Passes an authorized call to its handler (admin_requests.h). tcd/server does that, because it
      * handles the requests that found or recover a cluster itself. */

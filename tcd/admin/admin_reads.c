@@ -1,6 +1,7 @@
 /* Requests that only look. */
 #include "lib/base/protobuf.h"
 #include "lib/transport/timer.h"
+#include "tcd/admin/admin_backups.h"
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_members.h"
@@ -204,6 +205,7 @@ void admin_status(struct admin_call *call)
     if (call->session->caller != CALLER_CUSTOMER) {
         count_low_disks(admin, &reply);
         admin_networks_look(registry, &troubles, &reply);
+        admin_backups_describe(registry, &reply);
     }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_STATUS;
     response.status = &reply;

@@ -96,9 +96,15 @@ enum admin_when {
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \
+    /* A backup is encrypted, and the record of a fetch only silences a warning. */                \
+    X(BACKUP_GET, OPERATOR | AUDITOR | LOCAL, AT_ONCE, admin_backup_get)                           \
+    X(BACKUP_FETCHED, OPERATOR | AUDITOR | LOCAL, AT_ONCE, admin_backup_fetched)                   \
     X(BOOTSTRAP_BEGIN, LOCAL, AT_ONCE, admin_bootstrap_begin)                                      \
     X(BOOTSTRAP_COMPLETE, LOCAL, AT_ONCE, admin_bootstrap_complete)                                \
     /* Without a majority nobody can say who is an operator. */                                    \
+    X(RESTORE_UPLOAD, LOCAL, AT_ONCE, admin_restore_upload)                                        \
+    X(RESTORE_ASK, LOCAL, AT_ONCE, admin_restore_ask)                                              \
+    X(RESTORE_ORDER, LOCAL, AT_ONCE, admin_restore_order)                                          \
     X(RECOVERY_ASK, LOCAL, AT_ONCE, admin_recovery_ask)                                            \
     X(RECOVERY_ORDER, LOCAL, AT_ONCE, admin_recovery_order)
 

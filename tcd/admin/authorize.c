@@ -24,11 +24,6 @@ static unsigned callers_of(Tccp__AdminRequest__KindCase kind)
         return callers;
         ADMIN_REQUEST_LIST(X) /* NOLINT(bugprone-branch-clone) */
 #undef X
-    case TCCP__ADMIN_REQUEST__KIND_BACKUP_GET:
-    case TCCP__ADMIN_REQUEST__KIND_BACKUP_FETCHED:
-    case TCCP__ADMIN_REQUEST__KIND_RESTORE_UPLOAD:
-    case TCCP__ADMIN_REQUEST__KIND_RESTORE_ASK:
-    case TCCP__ADMIN_REQUEST__KIND_RESTORE_ORDER:
     case TCCP__ADMIN_REQUEST__KIND__NOT_SET:
     case _TCCP__ADMIN_REQUEST__KIND__CASE_IS_INT_SIZE:
         break;

@@ -3,6 +3,7 @@
 #include "lib/appliance/volume.h"
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
+#include "lib/perimeter/seed_shares.h"
 #include "lib/protocol/wire/sealing.h"
 #include "tcd/keys/seed_store.h"
 
@@ -236,4 +237,50 @@ void authority_open_ticket(const struct authority *authority, struct view ticket
                            ticket, &plaintext);
     }
     opened(argument, status, status == STATUS_OK ? &plaintext : NULL);
+}
+
+/* --- backups --- */
+
+bool authority_is_endorsed_by(const struct authority *authority, const struct bundle *bundle)
+{
+    const struct endorsement *endorsement = &bundle->endorsement;
+
+    return bundle->has_endorsement && endorsement->epoch == authority->scope.epoch &&
+           digest_equal(&endorsement->perimeter_id, &authority->scope.perimeter_id) &&
+           authority_require_keys(authority, perimeter_key_view(&endorsement->tc_sign),
+                                  VIEW_OF_ARRAY(endorsement->tc_kem)) == STATUS_OK;
+}
+
+enum status authority_backup_key(const struct authority *authority, const struct digest *salt,
+                                 struct secret *ret_key)
+{
+    struct canonical purpose = canonical_begin("tccp-backup-key", &authority->scope);
+
+    canonical_digest(&purpose, salt);
+    return material_derive(authority, &purpose, KEYING_MATERIAL_SIZE, ret_key);
+}
+
+enum status authority_deal_shares(const struct authority *authority, const struct bundle *bundle,
+                                  const struct backup_content *content,
+                                  const uint8_t entropy[HPKE_ENTROPY_SIZE],
+                                  struct bytes *ret_shares)
+{
+    return authority_is_endorsed_by(authority, bundle)
+               ? seed_shares_deal(secret_view(&authority->seed), bundle, content, entropy,
+                                  ret_shares)
+               : STATUS_UNTRUSTED;
+}
+
+enum status authority_of_recovered(const struct bundle *bundle, const struct secret *seed,
+                                   struct authority **ret_authority)
+{
+    const struct scope scope = bundle_scope(bundle);
+    OWN(authority) struct authority *authority = NULL;
+
+    TRY(authority_of_seed(&scope, secret_view(seed), &authority));
+    if (!authority_is_endorsed_by(authority, bundle)) {
+        return STATUS_UNTRUSTED;
+    }
+    *ret_authority = TAKE(authority);
+    return STATUS_OK;
 }

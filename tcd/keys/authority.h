@@ -9,8 +9,9 @@
  *     tc_kem  = DeriveKeyPair(HKDF-Expand(prk, canonical input "tccp-tc-kem", 32))    DHKEM(P-256)
  *
  * where every canonical input holds the perimeter's id and the epoch: the same seed under another
- * perimeter or epoch would be other keys. Seed and keys lie in the secure heap and leave it in two
- * ways only: sealed to the key of a member that was appraised, and sealed to this machine's TPM.
+ * perimeter or epoch would be other keys. Seed and keys lie in the secure heap and leave it in
+ * three ways only: sealed to the key of a member that was appraised, sealed to this machine's TPM,
+ * and as a backup's shares, which are sealed to the key holders.
  *
  * An authority never changes after it was made: several threads may use one at a time.
  */
@@ -21,6 +22,7 @@
 #include "lib/base/canonical.h"
 #include "lib/crypto/hpke.h"
 #include "lib/crypto/x509.h"
+#include "lib/perimeter/cluster_backup.h"
 #include "lib/tpm/tpm.h"
 
 enum {
@@ -133,5 +135,24 @@ typedef void (*ticket_opened)(void *argument, enum status status, struct secret 
 void authority_open_ticket(const struct authority *authority, struct view ticket,
                            const struct digest *image_manifest, ticket_opened opened,
                            void *argument);
+
+/* --- backups --- */
+
+/* Whether the bundle endorses this seed in its epoch, however long ago. */
+bool authority_is_endorsed_by(const struct authority *authority, const struct bundle *bundle);
+/* The key for the state in the backup with this salt. */
+WARN_UNUSED enum status authority_backup_key(const struct authority *authority,
+                                             const struct digest *salt, struct secret *ret_key);
+/* As seed_shares_deal(). Returns STATUS_UNTRUSTED unless the bundle endorses this seed. */
+WARN_UNUSED enum status authority_deal_shares(const struct authority *authority,
+                                              const struct bundle *bundle,
+                                              const struct backup_content *content,
+                                              const uint8_t entropy[HPKE_ENTROPY_SIZE],
+                                              struct bytes *ret_shares);
+/* For a seed that was joined from shares. Returns STATUS_UNTRUSTED unless the bundle endorses it.
+ */
+WARN_UNUSED enum status authority_of_recovered(const struct bundle *bundle,
+                                               const struct secret *seed,
+                                               struct authority **ret_authority);
 
 #endif

@@ -168,6 +168,10 @@ bool replica_leads_in(const struct replica *replica, uint64_t term);
 /* STATUS_OK when the replica takes proposals; else what to tell the caller. */
 enum status replica_check_leader(const struct replica *replica);
 
+/* replica_machine.c: writes what stands before the machine's bytes in a snapshot. */
+enum { REPLICA_SNAPSHOT_HEADER_SIZE = 4 + 8 + SHA256_SIZE + 8 };
+void replica_snapshot_header(uint64_t revision, const struct digest *digest, size_t state_size,
+                             uint8_t *at);
 /* replica_machine.c: for raft_init(); applies the entry that was postponed, if there is one. */
 struct raft_fsm replica_fsm(struct replica *replica);
 void replica_apply_postponed(struct replica *replica);

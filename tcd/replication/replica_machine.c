@@ -11,7 +11,6 @@ enum {
     TRAILING_ENTRIES_MIN = 64,
     SEGMENT_BYTES_PER_ENTRY = 32, /* libraft's heads and checksums */
     SNAPSHOT_FORMAT = 1,
-    SNAPSHOT_HEADER_SIZE = 4 + 8 + SHA256_SIZE + 8,
 };
 
 static bool entry_is_ours(const struct replica *replica, const struct entry_header *header)
@@ -113,6 +112,16 @@ static size_t number_write(uint8_t *at, uint64_t value, size_t size)
 }
 
 /* u32 format | u64 revision | digest (32) | u64 size | the machine's bytes | zeros */
+void replica_snapshot_header(uint64_t revision, const struct digest *digest, size_t state_size,
+                             uint8_t *at)
+{
+    at += number_write(at, SNAPSHOT_FORMAT, 4);
+    at += number_write(at, revision, 8);
+    memcpy(at, digest->bytes, SHA256_SIZE);
+    at += SHA256_SIZE;
+    (void)number_write(at, state_size, 8);
+}
+
 static void snapshot_header_write(const struct replica *replica, size_t state_size, uint8_t *at)
 {
     const struct replica_machine *machine = &replica->config.machine;
@@ -120,11 +129,7 @@ static void snapshot_header_write(const struct replica *replica, size_t state_si
     uint64_t revision;
 
     machine->position(machine->context, &revision, &digest);
-    at += number_write(at, SNAPSHOT_FORMAT, 4);
-    at += number_write(at, revision, 8);
-    memcpy(at, digest.bytes, SHA256_SIZE);
-    at += SHA256_SIZE;
-    (void)number_write(at, state_size, 8);
+    replica_snapshot_header(revision, &digest, state_size, at);
 }
 
 /* The header, the parts, the zeros. libraft writes on a thread and gives them back to
@@ -133,7 +138,7 @@ static struct raft_buffer *snapshot_buffers(const struct replica *replica, unsig
 {
     const struct replica_snapshot *snapshot = &replica->snapshot;
     struct raft_buffer *buffers = raft_calloc(snapshot->part_count + 2, sizeof *buffers);
-    uint8_t *header = raft_malloc(SNAPSHOT_HEADER_SIZE + ENTRY_ALIGNMENT);
+    uint8_t *header = raft_malloc(REPLICA_SNAPSHOT_HEADER_SIZE + ENTRY_ALIGNMENT);
     size_t count = 0, size = 0, rest;
 
     if (!buffers || !header) {
@@ -141,8 +146,8 @@ static struct raft_buffer *snapshot_buffers(const struct replica *replica, unsig
         raft_free(header);
         return NULL;
     }
-    memset(header + SNAPSHOT_HEADER_SIZE, 0, ENTRY_ALIGNMENT);
-    buffers[count++] = (struct raft_buffer){header, SNAPSHOT_HEADER_SIZE};
+    memset(header + REPLICA_SNAPSHOT_HEADER_SIZE, 0, ENTRY_ALIGNMENT);
+    buffers[count++] = (struct raft_buffer){header, REPLICA_SNAPSHOT_HEADER_SIZE};
     for (size_t i = 0; i < snapshot->part_count; i++) {
         /* libraft reads only, but has no const. */
         buffers[count++] = (struct raft_buffer){(void *)(uintptr_t)snapshot->parts[i].data,
@@ -150,10 +155,10 @@ static struct raft_buffer *snapshot_buffers(const struct replica *replica, unsig
         size += snapshot->parts[i].size;
     }
     snapshot_header_write(replica, size, header);
-    rest = (SNAPSHOT_HEADER_SIZE + size) % ENTRY_ALIGNMENT;
+    rest = (REPLICA_SNAPSHOT_HEADER_SIZE + size) % ENTRY_ALIGNMENT;
     if (rest) {
         buffers[count++] =
-            (struct raft_buffer){header + SNAPSHOT_HEADER_SIZE, ENTRY_ALIGNMENT - rest};
+            (struct raft_buffer){header + REPLICA_SNAPSHOT_HEADER_SIZE, ENTRY_ALIGNMENT - rest};
     }
     *ret_count = (unsigned)count;
     return buffers;

@@ -288,7 +288,7 @@ static bool is_founding_endorsement(const struct tcd *tcd, const Tccp__SignedDoc
     OWN(bytes) struct bytes bytes = {0};
 
     return endorsement && protobuf_pack(&endorsement->base, BUNDLE_SIZE_MAX, &bytes) == STATUS_OK &&
-           view_equal(bytes_view(&bytes), bytes_view(&tcd->founding_endorsement));
+           view_equal(bytes_view(&bytes), bytes_view(&tcd->founding_parts.endorsement));
 }
 
 void admin_bootstrap_complete(struct admin_call *call)

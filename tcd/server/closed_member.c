@@ -143,10 +143,9 @@ enum status closed_founding_complete(struct tcd *tcd, const struct in_force *in_
     return state_begin(tcd, tcd->keyring.authority, tcd->founding_number);
 }
 
-enum status closed_member_join(struct tcd *tcd, const struct authority *authority,
-                               const struct in_force *in_force, uint64_t raft_id, struct tpm *tpm)
+enum status closed_member_clear(struct tcd *tcd, const struct authority *authority,
+                                const struct in_force *in_force, struct tpm *tpm)
 {
-    const struct seed_record record = {.bundle = bytes_view(&in_force->bundle_bytes)};
     /* A former member's file system may be damaged, and its state is of no more use. Any other
      * volume may hold a node's disks. */
     const enum volume_formatting formatting =
@@ -159,7 +158,15 @@ enum status closed_member_join(struct tcd *tcd, const struct authority *authorit
         return STATUS_UNTRUSTED;
     }
     TRY(number_draw(tpm, &number));
-    TRY(state_begin(tcd, authority, number));
+    return state_begin(tcd, authority, number);
+}
+
+enum status closed_member_join(struct tcd *tcd, const struct authority *authority,
+                               const struct in_force *in_force, uint64_t raft_id, struct tpm *tpm)
+{
+    const struct seed_record record = {.bundle = bytes_view(&in_force->bundle_bytes)};
+
+    TRY(closed_member_clear(tcd, authority, in_force, tpm));
     TRY(lifecycle_keep_member(tcd, in_force, raft_id));
     return custody_keep_record(&tcd->custody, authority, in_force->bundle->manifest, tpm, record);
 }

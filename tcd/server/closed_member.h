@@ -35,6 +35,9 @@ WARN_UNUSED enum status closed_founding_complete(struct tcd *tcd, const struct i
 WARN_UNUSED enum status closed_member_join(struct tcd *tcd, const struct authority *authority,
                                            const struct in_force *in_force, uint64_t raft_id,
                                            struct tpm *tpm);
+/* Only the first two of those steps, for a recovery from a backup. */
+WARN_UNUSED enum status closed_member_clear(struct tcd *tcd, const struct authority *authority,
+                                            const struct in_force *in_force, struct tpm *tpm);
 
 /* At a restart, with the seed in the keyring: unlocks the volume and loads the anchor. Returns
  * STATUS_UNTRUSTED, with a sentence, if the member has to join again. */

@@ -156,7 +156,8 @@ static void on_join_failure(void *argument, const struct refusal *refusal, bool 
               "member=%s reason=%s by=%s detail=\"%s\"", tcd->config.member,
               refusal ? refusal_name(refusal->code) : "unreachable",
               by_coordinator ? "coordinator" : "us", detail);
-    if (tcd->phase == PHASE_JOINING_AGAIN &&
+    /* A restart would void the request for a recovery from a backup. */
+    if (tcd->phase == PHASE_JOINING_AGAIN && !tcd->restore &&
         time_boot_ms() - tcd->started_boot_ms >= LOOK_AGAIN_MS) {
         lifecycle_halt(tcd, HALT_TRANSIENT, "join",
                        "no member admitted it: the next start checks its state again");

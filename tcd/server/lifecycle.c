@@ -6,6 +6,7 @@
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
 #include "lib/transport/timer.h"
+#include "tcd/backup/backups.h"
 #include "tcd/keys/custody.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/leadership.h"
@@ -21,6 +22,7 @@
 #include "tcd/server/chores.h"
 #include "tcd/server/expiry.h"
 #include "tcd/server/joining.h"
+#include "tcd/server/restore.h"
 #include "tcd/server/startup.h"
 #include "tcd/server/survivor.h"
 #include "tcd/state/activity.h"
@@ -87,57 +89,6 @@ enum status lifecycle_open_host(struct tcd *tcd, char *ret_error)
 
 /* --- founding documents --- */
 
-static void founding_documents_free(struct tcd *tcd)
-{
-    bytes_free(&tcd->founding_root);
-    while (tcd->founding_succession_count > 0) {
-        bytes_free(&tcd->founding_successions[--tcd->founding_succession_count]);
-    }
-    bytes_free(&tcd->founding_manifest);
-    bytes_free(&tcd->founding_endorsement);
-}
-
-static struct in_force_documents founding_documents(const struct tcd *tcd)
-{
-    return (struct in_force_documents){
-        .root = bytes_view(&tcd->founding_root),
-        .successions = tcd->founding_successions,
-        .succession_count = tcd->founding_succession_count,
-        .manifest = bytes_view(&tcd->founding_manifest),
-        .endorsement = bytes_view(&tcd->founding_endorsement),
-    };
-}
-
-/* The bundle must have been verified. */
-static enum status founding_documents_take(struct tcd *tcd, struct view bundle)
-{
-    Tccp__PerimeterBundle *message;
-    enum status status;
-
-    founding_documents_free(tcd);
-    message = (Tccp__PerimeterBundle *)protobuf_unpack(&tccp__perimeter_bundle__descriptor, bundle,
-                                                       BUNDLE_SIZE_MAX);
-    if (!message) {
-        return STATUS_NO_MEMORY;
-    }
-    status = bytes_copy(protobuf_view(message->root), &tcd->founding_root);
-    ASSERT(message->n_successions <= SUCCESSION_COUNT_MAX);
-    for (size_t i = 0; status == STATUS_OK && i < message->n_successions; i++) {
-        status = protobuf_pack(&message->successions[i]->base, BUNDLE_SIZE_MAX,
-                               &tcd->founding_successions[i]);
-        tcd->founding_succession_count++;
-    }
-    if (status == STATUS_OK) {
-        status = protobuf_pack(&message->manifest->base, BUNDLE_SIZE_MAX, &tcd->founding_manifest);
-    }
-    if (status == STATUS_OK && message->endorsement) {
-        status =
-            protobuf_pack(&message->endorsement->base, BUNDLE_SIZE_MAX, &tcd->founding_endorsement);
-    }
-    tccp__perimeter_bundle__free_unpacked(message, NULL);
-    return status;
-}
-
 static enum status read_founding(struct tcd *tcd, struct refusal *ret_refusal)
 {
     OWN(bytes) struct bytes bytes = {0};
@@ -149,7 +100,7 @@ static enum status read_founding(struct tcd *tcd, struct refusal *ret_refusal)
     }
     TRY(in_force_of_bundle(bytes_view(&bytes), &tcd->config.perimeter_id, time_wall_s(),
                            &tcd->founding, ret_refusal));
-    return founding_documents_take(tcd, bytes_view(&bytes));
+    return split_bundle_of(bytes_view(&bytes), &tcd->founding_parts);
 }
 
 enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocument *endorsement,
@@ -157,7 +108,7 @@ enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocume
 {
     OWN(in_force) struct in_force *in_force = NULL;
     OWN(bytes) struct bytes bytes = {0};
-    struct in_force_documents documents = founding_documents(tcd);
+    struct in_force_documents documents = split_bundle_documents(&tcd->founding_parts);
     const struct endorsement *endorsed;
 
     TRY(protobuf_pack(&endorsement->base, BUNDLE_SIZE_MAX, &bytes));
@@ -172,8 +123,8 @@ enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocume
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_MISSING,
                       "the endorsement is for another seed than this member's");
     }
-    bytes_free(&tcd->founding_endorsement);
-    tcd->founding_endorsement = TAKE(bytes);
+    bytes_free(&tcd->founding_parts.endorsement);
+    tcd->founding_parts.endorsement = TAKE(bytes);
     *ret_in_force = TAKE(in_force);
     return STATUS_OK;
 }
@@ -250,7 +201,7 @@ static void lead(struct tcd *tcd)
         .name = tcd->config.member,
         .key = tcd->keyring.credentials->certificate_digest,
         .manifest = tcd->consensus.kept->bundle->manifest,
-        .documents = founding_documents(tcd),
+        .documents = split_bundle_documents(&tcd->founding_parts),
     };
     const struct perimeter *perimeter;
     uint64_t now_ms;
@@ -304,6 +255,7 @@ static void on_tick(void *argument)
     own_pcrs_tick(&tcd->own_pcrs, tcd->host, tcd_registry(tcd));
     leadership_tick(&tcd->leadership, time_boot_ms());
     survivor_tick(tcd);
+    backups_tick(tcd->backups, time_boot_ms());
     if (consensus_leads(&tcd->consensus)) {
         lead(tcd);
     }
@@ -332,6 +284,9 @@ static void on_applied(void *argument, const struct command *command, const stru
     }
     if (command->kind == COMMAND_LEVEL_RAISED && outcome->verdict == REFUSAL_NONE) {
         seal_anew(tcd, machine_in_force(tcd->consensus.machine));
+    }
+    if (outcome->verdict == REFUSAL_NONE) {
+        backups_applied(tcd->backups, command->kind);
     }
     refusals_applied(tcd->refusals, tcd_registry(tcd), command, outcome);
     if (tcd->node_server) {
@@ -589,6 +544,7 @@ static enum status run(struct tcd *tcd, struct in_force *in_force, const struct 
         TRY(member_keep(tcd, in_force, ret_refusal));
     }
     tcd->phase = PHASE_RUNNING;
+    restore_free(TAKE(tcd->restore));
     tcd->has_set_aside = set_aside_exists(tcd->config.state_directory);
     timer_start(tcd->ticker, TICK_MS);
     log_event(LOG_NOTICE, "running", "member=%s raft_id=%llu listen=%s", tcd->config.member,
@@ -615,7 +571,7 @@ enum status lifecycle_resume(struct tcd *tcd, uint64_t raft_id, struct refusal *
     }
     /* A founder may not have committed them yet, and its configured bundle lacks the endorsement.
      */
-    TRY(founding_documents_take(tcd, bytes_view(&kept->bundle_bytes)));
+    TRY(split_bundle_of(bytes_view(&kept->bundle_bytes), &tcd->founding_parts));
     status = run(tcd, kept, endorsed, raft_id, false, ret_refusal);
     if (!tcd->log_fault[0]) {
         return status;
@@ -707,6 +663,14 @@ static enum status make_member_parts(struct tcd *tcd)
         .describe = describe_to_members,
         .argument = tcd,
     };
+    TRY(backups_open(&(struct backups_config){.loop = tcd->loop,
+                                              .consensus = &tcd->consensus,
+                                              .keyring = &tcd->keyring,
+                                              .state_directory = tcd->config.state_directory,
+                                              .member = tcd->config.member,
+                                              .is_closed = tcd->drive != NULL,
+                                              .memory_is_locked = tcd->memory_is_locked},
+                     &tcd->backups));
     TRY(quoter_new(tcd->host, &tcd->quoter));
     return membership_new(&tcd->consensus, &tcd->membership);
 }
@@ -772,6 +736,7 @@ static struct admin admin_of(struct tcd *tcd)
         .evidence_tap = tcd->evidence_tap,
         .console_relay = tcd->console_relay,
         .vm_orders = tcd->vm_orders,
+        .backups = tcd->backups,
         .dispatch = api_server_dispatch,
         .own_status = describe_to_users,
         .argument = tcd,
@@ -807,6 +772,7 @@ static void finish(struct tcd *tcd)
 {
     /* The workers' last jobs may speak of sessions, and sessions of the quoter. */
     worker_close(tcd->verifiers);
+    backups_close(tcd->backups);
     daemon_end_within(TPM_PATIENCE_S);
     host_close(tcd->host);
     state_keeper_free(tcd->state_keeper);
@@ -836,7 +802,8 @@ static void finish(struct tcd *tcd)
     }
     in_force_release(tcd->founding);
     in_force_release(tcd->consensus.kept);
-    founding_documents_free(tcd);
+    split_bundle_free(&tcd->founding_parts);
+    restore_free(tcd->restore);
     leadership_free(&tcd->leadership);
     log_event(LOG_NOTICE, "stopped", "member=%s", tcd->config.member);
 }

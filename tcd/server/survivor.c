@@ -3,8 +3,8 @@
 #include "lib/attest/evidence_message.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/perimeter/recovery.h"
 #include "tcd/admin/admin_call.h"
+#include "tcd/backup/catch_up.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/expiry.h"
@@ -18,16 +18,34 @@
 
 /* --- the order, beside the log --- */
 
-/* STATUS_NOT_FOUND: this member did not get its raft id by one. */
-static enum status order_read(const struct tcd *tcd, struct recovery *ret_order,
-                              struct digest *ret_digest)
-{
-    OWN(bytes) struct bytes bytes = {0};
+struct kept_order {
+    struct recovery recovery;
+    struct digest digest;
+    struct bytes signed_document; /* Empty if an earlier release has stored only the document. */
+};
 
-    TRY(anchored_file_read(tcd->anchor, tcd->config.state_directory, ANCHORED_RECOVERY, &bytes));
-    TRY(recovery_parse(bytes_view(&bytes), ret_order, NULL));
-    *ret_digest = sha256(bytes_view(&bytes));
-    return era_floor(ret_order->era) == tcd->consensus.raft_id ? STATUS_OK : STATUS_NOT_FOUND;
+static void kept_order_free(struct kept_order *order)
+{
+    bytes_free(&order->signed_document);
+}
+DEFINE_OWN_VALUE(kept_order, kept_order_free)
+
+/* STATUS_NOT_FOUND: this member did not get its raft id by one. */
+static enum status order_read(const struct tcd *tcd, struct kept_order *order)
+{
+    OWN(signed_document) Tccp__SignedDocument *message = NULL;
+    OWN(bytes) struct bytes file = {0};
+    struct view document;
+
+    TRY(anchored_file_read(tcd->anchor, tcd->config.state_directory, ANCHORED_RECOVERY, &file));
+    document = bytes_view(&file);
+    if (signed_document_parse(document, &message, NULL) == STATUS_OK) {
+        document = protobuf_view(message->document);
+        order->signed_document = TAKE(file);
+    }
+    TRY(recovery_parse(document, &order->recovery, NULL));
+    order->digest = sha256(document);
+    return era_floor(order->recovery.era) == tcd->consensus.raft_id ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
 /* --- asking --- */
@@ -78,10 +96,11 @@ static enum status check_has_state(const struct tcd *tcd, struct refusal *ret_re
                       "it first; `tccpctl cluster status` lists the steps");
     }
     if (tcd->phase != PHASE_RUNNING || tcd->is_superseded || last_index(tcd) == 0) {
-        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
-                      "this member has no state to recover from (%s): run `tccpctl cluster status` "
-                      "on each of the others, and ask one that is running",
-                      tcd_phase_name(tcd->phase));
+        return refuse(
+            ret_refusal, REFUSAL_WRONG_STATE,
+            "this member has no state to recover from (%s): run `tccpctl cluster status` "
+            "on each of the others, and ask one that is running; if none is, add --backup FILE",
+            tcd_phase_name(tcd->phase));
     }
     return STATUS_OK;
 }
@@ -131,18 +150,32 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
     admin_answer(asking->call, &response);
 }
 
-static enum status ask(struct admin_call *call, struct refusal *ret_refusal)
+enum status survivor_quote(struct admin_call *call, const struct recovery *draft,
+                           const struct manifest *manifest, struct refusal *ret_refusal)
 {
-    const struct tcd *tcd = tcd_of_call(call);
-    const struct manifest *manifest = newest_documents(tcd)->bundle->manifest;
     const struct evidence_demand demand = appraisal_demand(&manifest->member_policy->pcrs, NULL);
     OWN(asking) struct asking *asking = calloc(1, sizeof *asking);
-    struct recovery draft;
     struct digest qualifying;
 
     if (!asking) {
         return STATUS_NO_MEMORY;
     }
+    asking->call = call;
+    TRY(recovery_build(draft, &asking->draft));
+    qualifying = recovery_request_qualifying(&draft->scope, bytes_view(&asking->draft));
+    if (quoter_show(tcd_of_call(call)->quoter, &qualifying, &demand, shown, asking) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "this member's TPM is busy, or in trouble");
+    }
+    (void)TAKE(asking); /* The quoter's. */
+    return STATUS_OK;
+}
+
+static enum status ask(struct admin_call *call, struct refusal *ret_refusal)
+{
+    const struct tcd *tcd = tcd_of_call(call);
+    const struct manifest *manifest = newest_documents(tcd)->bundle->manifest;
+    struct recovery draft;
+
     TRY(check_has_state(tcd, ret_refusal));
     TRY(check_is_alone(tcd, ret_refusal));
     draft = (struct recovery){
@@ -155,20 +188,20 @@ static enum status ask(struct admin_call *call, struct refusal *ret_refusal)
         .requested_s = time_wall_s(),
     };
     (void)snprintf(draft.member, sizeof draft.member, "%s", tcd->config.member);
-    asking->call = call;
-    TRY(recovery_build(&draft, &asking->draft));
-    qualifying = recovery_request_qualifying(&draft.scope, bytes_view(&asking->draft));
-    if (quoter_show(tcd->quoter, &qualifying, &demand, shown, asking) != STATUS_OK) {
-        return refuse(ret_refusal, REFUSAL_NOT_READY, "this member's TPM is busy, or in trouble");
-    }
-    (void)TAKE(asking); /* The quoter's. */
-    return STATUS_OK;
+    return survivor_quote(call, &draft, manifest, ret_refusal);
 }
 
-static void answer_failure(struct admin_call *call, enum status status,
-                           const struct refusal *refusal)
+void survivor_answer(struct admin_call *call, enum status status, const struct refusal *refusal)
 {
-    if (status == STATUS_REFUSED) {
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__Done done = TCCP__DONE__INIT;
+
+    if (status == STATUS_OK) {
+        done.name = protobuf_string(tcd_of_call(call)->config.member);
+        response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
+        response.done = &done;
+        admin_answer(call, &response);
+    } else if (status == STATUS_REFUSED) {
         admin_refuse(call, refusal);
     } else {
         admin_fail(call, status);
@@ -181,7 +214,7 @@ void admin_recovery_ask(struct admin_call *call)
     enum status status = ask(call, &refusal);
 
     if (status != STATUS_OK) {
-        answer_failure(call, status, &refusal);
+        survivor_answer(call, status, &refusal);
     }
 }
 
@@ -192,6 +225,7 @@ static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *docum
 {
     /* The operator chooses a closed member's bundle, and could choose retired key holders. */
     const struct in_force *documents = tcd->drive ? tcd->consensus.kept : newest_documents(tcd);
+    OWN(bytes) struct bytes packed = {0};
     struct recovery order;
 
     TRY(check_has_state(tcd, ret_refusal));
@@ -206,12 +240,14 @@ static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *docum
         return STATUS_OK; /* It was taken before. */
     }
     TRY(check_is_alone(tcd, ret_refusal));
-    if (order.raft_id != tcd->consensus.raft_id || order.last_index != last_index(tcd)) {
+    if (order.has_backup || order.raft_id != tcd->consensus.raft_id ||
+        order.last_index != last_index(tcd)) {
         return refuse(ret_refusal, REFUSAL_RECOVERY_VOID,
                       "this member has been part of a majority since it asked");
     }
+    TRY(protobuf_pack(&document->base, SIGNED_DOCUMENT_SIZE_MAX, &packed));
     TRY(anchored_file_write(tcd->anchor, tcd->config.state_directory, ANCHORED_RECOVERY,
-                            protobuf_view(document->document)));
+                            bytes_view(&packed)));
     TRY(lifecycle_start_again(tcd, era_floor(order.era)));
     log_event(LOG_WARNING, "recovering", "member=%s era=%" PRIu64 " last_index=%" PRIu64,
               order.member, order.era, order.last_index);
@@ -220,67 +256,78 @@ static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *docum
 
 void admin_recovery_order(struct admin_call *call)
 {
-    struct tcd *tcd = tcd_of_call(call);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
-    Tccp__Done done = TCCP__DONE__INIT;
     struct refusal refusal = {0};
-    enum status status = order_take(tcd, call->request->recovery_order, &refusal);
 
-    if (status != STATUS_OK) {
-        answer_failure(call, status, &refusal);
-        return;
-    }
-    done.name = protobuf_string(tcd->config.member);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(call, &response);
+    survivor_answer(call, order_take(tcd_of_call(call), call->request->recovery_order, &refusal),
+                    &refusal);
 }
 
 /* --- carrying it out --- */
 
 enum status survivor_prepare(struct tcd *tcd, char *ret_error)
 {
-    struct recovery order;
-    struct digest digest;
+    OWN(kept_order) struct kept_order order = {0};
 
-    /* Without its order it leads nobody, and can ask for another one. */
-    return order_read(tcd, &order, &digest) == STATUS_OK
-               ? replica_recover(tcd->consensus.replica, order.last_index, ret_error)
+    /* Without its order it leads nobody, and can ask for another one. A log that was made from a
+     * backup has no other members to leave out. */
+    return order_read(tcd, &order) == STATUS_OK && !order.recovery.has_backup
+               ? replica_recover(tcd->consensus.replica, order.recovery.last_index, ret_error)
                : STATUS_OK;
 }
 
 static void committed(void *argument, enum status status, const struct outcome *outcome)
 {
-    const struct tcd *tcd = argument;
+    struct tcd *tcd = argument;
 
-    /* STALE_VERSION: it was proposed again before the first one was applied. */
-    if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE &&
-        outcome->verdict != REFUSAL_STALE_VERSION) {
+    tcd->is_proposing_recovery = false;
+    if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE) {
         lifecycle_halt(tcd, HALT_PERMANENT, "recovery", outcome->detail);
     }
 }
 
-void survivor_tick(struct tcd *tcd)
+static struct command next_command(const struct tcd *tcd, const struct kept_order *order)
 {
     const uint32_t level = registry_level(tcd_registry(tcd));
-    struct command command = {.kind = COMMAND_RECOVERED};
-    struct recovery order;
+    const struct catch_up goal = {.bundle = tcd->consensus.kept->bundle,
+                                  .documents = split_bundle_documents(&tcd->founding_parts),
+                                  .member = tcd->config.member,
+                                  .order = order->digest};
+    struct command command;
 
-    if (!replica_is_leader(tcd->consensus.replica) || consensus_is_in_its_era(&tcd->consensus)) {
+    if (order->recovery.has_backup && catch_up_next(&goal, tcd_registry(tcd), &command)) {
+        return command;
+    }
+    /* No other member is left that would have to know it. */
+    if (level < RECOVERY_LEVEL) {
+        return (struct command){.kind = COMMAND_LEVEL_RAISED, .level_raised = {level + 1}};
+    }
+    command = (struct command){.kind = COMMAND_RECOVERED,
+                               .recovered = {.era = order->recovery.era,
+                                             .manifest_version = order->recovery.manifest_version,
+                                             .order = order->digest}};
+    if (level >= LEVEL_RESTORE) {
+        command.recovered.signed_order = bytes_view(&order->signed_document);
+    }
+    (void)snprintf(command.recovered.member.text, sizeof command.recovered.member.text, "%s",
+                   tcd->config.member);
+    return command;
+}
+
+void survivor_tick(struct tcd *tcd)
+{
+    OWN(kept_order) struct kept_order order = {0};
+    struct command command;
+
+    if (!replica_is_leader(tcd->consensus.replica) || consensus_is_in_its_era(&tcd->consensus) ||
+        tcd->is_proposing_recovery) {
         return;
     }
-    if (order_read(tcd, &order, &command.recovered.order) != STATUS_OK) {
+    if (order_read(tcd, &order) != STATUS_OK) {
         lifecycle_halt(tcd, HALT_PERMANENT, "recovery",
                        "the order in its state directory cannot be read");
     }
-    command.recovered.era = order.era;
-    command.recovered.manifest_version = order.manifest_version;
-    (void)snprintf(command.recovered.member.text, sizeof command.recovered.member.text, "%s",
-                   tcd->config.member);
-    /* No other member is left that would have to know it. */
-    if (level < RECOVERY_LEVEL) {
-        command = (struct command){.kind = COMMAND_LEVEL_RAISED, .level_raised = {level + 1}};
-    }
+    command = next_command(tcd, &order);
+    tcd->is_proposing_recovery = true;
     consensus_propose(&tcd->consensus, &command, committed, tcd);
 }
 

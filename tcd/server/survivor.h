@@ -7,7 +7,15 @@
 #ifndef TCCP_TCD_SURVIVOR_H
 #define TCCP_TCD_SURVIVOR_H
 
+#include "lib/perimeter/recovery.h"
 #include "tcd/server/tcd.h"
+
+/* Quotes the draft. With STATUS_OK, the call will be answered with the request. */
+WARN_UNUSED enum status survivor_quote(struct admin_call *call, const struct recovery *draft,
+                                       const struct manifest *manifest,
+                                       struct refusal *ret_refusal);
+/* Ends the call with Done, or with the failure. */
+void survivor_answer(struct admin_call *call, enum status status, const struct refusal *refusal);
 
 /* Between replica_open() and replica_start(): leaves the lost members out, where that was ordered
  * and is not done yet. ret_error holds REPLICA_ERROR_SIZE characters. */

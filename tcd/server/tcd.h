@@ -18,6 +18,7 @@
 #include "tcd/server/addresses.h"
 #include "tcd/server/chores.h"
 #include "tcd/server/config.h"
+#include "tcd/state/split_bundle.h"
 
 /* Where a member is on its way into the coordinator. */
 enum tcd_phase {
@@ -44,12 +45,11 @@ struct tcd {
 
     /* What the configured bundle says: all that is known before there is a state. */
     struct in_force *founding;
-    struct bytes founding_root, founding_manifest; /* of it */
-    struct bytes founding_successions[SUCCESSION_COUNT_MAX];
-    size_t founding_succession_count;
-    struct bytes founding_endorsement; /* SignedDocument, once the ETE gave it */
+    struct split_bundle founding_parts; /* Of it, or of the kept documents after a restart. */
     bool is_sealing; /* the host makes a seed ours, or shows it: it takes no other task */
     struct registrar *registrar; /* while it joins */
+    struct restore *restore;     /* once it has been sent a backup */
+    bool is_proposing_recovery;  /* survivor.c */
 
     uint64_t expiry_poll_due_ms; /* expiry.c */
     enum refusal_code expiry_logged;
@@ -91,6 +91,7 @@ struct tcd {
     struct console_routes console_routes;
     struct console_relay *console_relay;
     struct membership *membership;
+    struct backups *backups;
     struct chores chores;
     struct timer *ticker;
     uint64_t started_wall_s, started_boot_ms;

@@ -158,6 +158,8 @@ LONG_TESTS += %D%/reappraisal.bats
 TESTS += %D%/operations.bats
 
 LONG_TESTS += %D%/recovery.bats
+# All members are lost, and the key holders recover from a backup.
+TESTS += %D%/cluster_backup.bats
 
 # Networks and quotas, without guests.
 TESTS += %D%/networks.bats

@@ -453,6 +453,27 @@ static void look_at_networks(const struct finder *finder)
     }
 }
 
+static void look_at_backups(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+
+    if (status->backup_outdated) {
+        tell(finder, PROBLEM_BACKUP_OLD, "", "fetch one now with `tccpctl cluster backup FILE`",
+             "no backup has been fetched since the seed or the key holders changed");
+    } else if (status->backup_old) {
+        tell(finder, PROBLEM_BACKUP_OLD, "",
+             "run `tccpctl cluster backup FILE` every hour, and keep the files away from the "
+             "members",
+             "no backup of the coordinator has been fetched for more than a day");
+    }
+    if (status->seed_has_former_holders) {
+        tell(finder, PROBLEM_SEED_FORMER_HOLDERS, "",
+             "replace the seed with `tccpctl cluster rotate`",
+             "the key holders have changed, and the former ones can open this seed's earlier "
+             "backups");
+    }
+}
+
 void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *members,
                    problem_found found, void *argument)
 {
@@ -468,6 +489,7 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
         look_at_members(&finder, members);
     }
     look_at_documents(&finder);
+    look_at_backups(&finder);
     look_at_guests(&finder);
     look_at_disks(&finder);
     look_at_networks(&finder);

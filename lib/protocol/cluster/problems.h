@@ -29,6 +29,7 @@ const char *severity_name(enum severity severity);
 
 /* kind, stable code, severity */
 #define PROBLEM_LIST(X)                                                                            \
+    X(BACKUP_OLD, "backup-old", TICKET)                                                            \
     X(CLOCK_WRONG, "clock-wrong", TICKET)                                                          \
     X(CLOCKS_DIFFER, "clocks-differ", TICKET)                                                      \
     X(DEVELOPMENT, "development", NONE)                                                            \
@@ -58,6 +59,7 @@ const char *severity_name(enum severity severity);
     X(NODES_UNTRUSTED, "nodes-untrusted", TICKET)                                                  \
     X(REFERENCE_ENDS, "reference-ends", TICKET)                                                    \
     X(REFERENCES_UNKNOWN, "references-unknown", TICKET)                                            \
+    X(SEED_FORMER_HOLDERS, "seed-former-holders", TICKET)                                          \
     X(SEED_LOCKED, "seed-locked", TICKET)                                                          \
     X(SNAPSHOTS_FAILED, "snapshots-failed", NONE)                                                  \
     X(TPM_UNAVAILABLE, "tpm-unavailable", TICKET)                                                  \
