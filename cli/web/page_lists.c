@@ -124,6 +124,7 @@ static struct page_item node_item(const struct web_snapshot *snapshot, size_t in
         item.tone = verdict == WIRE_NODE_NEVER_SEEN ? TONE_IDLE : TONE_BAD;
     } else if (node->n_unmarked || node->ek_needs_decision || (space && space->low)) {
         item.tone = TONE_WARN;
+        item.is_state_good = true;
     } else if (node->cordoned) {
         item.tone = TONE_BUSY;
         item.state = "cordoned";
@@ -136,6 +137,7 @@ static void node_cells(struct writer *out, const struct web_snapshot *snapshot,
 {
     const Tccp__NodeStatus *node = snapshot->nodes->nodes[item->index];
     const Tccp__NodeSpace *space = fullest_space(node);
+    const enum refusal_code reason = refusal_of_name(node->reason);
 
     meter_cell(out, node->memory_taken, node->memory_size, true);
     if (space && space->free <= space->size) {
@@ -147,7 +149,7 @@ static void node_cells(struct writer *out, const struct web_snapshot *snapshot,
     if (item->tone > TONE_WARN) {
         return;
     }
-    note_add(note, "%s", node->reason);
+    note_add(note, "%s", reason == REFUSAL_CODE_COUNT ? node->reason : refusal_sentence(reason));
     if (space && space->low) {
         note_add(note, "%s is nearly full", space->directory);
     }
@@ -289,6 +291,7 @@ static struct page_item vm_item(const struct web_snapshot *snapshot, size_t inde
     struct page_item item = {
         .name = vm_is_in(vm, WIRE_VM_DELETED) ? NULL : vm->name,
         .state = vm->state,
+        .is_state_good = state_tone(vm) == TONE_GOOD,
         .tone = worse(state_tone(vm), condition_tone(vm->disk_condition)),
         .keywords = {vm->customer_name, vm_address(vm), vm->health,
                      snapshot->is_staff ? vm->node : NULL},
@@ -331,7 +334,12 @@ static void vm_cells(struct writer *out, const struct web_snapshot *snapshot,
     text_cell(out, vm_address(vm));
     text_cell(out, vm->customer_name);
     html(out, "<td>%zu vCPU, %s", (size_t)vm->vcpu_count, size_show_brief(vm->memory_size).text);
-    text_cell(out, vm->health_stale ? "stale" : vm->health);
+    if (*vm->health) {
+        html(out, "<td><span class='state %s'>%s</span>", tone_class(health_tone(vm)),
+             vm->health_stale ? "stale" : vm->health);
+    } else {
+        text_cell(out, "");
+    }
     age_cell(out, snapshot, vm->changed_at_s);
     if (item->tone <= TONE_WARN) {
         vm_note(vm, note);
@@ -492,6 +500,9 @@ static void event_cells(struct writer *out, const struct web_snapshot *snapshot,
 
     age_cell(out, snapshot, event->time_s);
     text_cell(out, event->actor);
+    if (snapshot->is_staff) {
+        text_cell(out, event->node);
+    }
 }
 
 /* --- networks --- */
@@ -583,7 +594,10 @@ static const struct page_list lists[] = {
      .if_empty = "There are no reports. Ask for one with `tccpctl vm attest NAME`",
      .remark = "Signatures are verified on this machine, for up to 20 VMs, the worst first.",
      .overview_count = 6, .count = reports_count, .item = report_item, .cells = report_cells},
-    {"events", "Events", FOR_ALL, {"Subject", "Event", "When", "By"},
+    {"events", "Events", FOR_STAFF, {"Subject", "Event", "When", "By", "Node"},
+     .if_empty = "The leader remembers no recent events.", .keeps_order = true,
+     .overview_count = 8, .count = events_count, .item = event_item, .cells = event_cells},
+    {"events", "Events", FOR_CUSTOMERS, {"Subject", "Event", "When", "By"},
      .if_empty = "The leader remembers no recent events.", .keeps_order = true,
      .overview_count = 8, .count = events_count, .item = event_item, .cells = event_cells},
     {"networks", "Networks", FOR_STAFF, {"Name", "State", "NICs", "Nodes"},

@@ -16,6 +16,7 @@ struct page_item {
     const char *state;
     enum tone tone;
     const char *keywords[4]; /* what else a search finds it by; each may be NULL */
+    bool is_state_good;      /* even if something else about the item is not */
     size_t index;
 };
 
