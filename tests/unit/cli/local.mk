@@ -60,3 +60,8 @@ tests_unit_cli_test_library_index_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_hints_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)
+
+WEB_SAMPLE = tests/support/web/sample.c tests/support/web/sample.h
+UNIT_CLI += tests/unit/cli/test_web
+tests_unit_cli_test_web_SOURCES = %D%/test_web.c $(WEB_SAMPLE)
+tests_unit_cli_test_web_LDADD = $(LINK_WEB) $(LINK_TEST)

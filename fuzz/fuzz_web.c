@@ -1,0 +1,36 @@
+/* Any text in a request to tccp-web, or in the coordinator's replies to it, stays text. */
+#include "cli/web/html.h"
+#include "cli/web/route.h"
+#include "tests/support/web/sample.h"
+
+#include <stdlib.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct web_site site = {.page_path = "/token/"};
+    struct reader reader = reader_of((struct view){data, size});
+    const uint64_t number = reader_u64(&reader);
+    const struct view rest = reader_rest(&reader);
+    char *text = strndup(rest.size ? (const char *)rest.data : "", rest.size);
+    OWN(writer) struct writer escaped = writer_new(SIZE_MAX);
+
+    ASSERT(text);
+    html(&escaped, "%s", text);
+    writer_u8(&escaped, 0);
+    ASSERT(!strpbrk((const char *)escaped.data, "<>\"'\n"));
+    ASSERT((web_route_of(&site, "GET", "localhost", text) == ROUTE_PAGE) ==
+           (strcmp(text, site.page_path) == 0));
+    ASSERT(web_route_of(&site, "GET", text, "/") != ROUTE_PAGE);
+    for (int is_staff = 0; is_staff <= 1; is_staff++) {
+        OWN(web_sample) struct web_sample sample = {0};
+        OWN(writer) struct writer pages = {0};
+
+        web_sample_make(&sample, text, number, is_staff);
+        pages = web_sample_pages(&sample, text);
+        ASSERT(!strstr((const char *)pages.data, "<script"));
+    }
+    free(text);
+    return 0;
+}

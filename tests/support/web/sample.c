@@ -1,0 +1,93 @@
+#include "tests/support/web/sample.h"
+
+#include "cli/web/page_lists.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void *block_new(struct web_sample *sample, size_t size)
+{
+    void *block = calloc(1, size);
+
+    ASSERT(block && sample->block_count < ARRAY_SIZE(sample->blocks));
+    sample->blocks[sample->block_count++] = block;
+    return block;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): the schema has no cycles. */
+static void *message_new(struct web_sample *sample, const ProtobufCMessageDescriptor *descriptor,
+                         const char *text, uint64_t number)
+{
+    char *message = block_new(sample, descriptor->sizeof_message);
+
+    protobuf_c_message_init(descriptor, message);
+    for (unsigned i = 0; i < descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &descriptor->fields[i];
+        void *value = message + field->offset;
+
+        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+            void **items = value;
+
+            *(size_t *)(message + field->quantifier_offset) = 1;
+            value = *items = block_new(sample, sizeof(ProtobufCBinaryData));
+        }
+        if (field->type == PROTOBUF_C_TYPE_STRING) {
+            *(const char **)value = text;
+        } else if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+            *(void **)value = message_new(sample, field->descriptor, text, number);
+        } else if (field->type == PROTOBUF_C_TYPE_UINT64) {
+            *(uint64_t *)value = number;
+        } else if (field->type == PROTOBUF_C_TYPE_UINT32) {
+            *(uint32_t *)value = (uint32_t)number;
+        } else if (field->type == PROTOBUF_C_TYPE_BOOL) {
+            *(protobuf_c_boolean *)value = number % 2 == 1;
+        }
+    }
+    return message;
+}
+
+#define REPLY(name) message_new(sample, &tccp__##name##_reply__descriptor, text, number)
+
+void web_sample_make(struct web_sample *sample, const char *text, uint64_t number, bool is_staff)
+{
+    sample->snapshot = (struct web_snapshot){
+        .polled_at_s = 1,
+        .is_staff = is_staff,
+        .members = {{text, text, REPLY(status), REPLY(metrics), text}},
+        .member_count = 1,
+        .status = REPLY(status),
+        .membership = REPLY(members),
+        .nodes = REPLY(nodes),
+        .networks = REPLY(networks),
+        .references = REPLY(references),
+        .vms = REPLY(vms),
+        .disks = REPLY(disks),
+        .quotas = REPLY(quotas),
+        .events = REPLY(events),
+        .reports = &sample->report,
+        .report_count = !is_staff,
+    };
+    sample->report.vm = sample->snapshot.vms->vms[0];
+    (void)snprintf(sample->report.failure, sizeof sample->report.failure, "%s", text);
+}
+
+void web_sample_free(struct web_sample *sample)
+{
+    while (sample->block_count > 0) {
+        free(sample->blocks[--sample->block_count]);
+    }
+}
+
+struct writer web_sample_pages(const struct web_sample *sample, const char *search)
+{
+    struct writer out = writer_new(SIZE_MAX);
+    const struct page_list *list;
+
+    page_write(&out, &sample->snapshot, &(struct page_query){"", "", ""});
+    for (size_t i = 0; (list = page_list_at(&sample->snapshot, i)); i++) {
+        page_write(&out, &sample->snapshot, &(struct page_query){list->key, search, search});
+    }
+    writer_u8(&out, 0);
+    ASSERT(out.status == STATUS_OK);
+    return out;
+}
