@@ -41,7 +41,9 @@ static void fill(struct audit_store *store, uint64_t count)
 
     for (uint64_t i = 1; i <= count; i++) {
         (void)big_endian_put(entry, sizeof i, i);
-        must(audit_store_append(store, VIEW_OF_ARRAY(entry)), "append");
+        must(
+            audit_store_append(store, VIEW_OF_ARRAY(entry), merkle_leaf_hash(VIEW_OF_ARRAY(entry))),
+            "append");
         if (i % SNAPSHOT_INTERVAL == 0 || i == count) {
             double took_s = -meter_now_s();
 

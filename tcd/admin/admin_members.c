@@ -48,6 +48,7 @@ static void fill_condition(const struct condition *condition, uint64_t now_ms,
         item->address_unbound = report->is_address_unbound;
         item->version = protobuf_string(report->version);
         item->disk_free = report->disk_free;
+        item->audit_missing = report->audit_missing;
         item->disk_low = report->is_disk_low;
         item->tpm_well = report->is_tpm_well;
         item->ek_not_after_s = report->ek_not_after_s;

@@ -51,7 +51,8 @@ void audit_log_applied(struct audit_log *log, const struct command *command,
                        const struct outcome *outcome)
 {
     for (size_t i = 0; i < outcome->leaf_count; i++) {
-        halt_on_failure(log, audit_store_append(log->store, outcome->leaves[i]));
+        halt_on_failure(
+            log, audit_store_append(log->store, outcome->leaves[i], outcome->leaf_hashes[i]));
         audit_budget_spend(&log->budget, &command->actor, outcome->leaves[i].size, command->time_s);
     }
 }

@@ -41,6 +41,7 @@ struct audit_repair {
     unsigned turn;       /* It selects the member to ask. */
     unsigned pass_count; /* Since something new was found to be missing. */
     uint64_t pass_due_ms;
+    uint64_t missing_count; /* As the last pass has counted them. */
     struct backoff backoff;
 };
 
@@ -235,6 +236,7 @@ static void pass_end(struct audit_repair *repair)
     const unsigned needed = passes_needed(repair);
 
     hang_up(&pass);
+    repair->missing_count = pass.missing_count;
     repair->turn++;
     repair->pass_count++;
     repair->pass_due_ms =
@@ -296,6 +298,9 @@ static void on_timer(void *argument)
     if (!span_is_empty(repair->pass.whole)) {
         pass_step(repair);
     } else if (!span_is_empty(repair->missing) && now_ms >= repair->pass_due_ms) {
+        if (repair->missing_count == 0) {
+            repair->missing_count = repair->missing.end - repair->missing.first;
+        }
         repair->pass.whole = repair->pass.rest = TAKE(repair->missing);
         repair->pass.tree = audit_store_tree(repair->config.store);
     } else if (!span_is_empty(repair->unchecked)) {
@@ -328,6 +333,11 @@ bool audit_repair_fetch(struct audit_repair *repair, uint64_t first, uint64_t en
     passes_restart(repair);
     timer_start(repair->timer, 0);
     return true;
+}
+
+uint64_t audit_repair_missing_count(const struct audit_repair *repair)
+{
+    return repair->missing_count;
 }
 
 enum status audit_repair_new(const struct audit_repair_config *config,

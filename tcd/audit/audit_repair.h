@@ -32,5 +32,7 @@ void audit_repair_check(struct audit_repair *repair, uint64_t first, uint64_t en
 /* These entries could not be read. Returns false if all members have been asked for them in vain,
  * and true if they may still come. */
 bool audit_repair_fetch(struct audit_repair *repair, uint64_t first, uint64_t end);
+/* How many entries are known to be missing. It is an estimate while they are being fetched. */
+uint64_t audit_repair_missing_count(const struct audit_repair *repair);
 
 #endif

@@ -207,7 +207,8 @@ static void buffer_node(void *argument, struct audit_node node, const struct dig
     writer_view(argument, digest_view(hash));
 }
 
-enum status audit_store_append(struct audit_store *store, struct view entry)
+enum status audit_store_append(struct audit_store *store, struct view entry,
+                               struct digest leaf_hash)
 {
     const uint64_t offset = record_offset(store->frontier.size);
     uint8_t location[LOCATION_SIZE] = {0};
@@ -217,7 +218,7 @@ enum status audit_store_append(struct audit_store *store, struct view entry)
     }
     entry_place(store, entry, location);
     writer_view(&store->tree.buffer, VIEW_OF_ARRAY(location));
-    audit_frontier_append(&store->frontier, 0, merkle_leaf_hash(entry),
+    audit_frontier_append(&store->frontier, 0, leaf_hash,
                           &(struct audit_visitor){buffer_node, &store->tree.buffer});
     if (store->entries.buffer.size + store->tree.buffer.size >= FLUSH_SIZE) {
         TRY(audit_store_flush(store));

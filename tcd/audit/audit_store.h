@@ -34,7 +34,8 @@ DEFINE_OWN_POINTER(audit_store, audit_store_free)
 WARN_UNUSED enum status audit_store_restore(struct audit_store *store,
                                             const struct merkle_frontier *frontier);
 /* Buffers the next entry. STATUS_TOO_LARGE if the disk has been full for too long. */
-WARN_UNUSED enum status audit_store_append(struct audit_store *store, struct view entry);
+WARN_UNUSED enum status audit_store_append(struct audit_store *store, struct view entry,
+                                           struct digest leaf_hash);
 WARN_UNUSED enum status audit_store_flush(struct audit_store *store);
 /* Makes everything durable. */
 WARN_UNUSED enum status audit_store_sync(struct audit_store *store);

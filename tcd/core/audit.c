@@ -77,7 +77,9 @@ static void leaves_grow(struct registry *registry)
 
     registry->leaf_bytes = realloc(registry->leaf_bytes, capacity * sizeof *registry->leaf_bytes);
     registry->leaf_views = realloc(registry->leaf_views, capacity * sizeof *registry->leaf_views);
-    ASSERT(registry->leaf_bytes && registry->leaf_views);
+    registry->leaf_hashes =
+        realloc(registry->leaf_hashes, capacity * sizeof *registry->leaf_hashes);
+    ASSERT(registry->leaf_bytes && registry->leaf_views && registry->leaf_hashes);
     registry->leaf_capacity = capacity;
 }
 
@@ -115,6 +117,7 @@ void audit_end(struct registry *registry)
     merkle_append(&registry->audit, &hash);
     registry->leaf_bytes[registry->leaf_count] = bytes;
     registry->leaf_views[registry->leaf_count] = bytes_view(&bytes);
+    registry->leaf_hashes[registry->leaf_count] = hash;
     registry->leaf_count++;
 }
 

@@ -204,6 +204,7 @@ void registry_free(struct registry *registry)
     audit_clear(registry);
     free(registry->leaf_bytes);
     free(registry->leaf_views);
+    free(registry->leaf_hashes);
     free(registry->items);
     free(registry);
 }
@@ -372,6 +373,7 @@ static void fill(struct registry *registry, enum refusal_code verdict, struct ou
         .leaf_index = registry->audit.size - registry->leaf_count,
         .leaf_count = registry->leaf_count,
         .leaves = registry->leaf_views,
+        .leaf_hashes = registry->leaf_hashes,
         .item_count = registry->item_count,
         .items = registry->items,
     };

@@ -34,6 +34,7 @@ struct outcome {
     uint64_t leaf_index; /* of a repeated request: that of then */
     size_t leaf_count;
     const struct view *leaves;
+    const struct digest *leaf_hashes;
     /* RENEWAL_BATCH, DISKS_NOTED: a verdict for each item. */
     size_t item_count;
     const enum refusal_code *items;

@@ -62,6 +62,7 @@ struct registry {
     size_t leaf_count, leaf_capacity;
     struct bytes *leaf_bytes;
     struct view *leaf_views;
+    struct digest *leaf_hashes;
     size_t item_count;
     enum refusal_code *items;
 };

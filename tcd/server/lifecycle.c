@@ -596,6 +596,10 @@ static struct peer_report describe_to_members(void *argument)
         .can_lead = tcd->phase == PHASE_RUNNING,
     };
 
+    /* Members of earlier releases report nothing, and would seem to have every entry. */
+    if (tcd->audit.repair && registry_level(tcd_registry(tcd)) >= LEVEL_AUDIT_LINKS) {
+        report.audit_missing = audit_repair_missing_count(tcd->audit.repair);
+    }
     (void)snprintf(report.phase, sizeof report.phase, "%s", tcd_phase_name(tcd->phase));
     return report;
 }

@@ -84,6 +84,7 @@ setup_file() {
     refused audit-gap as carol audit verify web
     [[ $output == *"entry $index "* ]]
     [ "$(field ada .gaps audit verify --allow-gaps)" = "[{\"first\":$index,\"last\":$index}]" ]
+    [ "$(field operator 'map(.audit_missing) | max' cluster members)" = 1 ]
     as operator audit import all.audit
     releases_are carol web launch-authorized migration-authorized restart-authorized
 }

@@ -146,6 +146,23 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
     }
 }
 
+/* What all members lack is left to `audit verify`, because there may be no remedy for it. */
+static void look_at_audit_log(const struct finder *finder, const Tccp__MembersReply *members,
+                              const Tccp__MemberStatus *member)
+{
+    for (size_t i = 0; i < members->n_members; i++) {
+        const Tccp__MemberStatus *other = members->members[i];
+
+        if (other->reported && other->audit_missing < member->audit_missing) {
+            tell(finder, PROBLEM_MEMBER_AUDIT_BEHIND, member->name,
+                 "replace no other member until it has fetched them; it must be able to reach "
+                 "their `address`",
+                 "member %s lacks entries of the audit log that %s has", member->name, other->name);
+            return;
+        }
+    }
+}
+
 static void look_at_members(const struct finder *finder, const Tccp__MembersReply *members)
 {
     struct quorum quorum = quorum_of(members);
@@ -170,6 +187,7 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
                  member->name);
         } else {
             look_at_condition(finder, member);
+            look_at_audit_log(finder, members, member);
         }
     }
     if (members->clocks_differ) {

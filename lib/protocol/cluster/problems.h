@@ -41,6 +41,7 @@ const char *severity_name(enum severity severity);
     X(MANIFEST_ENDS, "manifest-ends", TICKET)                                                      \
     X(MANIFEST_EXPIRED, "manifest-expired", PAGE)                                                  \
     X(MEMBER_ABSENT, "member-absent", TICKET)                                                      \
+    X(MEMBER_AUDIT_BEHIND, "member-audit-behind", TICKET)                                          \
     X(MEMBER_ADDRESS_UNBOUND, "member-address-unbound", TICKET)                                    \
     X(MEMBER_BEHIND, "member-behind", TICKET)                                                      \
     X(MEMBER_EK_ENDS, "member-ek-ends", TICKET)                                                    \

@@ -66,6 +66,18 @@ TEST(who_is_well_has_no_problem)
     assert_int_equal(quorum_of(NULL).voters, 0);
 }
 
+TEST(a_member_is_named_if_it_lacks_audit_entries_that_another_has)
+{
+    struct world world;
+
+    world_start(&world);
+    world.items[0].audit_missing = world.items[1].audit_missing = 7;
+    world.items[2].reported = false;
+    assert_string_equal(found(&world), "");
+    world.items[1].audit_missing++;
+    assert_string_equal(found(&world), "member-audit-behind:tc2 ");
+}
+
 TEST(a_dead_member_is_named_and_counts_no_more)
 {
     struct world world;

@@ -23,7 +23,8 @@ static void apply(struct world *world, struct command command)
     assert_string_equal(refusal_name(fixture_do(&world->core, &command)),
                         refusal_name(REFUSAL_NONE));
     for (size_t i = 0; i < world->core.outcome.leaf_count; i++) {
-        assert_ok(audit_store_append(world->stored.store, world->core.outcome.leaves[i]));
+        assert_ok(audit_store_append(world->stored.store, world->core.outcome.leaves[i],
+                                     world->core.outcome.leaf_hashes[i]));
     }
 }
 

@@ -30,7 +30,8 @@ static void grow(const struct stored *stored, const char *history, uint64_t size
     for (uint64_t i = audit_store_tree(stored->store).size; i < size; i++) {
         const struct hex_short text = text_of(history, i);
 
-        assert_ok(audit_store_append(stored->store, view_string(text.text)));
+        assert_ok(audit_store_append(stored->store, view_string(text.text),
+                                     merkle_leaf_hash(view_string(text.text))));
     }
     assert_ok(audit_store_flush(stored->store));
 }
@@ -227,7 +228,8 @@ TEST(the_largest_entries_come_in_shorter_slices)
     uint64_t next = 0;
 
     for (unsigned i = 0; i < 20; i++) {
-        assert_ok(audit_store_append(own.store, VIEW_OF_ARRAY(large)));
+        assert_ok(audit_store_append(own.store, VIEW_OF_ARRAY(large),
+                                     merkle_leaf_hash(VIEW_OF_ARRAY(large))));
     }
     tree = audit_store_tree(own.store);
     assert_ok(audit_store_read(own.store, &tree, 0, 20, &slice, &next));
