@@ -384,3 +384,7 @@ FUZZ_TARGETS += fuzz/fuzz_host_history
 fuzz_fuzz_host_history_SOURCES = fuzz/fuzz_host_history.c $(FUZZ_DRIVER)
 fuzz_fuzz_host_history_LDADD = $(LINK_HOST)
 fuzz_fuzz_host_history_LDFLAGS = $(LINK_FLAGS_FUZZ)
+FUZZ_TARGETS += fuzz/fuzz_metrics
+fuzz_fuzz_metrics_SOURCES = fuzz/fuzz_metrics.c $(FUZZ_DRIVER)
+fuzz_fuzz_metrics_LDADD = $(LINK_WEB)
+fuzz_fuzz_metrics_LDFLAGS = $(LINK_FLAGS_FUZZ)

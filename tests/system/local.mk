@@ -17,6 +17,9 @@ TESTS += %D%/expiry.bats %D%/emergencies.bats
 # TPMs as manufacturers ship them.
 TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats
+# Monitoring. The alerts need Prometheus.
+TESTS += %D%/events.bats
+LONG_TESTS += %D%/alert_rules.bats %D%/alerts.bats
 # tccpctl without a coordinator.
 TESTS += %D%/cli_people.bats
 TESTS += %D%/cli_offline.bats %D%/cli_policy.bats %D%/node_software.bats
