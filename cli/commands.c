@@ -65,6 +65,23 @@ static const struct cli_command lone_commands[] = {
      "  tccpctl events --tail 200 -o wide\n"
      "  tccpctl events --follow -o json >>events.jsonl",
      events_options, events_run},
+    {"doctor", NULL, "", 0, 0, "find misconfigurations of this host",
+     "Run it as root on a member, a node or the host of tccp-web. It prints each fault with its "
+     "fix, and nothing if the host is in order. It changes nothing, and needs no key.\n"
+     "The exit status is 1 if it finds an error, and 0 if it finds only warnings. With -o json, it "
+     "prints a list of objects with the keys code, severity, text and fix.\n"
+     "If a node's policy lists files, it must allow tccpctl and the programs that doctor runs: "
+     "timeout, systemctl, journalctl and apt-config. Otherwise running it quarantines the node.",
+     NULL, doctor_run},
+    {"support", NULL, "FILE", 1, 1, "collect diagnostics for a bug report",
+     "Writes a .tar.gz archive with this host's versions, settings, journal and the result of "
+     "doctor, and with the cluster's status and lists. Parts that are not available are named and "
+     "skipped. Nothing is uploaded.\n"
+     "The archive contains no keys, passwords, URLs or console output. It does name hosts, users "
+     "and VMs, and shows where VMs run.\n"
+     "Example:\n"
+     "  sudo tccpctl support n1.tar.gz",
+     NULL, support_run},
     {"config", NULL, "", 0, 0, "show the settings in effect",
      "An option overrides the environment, and the environment overrides the configuration "
      "file.",

@@ -120,6 +120,10 @@ enum exit_code vm_disk_detach(struct cli *cli);
 enum exit_code vm_disk_remove(struct cli *cli);
 enum exit_code vm_snapshot_restore(struct cli *cli);
 
+/* The host that tccpctl runs on. */
+enum exit_code doctor_run(struct cli *cli);
+enum exit_code support_run(struct cli *cli);
+
 /* The program itself. */
 enum exit_code help_run(struct cli *cli);
 enum exit_code completion_run(struct cli *cli);

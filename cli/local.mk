@@ -1,6 +1,7 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/transport.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/disk/libdisk.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a \
+LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a \
+	lib/disk/libdisk.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a \
 	$(LINK_OBJECTS) lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
@@ -15,6 +16,11 @@ cli_libcli_a_SOURCES = \
 	%D%/audit/audit_source.c %D%/audit/audit_source.h \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
 	%D%/common/cli.h \
+	%D%/doctor/capture.c %D%/doctor/capture.h \
+	%D%/doctor/doctor.c \
+	%D%/doctor/redact.c %D%/doctor/redact.h \
+	%D%/doctor/service.c %D%/doctor/service.h \
+	%D%/doctor/support.c \
 	%D%/backup/backup_gap.c %D%/backup/backup_gap.h \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/perimeter/certificate_files.c %D%/perimeter/certificate_files.h \

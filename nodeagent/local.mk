@@ -224,8 +224,9 @@ LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a 
 
 sbin_PROGRAMS += nodeagent/nodeagent
 nodeagent_nodeagent_SOURCES = %D%/main.c %D%/mark_command.c %D%/mark_command.h \
+	%D%/check_command.c %D%/check_command.h %D%/check_launcher.c %D%/check_launcher.h \
 	%D%/software_list.c %D%/software_list.h \
 	%D%/unlock.c %D%/unlock.h
 nodeagent_nodeagent_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-nodeagent_nodeagent_LDADD = lib/policy/libpolicy.a $(LINK_VMS)
+nodeagent_nodeagent_LDADD = lib/checkup/libcheckup.a lib/policy/libpolicy.a $(LINK_VMS)
 dist_man_MANS += docs/man/nodeagent.8 docs/man/nodeagent.conf.5

@@ -1,4 +1,5 @@
 /* nodeagent: the agent of a compute node. docs/man/nodeagent.8 */
+#include "nodeagent/check_command.h"
 #include "nodeagent/config.h"
 #include "nodeagent/image/fetch_call.h"
 #include "nodeagent/launcher/agent_config.h"
@@ -57,7 +58,7 @@ const char *argp_program_version = "nodeagent " PACKAGE_VERSION;
 
 struct options {
     const char *config_path; /* NULL: the default, or the launcher's */
-    bool show_identity, try_once;
+    bool show_identity, try_once, check;
     const char *evidence_folder;     /* NULL: not to be saved */
     const char *tcti;                /* with that and show_identity */
     const char *ek_certificate_path; /* likewise */
@@ -65,10 +66,11 @@ struct options {
     int init_link;                   /* -1 unless this run is to unlock a closed node's volume. */
 };
 
-enum { OPTION_TRY = 0x100, OPTION_MARK_STORAGE }; /* beyond the short options */
+enum { OPTION_TRY = 0x100, OPTION_CHECK, OPTION_MARK_STORAGE }; /* beyond the short options */
 
 static const struct argp_option option_list[] = {
     {"config", 'c', "FILE", 0, "Configuration (default " CONFIG_PATH ")", 0},
+    {"check", OPTION_CHECK, NULL, 0, "List the misconfigurations of this host, and exit", 0},
     {"show-identity", 'i', NULL, 0,
      "Print this machine's TPM identity as an entry of a manifest, and exit", 0},
     {"save-evidence", 's', "FOLDER", 0,
@@ -109,7 +111,14 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
     case OPTION_MARK_STORAGE:
         options->directory_to_mark = value;
         return 0;
+    case OPTION_CHECK:
+        options->check = true;
+        return 0;
     case ARGP_KEY_END:
+        if (options->check && (options->show_identity || options->evidence_folder ||
+                               options->tcti || options->try_once || options->directory_to_mark)) {
+            argp_error(state, "--check can be combined only with --config");
+        }
         if (options->directory_to_mark &&
             (options->show_identity || options->evidence_folder || options->try_once)) {
             argp_error(state, "--mark-storage cannot be combined with -i, -s or --try");
@@ -603,6 +612,9 @@ int main(int argc, char **argv)
 
     argp_err_exit_status = EXIT_USAGE;
     (void)argp_parse(&parser, argc, argv, 0, NULL, &options);
+    if (options.check) {
+        return node_checkup_run(options.config_path, CONFIG_PATH) ? EXIT_DONE : EXIT_FAILED;
+    }
     options.init_link = options.try_once ? init_link_inherited() : -1;
     inspects = options.show_identity || options.evidence_folder;
     if (inspects && !options.tcti && !options.config_path) {

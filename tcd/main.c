@@ -6,6 +6,7 @@
 #include "lib/daemon/daemon.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/transport/timer.h"
+#include "tcd/check_command.h"
 #include "tcd/server/lifecycle.h"
 #include "tcd/server/tcd.h"
 
@@ -33,14 +34,17 @@ const char *argp_program_version = "tcd " PACKAGE_VERSION;
 
 struct arguments {
     const char *config_path; /* NULL: the default */
-    bool show_identity;
+    bool show_identity, check;
     const char *evidence_folder;     /* NULL: not to be saved */
     const char *tcti;                /* with these two */
     const char *ek_certificate_path; /* likewise */
 };
 
+enum { OPTION_CHECK = 0x100 }; /* It has no short form. */
+
 static const struct argp_option options[] = {
     {"config", 'c', "FILE", 0, "Configuration (default " CONFIG_PATH ")", 0},
+    {"check", OPTION_CHECK, NULL, 0, "List the misconfigurations of this host, and exit", 0},
     {"show-identity", 'i', NULL, 0,
      "Print this machine's TPM identity as an entry of a manifest, and exit", 0},
     {"save-evidence", 's', "DIR", 0,
@@ -71,7 +75,14 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     case 't':
         arguments->tcti = value;
         return 0;
+    case OPTION_CHECK:
+        arguments->check = true;
+        return 0;
     case ARGP_KEY_END:
+        if (arguments->check &&
+            (arguments->show_identity || arguments->evidence_folder || arguments->tcti)) {
+            argp_error(state, "--check can be combined only with --config");
+        }
         if (arguments->ek_certificate_path && !arguments->show_identity &&
             !arguments->evidence_folder) {
             argp_error(state, "--ek-certificate goes with -i or -s; otherwise it is "
@@ -206,6 +217,10 @@ int main(int argc, char **argv)
     bool inspects;
 
     (void)argp_parse(&argp, argc, argv, 0, NULL, &arguments);
+    if (arguments.check) {
+        return member_checkup_run(arguments.config_path ?: CONFIG_PATH) ? EXIT_SUCCESS
+                                                                        : EXIT_FAILURE;
+    }
     inspects = arguments.show_identity || arguments.evidence_folder;
     if (inspects && !arguments.tcti && !arguments.config_path) {
         arguments.tcti = inspection_tcti(CONFIG_PATH);

@@ -1,0 +1,171 @@
+#include "cli/doctor/service.h"
+
+#include "cli/doctor/capture.h"
+
+#include <string.h>
+#include <unistd.h>
+
+/* Faults that only a running daemon can see. Each lasts from its event until the one that ends it,
+ * or until the launcher starts another agent. */
+static const struct logged_fault {
+    const char *event, *ending_event, *code, *text, *fix;
+} logged_faults[] = {
+    {"refused-by-coordinator", "registered", "node-refused", "the coordinator refuses this node",
+     "as an operator, run `tccpctl node explain`; add a new host to the manifest first"},
+    {"coordinator-refused", "registered", "coordinator-untrusted",
+     "this node does not trust the coordinator",
+     "check the setting perimeter, this host's clock, and the endorsement in `tccpctl status`"},
+    {"not-joined", "running", "member-not-joined", "this member has not joined the cluster",
+     "bootstrap the cluster if it is new; otherwise stop tcd and run doctor again to check the "
+     "TPM"},
+    {"tpm-unavailable", "tpm-available", "tpm-unusable", "the TPM has stopped working",
+     "look for the cause in `dmesg`, and see docs/operate/tpms.md"},
+};
+
+static bool is_event(struct view line, const char *event)
+{
+    return view_begins_with(line, CHECKUP_TEXT("%s ", event));
+}
+
+/* Returns the rest of the last line that begins with the prefix, or "". */
+static struct checkup_text last_line_after(const struct capture *capture, const char *prefix)
+{
+    const size_t length = strlen(prefix);
+    struct checkup_text found = {""};
+
+    for (struct view rest = bytes_view(&capture->output); rest.size > 0;) {
+        const struct view line = checkup_split(&rest, '\n');
+
+        if (view_begins_with(line, prefix)) {
+            found =
+                checkup_format("%.*s", (int)(line.size - length), (const char *)line.data + length);
+        }
+    }
+    return found;
+}
+
+static bool property_is(const struct capture *properties, const char *prefix, const char *value)
+{
+    return strcmp(last_line_after(properties, prefix).text, value) == 0;
+}
+
+static void logged_fault_check(struct checkup *checkup, const struct logged_fault *fault,
+                               struct view log)
+{
+    struct view last = {0};
+
+    while (log.size > 0) {
+        struct view line = checkup_split(&log, '\n');
+
+        if (is_event(line, fault->event)) {
+            (void)checkup_split(&line, ' ');
+            last = line;
+        } else if (is_event(line, fault->ending_event) || is_event(line, "agent-started")) {
+            last.size = 0;
+        }
+    }
+    if (last.size > 0) {
+        checkup_error(
+            checkup, fault->code,
+            CHECKUP_TEXT("%s: %.*s", fault->text, (int)last.size, (const char *)last.data),
+            fault->fix);
+    }
+}
+
+static void log_check(const struct cli *cli, struct checkup *checkup, const char *invocation)
+{
+    OWN(capture)
+    struct capture log = capture_run(
+        cli,
+        CHECKUP_TEXT("journalctl --quiet --output=cat --lines=2000 _SYSTEMD_INVOCATION_ID=%.32s",
+                     invocation));
+
+    for (size_t i = 0; i < ARRAY_SIZE(logged_faults); i++) {
+        logged_fault_check(checkup, &logged_faults[i], bytes_view(&log.output));
+    }
+}
+
+static void failure_report(const struct cli *cli, struct checkup *checkup, const char *unit)
+{
+    OWN(capture)
+    struct capture log = capture_run(
+        cli,
+        CHECKUP_TEXT("journalctl --quiet --output=cat --boot --lines=1 --identifier=%s", unit));
+
+    checkup_error(
+        checkup, "service-failing",
+        CHECKUP_TEXT("%s fails; its last message was: %s", unit, last_line_after(&log, "").text),
+        CHECKUP_TEXT("remove the cause that `journalctl -u %s` shows, then: systemctl start %s",
+                     unit, unit));
+}
+
+static void definition_check(struct checkup *checkup, const char *unit,
+                             const struct capture *properties)
+{
+    if (property_is(properties, "UnitFileState=", "disabled")) {
+        checkup_error(checkup, "service-disabled",
+                      CHECKUP_TEXT("%s will not start at the next boot", unit),
+                      CHECKUP_TEXT("systemctl enable %s", unit));
+    }
+    if (property_is(properties, "NeedDaemonReload=", "yes")) {
+        checkup_warning(checkup, "unit-not-reloaded",
+                        CHECKUP_TEXT("systemd has not read the changed unit of %s", unit),
+                        "systemctl daemon-reload");
+    }
+    if (strcmp(unit, "tccp-web") != 0 && !property_is(properties, "LimitMEMLOCK=", "infinity")) {
+        checkup_error(checkup, "memory-lock-limited",
+                      CHECKUP_TEXT("%s may not lock all of its memory", unit),
+                      CHECKUP_TEXT("set LimitMEMLOCK=infinity with `systemctl edit %s`", unit));
+    }
+}
+
+static void conflict_check(const struct cli *cli, struct checkup *checkup)
+{
+    OWN(capture) struct capture enabled = capture_run(cli, "systemctl is-enabled nodeagent");
+
+    if (enabled.status == STATUS_OK) {
+        checkup_error(
+            checkup, "service-conflict",
+            "nodeagent.service is enabled, but starting it stops the launcher and its VMs",
+            "systemctl disable nodeagent");
+    }
+}
+
+void service_checkup(const struct cli *cli, struct checkup *checkup, const char *unit)
+{
+    OWN(capture) struct capture properties = {0};
+
+    if (access("/run/systemd/system", F_OK) != 0) {
+        return;
+    }
+    properties = capture_run(cli, CHECKUP_TEXT("systemctl show %s.service", unit));
+    if (properties.status != STATUS_OK) {
+        checkup_error(checkup, "check-failed", "systemd does not answer", "see `systemctl status`");
+        return;
+    }
+    if (!property_is(&properties, "LoadState=", "loaded")) {
+        checkup_error(
+            checkup, "service-unavailable",
+            CHECKUP_TEXT("%s.service cannot be loaded (%s)", unit,
+                         last_line_after(&properties, "LoadState=").text),
+            property_is(&properties, "LoadState=", "masked")
+                ? CHECKUP_TEXT("systemctl unmask %s", unit)
+                : CHECKUP_TEXT("correct what `systemd-analyze verify %s.service` reports", unit));
+        return;
+    }
+    definition_check(checkup, unit, &properties);
+    if (strcmp(unit, "tccp-launcher") == 0) {
+        conflict_check(cli, checkup);
+    }
+    if (property_is(&properties, "ActiveState=", "inactive")) {
+        checkup_error(checkup, "service-stopped", CHECKUP_TEXT("%s is not running", unit),
+                      CHECKUP_TEXT("systemctl start %s", unit));
+    } else if (property_is(&properties, "ActiveState=", "failed") ||
+               (property_is(&properties, "ActiveState=", "activating") &&
+                !(property_is(&properties, "NRestarts=", "0") &&
+                  property_is(&properties, "Result=", "success")))) {
+        failure_report(cli, checkup, unit);
+    } else {
+        log_check(cli, checkup, last_line_after(&properties, "InvocationID=").text);
+    }
+}
