@@ -80,6 +80,7 @@ static const struct answer_rule vm_rules[] = {
     {"health_response", .show = SHOW_OR_NULL},
     {"health_property", .show = SHOW_OR_NULL},
     {"actions", .show = SHOW_NEVER},
+    {"mobility", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
     {0},

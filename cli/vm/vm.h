@@ -40,6 +40,9 @@ static inline struct listed_owner vm_listed_owner(const Tccp__VmStatus *vm)
 const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
                               const struct name_scope *scope, size_t *ret_matches);
 
+/* Sends the request for each page of the list, and joins the answers. */
+enum exit_code vms_ask_pages(const struct cli *cli, struct cli_session *session, Tccp__VmsList list,
+                             Tccp__AdminResponse **ret_response);
 /* All that the caller may see. */
 enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
                        Tccp__AdminResponse **ret_response);

@@ -35,13 +35,9 @@ static enum exit_code vms_append(const struct cli *cli, Tccp__VmsReply *vms, Tcc
     return EXIT_DONE;
 }
 
-enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session, const char *word,
-                             bool whole, Tccp__AdminResponse **ret_response)
+enum exit_code vms_ask_pages(const struct cli *cli, struct cli_session *session, Tccp__VmsList list,
+                             Tccp__AdminResponse **ret_response)
 {
-    const Tccp__VmsList list = {.base = PROTOBUF_C_MESSAGE_INIT(&tccp__vms_list__descriptor),
-                                .word = protobuf_string(word),
-                                .whole = whole,
-                                .knows_owners = true};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     CLI_TRY(vms_ask_after(session, list, (ProtobufCBinaryData){0}, &response));
@@ -54,6 +50,17 @@ enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session,
     }
     *ret_response = TAKE(response);
     return EXIT_DONE;
+}
+
+enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session, const char *word,
+                             bool whole, Tccp__AdminResponse **ret_response)
+{
+    const Tccp__VmsList list = {.base = PROTOBUF_C_MESSAGE_INIT(&tccp__vms_list__descriptor),
+                                .word = protobuf_string(word),
+                                .whole = whole,
+                                .knows_owners = true};
+
+    return vms_ask_pages(cli, session, list, ret_response);
 }
 
 enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,

@@ -6,6 +6,7 @@
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/vm_orders.h"
 
@@ -266,6 +267,28 @@ static void fill_disks(struct disk_survey *survey, const struct vm *vm, bool des
     }
 }
 
+static Tccp__Mobility mobility_of(const struct registry *registry, const struct vm *vm)
+{
+    const struct node *source = registry_node(registry, vm->owner.node), *node;
+    struct placement_demand demand;
+    size_t cursor = 0;
+
+    if (vm_has_ended(vm) || !source) {
+        return TCCP__MOBILITY__MOBILITY_UNKNOWN;
+    }
+    if (!vm->policy.may_migrate) {
+        return TCCP__MOBILITY__MOBILITY_FORBIDDEN;
+    }
+    /* Any node will do, whereas placement_pick() would look at all nodes for each VM. */
+    demand = placement_demand_of(vm, source);
+    while ((node = registry_node_next(registry, &cursor))) {
+        if (node != source && placement_objection(registry, node, &demand) == OBJECTION_NONE) {
+            return TCCP__MOBILITY__MOBILITY_MOVABLE;
+        }
+    }
+    return TCCP__MOBILITY__MOBILITY_NO_DESTINATION;
+}
+
 /* As many as one answer has room for. */
 static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStatus *items,
                       struct vm_parts *parts, Tccp__VmsReply *reply)
@@ -288,6 +311,9 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
             return;
         }
         fill_vm(call->session, item, vm);
+        if (call->request->vms_list->with_mobility && call->session->caller != CALLER_CUSTOMER) {
+            item->mobility = mobility_of(registry, vm);
+        }
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);
         }
