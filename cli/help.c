@@ -251,8 +251,8 @@ void help_man(FILE *file)
     (void)fprintf(file,
                   ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
                   "addr (a list), perimeter, identity, passphrase-command and format.\n.TP\n.I "
-                  "~/.local/state/tccp/\nThe newest epoch and manifest version that tccpctl has "
-                  "seen of each perimeter. It refuses anything older.\n");
+                  "~/.local/state/tccp/\nThe newest epoch, manifest version and audit log head "
+                  "that tccpctl has seen of each perimeter. It refuses anything older.\n");
     (void)fprintf(file, ".SH EXIT STATUS\n");
     for (size_t i = 0; i < ARRAY_SIZE(exits); i++) {
         (void)fprintf(file, ".TP\n.B %s\n%s\n", exits[i][0], exits[i][1]);
