@@ -41,6 +41,9 @@ static void choose(struct world *world, unsigned index)
     request->host = world_draw(world, HOST_COUNT);
     request->revert = world_draw(world, 4) != 0;
     request->on = world_draw(world, 2) == 0;
+    while (world->broken.loses_members && world->vm_count < VM_MAX && disk_lasts(world->vm_count)) {
+        world->vm_count++;
+    }
     if (client->session == 0) {
         request->kind = COMMAND_SESSION_OPENED;
     } else if (draw < 20 && world->vm_count < VM_MAX) {

@@ -105,7 +105,7 @@ static void follow_verdict(struct world *world, const struct vm *vm,
                    (unsigned long long)sequence);
     }
     if (judgement->registration != vm->owner.registration ||
-        !world->oracle.lease_live[judgement->registration]) {
+        !world->oracle.lease_live[oracle_slot(judgement->registration)]) {
         world_fail(world, "a verdict on VM %u rests on a node that does not own it", number);
     }
     account->sequence = sequence;

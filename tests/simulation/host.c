@@ -119,6 +119,8 @@ static void fill_inventory(struct world *world, unsigned index, struct message *
     for (unsigned vm = 0; vm < VM_MAX; vm++) {
         message->inventory[vm].state = host->copies[vm].state;
         message->inventory[vm].seen = host->copies[vm].seen;
+        message->inventory[vm].granted = host->copies[vm].grant_generation;
+        message->inventory[vm].was_handed_on = host->copies[vm].frozen_by_migration;
         for (unsigned part = 0; part < PART_MAX; part++) {
             const struct stamp note = disk_flush(world, index, vm, part, false);
             struct stamp *latest = &message->notes[disk_number(vm, part)];

@@ -1,5 +1,5 @@
 /*
- * usage: cluster REPLICAS FIRST LAST [--break RULE] [-v]
+ * usage: cluster REPLICAS FIRST LAST [--break RULE | --disaster] [-v]
  *
  * With -v it says what is committed and what happens to copies.
  *
@@ -82,6 +82,19 @@ static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool ver
     return failures == 0;
 }
 
+static bool run_disasters(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
+{
+    uint64_t located = 0;
+    bool good = true;
+
+    for (uint64_t seed = first; seed <= last; seed++) {
+        good &= passes(replicas, seed, (struct broken){.loses_members = true}, verbose);
+        located += world.oracle.located;
+    }
+    printf("# %llu VMs were found after a recovery\n", (unsigned long long)located);
+    return good && located > 0;
+}
+
 static bool run_kept(unsigned replicas)
 {
     const char *top = getenv("TOP_SRCDIR");
@@ -123,6 +136,8 @@ static bool set_broken(struct broken *broken, const char *rule)
         broken->early_mark = true;
     } else if (strcmp(rule, "look") == 0) {
         broken->no_first_look = true;
+    } else if (strcmp(rule, "search") == 0) {
+        broken->loses_members = broken->no_search = true;
     } else {
         return false;
     }
@@ -180,11 +195,12 @@ int main(int argc, char **argv)
         }
         printf("1..1\n");
         say(1,
-            run_range(replicas, strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10), verbose),
+            (argc >= 5 && strcmp(argv[4], "--disaster") == 0 ? run_disasters : run_range)(
+                replicas, strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10), verbose),
             "no_seed_violates_an_invariant");
         return 0;
     }
-    printf("1..%d\n", runs_all() ? 10 : 9);
+    printf("1..%d\n", runs_all() ? 12 : 10);
     say(1, run_kept(replicas), "seeds_that_failed_before_hold");
     say(2, run_range(replicas, CHECK_FIRST, last_seed(), false), "no_seed_violates_an_invariant");
     say(3, finds(replicas, "a", 400), "a_launcher_without_generations_is_found");
@@ -194,8 +210,11 @@ int main(int argc, char **argv)
     say(7, finds(replicas, "pause", 400), "a_launcher_that_heeds_no_pause_is_found");
     say(8, finds(replicas, "once", 400), "a_request_executed_twice_is_found");
     say(9, finds(replicas, "look", 400), "a_new_leader_that_forgets_subscriptions_is_found");
+    say(10, run_disasters(replicas, CHECK_FIRST, (CHECK_FIRST + last_seed()) / 2, false),
+        "no_recovery_from_a_backup_violates_an_invariant");
     if (runs_all()) {
-        say(10, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
+        say(11, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
+        say(12, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
     }
     return 0;
 }

@@ -2,6 +2,7 @@
  */
 #include "tests/simulation/world.h"
 
+#include "lib/perimeter/era.h"
 #include "tcd/core/cluster/documents.h"
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disks.h"
@@ -11,6 +12,11 @@
 
 #include <stdio.h>
 #include <string.h>
+
+size_t oracle_slot(uint64_t number)
+{
+    return era_of(number) * (HISTORY_MAX / 2) + number % ERA_SPAN;
+}
 
 static unsigned host_of_registration(const struct oracle *oracle, uint64_t registration)
 {
@@ -33,8 +39,9 @@ static void check_release(struct world *world, const struct command *command, ui
                            (command->kind == COMMAND_KEY_REISSUED && !command->vm.destination);
 
     oracle->releases++;
-    if (host == HOST_COUNT || !oracle->lease_live[registration] || !oracle->listed[host] ||
-        oracle->revoked[host] || oracle->quarantined[host] || (oracle->expired && !continues)) {
+    if (host == HOST_COUNT || !oracle->lease_live[oracle_slot(registration)] ||
+        !oracle->listed[host] || oracle->revoked[host] || oracle->quarantined[host] ||
+        (oracle->expired && !continues)) {
         world_fail(world, "I1: %s for registration %llu, which may have no key",
                    command_kind_name(command->kind), (unsigned long long)registration);
     }
@@ -104,11 +111,11 @@ static void follow_registration(struct world *world, const struct command *comma
     if (oracle->revoked[host] || !oracle->listed[host] || (oracle->expired && !is_returning)) {
         world_fail(world, "I1: host %u was registered", host);
     }
-    if (id <= oracle->registration[host] || oracle->lease_live[id]) {
+    if (id <= oracle->registration[host] || oracle->lease_live[oracle_slot(id)]) {
         world_fail(world, "I4: registration %llu was given twice", (unsigned long long)id);
     }
     oracle->registration[host] = id;
-    oracle->lease_live[id] = true;
+    oracle->lease_live[oracle_slot(id)] = true;
     oracle->quarantined[host] = false;
 }
 
@@ -120,7 +127,8 @@ static void follow_renewal(struct world *world, const struct command *command,
     unsigned host = host_of_registration(oracle, registration);
 
     if (outcome->items[0] == REFUSAL_NONE &&
-        (host == HOST_COUNT || !oracle->lease_live[registration] || oracle->revoked[host])) {
+        (host == HOST_COUNT || !oracle->lease_live[oracle_slot(registration)] ||
+         oracle->revoked[host])) {
         world_fail(world, "rule (d): a renewal revived registration %llu",
                    (unsigned long long)registration);
     }
@@ -198,7 +206,7 @@ static void follow(struct world *world, const struct command *command,
         follow_renewal(world, command, outcome);
         break;
     case COMMAND_LEASE_EXPIRED:
-        oracle->lease_live[command->rests.registration] = false;
+        oracle->lease_live[oracle_slot(command->rests.registration)] = false;
         break;
     case COMMAND_LAUNCH_AUTHORIZED:
     case COMMAND_RESTART_AUTHORIZED:
@@ -213,7 +221,7 @@ static void follow(struct world *world, const struct command *command,
         check_generation(world, vm, outcome, false);
         break;
     case COMMAND_MIGRATION_AUTHORIZED:
-        oracle->migration_vm[outcome->id] = vm;
+        oracle->migration_vm[oracle_slot(outcome->id)] = vm;
         host = host_of_registration(oracle, command->rests.registration);
         oracle->evacuations += host < HOST_COUNT && oracle->quarantined[host];
         check_departure(world, host, vm);
@@ -226,7 +234,7 @@ static void follow(struct world *world, const struct command *command,
             oracle->migrations++;
             check_release(world, command, command->rests.peer_registration);
         }
-        check_generation(world, oracle->migration_vm[outcome->id], outcome, true);
+        check_generation(world, oracle->migration_vm[oracle_slot(outcome->id)], outcome, true);
         break;
     case COMMAND_OWNERSHIP_REVERTED:
         oracle->reverts++;
@@ -277,6 +285,13 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_HEALTH_PROFILED:
         check_generation(world, vm, outcome, false);
         break;
+    case COMMAND_RECOVERED:
+        memset(oracle->lease_live, 0, sizeof oracle->lease_live);
+        break;
+    case COMMAND_VM_LOCATED:
+        oracle->located += command->vm.node != 0;
+        check_generation(world, vm, outcome, true);
+        break;
     case COMMAND_NETWORK_ADDED:
     case COMMAND_NETWORK_REMOVED:
     case COMMAND_QUOTA_SET:
@@ -293,8 +308,6 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_REFERENCE_CHUNK:
     case COMMAND_LEVEL_RAISED:
     case COMMAND_BACKUP_FETCHED:
-    case COMMAND_RECOVERED:
-    case COMMAND_VM_LOCATED:
     case COMMAND_NODE_CORDONED:
     case COMMAND_TOMBSTONES_PURGED:
     case COMMAND_MIGRATION_REPORTED:

@@ -1,6 +1,7 @@
 /* What a leading coordinator does: answers hosts and clients, and does what is pending. */
 #include "tests/simulation/world.h"
 
+#include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
@@ -230,7 +231,7 @@ void replica_receive(struct world *world, const struct message *message)
     struct replica *replica = &world->replicas[message->to];
     const struct node *node = world_node(replica->registry, message->from);
 
-    if (!replica->leads) {
+    if (!replica->leads || disaster_holds_up(world, replica)) {
         return;
     }
     if (message->kind == MESSAGE_REGISTER) {
@@ -285,7 +286,8 @@ static void act_on_inventory(struct world *world, struct replica *replica,
         struct command command;
 
         if (vm->owner.node != node->id || vm->owner.registration == node->registration.id ||
-            vm->state == VM_STOPPED || vm->state == VM_MIGRATING) {
+            vm->state == VM_STOPPED || vm->state == VM_MIGRATING ||
+            recovery_seeks(replica->registry, vm)) {
             continue;
         }
         command =
@@ -532,6 +534,10 @@ void replica_scan(struct world *world, struct replica *replica)
     const struct vm *vm;
     size_t cursor = 0;
 
+    if (disaster_holds_up(world, replica)) {
+        disaster_recover(world, replica);
+        return;
+    }
     scan_leases(world, replica);
     scan_detached(world, replica);
     if (registry_level(replica->registry) < LEVEL_LATEST) {
@@ -550,6 +556,7 @@ void replica_scan(struct world *world, struct replica *replica)
         for (size_t i = 0; i < count; i++) {
             do_pending(world, replica, &pending[i]);
         }
+        disaster_search(world, replica, vm);
         health_look(world, replica, vm);
         owner_minds_health(world, replica, vm);
         if (vm_disk_lasts(vm)) {
@@ -616,6 +623,9 @@ static void after_host(struct world *world, struct replica *replica,
         return;
     }
     network_send(world, &message);
+    replica->search.has_shown[proposal->from] = true;
+    memcpy(replica->search.inventories[proposal->from], proposal->message.inventory,
+           sizeof proposal->message.inventory);
     act_on_inventory(world, replica, &proposal->message, node);
     propose_notes(world, replica, &proposal->message, node);
 }

@@ -222,6 +222,7 @@ static void disturb(struct world *world, uint64_t passed_ms)
 
 static void tick(struct world *world)
 {
+    disaster_tick(world);
     network_deliver(world);
     for (unsigned i = 0; i < HOST_COUNT; i++) {
         host_tick(world, i);
@@ -241,13 +242,14 @@ static void say_nothing(struct raft_tracer *tracer, int type, const void *info)
     (void)info;
 }
 
-static void start(struct world *world)
+static void members_start(struct world *world, uint64_t now_ms)
 {
     static struct raft_tracer silent = {.version = 1, .emit = say_nothing};
     struct raft_configuration configuration;
     struct raft_fixture *fixture = &world->fixture;
 
     ASSERT(raft_fixture_initialize(fixture) == 0);
+    fixture->time = now_ms;
     for (unsigned i = 0; i < world->replica_count; i++) {
         replica_start(world, i);
         ASSERT(raft_fixture_grow(fixture, &world->replicas[i].fsm) == 0);
@@ -260,6 +262,11 @@ static void start(struct world *world)
            raft_fixture_bootstrap(fixture, &configuration) == 0);
     raft_configuration_close(&configuration);
     ASSERT(raft_fixture_start(fixture) == 0);
+}
+
+static void start(struct world *world)
+{
+    members_start(world, 0);
     for (unsigned i = 0; i < HOST_COUNT; i++) {
         host_start(world, i);
     }
@@ -286,6 +293,20 @@ static void stop(struct world *world)
     raft_fixture_close(&world->fixture);
     for (unsigned i = 0; i < world->replica_count; i++) {
         replica_stop(&world->replicas[i]);
+    }
+}
+
+void world_replace_members(struct world *world, struct view snapshot)
+{
+    const uint64_t now_ms = world_now(world);
+
+    stop(world);
+    memset(&world->fixture, 0, sizeof world->fixture);
+    memset(world->replicas, 0, sizeof world->replicas);
+    members_start(world, now_ms);
+    for (unsigned i = 0; i < world->replica_count; i++) {
+        registry_free(world->replicas[i].registry);
+        ASSERT(registry_restore(snapshot, &world->replicas[i].registry) == STATUS_OK);
     }
 }
 
@@ -334,5 +355,6 @@ bool world_run(struct world *world, uint64_t seed, unsigned replica_count, struc
         oracle_at_the_end(world);
     }
     stop(world);
+    bytes_free(&world->disaster.backup);
     return world->failure[0] == '\0';
 }

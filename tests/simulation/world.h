@@ -51,6 +51,8 @@ struct broken {
     bool executes_again; /* requests lose their numbers on the way */
     bool early_mark;     /* a store marks the files as it opens them, before that is committed */
     bool no_first_look;  /* a new leader does not take up the looks of the one before */
+    bool loses_members;  /* This breaks no rule: all members are lost once (disaster.c). */
+    bool no_search;      /* After that, the leader does not wait for the hosts. */
 };
 
 enum message_kind {
@@ -140,7 +142,15 @@ struct store {
 
 struct inventory_item {
     enum copy_state state;
-    uint64_t seen;
+    uint64_t seen, granted;
+    bool was_handed_on;
+};
+
+/* What the hosts have shown to a leader in its term. */
+struct search {
+    uint64_t since_ms;
+    bool has_shown[HOST_COUNT];
+    struct inventory_item inventories[HOST_COUNT][VM_MAX];
 };
 
 struct message {
@@ -236,6 +246,7 @@ struct replica {
     uint64_t paused_generation[VM_MAX];
     uint64_t migration_began_ms[VM_MAX]; /* when this leader saw it first; 0: none is open */
     uint64_t looked_at_ms[VM_MAX][PROPERTY_COUNT];
+    struct search search;
 };
 
 /* What a number of a client's session asks for. */
@@ -293,9 +304,18 @@ struct oracle {
     uint64_t attachments, plugs; /* of second disks; of those, to VMs that ran */
     uint64_t disk_steps;         /* commands about a VM whose disk lasts, accepted or refused */
     uint64_t withdrawals, evacuations;
+    uint64_t located; /* VMs that were found after a recovery */
     struct health_account health[VM_MAX];
     uint64_t subscriptions, verdicts, holds, releases_of_held;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
+};
+
+struct disaster {
+    uint64_t due_ms; /* Of the backup, and then of the loss. */
+    struct bytes backup;
+    struct oracle oracle; /* As it was at the backup. */
+    bool has_struck;
+    bool was_running[VM_MAX][HOST_COUNT];
 };
 
 struct world {
@@ -320,6 +340,7 @@ struct world {
     uint64_t manifest_version;
     unsigned policy_revision;
     struct oracle oracle;
+    struct disaster disaster;
     char failure[256];
 };
 
@@ -337,6 +358,16 @@ unsigned world_vm_number(const struct digest *id);
 const struct node *world_node(const struct registry *registry, unsigned host);
 /* HOST_COUNT when there is none. */
 unsigned world_host_number(const struct registry *registry, uint64_t node_id);
+
+/* Destroys all replicas and their logs, and starts new ones with this state. */
+void world_replace_members(struct world *world, struct view snapshot);
+
+/* disaster.c */
+void disaster_tick(struct world *world);
+/* Whether the replica must serve nobody, and call disaster_recover() instead of scanning. */
+bool disaster_holds_up(const struct world *world, const struct replica *replica);
+void disaster_recover(struct world *world, struct replica *replica);
+void disaster_search(struct world *world, struct replica *replica, const struct vm *vm);
 
 /* network.c: takes a copy. Lost, doubled and delayed as it happens. */
 void network_send(struct world *world, const struct message *message);
@@ -437,6 +468,9 @@ bool client_command(struct world *world, struct replica *replica, const struct m
                     struct command *ret_command);
 
 /* oracle.c */
+/* The index of a registration or a migration. A run has at most two eras, which share the arrays.
+ */
+size_t oracle_slot(uint64_t number);
 void oracle_applied(struct world *world, const struct replica *replica,
                     const struct command *command, const struct outcome *outcome);
 void oracle_copy_runs(struct world *world, unsigned host, unsigned vm);
