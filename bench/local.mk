@@ -43,6 +43,11 @@ bench_vm_list_SOURCES = %D%/vm_list.c %D%/listed_vms.c %D%/listed_vms.h
 bench_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 bench_vm_list_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTEST)
 
+# bench/backup: see its head
+check_PROGRAMS += bench/backup
+bench_backup_SOURCES = %D%/backup.c tests/support/cluster/backup_fixture.c tests/support/cluster/backup_fixture.h
+bench_backup_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTEST)
+
 # bench/cards: see its head
 check_PROGRAMS += bench/cards
 bench_cards_LDADD = $(LINK_PORT_WORLD)

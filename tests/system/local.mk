@@ -163,6 +163,11 @@ TESTS += %D%/operations.bats
 LONG_TESTS += %D%/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/cluster_backup.bats
+LONG_TESTS += %D%/cluster_backup_faults.bats
+check_DATA += tests/support/tools/die_at_sync.so
+CLEANFILES += tests/support/tools/die_at_sync.so
+tests/support/tools/die_at_sync.so: tests/support/tools/die_at_sync.c
+	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 
 # Networks and quotas, without guests.
 TESTS += %D%/networks.bats

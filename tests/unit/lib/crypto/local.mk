@@ -7,6 +7,7 @@ UNIT_CRYPTO = \
 	%D%/test_kdf \
 	%D%/test_keys \
 	%D%/test_key_file \
+	%D%/test_key_shares \
 	%D%/test_luks1 \
 	%D%/test_sign \
 	%D%/test_x509
@@ -19,6 +20,7 @@ tests_unit_lib_crypto_test_hpke_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_kdf_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_keys_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_key_file_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
+tests_unit_lib_crypto_test_key_shares_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_luks1_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_sign_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_x509_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
