@@ -27,6 +27,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/challenge.c %D%/perimeter/challenge.h \
 	%D%/cluster/events.c \
 	%D%/cluster/status.c \
+	%D%/cluster/upgrade_check.c %D%/cluster/upgrade_review.c %D%/cluster/upgrade_review.h \
 	%D%/cluster/watch.c %D%/cluster/watch.h \
 	%D%/cluster/cluster.c \
 	%D%/commands.c %D%/commands.h \
