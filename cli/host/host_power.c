@@ -80,7 +80,7 @@ static bool member_warn(const struct cli *cli, const struct host_client *host, b
     if (wipes) {
         note(cli,
              "%s will lose its copy of the seed and of the cluster's state. If no other member has "
-             "them, all VMs and disks of the perimeter are lost for good.",
+             "them and there is no backup, all VMs and disks of the perimeter are lost for good.",
              host->name);
     }
     if (is_needed) {

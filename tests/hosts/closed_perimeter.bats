@@ -98,3 +98,27 @@ tolerates_a_failure() {
     guest_has_its_disk copy
     [ "$(tccpctl vm proof verify backup/copy.proof -o json | jq '.[0].host_profile')" = true ]
 }
+
+@test "all members are wiped and recovered from a backup, and the guest is not restarted" {
+    local boots name
+
+    boots=$(carol vm log copy --wait | grep -a 'counting from')
+    [ "$(tccpctl cluster backup coordinator.backup --wait --timeout 5m -o json | jq .closed)" = true ]
+    # With two members off, nobody can admit one that has been wiped.
+    closed_cut tc2
+    closed_cut tc3
+    for name in tc1 tc2 tc3; do
+        [ $name = tc1 ] || closed_on $name
+        closed_eventually tccpctl host status $name
+        tccpctl host wipe $name --yes --timeout 15m
+        [ "$(tccpctl cluster status --addr relay:$name --wait --timeout 5m -o json | jq -r .phase)" = empty ]
+    done
+    closed_guide 'Recover from a backup'
+    closed_works tc1 tc2 tc3 n1 n2
+    closed_eventually tolerates_a_failure
+    closed_eventually vm_says copy '.state == "running"'
+    [ "$(carol vm log copy --wait | grep -a 'counting from')" = "$boots" ]
+    vm_stop copy
+    closed_launch later
+    closed_proof_says_yes later
+}

@@ -115,9 +115,11 @@ has_problem() {
     says "$1" "any(.problems[]; .code == \"$2\")"
 }
 
+# Days pass here without a backup, and a key is replaced without a rotation.
 is_well() {
     [ "$(operator 'tccpctl status -o json --timeout 5s' |
-        jq '.members_answering == 3 and .nodes_live == 2 and [.problems[].code] == ["development"]')" = true ]
+        jq '.members_answering == 3 and .nodes_live == 2 and
+            [.problems[].code] - ["backup-old", "seed-former-holders"] == ["development"]')" = true ]
 }
 
 leases() {
@@ -263,6 +265,16 @@ boot_unapproved() {
     rm "$folder/tc2/off" "$folder/tc3/off"
     follow 'The endorsement has expired' 3
     all_is_well
+}
+
+@test "the key holders recover from a backup after all members were wiped" {
+    operator 'tccpctl cluster backup coordinator.backup && tccpctl audit export --out coordinator.audit'
+    stop tc1 tc2 tc3
+    rm -r "$folder"/tc?/var/lib/tccp/tcd
+    follow 'All members are lost' 1 2 3 4
+    operator 'tccpctl audit import coordinator.audit --wait'
+    all_is_well
+    grep -q backup-restored "$folder/tc1/log"
 }
 
 @test "a new epoch begins" {
