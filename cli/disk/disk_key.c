@@ -69,13 +69,15 @@ static bool names(const struct disk_deed *deed, struct view key)
 enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
                           struct disk_key *key, struct refusal *refusal)
 {
+    const struct scope scope =
+        disk_deed_scope(protobuf_view(disk->deed), protobuf_view(disk->id), &vm->scope);
     struct disk_deed deed;
 
     if (disk->deed.len == 0) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of the disk %s may do this",
                       disk->name);
     }
-    TRY(disk_deed_check(protobuf_view(disk->deed), &vm->scope, &deed, &key->id, refusal));
+    TRY(disk_deed_check(protobuf_view(disk->deed), &scope, &deed, &key->id, refusal));
     if (strcmp(deed.name, disk->name) != 0 ||
         !view_equal(protobuf_view(disk->id), digest_view(&key->id))) {
         return refuse(refusal, REFUSAL_PROOF, "the disk was created under another name or id");
@@ -98,7 +100,7 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
     }
     memcpy(key->name, deed.name, sizeof key->name);
     TRY(bytes_copy(protobuf_view(disk->origin), &key->origin));
-    return disk_deed_open(&deed, &vm->scope, vm->owner, &key->key, refusal);
+    return disk_deed_open(&deed, &scope, vm->owner, &key->key, refusal);
 }
 
 enum status disk_key_box(const struct disk_key *key, const struct owned_vm *vm,

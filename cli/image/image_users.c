@@ -49,7 +49,9 @@ static enum status origin_open(const struct cli_session *session, const Tccp__La
                                struct disk_origin *ret_origin, struct refusal *ret_refusal)
 {
     const struct cluster_trust *trust = session_trust(session);
-    const struct scope scope = {trust->root.id, trust->endorsement.epoch};
+    const struct scope current = {trust->root.id, trust->endorsement.epoch};
+    const struct scope scope =
+        disk_deed_scope(protobuf_view(disk->deed), protobuf_view(disk->id), &current);
     OWN(secret) struct secret key = {0};
     struct disk_deed deed;
     struct digest id;

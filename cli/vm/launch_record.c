@@ -24,6 +24,7 @@ void launch_record_free(struct launch_record *record)
     bytes_free(&record->cust_sign);
     bytes_free(&record->image_manifest);
     bytes_free(&record->bundle);
+    bytes_free(&record->later_bundle);
     bytes_free(&record->request);
     bytes_free(&record->key_salt);
     bytes_free(&record->closed_members);
@@ -47,6 +48,8 @@ enum status launch_record_build(const struct launch_record *record, struct bytes
     message.image_manifest = protobuf_data(bytes_view(&record->image_manifest));
     message.bundle = protobuf_data(bytes_view(&record->bundle));
     message.sealed_at_s = record->sealed_at_s;
+    message.later_bundle = protobuf_data(bytes_view(&record->later_bundle));
+    message.later_at_s = record->later_at_s;
     message.generation = record->generation;
     message.request = protobuf_data(bytes_view(&record->request));
     message.key_salt = protobuf_data(bytes_view(&record->key_salt));
@@ -75,10 +78,37 @@ enum status launch_record_parse(struct view bytes, struct launch_record *ret_rec
     TRY(bytes_copy(protobuf_view(message->request), &record.request));
     TRY(bytes_copy(protobuf_view(message->key_salt), &record.key_salt));
     TRY(bytes_copy(protobuf_view(message->closed_members), &record.closed_members));
+    TRY(bytes_copy(protobuf_view(message->later_bundle), &record.later_bundle));
+    record.later_at_s = message->later_at_s;
     record.sealed_at_s = message->sealed_at_s;
     record.generation = message->generation;
     *ret_record = TAKE(record);
     return STATUS_OK;
+}
+
+/* The dates are those of the record, so that a proof outlasts its endorsement and its epoch. */
+static enum status proof_bundle_check(const struct launch_record *record,
+                                      const struct digest *perimeter_id, struct bundle **ret_bundle,
+                                      struct refusal *ret_refusal)
+{
+    const bool is_later = record->later_bundle.size > 0;
+    const struct bundle_expectation in_force = {
+        .perimeter_id = *perimeter_id,
+        .now_s = is_later ? record->later_at_s : record->sealed_at_s,
+    };
+
+    return bundle_check(bytes_view(is_later ? &record->later_bundle : &record->bundle), &in_force,
+                        ret_bundle, ret_refusal);
+}
+
+uint64_t launch_record_proof_epoch(const struct launch_record *record,
+                                   const struct digest *perimeter_id)
+{
+    OWN(bundle) struct bundle *bundle = NULL;
+
+    return proof_bundle_check(record, perimeter_id, &bundle, NULL) == STATUS_OK
+               ? bundle->manifest->epoch
+               : 0;
 }
 
 enum status launch_record_prove(const struct launch_record *record,
@@ -88,12 +118,6 @@ enum status launch_record_prove(const struct launch_record *record,
 {
     OWN(bundle) struct bundle *bundle = NULL;
     OWN(public_key) struct public_key *tc_sign = NULL;
-    /* Dates are those of then: a proof does not get worse when an endorsement runs out. Nor is an
-     * epoch that passed held against it. */
-    const struct bundle_expectation in_force = {
-        .perimeter_id = *perimeter_id,
-        .now_s = record->sealed_at_s,
-    };
     struct launch_proof_expectation expectation = {
         .key = key,
         .cust_sign = bytes_view(&record->cust_sign),
@@ -101,7 +125,7 @@ enum status launch_record_prove(const struct launch_record *record,
         .generation_seen = record->generation,
     };
 
-    TRY(bundle_check(bytes_view(&record->bundle), &in_force, &bundle, ret_refusal));
+    TRY(proof_bundle_check(record, perimeter_id, &bundle, ret_refusal));
     TRY(public_key_parse(perimeter_key_view(&bundle->endorsement.tc_sign), &tc_sign));
     expectation.scope = bundle_scope(bundle);
     expectation.tc_sign = tc_sign;

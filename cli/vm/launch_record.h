@@ -11,7 +11,7 @@
 #include "lib/perimeter/bundle.h"
 #include "lib/protocol/vm/launch_proof.h"
 
-enum { LAUNCH_RECORD_SIZE_MAX = BUNDLE_SIZE_MAX + 64 * 1024 };
+enum { LAUNCH_RECORD_SIZE_MAX = 2 * BUNDLE_SIZE_MAX + 64 * 1024 };
 #define LAUNCH_RECORD_SUFFIX ".launch"
 #define LAUNCH_PROOF_SUFFIX ".proof"
 
@@ -23,6 +23,9 @@ struct launch_record {
     struct bytes key_salt;       /* see vm_key_derive() */
     struct bytes closed_members; /* the signed statement, if the VM requires the host profile */
     uint64_t sealed_at_s;
+    /* After a rotation, proofs are verified under this bundle, which was in force at this time. */
+    struct bytes later_bundle;
+    uint64_t later_at_s;
     uint64_t generation; /* highest that was proved; 0: none */
 };
 void launch_record_free(struct launch_record *record);
@@ -37,11 +40,15 @@ WARN_UNUSED enum status launch_record_build(const struct launch_record *record,
 WARN_UNUSED enum status launch_record_parse(struct view bytes, struct launch_record *ret_record);
 
 /* Whether the proof holds, offline: under the perimeter that was in force when the ticket was
- * sealed, by this record, and K_VM. Pure. */
+ * sealed (or the later one), by this record, and K_VM. Pure. */
 WARN_UNUSED enum status launch_record_prove(const struct launch_record *record,
                                             const struct digest *perimeter_id, struct view key,
                                             struct view proof, struct launch_verdict *ret_verdict,
                                             struct refusal *ret_refusal);
+
+/* The epoch under whose keys it verifies proofs; 0 if the record is damaged. Pure. */
+uint64_t launch_record_proof_epoch(const struct launch_record *record,
+                                   const struct digest *perimeter_id);
 
 /* What its request asks for. False also where it has none that can be read. Pure. */
 bool launch_record_disk_lasts(const struct launch_record *record);

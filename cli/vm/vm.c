@@ -36,6 +36,7 @@ static const struct column columns[] = {
     {"OWNER", "customer_name", COLUMN_WIDE},
     {"CUSTOMER", "customer", COLUMN_WIDE},
     {"VM", "vm", COLUMN_WIDE},
+    {"EPOCH", "epoch", COLUMN_WIDE},
     {"MIGRATION", "migration", COLUMN_WIDE},
     {"LAST MIGRATION", "last_migration", COLUMN_WIDE},
     {"MOVED", "last_migration_done", COLUMN_WIDE},
@@ -58,6 +59,7 @@ static const struct answer_rule card_rules[] = {
 
 static const struct answer_rule vm_rules[] = {
     {"node", .show = SHOW_OR_NULL},
+    {"epoch", .show = SHOW_OR_NULL},
     {"detail", .show = SHOW_OR_NULL},
     {"migration", .show = SHOW_OR_NULL},
     {"last_migration", .show = SHOW_OR_NULL},

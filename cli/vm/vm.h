@@ -155,8 +155,9 @@ enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof);
 /* Verifies the proof by the record in `record_path`; keeps it, and what generation it proved;
  * prints what was proved. key: K_VM. */
-enum exit_code proof_accept(const struct cli *cli, const char *record_path,
-                            struct launch_record *record, struct view key, struct view proof);
+enum exit_code proof_accept(const struct cli *cli, struct cli_session *session,
+                            const char *record_path, struct launch_record *record, struct view key,
+                            struct view proof);
 
 /* "FOLDER/x.launch" of "FOLDER/x.proof", and back: whatever suffix of the two it has. Reports where
  * it has none. */

@@ -577,8 +577,8 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
     }
     vm_wait_patiently(cli, launch.session);
     CLI_TRY(proof_ask(cli, launch.session, &launch.record, true, &proof));
-    return proof_accept(cli, launch.record_path, &launch.record, secret_view(&launch.key),
-                        bytes_view(&proof));
+    return proof_accept(cli, launch.session, launch.record_path, &launch.record,
+                        secret_view(&launch.key), bytes_view(&proof));
 }
 
 enum exit_code vm_launch_run(struct cli *cli)

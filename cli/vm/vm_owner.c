@@ -15,6 +15,7 @@ enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *
 {
     const struct cluster_trust *trust = session_trust(session);
     const struct launch_request *request = &owned->request;
+    const struct scope of_launch = {trust->root.id, owned->epoch ?: trust->endorsement.epoch};
 
     if (!request->guest) {
         return refuse(refusal, REFUSAL_MALFORMED, "its launch request names no owners");
@@ -22,9 +23,9 @@ enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *
     owned->scope = (struct scope){trust->root.id, trust->endorsement.epoch};
     owned->owner = session_identity(session)->key;
     owned->name = request->name;
-    TRY(guest_setup_open(request->guest, &owned->scope, &owned->id, owned->owner, &owned->secret,
+    TRY(guest_setup_open(request->guest, &of_launch, &owned->id, owned->owner, &owned->secret,
                          refusal));
-    return launch_request_authenticate(request, &owned->scope, &owned->id, owned->secret.nonce,
+    return launch_request_authenticate(request, &of_launch, &owned->id, owned->secret.nonce,
                                        refusal);
 }
 
@@ -39,6 +40,7 @@ enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatu
                       vm->name);
     }
     owned->status = vm;
+    owned->epoch = vm->epoch < session_trust(session)->endorsement.epoch ? vm->epoch : 0;
     TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
     TRY(launch_request_parse(protobuf_view(vm->request), request, refusal));
     TRY(owned_vm_unlock(session, owned, refusal));

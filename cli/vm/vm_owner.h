@@ -7,11 +7,12 @@
 
 struct owned_vm {
     struct digest id;
-    const char *name;              /* as its customer signed it */
-    struct launch_request request; /* authenticated; has a GuestSetup */
-    struct vm_secret secret;       /* .key is K_VM */
-    struct bytes last_words;       /* opened; empty where there are none */
-    struct scope scope;
+    const char *name;                /* as its customer signed it */
+    struct launch_request request;   /* authenticated; has a GuestSetup */
+    struct vm_secret secret;         /* .key is K_VM */
+    struct bytes last_words;         /* opened; empty where there are none */
+    struct scope scope;              /* the current one */
+    uint64_t epoch;                  /* of the request; 0: the current one */
     const struct private_key *owner; /* the caller's, as long as the session lasts */
     const Tccp__VmStatus *status;
     Tccp__AdminResponse *response; /* of vm_owner_open(): what `status` points into */

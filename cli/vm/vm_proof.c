@@ -231,18 +231,34 @@ enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                    });
 }
 
-enum exit_code proof_accept(const struct cli *cli, const char *record_path,
-                            struct launch_record *record, struct view key, struct view proof)
+static enum exit_code record_follow_rotation(const struct cli *cli, struct cli_session *session,
+                                             struct launch_record *record)
+{
+    const struct cluster_trust *trust = session_trust(session);
+    const uint64_t epoch = trust ? launch_record_proof_epoch(record, &trust->root.id) : 0;
+
+    if (epoch == 0 || epoch >= trust->endorsement.epoch) {
+        return EXIT_DONE;
+    }
+    bytes_free(&record->later_bundle);
+    record->later_at_s = now_s();
+    return bundle_ask(cli, session, &record->later_bundle);
+}
+
+enum exit_code proof_accept(const struct cli *cli, struct cli_session *session,
+                            const char *record_path, struct launch_record *record, struct view key,
+                            struct view proof)
 {
     OWN(value) struct value *object = NULL;
     struct launch_verdict verdict;
     char path[IMAGE_PATH_SIZE];
 
     CLI_TRY(proof_path(cli, record_path, LAUNCH_PROOF_SUFFIX, sizeof path, path));
+    CLI_TRY(record_follow_rotation(cli, session, record));
     CLI_TRY(prove(cli, record, key, proof, &verdict));
     CLI_TRY(file_store(cli, path, 0644, proof));
     /* From now on an older generation is no proof. */
-    if (verdict.report.fields.generation > record->generation) {
+    if (verdict.report.fields.generation > record->generation || record->later_bundle.size > 0) {
         record->generation = verdict.report.fields.generation;
         CLI_TRY(launch_record_store(cli, record_path, false, record));
     }
@@ -297,7 +313,8 @@ static enum exit_code proof_get_by_name(struct cli *cli)
         return report_status(cli, "get the proof", STATUS_NO_MEMORY);
     }
     CLI_TRY(bundle_ask(cli, session, &record.bundle));
-    if (guest_format_has(owned.status->guest_version, FEATURE_HOST_PROFILE)) {
+    /* The statement is about the current epoch, and says nothing about a VM from before it. */
+    if (owned.epoch == 0 && guest_format_has(owned.status->guest_version, FEATURE_HOST_PROFILE)) {
         CLI_TRY(closed_members_ask(cli, session, &record.closed_members));
     }
     CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));
@@ -320,7 +337,7 @@ static enum exit_code proof_get(struct cli *cli)
     CLI_TRY(key_of(cli, path, &record, &key));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));
-    return proof_accept(cli, path, &record, secret_view(&key), bytes_view(&proof));
+    return proof_accept(cli, session, path, &record, secret_view(&key), bytes_view(&proof));
 }
 
 static enum exit_code verify_one(const struct cli *cli, const char *file, struct value *list)

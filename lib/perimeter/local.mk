@@ -6,6 +6,7 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/cluster_backup.c %D%/cluster_backup.h \
 	%D%/cluster_trust.c %D%/cluster_trust.h \
 	%D%/endorsement.c %D%/endorsement.h \
+	%D%/epoch.h \
 	%D%/endorsement_request.c %D%/endorsement_request.h \
 	%D%/manifest.c %D%/manifest.h \
 	%D%/manifest_build.c \

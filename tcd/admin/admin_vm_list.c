@@ -6,6 +6,7 @@
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/vm_orders.h"
@@ -39,6 +40,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;
+    item->epoch = registry_vm_epoch(admin_registry(session->admin), vm);
     item->cards = (Tccp__CardStatus **)cards;
     for (; item->n_cards < guest->card_count; item->n_cards++) {
         fill_card(cards[item->n_cards], &guest->cards[item->n_cards]);

@@ -36,6 +36,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/records.h \
 	%D%/codec/records_pack.c %D%/codec/records_pack.h \
 	%D%/codec/records_restore.c \
+	%D%/cluster/rotation.c %D%/cluster/rotation.h \
 	%D%/cluster/recovery.c %D%/cluster/recovery.h \
 	%D%/cluster/references.c %D%/cluster/references.h \
 	%D%/registry.c %D%/registry.h \

@@ -7,6 +7,12 @@
 
 #include "tcd/core/codec/command.h"
 
+/* The epoch to which the state was handed over, and what its first command needs. */
+struct successor {
+    uint64_t epoch; /* 0: there is none. */
+    struct bytes former_seeds, closed_members;
+};
+
 /* What is in force (docs/internals/protocol.md, section 1). */
 struct perimeter {
     bool adopted;
@@ -41,6 +47,8 @@ struct perimeter {
         uint64_t fetched_s, epoch, succession;
     } backup;
     uint64_t succession_epoch; /* The last epoch during which the key holders changed, or 0. */
+    struct bytes former_seeds; /* See tcd/keys/former_seeds.h. */
+    struct successor successor;
 };
 
 /* The bytes of a reference set. They stay while anybody holds them, who may then read them on
@@ -362,6 +370,7 @@ struct vm {
     struct digest customer; /* key id */
     struct digest image;
     struct bytes request; /* as received; the ticket in it is sealed */
+    uint64_t epoch;       /* of that request; 0: the current one */
     struct launch_policy policy;
     uint8_t pseudonym[PSEUDONYM_SIZE]; /* of the owner, in what the customer sees */
     uint64_t ticket_expiry_s;

@@ -8,6 +8,7 @@
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/cluster/references.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_heirs.h"
@@ -256,6 +257,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_REFERENCE_CHUNK] = reference_add_chunk,
     [COMMAND_LEVEL_RAISED] = level_raise,
     [COMMAND_RECOVERED] = recovery_apply,
+    [COMMAND_HANDED_OVER] = rotation_hand_over,
     [COMMAND_BACKUP_FETCHED] = recovery_note_backup,
     [COMMAND_NETWORK_ADDED] = network_add,
     [COMMAND_NETWORK_REMOVED] = network_remove,
@@ -345,6 +347,7 @@ static enum refusal_code check_vm(struct registry *registry, const struct comman
 static enum refusal_code decide(struct registry *registry, const struct command *command)
 {
     TRY_VERDICT(check_level(registry, command));
+    TRY_VERDICT(rotation_check_command(registry, command));
     TRY_VERDICT(user_authorize(registry, command));
     TRY_VERDICT(check_vm(registry, command));
     TRY_VERDICT(rests_check(registry, command));

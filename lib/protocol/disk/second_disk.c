@@ -1,5 +1,6 @@
 #include "lib/protocol/disk/second_disk.h"
 
+#include "lib/perimeter/epoch.h"
 #include "lib/protocol/wire/sealing.h"
 
 enum { FORMAT = 1, ENVELOPE_SIZE_MAX = HPKE_OVERHEAD + VM_KEY_SIZE };
@@ -112,6 +113,24 @@ enum status disk_deed_check(struct view bytes, const struct scope *scope,
     *ret_deed = deed;
     *ret_id = disk_id_make(scope, deed.owners[0].key, deed.salt);
     return STATUS_OK;
+}
+
+struct scope disk_deed_scope(struct view bytes, struct view id, const struct scope *current)
+{
+    struct scope scope = *current;
+    struct disk_deed deed;
+
+    if (disk_deed_parse(bytes, &deed) != STATUS_OK) {
+        return *current;
+    }
+    for (; scope.epoch > 0 && current->epoch - scope.epoch <= EPOCH_AGE_MAX; scope.epoch--) {
+        const struct digest candidate = disk_id_make(&scope, deed.owners[0].key, deed.salt);
+
+        if (view_equal(digest_view(&candidate), id)) {
+            return scope;
+        }
+    }
+    return *current;
 }
 
 enum status disk_deed_open(const struct disk_deed *deed, const struct scope *scope,

@@ -63,6 +63,9 @@ WARN_UNUSED enum status disk_deed_parse(struct view bytes, struct disk_deed *ret
 WARN_UNUSED enum status disk_deed_check(struct view bytes, const struct scope *scope,
                                         struct disk_deed *ret_deed, struct digest *ret_id,
                                         struct refusal *refusal);
+/* The scope in which the deed has this id, which is a hash over the epoch. It is `current` unless
+ * the disk is from before a rotation. The deed still has to be checked. */
+struct scope disk_deed_scope(struct view bytes, struct view id, const struct scope *current);
 /* Of a deed that was checked. Refusals: NOT_AUTHORIZED (the key is no owner's), TICKET. */
 WARN_UNUSED enum status disk_deed_open(const struct disk_deed *deed, const struct scope *scope,
                                        const struct private_key *owner, struct secret *ret_key,

@@ -19,6 +19,8 @@ enum guest_feature {
     FEATURE_TINY_CLOUD_KEYS = GUEST_VERSION_DISPLAY, /* SSH keys that tiny-cloud reads too */
     FEATURE_ROUTES = GUEST_VERSION_DISPLAY,          /* routes for each of its networks */
     FEATURE_HOST_PROFILE = GUEST_VERSION_DISPLAY,    /* a proof that can show closed hosts */
+    /* Nodes that know this format also run VMs of any format from before a rotation. */
+    FEATURE_EPOCH = GUEST_VERSION_DISPLAY,
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

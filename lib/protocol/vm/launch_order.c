@@ -122,6 +122,7 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.allow = message_string(order->allow);
     guest->message.allow_number = order->allow_number;
     guest->message.guest_version = guest_version_to_field(order->version);
+    guest->message.epoch = order->epoch;
     guest->message.vcpu_count = order->vcpu_count;
     guest->message.memory_size = order->memory_size;
     if (order->disk) {
@@ -211,6 +212,7 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
         return refuse(refusal, REFUSAL_MALFORMED, "launch order: the VM format");
     }
     guest->allow_number = message->allow_number;
+    guest->epoch = message->epoch;
     return firewall_parse(message->allow, &guest->firewall, refusal);
 }
 
@@ -272,6 +274,9 @@ enum status launch_order_check(struct view bytes, const struct order_expectation
         (order.guest && !digest_equal(&image, &order.guest->request.image))) {
         return refuse(refusal, REFUSAL_ORDER, "the image manifest is not the one of the order");
     }
+    if (order.guest && order.guest->epoch == 0) {
+        order.guest->epoch = expectation->scope.epoch;
+    }
     *ret_order = TAKE(order);
     return STATUS_OK;
 }
@@ -301,7 +306,9 @@ enum status launch_order_open(const struct launch_order *order, const struct sco
         return refuse(refusal, REFUSAL_ORDER, "its contents");
     }
     if (order->guest) {
-        TRY(launch_request_authenticate(&order->guest->request, scope, &order->header.vm,
+        const struct scope of_launch = {scope->perimeter_id, order->guest->epoch};
+
+        TRY(launch_request_authenticate(&order->guest->request, &of_launch, &order->header.vm,
                                         secret.nonce, refusal));
     }
     TRY(launch_policy_parse(secret.body, ret_policy, refusal));

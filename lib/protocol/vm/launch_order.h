@@ -49,11 +49,13 @@ struct guest_order {
     uint64_t memory_size;                   /* bytes; likewise */
     struct second_disk_orders second_disks; /* only with `disk` */
     unsigned version;                       /* the guest version; 0 means 2 */
+    uint64_t epoch;                         /* of the request; 0: the order's */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
 struct ordered_guest {
     struct launch_request request; /* has a GuestSetup */
+    uint64_t epoch;                /* in which the request was signed */
     unsigned version;              /* the guest version, from 2 to GUEST_VERSION_LATEST */
     unsigned card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];

@@ -4,6 +4,7 @@
 #include "tcd/core/cluster/members.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/cluster/references.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/tenant/users.h"
 
@@ -186,6 +187,9 @@ enum refusal_code perimeter_apply(struct registry *registry, const struct comman
         perimeter->successions[perimeter->succession_count++] = state_copy(change->successions[i]);
     }
     if (change->endorsement_facts) {
+        if (change->endorsement_facts->epoch > perimeter->epoch && change->former_seeds.size > 0) {
+            rotation_end_epoch(registry, change->former_seeds);
+        }
         perimeter_put_endorsement(perimeter, change->endorsement, change->endorsement_facts);
     }
     if (change->manifest_facts) {
@@ -239,6 +243,8 @@ void perimeter_clear(struct perimeter *perimeter)
     bytes_free(&perimeter->endorsement);
     bytes_free(&perimeter->closed_members);
     bytes_free(&perimeter->recovery_order);
+    bytes_free(&perimeter->former_seeds);
+    successor_clear(&perimeter->successor);
     free(perimeter->references);
     *perimeter = (struct perimeter){0};
 }

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_labels.h"
 #include "tcd/core/disk/disk_moves.h"
@@ -197,6 +198,7 @@ enum refusal_code recovery_apply(struct registry *registry, const struct command
                             command->recovered.member.text);
     }
     perimeter->era = command->recovered.era;
+    successor_clear(&perimeter->successor);
     bytes_free(&perimeter->recovery_order);
     perimeter->recovery_order = state_copy(command->recovered.signed_order);
     perimeter->manifest_version_min = command->recovered.manifest_version;

@@ -44,6 +44,7 @@
     X(REFERENCE_CHUNK, "reference-chunk", 0, BY_OPERATOR)                                          \
     X(LEVEL_RAISED, "level-raised", 0, BY_OPERATOR)                                                \
     X(RECOVERED, "recovered", 0, 0)                                                                \
+    X(HANDED_OVER, "handed-over", RESTS_MANIFEST | RESTS_EPOCH, BY_OPERATOR)                       \
     X(BACKUP_FETCHED, "backup-fetched", 0, BY_OPERATOR | BY_AUDITOR)                               \
     X(NETWORK_ADDED, "network-added", 0, BY_OPERATOR)                                              \
     X(NETWORK_REMOVED, "network-removed", 0, BY_OPERATOR)                                          \
@@ -334,6 +335,7 @@ struct perimeter_change {
     struct view endorsement;
     struct endorsement_facts *endorsement_facts;
     struct view closed_members;
+    struct view former_seeds; /* It counts only with the endorsement of a new epoch. */
     bool catches_up; /* The state comes from a backup, and may have missed earlier changes. */
 };
 
@@ -447,6 +449,10 @@ struct command {
             struct digest id;
             uint64_t epoch, succession;
         } backup_fetched;
+        struct {
+            uint64_t epoch;
+            struct view former_seeds, closed_members;
+        } handed_over;
         struct network_settings network_added;
         struct {
             struct core_name name;

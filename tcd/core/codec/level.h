@@ -28,6 +28,7 @@ enum {
     LEVEL_HOST_PROFILE = 7,  /* that trait, and the statement on closed members */
     LEVEL_RESTORE = 7,       /* fetched backups are recorded, and a restored state catches up */
     LEVEL_AUDIT_LINKS = 7,   /* audit entries are salted, and linked for each VM */
+    LEVEL_ROTATION = 7,      /* the seed can be replaced */
     LEVEL_LATEST = 7,        /* that this version knows */
 };
 

@@ -369,6 +369,7 @@ static LAYOUT(label_snapshot, struct label_snapshot,
     VALUE(catches_up, manifest_applied.catches_up),                                                \
     VIEW(manifest, manifest_applied.manifest, 0, COMMAND_SIZE_MAX),                                \
     VIEW(endorsement, manifest_applied.endorsement, 0, COMMAND_SIZE_MAX),                          \
+    VIEW(former_seeds, manifest_applied.former_seeds, 0, COMMAND_SIZE_MAX),                        \
     VIEW(closed_members, manifest_applied.closed_members, 0, COMMAND_SIZE_MAX)
 
 BODY(PERIMETER_ADOPTED, perimeter_adopted,
@@ -410,6 +411,10 @@ BODY(REFERENCE_CHUNK, reference_chunk,
 BODY(LEVEL_RAISED, level_raised,
     VALUE(level, level_raised.level),
     OPTIONAL_DIGEST(audit_salt, level_raised.audit_salt));
+BODY(HANDED_OVER, handed_over,
+    VALUE(epoch, handed_over.epoch),
+    VIEW(former_seeds, handed_over.former_seeds, 1, COMMAND_SIZE_MAX),
+    VIEW(closed_members, handed_over.closed_members, 0, COMMAND_SIZE_MAX));
 BODY(BACKUP_FETCHED, backup_fetched,
     DIGEST(id, backup_fetched.id),
     VALUE(epoch, backup_fetched.epoch),
@@ -713,6 +718,10 @@ LAYOUT(perimeter_record, struct perimeter,
     VALUE(backup_epoch, backup.epoch),
     VALUE(backup_succession, backup.succession),
     VALUE(succession_epoch, succession_epoch),
+    BYTES(former_seeds, former_seeds, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    VALUE(successor_epoch, successor.epoch),
+    BYTES(successor_former_seeds, successor.former_seeds, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    BYTES(successor_closed_members, successor.closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX),
     BYTES(closed_members, closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX),
     BYTES(recovery_order, recovery_order, 0, SNAPSHOT_RECORD_SIZE_MAX));
 
@@ -909,6 +918,7 @@ LAYOUT(vm_record, struct vm,
     VALUE(stop_requested, stop_requested),
     VALUE(release_count, release_count),
     VALUE(last_entry, last_entry),
+    VALUE(epoch, epoch),
     OPTIONAL_DIGEST(measurement, measurement),
     OPTIONAL_DIGEST(proof, proof),
     VALUE(changed_at_s, changed_at_s),

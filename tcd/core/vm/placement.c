@@ -17,6 +17,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .vcpu_count = vm->vcpu_count,
                                       .runs_on = runs_on,
                                       .guest_version = vm->guest_version,
+                                      .is_of_earlier_epoch = vm->epoch != 0,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
                                       .has_second_disks = vm_data_disk_count(vm) > 0,
@@ -147,6 +148,7 @@ static enum objection guest_objection(const struct host_resources *host,
         return OBJECTION_NONE;
     }
     if (host->guest_version < demand->guest_version ||
+        (demand->is_of_earlier_epoch && !guest_format_has(host->guest_version, FEATURE_EPOCH)) ||
         (demand->has_discards && !guest_format_has(host->guest_version, FEATURE_DISCARD))) {
         return OBJECTION_RELEASE;
     }

@@ -38,6 +38,7 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
 {
     struct guest_order order = {.request = bytes_view(&vm->request),
                                 .version = vm->guest_version,
+                                .epoch = vm->epoch,
                                 .card_count = vm->guest.card_count,
                                 .allow = vm->guest.allow,
                                 .allow_number = vm->guest.allow_number,

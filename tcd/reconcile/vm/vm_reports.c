@@ -434,14 +434,15 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
 
 /* --- proofs --- */
 
-/* This is decided for each proof, because a node can lose the profile while the VM runs. */
+/* This is decided for each proof, because a node can lose the profile while the VM runs. The
+ * statement says nothing about who has the seed of an earlier epoch. */
 static bool runs_on_closed_hosts(const struct vm_orders *orders, const struct vm *vm)
 {
     const struct registry *registry = vm_orders_registry(orders);
     const struct node *node = registry_node_by_registration(registry, vm->owner.registration);
     const struct in_force *in_force = consensus_in_force(orders->config.consensus);
 
-    return guest_format_has(vm->guest_version, FEATURE_HOST_PROFILE) && node &&
+    return vm->epoch == 0 && guest_format_has(vm->guest_version, FEATURE_HOST_PROFILE) && node &&
            node->standing == NODE_GOOD && (node_traits(node) >> TRAIT_HOST_PROFILE & 1) &&
            in_force &&
            closed_members_check(bytes_view(&registry_perimeter(registry)->closed_members),

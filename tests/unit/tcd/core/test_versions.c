@@ -34,6 +34,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_LEVEL_RAISED] = "",
     [COMMAND_RECOVERED] = "",
     [COMMAND_BACKUP_FETCHED] = "",
+    [COMMAND_HANDED_OVER] = "manifest epoch",
     [COMMAND_NETWORK_ADDED] = "",
     [COMMAND_NETWORK_REMOVED] = "",
     [COMMAND_QUOTA_SET] = "",
@@ -390,6 +391,11 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_chunk(fixture, &digest, FIXTURE_SET_SIZE, 0, fixture_set(0, set));
         break;
     }
+    case COMMAND_HANDED_OVER:
+        fixture_raise_level(fixture->registry);
+        command.handed_over.epoch = 9;
+        command.handed_over.former_seeds = view_string("seeds");
+        break;
     case COMMAND_BACKUP_FETCHED:
         fixture_raise_level(fixture->registry);
         command.backup_fetched.id = sha256(view_string("backup"));

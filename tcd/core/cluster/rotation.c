@@ -1,0 +1,84 @@
+#include "tcd/core/cluster/rotation.h"
+
+#include "lib/protocol/vm/guest_format.h"
+#include "tcd/core/audit.h"
+#include "tcd/core/codec/digest.h"
+
+uint64_t registry_vm_epoch(const struct registry *registry, const struct vm *vm)
+{
+    return vm->epoch ?: registry->perimeter.epoch;
+}
+
+bool registry_is_handed_over(const struct registry *registry)
+{
+    return registry->perimeter.successor.epoch != 0;
+}
+
+const struct node *rotation_outdated_node(const struct registry *registry)
+{
+    const struct node *node;
+    size_t cursor = 0;
+
+    while ((node = table_next(&registry->nodes, &cursor))) {
+        if (node->vm_count > 0 && node->standing != NODE_REVOKED &&
+            !guest_format_has(node->host.guest_version, FEATURE_EPOCH)) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
+void rotation_end_epoch(struct registry *registry, struct view former_seeds)
+{
+    struct perimeter *perimeter = &registry->perimeter;
+    struct vm *vm;
+    size_t cursor = 0;
+
+    bytes_free(&perimeter->former_seeds);
+    perimeter->former_seeds = state_copy(former_seeds);
+    while ((vm = table_next(&registry->vms, &cursor))) {
+        if (vm->epoch == 0) {
+            vm->epoch = perimeter->epoch;
+            digest_touch_vm(registry, vm);
+        }
+    }
+}
+
+void successor_clear(struct successor *successor)
+{
+    bytes_free(&successor->former_seeds);
+    bytes_free(&successor->closed_members);
+    *successor = (struct successor){0};
+}
+
+enum refusal_code rotation_hand_over(struct registry *registry, const struct command *command)
+{
+    struct perimeter *perimeter = &registry->perimeter;
+    const uint64_t latest = perimeter->successor.epoch ?: perimeter->epoch;
+
+    if (perimeter->epoch == 0) {
+        return state_refuse(registry, REFUSAL_NOT_READY, "no epoch was endorsed");
+    }
+    if (command->handed_over.epoch <= latest) {
+        return state_refuse(registry, REFUSAL_OLD_EPOCH, "the state belongs to epoch %llu",
+                            (unsigned long long)latest);
+    }
+    successor_clear(&perimeter->successor);
+    perimeter->successor = (struct successor){
+        .epoch = command->handed_over.epoch,
+        .former_seeds = state_copy(command->handed_over.former_seeds),
+        .closed_members = state_copy(command->handed_over.closed_members),
+    };
+    digest_touch_perimeter(registry);
+    audit_begin(registry);
+    audit_number(registry, "epoch", perimeter->successor.epoch);
+    return REFUSAL_NONE;
+}
+
+/* Such a change was proposed just before the handover, and the successor might not get it. */
+enum refusal_code rotation_check_command(struct registry *registry, const struct command *command)
+{
+    return registry_is_handed_over(registry) && command->session != 0
+               ? state_refuse(registry, REFUSAL_NOT_READY, "the coordinator is being handed over")
+               : REFUSAL_NONE;
+}

@@ -1,0 +1,25 @@
+/*
+ * What a new seed means to the state (docs/internals/rotation.md).
+ *
+ * Invariants:
+ * - The command that ends an epoch also stores its seed, wrapped under the next one.
+ * - A VM's epoch is that of its ticket, and never changes. It is 0 while that epoch lasts.
+ * - A state that was handed over accepts no change from a user, until RECOVERED continues it.
+ */
+#ifndef TCCP_CORE_ROTATION_H
+#define TCCP_CORE_ROTATION_H
+
+#include "tcd/core/registry.h"
+
+uint64_t registry_vm_epoch(const struct registry *registry, const struct vm *vm);
+bool registry_is_handed_over(const struct registry *registry);
+/* A node with VMs whose release cannot run them after a rotation, or NULL. */
+const struct node *rotation_outdated_node(const struct registry *registry);
+
+/* Internal to the core. rotation_end_epoch() comes before the new endorsement is stored. */
+void rotation_end_epoch(struct registry *registry, struct view former_seeds);
+enum refusal_code rotation_hand_over(struct registry *registry, const struct command *command);
+enum refusal_code rotation_check_command(struct registry *registry, const struct command *command);
+void successor_clear(struct successor *successor);
+
+#endif
