@@ -174,6 +174,7 @@ enum exit_code audit_head_ask(const struct cli *cli, struct cli_session *session
     get.known_sizes = (uint64_t[]){known.head.size, since->head.size};
     get.n_known_sizes = 2;
     CLI_TRY(audit_ask(cli, session, ADMIN_REQUEST(audit_head_get, &get), &response));
+    ASSERT(response);
     ret_head->bytes = protobuf_take(&response->audit->head);
     CLI_TRY(signed_head_verify(ret_head, cli, "the audit log"));
     if (!digest_equal(&ret_head->head.subject.vm, &asked.id) ||

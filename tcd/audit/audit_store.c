@@ -98,23 +98,34 @@ static enum status log_file_flush(struct log_file *file)
     return STATUS_OK;
 }
 
+static enum status files_open(struct audit_store *store, const char *directory)
+{
+    OWN(fd) int fd = -1;
+
+    store->entries.fd = store->tree.fd = -1;
+    TRY(file_make_folder(directory));
+    fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) {
+        return STATUS_IO;
+    }
+    TRY(log_file_open(fd, "entries", &store->entries));
+    TRY(log_file_open(fd, "tree", &store->tree));
+    store->found_tree_size = TAKE(store->tree.offset);
+    return fsync(fd) == 0 ? STATUS_OK : STATUS_IO;
+}
+
 enum status audit_store_open(const char *directory, struct audit_store **ret_store)
 {
-    OWN(audit_store) struct audit_store *store = calloc(1, sizeof *store);
-    OWN(fd) int fd = -1;
+    struct audit_store *store = calloc(1, sizeof *store);
 
     if (!store) {
         return STATUS_NO_MEMORY;
     }
-    store->entries.fd = store->tree.fd = -1;
-    TRY(file_make_folder(directory));
-    fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 || log_file_open(fd, "entries", &store->entries) != STATUS_OK ||
-        log_file_open(fd, "tree", &store->tree) != STATUS_OK || fsync(fd) != 0) {
+    if (files_open(store, directory) != STATUS_OK) {
+        audit_store_free(store);
         return STATUS_IO;
     }
-    store->found_tree_size = TAKE(store->tree.offset);
-    *ret_store = TAKE(store);
+    *ret_store = store;
     return STATUS_OK;
 }
 

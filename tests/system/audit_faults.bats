@@ -132,3 +132,27 @@ is_limited() {
     log_is_complete
     refute grep forgotten <<<"$(as operator audit list)"
 }
+
+@test "after a recovery from a backup the gap is named, until an export fills it" {
+    local key
+
+    as operator cluster backup saved.backup
+    notes 2 after-the-backup
+    as operator audit export --out all.audit
+    crash tc1 tc2 tc3
+    rm -r tc[123]/state/*
+    start_each tc1
+    eventually 30 tc1 -- perimeter_local tc1 cluster recover --backup saved.backup --out restore
+    for key in 1 2; do
+        perimeter_tool ete recover restore --manifest manifest.signed --key "ete/key-$key.pem" --yes
+    done
+    perimeter_local tc1 cluster recover --order restore.order --timeout 120s
+    start tc2 tc3
+    refused audit-gap as carol audit verify web
+    [[ $output == *"ordered a recovery (era 2)"* ]]
+    [ "$(field operator '.skipped >= 2' audit import all.audit)" = true ]
+    releases_are carol web launch-authorized
+    releases_are carol gone launch-authorized
+    log_is_complete
+    eventually 120 tc2 -- stores tc2 last-words
+}

@@ -195,3 +195,17 @@ swap_is_refused() {
     closed_start tc1
     eventually 20 tc1 -- node_is n1 revoked
 }
+
+@test "edited audit files neither hide the revocation nor outlast a restart" {
+    local entries=tc1/drive/volume/tcd/audit/entries
+
+    perimeter_ctl audit verify
+    LC_ALL=C sed s/node-revoked/node-revived/ $entries >edited
+    cat edited >$entries
+    run -3 perimeter_ctl audit verify
+    [[ $output == *"entries of the audit log are missing"* ]]
+    power_cut tc1
+    closed_start tc1
+    eventually 20 tc1 -- perimeter_ctl audit verify
+    [ "$(perimeter_json length audit list --kind node-revoked)" = 1 ]
+}
