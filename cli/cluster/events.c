@@ -43,7 +43,7 @@ struct event_reader {
 /* As in a table, what is not printable ASCII is shown as \xNN. */
 static void cell_print(const char *text, int width)
 {
-    int used = 0;
+    int used = *text ? 0 : printf("-");
 
     for (; *text; text++) {
         used += printf(*text >= ' ' && *text <= '~' ? "%c" : "\\x%02x", (uint8_t)*text);

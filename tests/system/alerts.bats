@@ -1,15 +1,8 @@
 #!/usr/bin/env bats
 # A real Prometheus scrapes tccp-web and evaluates the shipped rules, while real faults are caused. The tests of this
 # file build on each other: one perimeter lives through all of them.
-#
-# Each minute in the rules is shortened to TCCP_ALERT_MINUTE_S seconds (default 2). Thresholds are as shipped.
-# alert_rules.yml checks the real durations.
 # network: its own
-# shellcheck disable=SC2154  # support.bash sets perimeter, run and programs
-
-minute_s=${TCCP_ALERT_MINUTE_S:-2}
-monitoring=$TOP_SRCDIR/packaging/monitoring
-prometheus=127.0.0.1:9090
+# shellcheck disable=SC2154  # the support files set these
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -17,6 +10,8 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     # shellcheck source=tests/support/web.sh
     . "$TOP_SRCDIR/tests/support/web.sh"
+    # shellcheck source=tests/support/prometheus.sh
+    . "$TOP_SRCDIR/tests/support/prometheus.sh"
     export perimeter_lease=15s perimeter_accelerator=tcg perimeter_networks='"lan=br0"'
 }
 
@@ -30,20 +25,6 @@ endorse() {
         --key ete/key-1.pem --validity "$2" --yes
     perimeter_step perimeter_tool ete endorse "$1" --root ete/perimeter.root --manifest manifest.signed \
         --key ete/key-2.pem --yes
-}
-
-prometheus_start() {
-    perl -pe "s/(for: |\[)(\d+)m/\$1 . \$2 * $minute_s . 's'/ge" "$monitoring/tccp-alerts.yml" >rules.yml
-    cat >prometheus.yml <<END
-global: {scrape_interval: 1s, evaluation_interval: 1s}
-rule_files: [rules.yml]
-scrape_configs:
-  - job_name: tccp
-    static_configs: [{targets: ["$(perimeter_web_url | cut -d/ -f3)"]}]
-END
-    process_start prometheus prometheus --config.file=prometheus.yml --storage.tsdb.path=tsdb \
-        --web.listen-address=$prometheus
-    eventually 60 prometheus web -- holds 'tccp_up == 1'
 }
 
 setup_file() {
@@ -81,7 +62,7 @@ setup_file() {
     perimeter_step perimeter_ctl network add lan --range 10.9.0.0/24
     customer_make
     perimeter_web_start
-    prometheus_start
+    prometheus_start "$(perimeter_web_url | cut -d/ -f3)"
 }
 
 teardown_file() {
@@ -100,25 +81,6 @@ setup() {
 # bats shows this only for a test that has failed.
 teardown() {
     [ -n "${BATS_TEST_SKIPPED:-}" ] || query ALERTS
-}
-
-query() {
-    curl --silent --fail --noproxy '*' --max-time 10 "http://$prometheus/api/v1/query" --data-urlencode "query=$1" |
-        jq -c .data.result
-}
-
-holds() {
-    [ "$(query "$1" | jq 'any(.value[1] != "NaN")')" = true ]
-}
-
-# fires ALERT [MATCHERS]
-fires() {
-    eventually $((90 + 20 * minute_s)) web -- holds "ALERTS{alertstate='firing', alertname='Tccp$1', ${2:-}}"
-}
-
-# resolves [MATCHERS]: no such alert is pending or firing, and not because the metrics are missing.
-resolves() {
-    eventually $((60 + 30 * minute_s)) web -- holds "absent(ALERTS{${1:-}}) and on () tccp_up == 1"
 }
 
 # fill DIRECTORY PERCENT: leaves this share of its file system free.
@@ -152,11 +114,9 @@ fill() {
         rounds=$((rounds + 1))
     done
     customer vm attest web --stop
-    run -0 query "count_over_time(ALERTS{alertstate='firing'}[$((SECONDS - began - 1))s])"
-    echo "$output"
-    [ "$output" = '[]' ]
-    eventually 20 web -- holds "sum(tccp_migrations_total{result='done'}) == $rounds"
-    eventually 20 web -- holds "sum(tccp_launches_total{result='done'}) == $rounds + 1"
+    none_fired_since $began
+    eventually 20 web -- has_data "sum(tccp_migrations_total{result='done'}) == $rounds"
+    eventually 20 web -- has_data "sum(tccp_launches_total{result='done'}) == $rounds + 1"
 }
 
 @test "the metrics are well formed and documented, and name no VM, customer or node" {
@@ -171,16 +131,7 @@ fill() {
 }
 
 @test "every query of the dashboard returns data" {
-    local expression expressions
-
-    mapfile -t expressions < <(jq -r --arg instance "$(query tccp_up | jq -r '.[0].metric.instance')" \
-        '.panels[].targets[]?.expr | gsub("\\$instance"; $instance) | gsub("\\$__rate_interval"; "5m")' \
-        "$monitoring/tccp-dashboard.json")
-    [ ${#expressions[@]} -gt 20 ]
-    for expression in "${expressions[@]}"; do
-        echo "$expression"
-        holds "$expression"
-    done
+    dashboard_check
 }
 
 @test "health checks without a verdict are a ticket" {
@@ -210,26 +161,27 @@ fill() {
 @test "migrations that keep failing are a ticket" {
     local ports
 
+    fail_and_check() {
+        ! perimeter_ctl vm migrate web --wait --timeout 120s && is_firing MigrationsFail
+    }
+
     ports="$(perimeter_port n1 3), $(perimeter_port n2 3)"
     nft "add table inet cut; add chain inet cut out { type filter hook output priority 0; }"
     nft "add rule inet cut out tcp dport { $ports } reject with tcp reset"
-    for _ in 1 2 3; do
-        run ! perimeter_ctl vm migrate web --wait --timeout 120s
-    done
+    eventually 180 n1 n2 -- fail_and_check
     nft delete table inet cut
-    fires MigrationsFail
 }
 
 @test "a VM whose QEMU is killed pages" {
     kill -KILL "$(perimeter_qemus "$(perimeter_json .node vm get web)")"
     fires VmsLost "severity='page'"
-    holds 'sum(tccp_vms_lost_total) == 1'
+    has_data 'sum(tccp_vms_lost_total) == 1'
 }
 
 @test "a node's disk that fills up is a ticket first, and then pages" {
     fill shared 8
     fires Problem "code='node-disk-low'"
-    refute holds "ALERTS{alertname='TccpNodeDiskFull'}"
+    refute has_data "ALERTS{alertname='TccpNodeDiskFull'}"
     fill shared 2
     fires NodeDiskFull "directory='shared-directory'"
     rm shared/filler
@@ -248,7 +200,7 @@ fill() {
         fsfreeze --freeze tc3/state
         sleep 0.5 # This is the delay of the disk.
         fsfreeze --unfreeze tc3/state
-        holds "ALERTS{alertstate='firing', alertname='TccpDiskSlow', member='tc3'}"
+        is_firing DiskSlow "member='tc3'"
     }
 
     mountpoint tc3/state
@@ -267,13 +219,13 @@ fill() {
     fires MemberUnreachable "member='$name'"
     member_start "$name"
     resolves
-    holds "tccp_vms_lost_total{member='$name'} == 0"
+    has_data "tccp_vms_lost_total{member='$name'} == 0"
 }
 
 @test "a clock that is off is a ticket" {
     printf 3600 >tc2/clock
     fires Problem "code='clock-wrong'"
-    holds "abs(tccp_clock_offset_seconds{member='tc2'} - 3600) < 10"
+    has_data "abs(tccp_clock_offset_seconds{member='tc2'} - 3600) < 10"
     rm tc2/clock
     resolves
 }
@@ -284,7 +236,7 @@ fill() {
     name=$(follower)
     swtpm_stop "$perimeter/tpm/$name"
     fires Problem "code='tpm-unavailable'"
-    holds "tccp_tpm_up{member='$name'} == 0"
+    has_data "tccp_tpm_up{member='$name'} == 0"
     swtpm_start "$perimeter/tpm/$name"
     resolves
 }
@@ -295,13 +247,13 @@ fill() {
     perimeter_extend n2 7
     perimeter_start n2
     fires Problem "code='nodes-untrusted'"
-    holds "tccp_nodes{verdict='refused'} == 1"
-    holds "sum(tccp_registrations_total{result='refused'}) > 0"
+    has_data "tccp_nodes{verdict='refused'} == 1"
+    has_data "sum(tccp_registrations_total{result='refused'}) > 0"
 }
 
 @test "a leader that keeps changing is a ticket" {
     depose_and_check() {
-        perimeter_ctl cluster step-down && holds "ALERTS{alertstate='firing', alertname='TccpLeaderChanges'}"
+        perimeter_ctl cluster step-down && is_firing LeaderChanges
     }
 
     eventually 90 tc1 tc2 tc3 -- depose_and_check
@@ -317,7 +269,7 @@ fill() {
     fires UrgentProblem "code='no-leader'"
     process_end tc3
     fires Blind
-    holds 'tccp_up == 0'
+    has_data 'tccp_up == 0'
 }
 
 @test "every shipped alert has fired" {
