@@ -80,6 +80,7 @@ static void condition_set(struct watched *watched, enum condition condition, con
     }
 }
 
+/* As in the percentage that df shows, reserved blocks do not count towards the size. */
 static struct directory_space space_measure(const char *path)
 {
     struct statvfs system;
@@ -87,8 +88,9 @@ static struct directory_space space_measure(const char *path)
     if (statvfs(path, &system) != 0) {
         return (struct directory_space){0};
     }
-    return (struct directory_space){.size = (uint64_t)system.f_blocks * system.f_frsize,
-                                    .free = (uint64_t)system.f_bavail * system.f_frsize};
+    return (struct directory_space){
+        .size = (uint64_t)(system.f_blocks - system.f_bfree + system.f_bavail) * system.f_frsize,
+        .free = (uint64_t)system.f_bavail * system.f_frsize};
 }
 
 static void check_work(void *argument)

@@ -142,7 +142,9 @@ static void text_make(struct cluster_event *event, const char *phrase,
     }
     while (audit_fields_next(&fields, &name, &value)) {
         if (value.size > 0 && is_among(name, named_fields)) {
-            text_add(event, separator, view_equal(name, view_string("version")) ? view_string("manifest version") : name);
+            text_add(event, separator,
+                     view_equal(name, view_string("version")) ? view_string("manifest version")
+                                                              : name);
             text_add(event, " ", value);
             separator = ", ";
         } else if (value.size > 0 && is_among(name, bare_fields)) {
