@@ -167,6 +167,8 @@ wait_until()
         [ $((wait_now - wait_begun)) -lt "$wait_us" ] || return 1
         wait_pause=0.05
         [ $((wait_now - wait_begun)) -lt 1000000 ] || [ $((wait_now - wait_asked)) -lt 50000 ] || wait_pause=0.3
+        # Twenty attempts a second cost a tenth of a core, which what is awaited could use.
+        [ $((wait_now - wait_begun)) -lt 4000000 ] || wait_pause=0.3
         sleep $wait_pause
     done
 }
