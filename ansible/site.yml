@@ -1,45 +1,71 @@
 ---
-# One machine at a time, so that a majority of the members goes on deciding, and VMs have where to go. The member that
-# leads comes last: the leadership changes once.
-- name: Who leads
-  hosts: tccp_members
+# Brings every host to the state that the inventory describes. Hosts in service are changed one at a time, and the
+# first failure among them ends the run.
+- name: Inspect the members and nodes
+  hosts: tccp_members:tccp_nodes
   become: true
   gather_facts: false
   tasks:
-    - name: What the member says, where there is one
-      ansible.builtin.command: tccpctl cluster status -o json --perimeter {{ tccp_perimeter }}
-      environment: {TCCP_ADDR: "unix:/run/tccp/tcd.sock"}
-      register: tccp_seen
-      changed_when: false
-      failed_when: false
+    - name: Sort the hosts
+      ansible.builtin.import_role:
+        name: tccp
+        tasks_from: survey
 
-    - name: Followers and leader
-      ansible.builtin.group_by:
-        key: "tccp_{{ 'leader' if status.leader | default('') == status.member | default('-') else 'followers' }}"
-      vars:
-        status: "{{ tccp_seen.stdout | from_json if tccp_seen.rc | default(1) == 0 else {} }}"
-      changed_when: false
-
-- name: Members that follow
-  hosts: tccp_followers
+- name: Set up the image store
+  hosts: tccp_store
   become: true
-  serial: 1
+  gather_facts: false
   roles:
-    - role: tccp
-      tccp_kind: member
+    - {role: tccp, tccp_kind: store}
 
-- name: The member that leads
-  hosts: tccp_leader
+- name: Set up the members that are not running
+  hosts: tccp_members:&tccp_stopped
   become: true
-  serial: 1
+  gather_facts: false
+  any_errors_fatal: true
   roles:
-    - role: tccp
-      tccp_kind: member
+    - {role: tccp, tccp_kind: member}
 
-- name: Compute nodes
-  hosts: tccp_nodes
+# The leader comes last, so that the leadership changes only once.
+- name: Update the running members
+  hosts: tccp_running:tccp_leading:&tccp_members
   become: true
+  gather_facts: false
   serial: 1
+  any_errors_fatal: true
   roles:
-    - role: tccp
-      tccp_kind: node
+    - {role: tccp, tccp_kind: member}
+
+- name: Set up the nodes that are not running
+  hosts: tccp_nodes:&tccp_stopped
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  roles:
+    - {role: tccp, tccp_kind: node}
+
+- name: Update the running nodes
+  hosts: tccp_nodes:!tccp_stopped
+  become: true
+  gather_facts: false
+  serial: 1
+  any_errors_fatal: true
+  roles:
+    - {role: tccp, tccp_kind: node}
+
+- name: Set up tccp-web
+  hosts: tccp_web
+  become: true
+  gather_facts: false
+  roles:
+    - {role: tccp, tccp_kind: web}
+
+- name: Schedule the coordinator's backups
+  hosts: tccp_backup
+  become: true
+  gather_facts: false
+  roles:
+    - {role: tccp, tccp_kind: backup}
+
+- name: Give services and customers their access
+  ansible.builtin.import_playbook: access.yml
