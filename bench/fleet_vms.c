@@ -140,6 +140,27 @@ static enum status take_look(struct fleet_host *host, struct view payload,
     return STATUS_OK;
 }
 
+/* Every image is found. The other commands concern guests and files, which do not exist here. */
+static enum status handle_command(struct fleet_host *host, struct view payload)
+{
+    Tccp__VmCommand *command =
+        (Tccp__VmCommand *)protobuf_unpack(&tccp__vm_command__descriptor, payload, payload.size);
+    Tccp__FileFound found = TCCP__FILE_FOUND__INIT;
+    OWN(bytes) struct bytes bytes = {0};
+
+    if (!command) {
+        return STATUS_MALFORMED;
+    }
+    if (command->action == TCCP__VM_ACTION__VM_ACTION_FIND_FILE) {
+        found.search = command->vm;
+        found.is_there = true;
+        ASSERT(protobuf_pack(&found.base, payload.size, &bytes) == STATUS_OK);
+        fleet_host_send(host, TCCP__NODE_MESSAGE_KIND__FILE_FOUND, bytes_view(&bytes));
+    }
+    tccp__vm_command__free_unpacked(command, NULL);
+    return STATUS_OK;
+}
+
 enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessageKind kind, struct view payload)
 {
     const struct scope scope = bundle_scope(host->fleet->bundle);
@@ -147,6 +168,7 @@ enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessageKind kind, 
     return kind == TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER   ? take_order(host, payload, &scope)
            : kind == TCCP__NODE_MESSAGE_KIND__RUN_GRANT    ? take_grant(host, payload, &scope)
            : kind == TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER ? take_look(host, payload, &scope)
+           : kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND   ? handle_command(host, payload)
                                                            : STATUS_UNSUPPORTED;
 }
 
