@@ -102,3 +102,15 @@ as() {
     [ "$status" = 5 ]
     [[ $output == *"passphrase-command failed"* ]]
 }
+
+@test "tccp-web outlives its certificate" {
+    # shellcheck source=tests/system/web.bash
+    . "$TOP_SRCDIR/tests/system/web.bash"
+    perimeter_web_start
+    cp web/auditor.key.crt expired.crt
+    at_day 20
+    endorse_again
+    at_day 35
+    eventually 20 web tc1 -- page_has 'Endorsement<b>14 '
+    refute cmp -s web/auditor.key.crt expired.crt
+}
