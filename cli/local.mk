@@ -142,7 +142,10 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm.c %D%/vm/vm.h \
 	%D%/common/value_print.c \
 	%D%/common/value_tree.h \
+	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
 	%D%/backup/vm_backup.c \
+	%D%/backup/vm_rescue.c %D%/backup/vm_rescue.h \
+	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
 	%D%/vm/vm_change.c \
 	%D%/console/vm_console.c \
 	%D%/console/vm_console_keyboard.c %D%/console/vm_console_keyboard.h \

@@ -155,6 +155,11 @@ FUZZ_TARGETS += fuzz/fuzz_backup_settings
 fuzz_fuzz_backup_settings_SOURCES = fuzz/fuzz_backup_settings.c $(FUZZ_DRIVER)
 fuzz_fuzz_backup_settings_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_backup_settings_LDFLAGS = $(LINK_FLAGS_FUZZ)
+
+FUZZ_TARGETS += fuzz/fuzz_disk_keys
+fuzz_fuzz_disk_keys_SOURCES = fuzz/fuzz_disk_keys.c $(FUZZ_DRIVER)
+fuzz_fuzz_disk_keys_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_disk_keys_LDFLAGS = $(LINK_FLAGS_FUZZ)
 FUZZ_TARGETS += fuzz/fuzz_image_manifest
 fuzz_fuzz_image_manifest_SOURCES = fuzz/fuzz_image_manifest.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
 fuzz_fuzz_image_manifest_LDADD = $(LINK_PROTOCOL)

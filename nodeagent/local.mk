@@ -183,6 +183,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/disk_service.c %D%/disk/disk_service.h \
 	%D%/disk/disk_set.c %D%/disk/disk_set.h \
 	%D%/disk/disk_tasks.c %D%/disk/disk_tasks.h \
+	%D%/disk/kept_disks.c %D%/disk/kept_disks.h \
 	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/disk/live_snapshot.c \
 	%D%/health/health_checker.c %D%/health/health_checker.h \

@@ -3,6 +3,7 @@
 #include "cli/common/files.h"
 #include "cli/common/meter.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store_archive.h"
@@ -43,6 +44,9 @@ static enum status sparse_read(int fd, uint64_t offset, uint8_t *data, size_t si
 
 struct disk_sealing {
     const struct backup_source *source;
+    const struct export_copy *copy;     /* NULL in a rescue */
+    const struct rescued_disk *rescued; /* NULL in an export, and if there are no files */
+    bool accepts_older;
     uint64_t size; /* bytes, as the guest sees it */
     int store_fds[STORE_FILE_COUNT], target_fd;
     int write_error; /* an errno; 0: none */
@@ -197,19 +201,50 @@ static enum exit_code copy_open(const struct cli *cli, const struct export_copy 
     return EXIT_DONE;
 }
 
+/* No state is remembered, so a first opening finds it. Damage to the log looks like the log's end,
+ * and shows only in comparison with the last write that the node recorded. */
+static enum status state_find(struct disk_sealing *sealing, struct store_config *config)
+{
+    const struct disk_keys *keys = &sealing->rescued->keys;
+    OWN(store) struct store *empty = NULL;
+    struct disk_state found;
+    const enum status status = store_open(config, &empty, &found, &sealing->refusal);
+
+    if (status != STATUS_OK && !found.closed) {
+        return status;
+    }
+    if (found.sequence == 0) {
+        return refuse(&sealing->refusal, REFUSAL_DISK_CHANGED, "its files hold no valid write");
+    }
+    if (found.writer <= keys->writer && found.sequence < keys->sequence &&
+        !sealing->accepts_older) {
+        return refuse(&sealing->refusal, REFUSAL_DISK_OLDER,
+                      "its files are damaged or old: they end at write %" PRIu64 " of %" PRIu64,
+                      found.sequence, keys->sequence);
+    }
+    config->remembered = found;
+    return STATUS_OK;
+}
+
 /* As a start takes it: after a crash the files are ahead of the remembered state. A disk that never
  * ran has no qcow2 yet. */
-static enum status top_open(const struct export_copy *copy, struct disk_sealing *sealing)
+static enum status top_open(struct disk_sealing *sealing)
 {
     OWN(secret) struct secret layer_key = {0};
     const struct qcow2_source source = {top_read, sealing, STORE_SIZE_MAX - DISK_IMAGE_OFFSET};
     struct store_config config = {
-        .files = {.read = copy_read, .sync = copy_sync, .argument = sealing},
-        .remembered = copy->state};
+        .files = {.read = copy_read, .sync = copy_sync, .argument = sealing}};
     struct disk_state found;
 
     TRY(disk_layer_key(secret_view(&sealing->source->key), &layer_key));
     config.key = secret_view(&layer_key);
+    if (sealing->copy) {
+        config.remembered = sealing->copy->state;
+    } else if (sealing->rescued) {
+        TRY(state_find(sealing, &config));
+    } else {
+        return STATUS_OK;
+    }
     TRY(store_open(&config, &sealing->store, &found, &sealing->refusal));
     return store_state(sealing->store).sequence == 0
                ? STATUS_OK
@@ -227,13 +262,14 @@ static enum status base_open(struct disk_sealing *sealing)
 }
 
 /* The disk may have been told to grow and not have grown yet, or have grown while it was copied. */
-static enum status size_find(const struct export_copy *copy, struct disk_sealing *sealing)
+static enum status size_find(struct disk_sealing *sealing)
 {
+    const struct export_copy *copy = sealing->copy;
+    const uint64_t base_size = sealing->base ? qcow2_reader_disk_size(sealing->base) : 0;
     const uint64_t top_size = sealing->top ? qcow2_reader_disk_size(sealing->top) : 0;
-    const uint64_t size = top_size > copy->size ? top_size : copy->size;
+    const uint64_t size = max_u64(top_size, copy ? copy->size : base_size);
 
-    if (!disk_size_is_good(size) || size > copy->size_max ||
-        (sealing->base && size < qcow2_reader_disk_size(sealing->base))) {
+    if (!disk_size_is_good(size) || (copy && size > copy->size_max) || size < base_size) {
         return refuse(&sealing->refusal, REFUSAL_MALFORMED,
                       "%" PRIu64 " bytes are not the size of the VM's disk", size);
     }
@@ -241,17 +277,17 @@ static enum status size_find(const struct export_copy *copy, struct disk_sealing
     return STATUS_OK;
 }
 
-static enum status flatten(const struct export_copy *copy, const struct image_work *work,
-                           const struct image_progress *progress, struct disk_sealing *sealing)
+static enum status flatten(const struct image_work *work, const struct image_progress *progress,
+                           struct disk_sealing *sealing)
 {
     const char *name = sealing->source->disk.name;
     OWN(secret) struct secret passphrase = {0}, entropy = {0};
     struct qcow2_flattening job = {
         .write = target_write, .argument = sealing, .progress = progress};
 
-    TRY(top_open(copy, sealing));
+    TRY(top_open(sealing));
     TRY(base_open(sealing));
-    TRY(size_find(copy, sealing));
+    TRY(size_find(sealing));
     TRY(*name ? vm_image_disk_key(secret_view(&work->key), name, &passphrase)
               : vm_image_key(secret_view(&work->key), &passphrase));
     TRY(secret_new(sizeof *job.entropy, &entropy));
@@ -281,6 +317,14 @@ static enum exit_code report_failure(const struct cli *cli, const struct image_w
     if (status != STATUS_REFUSED) {
         return report_status(cli, what, status);
     }
+    if (sealing->rescued) {
+        return report_refusal_with(
+            cli, what, &sealing->refusal,
+            sealing->refusal.code == REFUSAL_DISK_OLDER
+                ? "ask the operator for another copy, or pass --accept-older to do without the "
+                  "later writes"
+                : "ask the operator for another copy, taken while the VM is not running");
+    }
     return report_refusal_with(cli, what, &sealing->refusal,
                                exit_code_of(sealing->refusal.code) == EXIT_UNTRUSTED
                                    ? "this concerns the exported files or the snapshot's files: "
@@ -304,26 +348,75 @@ static struct image_blob *manifest_add(struct image_manifest *manifest,
     return &disk->blob;
 }
 
-enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_source *source,
-                                const struct export_copy *copy, struct image_work *work)
+static struct disk_sealing sealing_of(const struct backup_source *source)
 {
-    OWN(disk_sealing)
-    struct disk_sealing sealing = {
+    return (struct disk_sealing){
         .source = source, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
+}
+
+static enum exit_code seal(const struct cli *cli, const char *title, struct disk_sealing *sealing,
+                           struct image_work *work)
+{
     struct meter meter;
     enum status status;
 
-    CLI_TRY(copy->stored_size > 0 ? copy_download(cli, copy, work, &sealing)
-                                  : copy_open(cli, copy, &sealing));
-    sealing.target_fd = open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (sealing.target_fd < 0) {
+    sealing->target_fd = open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (sealing->target_fd < 0) {
         return report_errno(cli, "write", work->out);
     }
-    note(cli, "verifying %s, and encrypting it under a fresh key ...",
-         listed_disk_title(&source->disk).text);
-    status = flatten(copy, work, meter_begin(cli, &meter), &sealing);
+    note(cli, "verifying %s, and encrypting it under a fresh key ...", title);
+    status = flatten(work, meter_begin(cli, &meter), sealing);
     meter_end(&meter);
     return status == STATUS_OK
-               ? image_work_take_disk(cli, work, manifest_add(&work->manifest, &sealing))
-               : report_failure(cli, work, status, &sealing);
+               ? image_work_take_disk(cli, work, manifest_add(&work->manifest, sealing))
+               : report_failure(cli, work, status, sealing);
+}
+
+enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_source *source,
+                                const struct export_copy *copy, struct image_work *work)
+{
+    OWN(disk_sealing) struct disk_sealing sealing = sealing_of(source);
+
+    sealing.copy = copy;
+    CLI_TRY(copy->stored_size > 0 ? copy_download(cli, copy, work, &sealing)
+                                  : copy_open(cli, copy, &sealing));
+    return seal(cli, listed_disk_title(&source->disk).text, &sealing, work);
+}
+
+enum exit_code backup_seal_rescued(const struct cli *cli, const struct backup_source *source,
+                                   const struct rescued_disk *disk, struct image_work *work)
+{
+    OWN(disk_sealing) struct disk_sealing sealing = sealing_of(source);
+    char name[sizeof "0.leaves"], path[IMAGE_PATH_SIZE];
+    struct disk_phrase title;
+
+    if (!disk) {
+        return seal(cli, "the image's disk, in place of a boot disk", &sealing, work);
+    }
+    sealing.rescued = disk;
+    sealing.accepts_older = option_is_set(cli, "accept-older");
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        (void)snprintf(name, sizeof name, "0.%s", store_file_name((enum store_file)i));
+        CLI_TRY(path_in(cli, disk->directory, name, path));
+        sealing.store_fds[i] = file_open_regular(path);
+        if (sealing.store_fds[i] < 0) {
+            return report_errno(cli, "open", path);
+        }
+    }
+    (void)snprintf(title.text, sizeof title.text, "the %s%s of %s",
+                   disk->keys.name[0] ? "disk " : "boot disk", disk->keys.name, disk->vm.name);
+    return seal(cli, title.text, &sealing, work);
+}
+
+enum exit_code backup_seal_settings(const struct cli *cli, const struct backup_settings *settings,
+                                    const struct image_work *work)
+{
+    OWN(bytes) struct bytes box = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+    enum status status;
+
+    entropy_fill(nonce, sizeof nonce);
+    status = backup_settings_seal(settings, secret_view(&work->key), &work->image, nonce, &box);
+    return status == STATUS_OK ? image_work_store(cli, work, IMAGE_SETTINGS_FILE, bytes_view(&box))
+                               : report_status(cli, "seal the VM's settings", status);
 }

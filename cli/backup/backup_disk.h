@@ -8,10 +8,20 @@
 
 #include "cli/backup/backup_source.h"
 #include "cli/backup/export_copy.h"
+#include "cli/backup/rescue_keys.h"
+
+#include "lib/protocol/disk/backup_settings.h"
 
 /* Seals what the guest saw as the work's disk, or as its next second one, from the files in --from,
  * the copy's folder or the image store. */
 enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_source *source,
                                 const struct export_copy *copy, struct image_work *work);
+/* The same from a disk's own directory, in whichever state its files are. If `disk` is NULL, the
+ * result holds only what the source began as. */
+enum exit_code backup_seal_rescued(const struct cli *cli, const struct backup_source *source,
+                                   const struct rescued_disk *disk, struct image_work *work);
+/* The work must have been signed. */
+enum exit_code backup_seal_settings(const struct cli *cli, const struct backup_settings *settings,
+                                    const struct image_work *work);
 
 #endif

@@ -126,6 +126,24 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
     return EXIT_DONE;
 }
 
+enum status backup_sources_add_boot(struct backup_sources *sources, const struct owned_vm *vm)
+{
+    return first_open(vm, source_add(sources, (struct listed_disk){.name = ""}));
+}
+
+enum status backup_sources_add_data(struct backup_sources *sources, const struct owned_vm *vm,
+                                    const struct disk_keys *keys)
+{
+    struct backup_source *source = source_add(sources, (struct listed_disk){.name = keys->name});
+    OWN(secret) struct secret box_key = {0};
+
+    source->id = keys->disk;
+    TRY(vm_box_key(vm->secret.key, BOX_DISK_KEY, &vm->id, &box_key));
+    TRY(disk_key_box_open(secret_view(&box_key), &keys->disk, keys->name, keys->origin,
+                          keys->key_box, &source->key));
+    return disk_origin_open(keys->origin, secret_view(&source->key), &keys->disk, &source->origin);
+}
+
 /* --- what they began as --- */
 
 enum {

@@ -10,7 +10,7 @@
 #include "cli/image/store_client.h"
 #include "cli/vm/vm_owner.h"
 
-#include "lib/protocol/disk/disk_origin.h"
+#include "lib/protocol/disk/disk_keys.h"
 
 struct backup_source {
     struct listed_disk disk;
@@ -32,6 +32,13 @@ void backup_sources_free(struct backup_sources *sources);
  * along. *sources: zeroes, and to be freed in either case. */
 enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *session,
                                    const struct owned_vm *vm, struct backup_sources *sources);
+/* A rescue adds them one by one instead, the boot disk first. Their `disk` has only a name. These
+ * two report nothing. */
+WARN_UNUSED enum status backup_sources_add_boot(struct backup_sources *sources,
+                                                const struct owned_vm *vm);
+WARN_UNUSED enum status backup_sources_add_data(struct backup_sources *sources,
+                                                const struct owned_vm *vm,
+                                                const struct disk_keys *keys);
 /* Verifies and copies what they began as, from --image or its location. The kernel and initrd of
  * the VM's image become the work's. */
 enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,

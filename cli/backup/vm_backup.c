@@ -1,12 +1,11 @@
 /* `vm export`, `vm import` and `vm copy` (docs/guide/backups.md). A backup is a sealed image. */
 #include "cli/backup/backup_disk.h"
 #include "cli/backup/backup_gap.h"
+#include "cli/backup/vm_rescue.h"
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/disk_options.h"
 #include "cli/vm/vm_launch.h"
-
-#include "lib/crypto/entropy.h"
 
 #include <string.h>
 
@@ -17,7 +16,8 @@ struct vm_backup {
     struct owned_vm vm;
     struct backup_sources sources;
     struct backup_settings settings;
-    struct value *made; /* once it is */
+    struct digest perimeter_id; /* for which it is signed */
+    struct value *made;         /* once it is */
 };
 
 static void vm_backup_free(struct vm_backup *backup)
@@ -51,29 +51,22 @@ static enum exit_code settings_take(const struct cli *cli, struct vm_backup *bac
 static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backup)
 {
     const char *snapshot = option_value(cli, "snapshot");
+    const char *other = option_value(cli, "for-perimeter");
 
+    if (other && perimeter_id_parse(other, &backup->perimeter_id) != STATUS_OK) {
+        return report_usage(cli, "--for-perimeter needs an id: tccp1- and 52 letters and digits");
+    }
     if (snapshot) {
         CLI_TRY(typed_check(cli, "--snapshot", TYPED_NAME, snapshot));
     }
     CLI_TRY(cli_session_open(cli, false, &backup->session));
     CLI_TRY(vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm));
+    if (!other) {
+        backup->perimeter_id = session_trust(backup->session)->root.id;
+    }
     CLI_TRY(vm_lasting_check(cli, what, backup->vm.status));
     CLI_TRY(backup_sources_open(cli, backup->session, &backup->vm, &backup->sources));
     return settings_take(cli, backup);
-}
-
-static enum exit_code settings_store(const struct cli *cli, const struct vm_backup *backup,
-                                     const struct image_work *work)
-{
-    OWN(bytes) struct bytes box = {0};
-    uint8_t nonce[AEAD_NONCE_SIZE];
-    enum status status;
-
-    entropy_fill(nonce, sizeof nonce);
-    status =
-        backup_settings_seal(&backup->settings, secret_view(&work->key), &work->image, nonce, &box);
-    return status == STATUS_OK ? image_work_store(cli, work, IMAGE_SETTINGS_FILE, bytes_view(&box))
-                               : report_status(cli, "seal the VM's settings", status);
 }
 
 static struct value *backup_value(const struct cli *cli, const struct vm_backup *backup,
@@ -116,15 +109,15 @@ static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, co
                                    struct export_copies *copies)
 {
     OWN(image_work) struct image_work work = {.manifest = backup->vm.request.manifest};
-    const struct digest perimeter_id = session_trust(backup->session)->root.id;
 
     CLI_TRY(image_work_begin(cli, what, folder, &work));
     work.manifest.vcpu_count = backup->vm.status->vcpu_count;
     work.manifest.memory_size = backup->vm.status->memory_size;
     work.manifest.second_disk_count = 0;
     CLI_TRY(disks_write(cli, backup, copies, &work));
-    CLI_TRY(image_work_sign(cli, &work, session_identity(backup->session)->key, &perimeter_id));
-    CLI_TRY(settings_store(cli, backup, &work));
+    CLI_TRY(
+        image_work_sign(cli, &work, session_identity(backup->session)->key, &backup->perimeter_id));
+    CLI_TRY(backup_seal_settings(cli, &backup->settings, &work));
     CLI_TRY(backup_gap_store(cli, backup->vm.status, &work));
     CLI_TRY(image_work_end(cli, &work));
     backup->made = backup_value(cli, backup, &copies->at[0], &work);
@@ -244,7 +237,12 @@ static enum exit_code vm_copy(struct cli *cli)
     {"no-network", 0, NULL, "give the VM no NIC, even if the exported VM had one"}
 /* clang-format on */
 
-OPTIONS(vm_export_options) = {EXPORT_OPTIONS, LEAVE_OUT_OPTION, OPTIONS_END};
+OPTIONS(vm_export_options) = {
+    EXPORT_OPTIONS,
+    LEAVE_OUT_OPTION,
+    {"for-perimeter", 0, "ID", "sign the backup for an import into this other perimeter"},
+    OPTIONS_END,
+};
 OPTIONS(vm_import_options) = {
     NAME_OPTION,  LAUNCH_OPTIONS,  NO_NETWORK_OPTION, DRY_RUN_OPTION,
     AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
@@ -256,6 +254,19 @@ OPTIONS(vm_copy_options) = {
     EXPORT_OPTIONS,
     LAUNCH_OPTIONS,
     NO_NETWORK_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(vm_rescue_options) = {
+    {"image", 0, "DIR", "the directory with the VM's image (required)"},
+    {"out", 0, "DIR", "the directory to create for the backup (required)"},
+    {"image-key", 0, "FILE",
+     "the image's key, if your identity is not an owner's (default: vm.key in --image)"},
+    {"launched-by", 0, "FILE",
+     "the public key that launched the VM, if your identity is its second key"},
+    {"accept-older", 0, NULL,
+     "accept files that end before the last write that their node recorded"},
+    {"key-file", 0, "FILE",
+     "write the backup's key to this file (default: vm.key in the backup's directory)"},
     OPTIONS_END,
 };
 
@@ -294,5 +305,20 @@ const struct cli_command vm_backup_commands[] = {
      "Example:\n"
      "  tccpctl vm copy web web3 --wait",
      vm_copy_options, vm_copy},
+    {"vm", "rescue", "DIR...", 1, DISK_SLOT_COUNT,
+     "make a backup from a disk's files, without a coordinator",
+     "Each DIR is a copy of a disk's directory, which the operator takes from a node: at most one "
+     "boot disk, and any data disks. Without a boot disk, the backup boots the unchanged image.\n"
+     "The disks open with an owner's identity. If that is lost, they open with vm.key and "
+     "NAME.launch in the image's directory. The backup is signed by --identity for --perimeter, so "
+     "give the ones with which you will run `vm import`.\n"
+     "Every block is verified, but nothing proves that the files are the latest. The command exits "
+     "with status 3 if they were changed. The backup does not have the VM's policy, networks or "
+     "firewall rules.\n"
+     "Local disks of closed nodes cannot be copied. For those, the operator has to recover the "
+     "coordinator first.\n"
+     "Example:\n"
+     "  tccpctl vm rescue disks/* --image web --out backup",
+     vm_rescue_options, vm_rescue},
     {0},
 };

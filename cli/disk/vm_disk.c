@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/size_text.h"
+#include "cli/disk/disk_deletion.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_disk_text.h"
@@ -155,6 +156,7 @@ OPTIONS(vm_disk_list_options) = {
 };
 
 OPTIONS(vm_attach_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_remove_options) = {ERASE_NOW_OPTION, OPTIONS_END};
 
 const struct cli_command vm_disk_commands[] = {
     {"vm", "disk list", "[NAME|ID]", 0, 1, "list a VM's disks, or all data disks",
@@ -188,12 +190,13 @@ const struct cli_command vm_disk_commands[] = {
      "Example:\n"
      "  tccpctl vm stop web && tccpctl vm disk detach web data",
      vm_attach_options, vm_disk_detach},
-    {"vm", "disk remove", "DISK", 1, 1, "erase a detached data disk permanently",
-     "DISK is the disk's name or id. Its snapshots are erased too. The command shows what will "
+    {"vm", "disk remove", "DISK", 1, 1, "delete a detached data disk",
+     "DISK is the disk's name or id. Its snapshots are deleted too. Where possible, the files are "
+     "kept for up to 7 days, for `vm rescue`. The command shows what will "
      "be lost and asks for confirmation, unless you pass --yes.\n"
      "The disk's owners can remove it. Operators can remove it after all its owners have been "
      "removed.",
-     NULL, vm_disk_remove},
+     vm_remove_options, vm_disk_remove},
     {"vm", "disk resize", "NAME|ID SIZE", 2, 2, "enlarge a persistent disk",
      "SIZE is the new total size. A running guest sees the new size immediately, and a stopped "
      "guest at its next start. Only the VM's owners can resize a disk.\n"

@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/size_text.h"
+#include "cli/disk/disk_deletion.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_key.h"
 #include "cli/disk/disk_options.h"
@@ -277,6 +278,7 @@ static enum exit_code remove_confirm(const struct cli *cli, const char *what,
                        disk->vm_name, scoped_name_of(cli, disk->name).text);
         return report_refusal_with(cli, what, &refusal, text);
     }
+    disk_deletion_announce(cli, disk);
     (void)snprintf(text, sizeof text,
                    "Remove the disk %s of %s? It is erased with all its contents%s%s. Continue",
                    disk->name, size_show(disk->size).text,
@@ -297,10 +299,15 @@ enum exit_code vm_disk_remove(struct cli *cli)
     CLI_TRY(remove_confirm(cli, what, disk));
     /* This disk, whichever has got the name while its owner thought about it. */
     message.disk = disk->id;
+    message.keep_files = disk_deletion_keeps(cli, disk);
     CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(disk_remove, &message), &response));
-    note(cli,
-         "%s is erased as soon as a node reaches its files; until then, `tccpctl vm disk list "
-         "--all` lists it",
-         disk->name);
+    if (message.keep_files) {
+        disk_deletion_note_kept(cli, disk->id);
+    } else {
+        note(cli,
+             "%s is erased as soon as a node reaches its files; until then, `tccpctl vm disk list "
+             "--all` lists it",
+             disk->name);
+    }
     return done_show(cli, response->done);
 }

@@ -264,7 +264,12 @@ uint64_t image_folder_disk_size(const struct image_folder *folder)
 
 enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct secret *ret_key)
 {
-    const char *path = option_value(cli, "key-file");
+    return vm_key_load_from(cli, folder, option_value(cli, "key-file"), ret_key);
+}
+
+enum exit_code vm_key_load_from(const struct cli *cli, const char *folder, const char *path,
+                                struct secret *ret_key)
+{
     OWN(secret) struct secret key = {0};
     char inside[IMAGE_PATH_SIZE];
     struct stat about;

@@ -68,5 +68,8 @@ uint64_t image_folder_disk_size(const struct image_folder *folder);
 
 /* The image's key, from --key-file or the folder's vm.key. Its file must be its owner's alone. */
 enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct secret *ret_key);
+/* The same with `path`, which may be NULL, in place of --key-file. */
+enum exit_code vm_key_load_from(const struct cli *cli, const char *folder, const char *path,
+                                struct secret *ret_key);
 
 #endif

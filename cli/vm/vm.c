@@ -6,6 +6,7 @@
 #include "cli/common/output.h"
 #include "cli/common/wire.h"
 #include "cli/console/last_lines.h"
+#include "cli/disk/disk_deletion.h"
 #include "cli/disk/vm_disk_text.h"
 #include "cli/health/health_text.h"
 #include "cli/ssh/vm_ssh.h"
@@ -307,7 +308,7 @@ OPTIONS(vm_start_options) = {
 /* clang-format on */
 OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
 OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
-OPTIONS(vm_delete_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_delete_options) = {ERASE_NOW_OPTION, IF_NEEDED_OPTION, OPTIONS_END};
 OPTIONS(vm_resize_options) = {
     {"memory", 0, "SIZE", "the memory size in whole MiB, such as 512M or 4G"},
     {"vcpu", 0, "NUMBER", "the number of virtual CPUs"},
@@ -406,7 +407,8 @@ const struct cli_command vm_commands[] = {
      "refused as older, newer or changed.",
      vm_start_options, vm_start},
     {"vm", "delete", "NAME|ID", 1, 1, "delete a stopped or lost VM and its boot disk",
-     "The boot disk and its snapshots are erased permanently. Data disks are detached and "
+     "Where possible, the files of the boot disk and its snapshots are kept for up to 7 days, for "
+     "`vm rescue`; the command says whether they are. Data disks are detached and "
      "kept. The command shows what will be lost and asks for confirmation, unless you pass "
      "--yes.\n"
      "The VM's owners can delete it. Operators can delete a VM whose owners have all been "

@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/size_text.h"
+#include "cli/disk/disk_deletion.h"
 #include "cli/disk/vm_snapshot.h"
 #include "cli/image/image_platform.h"
 #include "cli/ssh/vm_ssh.h"
@@ -366,6 +367,7 @@ static enum exit_code delete_confirm(const struct cli *cli)
     if (!vm) {
         (void)snprintf(loss, sizeof loss, ", and all that it wrote is lost");
     } else if (vm->disk_lasts) {
+        disk_deletion_announce(cli, vm->disk);
         (void)snprintf(loss, sizeof loss,
                        ", and its disk of %s is erased with all that it ever wrote%s%s",
                        size_show(vm->disk_size).text,
@@ -407,6 +409,7 @@ enum exit_code vm_delete_run(struct cli *cli)
     CLI_TRY((option_is_set(cli, "if-needed") ? vm_look_up_if_any : vm_look_up)(
         cli, session, argument_at(cli, 0), false, &vms, &vm));
     if (vm) {
+        delete_request.keep_files = disk_deletion_keeps(cli, vm->disk);
         CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
     }
     if (!response) {
@@ -416,11 +419,16 @@ enum exit_code vm_delete_run(struct cli *cli)
     if (!vm->disk_lasts) {
         return EXIT_DONE;
     }
-    note(cli,
-         "the disk of %s is erased as soon as a node reaches its files; until then, `tccpctl vm "
-         "list --all` lists it",
-         vm->name);
-    if (vm->disk && vm->disk->n_snapshots) {
+    if (delete_request.keep_files) {
+        disk_deletion_note_kept(cli, vm->vm);
+    } else {
+        note(
+            cli,
+            "the disk of %s is erased as soon as a node reaches its files; until then, `tccpctl vm "
+            "list --all` lists it",
+            vm->name);
+    }
+    if (!delete_request.keep_files && vm->disk && vm->disk->n_snapshots) {
         note(cli, "its snapshots are erased too: %s", snapshot_names_of(vm->disk).text);
     }
     if (vm->n_second_disks) {

@@ -6,6 +6,8 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/audit/audit_slice.c %D%/audit/audit_slice.h \
 	%D%/audit/audit_verifier.c %D%/audit/audit_verifier.h \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
+	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \
+	%D%/disk/disk_retention.h \
 	%D%/cloudinit/boot_data.c %D%/cloudinit/boot_data.h \
 	%D%/cloudinit/boot_volume.c %D%/cloudinit/boot_volume.h \
 	%D%/console/console_frame.c %D%/console/console_frame.h \

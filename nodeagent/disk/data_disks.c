@@ -120,6 +120,11 @@ bool data_disks_compare(struct disk_set *set)
         set->config.on_event(set->config.argument, DISK_EVENT_FAILED,
                              "its disks are not those that the coordinator remembers");
     }
+    for (struct attached_disk *disk = &set->boot; agrees && disk; disk = disk->next) {
+        if (disk->keys_generation != set->order_generation) {
+            disk_store_keys(disk, &disk->order.state);
+        }
+    }
     return agrees;
 }
 

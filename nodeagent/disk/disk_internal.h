@@ -17,6 +17,7 @@ struct disk_service {
     struct disk_tasks *tasks;
     struct disk_exports *exports;
     struct disk_labels *labels;
+    struct kept_disks *kept_local, *kept_shared;
     struct timer *notes_timer;
     bool gathers_notes;
 };
@@ -55,9 +56,10 @@ struct attached_disk {
     struct disk_origin origin; /* of a data disk: QEMU needs its passphrase after migrations */
     struct disk_client *store; /* until it has given its last state, or is gone */
     struct timer *timer;
-    bool has_run;        /* its store may have written */
-    unsigned runs_asked; /* under a grant, and not answered */
-    bool holds_guest;    /* the guest is resumed when no disk holds it */
+    bool has_run;             /* its store may have written */
+    unsigned runs_asked;      /* under a grant, and not answered */
+    bool holds_guest;         /* the guest is resumed when no disk holds it */
+    uint64_t keys_generation; /* of the command for which its file `keys` was last written */
     bool asks_state, asks_why;
     struct live_snapshot *snapshot; /* NULL: none was asked for */
     struct timer *restore_timer;    /* NULL: no snapshot was restored */
@@ -83,6 +85,8 @@ struct disk_set {
     const char *folder; /* NULL: no order has come, or this node does not have its storage */
     bool is_shared;
     struct secret box_key; /* opens the keys of data disks */
+    struct bytes request;  /* the signed launch request, for the file `keys` */
+    struct scope scope;
 
     struct second_disk_orders wanted; /* from the coordinator's last command */
     uint64_t order_generation;        /* of that VM_ACTION_DISK; 0: none has come */
@@ -123,6 +127,8 @@ struct attached_disk *disk_set_find(struct disk_set *set, const struct digest *i
 struct attached_disk *disk_set_append(struct disk_set *set, const struct digest *id);
 /* Frees a data disk that is not busy. Its store stays. */
 void disk_forget(struct attached_disk *disk);
+/* Writes the file `keys` for a disk that has reached this state. */
+void disk_store_keys(struct attached_disk *disk, const struct disk_state *state);
 /* Ends one of the jobs in job_count. */
 void disk_set_job_done(struct disk_set *set);
 void disk_log(const struct attached_disk *disk, enum log_level level, const char *event,

@@ -70,6 +70,26 @@ void disk_labels_store(struct disk_labels *labels, const struct disk_task *task,
     }
 }
 
+static void keys_work(void *argument)
+{
+    struct label_write *job = argument;
+
+    job->status = label_file_write_keys(&job->place, bytes_view(&job->label));
+}
+
+void disk_labels_store_keys(struct disk_labels *labels, const char *directory,
+                            const struct disk_keys *keys)
+{
+    struct label_write *job = malloc(sizeof *job);
+
+    ASSERT(job);
+    *job = (struct label_write){.place = {directory, keys->disk}, .status = STATUS_BUSY};
+    if (disk_keys_build(keys, &job->label) != STATUS_OK ||
+        worker_submit(labels->worker, keys_work, write_done, job) != STATUS_OK) {
+        write_done(job);
+    }
+}
+
 /* --- searching --- */
 
 struct found_label {

@@ -6,6 +6,7 @@
 #ifndef TCCP_NODEAGENT_DISK_LABELS_H
 #define TCCP_NODEAGENT_DISK_LABELS_H
 
+#include "lib/protocol/disk/disk_keys.h"
 #include "nodeagent/disk/disk_tasks.h"
 
 struct disk_labels;
@@ -31,6 +32,9 @@ void disk_labels_close(struct disk_labels *labels);
 
 /* Stores a label beside the files of the task's disk. */
 void disk_labels_store(struct disk_labels *labels, const struct disk_task *task, struct view label);
+/* Likewise stores the keys of a disk that lies in this directory of disks. */
+void disk_labels_store_keys(struct disk_labels *labels, const char *directory,
+                            const struct disk_keys *keys);
 /* Searches for the labels of eras before this one, unless a search is under way. If there are too
  * many, those of the disks in `in_use` come first. Frees that array. */
 void disk_labels_search(struct disk_labels *labels, uint64_t era, struct digest *in_use,

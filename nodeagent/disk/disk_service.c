@@ -5,6 +5,7 @@
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/disk/disk_internal.h"
+#include "nodeagent/disk/kept_disks.h"
 
 #include <stdlib.h>
 
@@ -149,7 +150,8 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
     struct disk_task task = {.vm = *vm,
                              .generation = command->generation,
                              .number = command->number,
-                             .joint_count = command->joint_count};
+                             .joint_count = command->joint_count,
+                             .keeps_files = command->keep_files};
     const struct digest *id = &task.place.disk;
     struct second_disk_orders data;
     struct attached_disk *disk;
@@ -273,6 +275,8 @@ static enum status parts_open(struct disk_service *service)
     service->tasks = disk_tasks_new(&tasks);
     TRY(timer_new(config->loop, on_notes_due, service, &service->notes_timer));
     TRY(disk_exports_open(&exports, &service->exports));
+    TRY(kept_disks_open(config->loop, config->disk_folder, &service->kept_local));
+    TRY(kept_disks_open(config->loop, config->shared_folder, &service->kept_shared));
     return disk_labels_open(&labels, &service->labels);
 }
 
@@ -302,6 +306,8 @@ void disk_service_stop(struct disk_service *service)
     if (service) {
         disk_exports_close(TAKE(service->exports));
         disk_labels_close(TAKE(service->labels));
+        kept_disks_close(TAKE(service->kept_local));
+        kept_disks_close(TAKE(service->kept_shared));
         (void)disk_tasks_cancel(service->tasks, NULL);
     }
 }

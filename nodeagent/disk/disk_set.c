@@ -142,16 +142,46 @@ void disk_fail(struct attached_disk *disk, const struct disk_answer *answer)
     disk_emit_failure(disk, DISK_EVENT_FAILED, failure_words(answer->status, answer->refusal).text);
 }
 
+void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
+{
+    const struct disk_set *set = disk->set;
+    struct disk_keys keys = {.scope = set->scope,
+                             .vm = set->boot.id,
+                             .disk = disk->id,
+                             .writer = state->writer,
+                             .sequence = state->sequence,
+                             .request = bytes_view(&set->request)};
+
+    for (unsigned i = 0; i < set->wanted.count; i++) {
+        const struct second_disk_order *order = &set->wanted.at[i];
+
+        if (digest_equal(&order->id, &disk->id) && order->opening == 0) {
+            memcpy(keys.name, order->name, sizeof keys.name);
+            keys.key_box = VIEW_OF_ARRAY(order->key_box);
+            keys.origin = second_disk_order_origin(order);
+        }
+    }
+    if (set->folder && set->service->labels && (!disk_is_data(disk) || keys.name[0])) {
+        disk->keys_generation = set->order_generation;
+        disk_labels_store_keys(set->service->labels, set->folder, &keys);
+    }
+}
+
 /* --- a start --- */
 
 enum status disk_set_order(struct disk_set *set, const struct launch_order *order, struct view key,
                            struct refusal *refusal)
 {
     const struct disk_order *ordered = &order->guest->disk;
+    struct registrant_identity identity;
 
     if (set->box_key.size > 0) {
         return STATUS_OK;
     }
+    TRY(uplink_identity(set->service->config.uplink, &identity));
+    set->scope = (struct scope){identity.scope.perimeter_id, order->guest->epoch};
+    bytes_free(&set->request);
+    TRY(signed_message_pack(&order->guest->request.message, &set->request));
     TRY(vm_box_key(key, BOX_DISK_KEY, &set->record->vm, &set->box_key));
     set->is_shared = ordered->storage[0] != '\0';
     set->folder = disk_storage_folder(set->service, ordered->storage);
@@ -425,6 +455,10 @@ static void on_last_state(void *argument, const struct disk_answer *answer)
 
     if (answer->status == STATUS_OK) {
         disk->last = answer->state;
+        /* After a migration, the file belongs to the destination. */
+        if (disk->has_run && disk->set->record->outcome != RECORD_NO_OUTCOME) {
+            disk_store_keys(disk, &disk->last);
+        }
     }
     disk_client_close(TAKE(disk->store));
     disk_set_job_done(disk->set);
@@ -448,6 +482,7 @@ bool disk_set_close(struct disk_set *set)
         disk_empty(disk);
     }
     secret_free(&set->box_key);
+    bytes_free(&set->request);
     return false;
 }
 
@@ -463,5 +498,6 @@ void disk_set_free(struct disk_set *set)
     }
     disk_empty(&set->boot);
     secret_free(&set->box_key);
+    bytes_free(&set->request);
     free(set);
 }

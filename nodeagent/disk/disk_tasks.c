@@ -5,6 +5,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/table.h"
 #include "lib/base/text.h"
+#include "nodeagent/disk/kept_disks.h"
 #include "nodeagent/disk/label_file.h"
 
 #include <stdio.h>
@@ -85,8 +86,12 @@ static enum status task_do(struct disk_job *job)
 
     switch (job->kind) {
     case DISK_TASK_ERASE:
-        label_file_remove(&task->place);
-        return disk_folder_erase(&task->place, &job->refusal);
+        /* On a full file system the move can fail, and then erasing is what frees space. */
+        if (!task->keeps_files || !kept_disks_add(&task->place)) {
+            TRY(disk_folder_erase(&task->place, &job->refusal));
+            label_file_remove(&task->place);
+        }
+        return STATUS_OK;
     case DISK_TASK_TIDY:
         return disk_folder_tidy(&task->place, task->number, &task->order, &job->refusal);
     case DISK_TASK_SNAPSHOT:

@@ -20,6 +20,7 @@ struct disk_task {
     struct digest vm;        /* the VM that the command names, and that reports are about */
     uint64_t generation, number;
     unsigned joint_count; /* of a snapshot, as in a VmCommand */
+    bool keeps_files;     /* an erasure only moves them aside (kept_disks.h) */
     struct disk_order order;
 };
 

@@ -2,6 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
+#include "lib/protocol/disk/disk_keys.h"
 
 #include <dirent.h>
 #include <endian.h>
@@ -13,6 +14,7 @@
 
 #define LABEL "label"
 #define NEW_LABEL "label.new"
+#define NEW_KEYS DISK_KEYS_FILE ".new"
 
 /* -1: it cannot be opened. */
 static int directory_open(const struct disk_place *place)
@@ -30,40 +32,62 @@ static bool has_files(int directory)
     return faccessat(directory, "0.log", F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-static bool replace(int directory, uint64_t generation, struct view label)
+static bool replace(int directory, const char *name, const char *unfinished, struct view head,
+                    struct view body)
 {
-    uint64_t head = htobe64(generation);
-    uint8_t content[sizeof head + LABEL_SIZE_MAX];
-    const size_t size = sizeof head + label.size;
     OWN(fd) int fd = -1;
 
-    ASSERT(label.size > 0 && label.size <= LABEL_SIZE_MAX);
-    memcpy(content, &head, sizeof head);
-    memcpy(content + sizeof head, label.data, label.size);
-    (void)unlinkat(directory, NEW_LABEL, 0);
-    fd = openat(directory, NEW_LABEL, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return fd >= 0 && fd_write_all(fd, (struct view){content, size}) && fsync(fd) == 0 &&
-           renameat(directory, NEW_LABEL, directory, LABEL) == 0 && fsync(directory) == 0;
+    (void)unlinkat(directory, unfinished, 0);
+    fd = openat(directory, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return fd >= 0 && fd_write_all(fd, head) && fd_write_all(fd, body) && fsync(fd) == 0 &&
+           renameat(directory, unfinished, directory, name) == 0 && fsync(directory) == 0;
 }
 
-enum status label_file_write(const struct disk_place *place, uint64_t generation, struct view label)
+static enum status file_write(const struct disk_place *place, const char *name,
+                              const char *unfinished, struct view head, struct view body)
 {
     OWN(fd) int directory = directory_open(place);
+    bool is_written;
 
     if (directory < 0 || !has_files(directory)) {
         return STATUS_NOT_FOUND;
     }
-    return replace(directory, generation, label) ? STATUS_OK : STATUS_IO;
+    is_written = replace(directory, name, unfinished, head, body);
+    /* Another thread may have erased the disk meanwhile. */
+    if (!has_files(directory) && errno == ENOENT) {
+        label_file_remove(place);
+        return STATUS_NOT_FOUND;
+    }
+    return is_written ? STATUS_OK : STATUS_IO;
+}
+
+enum status label_file_write(const struct disk_place *place, uint64_t generation, struct view label)
+{
+    const uint64_t head = htobe64(generation);
+
+    ASSERT(label.size > 0 && label.size <= LABEL_SIZE_MAX);
+    return file_write(place, LABEL, NEW_LABEL, (struct view){(const uint8_t *)&head, sizeof head},
+                      label);
+}
+
+enum status label_file_write_keys(const struct disk_place *place, struct view keys)
+{
+    return file_write(place, DISK_KEYS_FILE, NEW_KEYS, (struct view){0}, keys);
 }
 
 void label_file_remove(const struct disk_place *place)
 {
+    static const char *const names[] = {NEW_LABEL, LABEL, NEW_KEYS, DISK_KEYS_FILE};
     OWN(fd) int directory = directory_open(place);
+    OWN(fd) int all = open(place->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    if (directory >= 0) {
-        (void)unlinkat(directory, NEW_LABEL, 0);
-        (void)unlinkat(directory, LABEL, 0);
+    if (directory < 0 || all < 0) {
+        return;
     }
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        (void)unlinkat(directory, names[i], 0);
+    }
+    (void)unlinkat(all, hex_digest(&place->disk).text, AT_REMOVEDIR);
 }
 
 static bool label_read(int directory, struct stored_label *stored)

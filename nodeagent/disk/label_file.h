@@ -21,6 +21,9 @@ struct stored_label {
 /* Replaces the label whole and durably. STATUS_NOT_FOUND: the disk has no files. STATUS_IO. */
 WARN_UNUSED enum status label_file_write(const struct disk_place *place, uint64_t generation,
                                          struct view label);
+/* The same for the file `keys` (lib/protocol/disk/disk_keys.h). */
+WARN_UNUSED enum status label_file_write_keys(const struct disk_place *place, struct view keys);
+/* Removes both files, and the directory if that leaves it empty. */
 void label_file_remove(const struct disk_place *place);
 /* Calls `found` with the label of each disk that has files in the directory. It may take the
  * label's bytes. */

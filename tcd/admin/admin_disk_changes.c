@@ -259,7 +259,8 @@ void admin_vm_disk_detach(struct admin_call *call)
 
 void admin_disk_remove(struct admin_call *call)
 {
-    struct command command = {.kind = COMMAND_DISK_REMOVED};
+    struct command command = {.kind = COMMAND_DISK_REMOVED,
+                              .vm.keeps_files = call->request->disk_remove->keep_files};
 
     if (second_id(call, call->request->disk_remove->disk, &command.vm.disk_id)) {
         admin_propose(call, &command);

@@ -2,6 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
+#include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
 
@@ -353,6 +354,7 @@ Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct 
 
     admin_disk_name(disk, item);
     item->condition = condition_name(condition_of(survey, disk), disk);
+    item->can_be_kept = disk_can_be_kept(registry, disk);
     item->shared = !disk_is_local(disk);
     if (names_places) {
         item->storage = protobuf_string(disk->storage);

@@ -278,7 +278,9 @@ void admin_vm_delete(struct admin_call *call)
         admin_refuse(call, &refusal);
         return;
     }
-    admin_change_vm(call, known, &(struct command){.kind = COMMAND_VM_DELETED});
+    admin_change_vm(call, known,
+                    &(struct command){.kind = COMMAND_VM_DELETED,
+                                      .vm.keeps_files = call->request->vm_delete->keep_files});
 }
 
 /* --- migrate, start --- */

@@ -252,6 +252,7 @@ struct disk {
     bool is_opening;         /* it was started or attached, and has no DISKS_OPENED yet */
     struct disk_state found; /* where it is closed: the last start was refused this one */
     bool is_to_erase;        /* it is deleted, and no node has said that its files are gone */
+    bool keeps_files;        /* it is deleted, and its node is to keep the files for some days */
     unsigned leftover_count;
     struct disk_leftover leftovers[DISK_LEFTOVER_COUNT_MAX];
     /* The node of the leftover that was the disk until it moved, for as long as no store has opened

@@ -68,6 +68,15 @@ enum status signed_message_make(enum signed_kind kind, const struct scope *scope
     return protobuf_pack(&message.base, SIGNED_MESSAGE_SIZE_MAX, ret_message);
 }
 
+enum status signed_message_pack(const struct signed_message *parts, struct bytes *ret_message)
+{
+    Tccp__SignedMessage message = TCCP__SIGNED_MESSAGE__INIT;
+
+    message.document = protobuf_data(bytes_view(&parts->document));
+    message.signature = protobuf_data(bytes_view(&parts->signature));
+    return protobuf_pack(&message.base, SIGNED_MESSAGE_SIZE_MAX, ret_message);
+}
+
 void signed_message_free(struct signed_message *message)
 {
     bytes_free(&message->document);

@@ -78,6 +78,9 @@ struct signed_message {
 };
 void signed_message_free(struct signed_message *message);
 DEFINE_OWN_VALUE(signed_message, signed_message_free)
+/* The inverse of signed_message_parse(). */
+WARN_UNUSED enum status signed_message_pack(const struct signed_message *parts,
+                                            struct bytes *ret_message);
 /* REFUSAL_MALFORMED, REFUSAL_TOO_LARGE. */
 WARN_UNUSED enum status signed_message_parse(enum signed_kind kind, struct view bytes,
                                              struct signed_message *ret_message,

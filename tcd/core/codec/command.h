@@ -526,6 +526,7 @@ struct command {
             struct second_disk_states seconds; /* beside `disk`: DISKS_OPENED, VM_STOPPED */
             struct core_name disk_name;        /* DISK_ADDED */
             struct view deed;                  /* DISK_ADDED */
+            bool keeps_files;                  /* VM_DELETED, DISK_REMOVED */
             struct view key_box;               /* DISK_ADDED, DISK_ATTACHED */
             unsigned disk_count; /* SNAPSHOTS_REQUESTED, with `snapshot`: beside the first */
             struct digest disk_ids[SECOND_DISK_COUNT_MAX];

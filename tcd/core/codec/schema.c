@@ -496,7 +496,8 @@ BODY(VM_STOPPED, vm_stopped,
 BODY(VM_FENCED, vm_fenced,
     DIGEST(vm, vm.vm));
 BODY(VM_DELETED, vm_deleted,
-    DIGEST(vm, vm.vm));
+    DIGEST(vm, vm.vm),
+    VALUE(keep_files, vm.keeps_files));
 BODY(VM_READOPTED, vm_readopted,
     DIGEST(vm, vm.vm),
     FIXED(pseudonym, vm.pseudonym));
@@ -630,7 +631,8 @@ BODY(DISK_DETACHED, disk_detached,
     DIGEST(vm, vm.vm),
     DIGEST(disk_id, vm.disk_id));
 BODY(DISK_REMOVED, disk_removed,
-    DIGEST(disk_id, vm.disk_id));
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(keep_files, vm.keeps_files));
 BODY(SECOND_DISK_ERASED, second_disk_erased,
     DIGEST(disk_id, vm.disk_id),
     VALUE(disk_generation, vm.disk_generation));
@@ -836,7 +838,8 @@ static LAYOUT(disk_record, struct disk,
     OPTIONAL_PART(found, found, disk_state, disk_state_is_empty),
     VALUE(to_erase, is_to_erase),
     PART_LIST(leftovers, leftovers, leftover_count, disk_leftover, 0, DISK_LEFTOVER_COUNT_MAX),
-    VALUE(spare, spare));
+    VALUE(spare, spare),
+    VALUE(keep_files, keeps_files));
 
 static LAYOUT(disk_snapshot, struct vm_snapshot,
     NAME(name, name),

@@ -1,6 +1,8 @@
 #include "tcd/core/disk/disk_erasure.h"
 
+#include "lib/health/host_trait.h"
 #include "tcd/core/cluster/nodes.h"
+#include "tcd/core/codec/level.h"
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
@@ -41,11 +43,31 @@ const struct node *disk_find_node(const struct registry *registry, const struct 
     return NULL;
 }
 
-void disk_delete(struct vm *vm)
+/* Agents learned to keep files in the release that brought discards. */
+static bool would_erase(const struct disk *disk, const struct node *node)
+{
+    return may_ever_reach(disk, node) &&
+           !guest_format_has(node->host.guest_version, FEATURE_DISCARD);
+}
+
+bool disk_can_be_kept(const struct registry *registry, const struct disk *disk)
+{
+    const struct node *node = node_find(registry, disk->node);
+
+    /* Nobody can copy a file from a closed node's volume. */
+    if (disk_is_local(disk) && (!node || (node_traits(node) >> TRAIT_HOST_PROFILE & 1))) {
+        return false;
+    }
+    return registry_level(registry) >= LEVEL_DISK_RESCUE && !disk_is_deleted(disk) &&
+           disk->state.writer != 0 && !disk_find_node(registry, disk, disk->node, would_erase);
+}
+
+void disk_delete(struct vm *vm, bool keeps_files)
 {
     if (vm_disk_lasts(vm)) {
         vm->disk.node = vm->owner.node;
         vm->disk.is_to_erase = true;
+        vm->disk.keeps_files = keeps_files;
     }
 }
 

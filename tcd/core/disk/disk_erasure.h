@@ -8,6 +8,8 @@
 const struct node *disk_eraser(const struct registry *registry, const struct disk *disk);
 /* Are files left of it, and a node that may yet come to erase them? */
 bool disk_awaits_erasure(const struct registry *registry, const struct disk *disk);
+/* Whether its files could be kept for a rescue, if the disk were deleted now. */
+bool disk_can_be_kept(const struct registry *registry, const struct disk *disk);
 
 /* --- internal to the core --- */
 
@@ -20,7 +22,7 @@ const struct node *disk_find_node(const struct registry *registry, const struct 
                                   bool (*fits)(const struct disk *, const struct node *));
 
 /* The first disk's part of VM_DELETED, before the VM loses its owner. */
-void disk_delete(struct vm *vm);
+void disk_delete(struct vm *vm, bool keeps_files);
 enum refusal_code disk_erased(struct registry *registry, const struct command *command);
 enum refusal_code second_disk_erased(struct registry *registry, const struct command *command);
 

@@ -539,6 +539,7 @@ enum refusal_code second_disk_remove(struct registry *registry, const struct com
     snapshots_forget(disk);
     disk_count(registry, disk);
     disk->is_to_erase = true;
+    disk->keeps_files = command->vm.keeps_files;
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, "");
     disk_decide(registry, disk);

@@ -395,7 +395,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     ownership_note_action(registry, vm, ACTION_DELETE);
     account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
     second_disks_outlive(registry, vm);
-    disk_delete(vm);
+    disk_delete(vm, command->vm.keeps_files);
     vm_set_owner(registry, vm, (struct vm_place){0});
     vm_set_peer(registry, vm, (struct vm_place){0});
     snapshots_forget(&vm->disk);

@@ -87,6 +87,8 @@ static enum status send_command(struct vm_orders *orders, const struct node *nod
     message.number = command->number;
     message.joint_count = command->joint_count;
     if (command->disk) {
+        /* A stale copy is of no use for a rescue. */
+        message.keep_files = command->disk->keeps_files && !leftover_on(command->disk, node->id);
         order = disk_order_of(command->disk);
         message.disk = disk_order_to_message(&order, &room);
     }

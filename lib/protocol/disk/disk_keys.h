@@ -1,0 +1,35 @@
+/*
+ * The file `keys` in a disk's directory, with which an owner opens the disk when no coordinator is
+ * left (docs/internals/disk-protocol.md, "Rescue"). It holds only wrapped keys. Pure.
+ *
+ *     format (u8) = 1 | perimeter | epoch (u64) | vm | disk | writer (u64) | sequence (u64) |
+ *     request | name | key box | origin | SHA-256 of all that
+ *
+ * The four fields from `request` on follow their sizes (u16). The digest only detects damage. The
+ * request is authenticated by its signature, and the other three fields by K_VM.
+ */
+#ifndef TCCP_PROTOCOL_DISK_KEYS_H
+#define TCCP_PROTOCOL_DISK_KEYS_H
+
+#include "lib/protocol/disk/second_disk_order.h"
+
+#define DISK_KEYS_FILE "keys"
+
+enum { DISK_KEYS_SIZE_MAX = REQUEST_SIZE_MAX + DISK_ORIGIN_SIZE_MAX + 512 }; /* bytes */
+
+struct disk_keys {
+    struct scope scope;        /* in which the request was signed */
+    struct digest vm, disk;    /* equal for a boot disk */
+    uint64_t writer, sequence; /* how far the disk had been written; not authenticated */
+    struct view request;       /* the VM's signed launch request */
+
+    /* These are empty for a boot disk. */
+    char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
+    struct view key_box, origin;
+};
+
+WARN_UNUSED enum status disk_keys_build(const struct disk_keys *keys, struct bytes *ret_file);
+/* The views point into the file. STATUS_MALFORMED. */
+WARN_UNUSED enum status disk_keys_parse(struct view file, struct disk_keys *ret_keys);
+
+#endif

@@ -1,0 +1,31 @@
+/*
+ * The files of deleted disks, which stay in the subdirectory `deleted` for DISK_KEPT_DAYS so that
+ * their owners can still rescue them (ADR 164).
+ *
+ * Invariants:
+ * - One rename moves a disk there. The directory's modification time is the time of the deletion,
+ *   so there is no other state, and all nodes of a shared storage can sweep it.
+ * - Kept disks give way to live ones: while less than an eighth of the file system is free, they
+ *   are erased, oldest first.
+ * - Others may be able to write there, so no link is followed.
+ */
+#ifndef TCCP_NODEAGENT_KEPT_DISKS_H
+#define TCCP_NODEAGENT_KEPT_DISKS_H
+
+#include "nodeagent/host/disk_folder.h"
+
+struct uv_loop_s;
+
+/* Moves the disk's directory aside durably. False: it is absent, or was not moved. Blocks. */
+bool kept_disks_add(const struct disk_place *place);
+
+/* Sweeps one directory of disks every second, on a thread of its own. */
+struct kept_disks;
+
+/* The directory's name must outlive the result. If it is NULL, so is the result. */
+WARN_UNUSED enum status kept_disks_open(struct uv_loop_s *loop, const char *directory,
+                                        struct kept_disks **ret_kept);
+/* Waits for the thread. Accepts NULL. */
+void kept_disks_close(struct kept_disks *kept);
+
+#endif
