@@ -163,7 +163,7 @@ TESTS += %D%/operations.bats
 LONG_TESTS += %D%/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/cluster_backup.bats
-LONG_TESTS += %D%/cluster_backup_faults.bats
+LONG_TESTS += %D%/cluster_backup_faults.bats %D%/cluster_backup_vms.bats
 check_DATA += tests/support/tools/die_at_sync.so
 CLEANFILES += tests/support/tools/die_at_sync.so
 tests/support/tools/die_at_sync.so: tests/support/tools/die_at_sync.c
