@@ -75,6 +75,22 @@ is_purged() {
     [ "$(field mallory length audit list)" = 0 ]
 }
 
+@test "a member whose disk is full keeps running, and writes the entries once there is space" {
+    local directory=$perimeter/tc3/state/audit inside
+
+    process_end tc3
+    # shellcheck disable=SC2016  # the inner shell expands them
+    process_start tc3 unshare -m sh -c 'mount -t tmpfs -o size=1m none "$0" && fallocate -l 1m "$0/filler" && exec "$@"' \
+        "$directory" "$programs/tcd/tcd" --config="$perimeter/tc3/tcd.conf"
+    start
+    notes 1 postponed
+    eventually 30 tc3 -- digests_agree
+    inside=/proc/$(process_pid tc3)/root$perimeter/tc3
+    [ "$(stat -c %s "$inside/state/audit/entries")" = 0 ]
+    rm "$inside/state/audit/filler"
+    eventually 30 tc3 -- stores "$inside" postponed
+}
+
 is_limited() {
     ! flood mallory && [[ $(as mallory audit note more 2>&1) == *"audit log today"* ]]
 }
