@@ -219,7 +219,7 @@ static enum exit_code list_each_vm(const struct reading *whole)
 
         reading.rows = whole->rows;
         reading.from = whole->from;
-        CLI_TRY(audit_source_open(&reading.source, &vms.items[i], &(struct signed_head){0}));
+        CLI_TRY(audit_source_open(&reading.source, &vms.items[i], NULL));
         CLI_TRY(reading_run(&reading));
     }
     return EXIT_DONE;

@@ -130,7 +130,7 @@ static enum exit_code memory_store(const struct cli *cli, const char *suffix,
 
 /* --- following the log --- */
 
-/* `known` is empty at the first contact. */
+/* `known` is NULL or empty if there is nothing to compare with. */
 static enum exit_code check_extends(const struct cli *cli, const struct signed_head *known,
                                     const struct signed_head *head, const Tccp__AuditReply *reply,
                                     size_t position, const char *hint)
@@ -138,7 +138,7 @@ static enum exit_code check_extends(const struct cli *cli, const struct signed_h
     struct refusal refusal;
     char suffix[32];
 
-    if (known->bytes.size == 0 ||
+    if (!known || known->bytes.size == 0 ||
         audit_head_check_extends(&head->head, &known->head, protobuf_view(reply->slices[position]),
                                  &refusal) == STATUS_OK) {
         return EXIT_DONE;
@@ -171,7 +171,7 @@ enum exit_code audit_head_ask(const struct cli *cli, struct cli_session *session
     CLI_TRY(memory_path(cli, "", path));
     CLI_TRY(memory_load(cli, path, &known));
     get.vm = vm ? &named : NULL;
-    get.known_sizes = (uint64_t[]){known.head.size, since->head.size};
+    get.known_sizes = (uint64_t[]){known.head.size, since ? since->head.size : 0};
     get.n_known_sizes = 2;
     CLI_TRY(audit_ask(cli, session, ADMIN_REQUEST(audit_head_get, &get), &response));
     ASSERT(response);

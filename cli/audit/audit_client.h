@@ -36,7 +36,7 @@ enum exit_code audit_ask(const struct cli *cli, struct cli_session *session,
 /* For an answer that no honest member gives. */
 enum exit_code audit_report_unexpected(const struct cli *cli);
 
-/* `vm` is NULL for the whole log. The head must also extend `since`, unless that is empty. */
+/* `vm` is NULL for the whole log. The head must also extend `since`, if there is one. */
 enum exit_code audit_head_ask(const struct cli *cli, struct cli_session *session,
                               const struct audit_vm *vm, const struct signed_head *since,
                               struct signed_head *ret_head);
