@@ -119,11 +119,8 @@ bool data_disks_compare(struct disk_set *set)
     if (!agrees) {
         set->config.on_event(set->config.argument, DISK_EVENT_FAILED,
                              "its disks are not those that the coordinator remembers");
-    }
-    for (struct attached_disk *disk = &set->boot; agrees && disk; disk = disk->next) {
-        if (disk->keys_generation != set->order_generation) {
-            disk_store_keys(disk, &disk->order.state);
-        }
+    } else {
+        disk_set_store_keys(set);
     }
     return agrees;
 }

@@ -127,8 +127,9 @@ struct attached_disk *disk_set_find(struct disk_set *set, const struct digest *i
 struct attached_disk *disk_set_append(struct disk_set *set, const struct digest *id);
 /* Frees a data disk that is not busy. Its store stays. */
 void disk_forget(struct attached_disk *disk);
-/* Writes the file `keys` for a disk that has reached this state. */
-void disk_store_keys(struct attached_disk *disk, const struct disk_state *state);
+/* Writes the file `keys` of each disk, once in a generation. That needs both the launch order and
+ * VM_ACTION_DISK, and at a readoption either may come first. */
+void disk_set_store_keys(struct disk_set *set);
 /* Ends one of the jobs in job_count. */
 void disk_set_job_done(struct disk_set *set);
 void disk_log(const struct attached_disk *disk, enum log_level level, const char *event,

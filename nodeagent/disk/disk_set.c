@@ -142,7 +142,7 @@ void disk_fail(struct attached_disk *disk, const struct disk_answer *answer)
     disk_emit_failure(disk, DISK_EVENT_FAILED, failure_words(answer->status, answer->refusal).text);
 }
 
-void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
+static void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
 {
     const struct disk_set *set = disk->set;
     struct disk_keys keys = {.scope = set->scope,
@@ -167,6 +167,15 @@ void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
     }
 }
 
+void disk_set_store_keys(struct disk_set *set)
+{
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        if (disk->keys_generation != set->order_generation) {
+            disk_store_keys(disk, &disk->order.state);
+        }
+    }
+}
+
 /* --- a start --- */
 
 enum status disk_set_order(struct disk_set *set, const struct launch_order *order, struct view key,
@@ -186,6 +195,7 @@ enum status disk_set_order(struct disk_set *set, const struct launch_order *orde
     set->is_shared = ordered->storage[0] != '\0';
     set->folder = disk_storage_folder(set->service, ordered->storage);
     if (set->record->is_whole) {
+        disk_set_store_keys(set);
         return STATUS_OK; /* Its stores have keys and files from an earlier agent. */
     }
     if (!set->folder) {
