@@ -17,6 +17,7 @@ TESTS += %D%/expiry.bats %D%/emergencies.bats
 # TPMs as manufacturers ship them.
 TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats
+TESTS += %D%/web.bats
 # Monitoring. The alerts need Prometheus.
 TESTS += %D%/events.bats
 LONG_TESTS += %D%/alert_rules.bats %D%/alerts.bats
