@@ -5,6 +5,7 @@
  * changes a VM every millisecond, and the longest gap between two of its turns is the stall. Each
  * round also shows two baselines: the longest gap without a backup, and the time that serializing
  * the same state on the loop takes. Every VM has a NIC, a persistent disk and a request of 1.5 KiB.
+ * On a busy machine, look at the most CPU time that the loop used in one gap.
  */
 #include "lib/transport/timer.h"
 #include "tests/support/cluster/backup_fixture.h"
@@ -21,11 +22,20 @@ struct bench {
     struct timer *timer;
     unsigned vm_count, next_vm;
     double turn_ms, gap_max_ms;
+    double turn_cpu_ms, cpu_max_ms;
 };
 
 static double now_ms(void)
 {
     return (double)uv_hrtime() / 1e6;
+}
+
+static double cpu_ms(void)
+{
+    struct timespec used;
+
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (double)used.tv_sec * 1e3 + (double)used.tv_nsec / 1e6;
 }
 
 static void vms_launch(struct fixture *fixture, unsigned count)
@@ -47,10 +57,12 @@ static void vms_launch(struct fixture *fixture, unsigned count)
 
 static void gap_note(struct bench *bench)
 {
-    const double turn_ms = now_ms();
+    const double turn_ms = now_ms(), turn_cpu_ms = cpu_ms();
 
     bench->gap_max_ms = MAX(bench->gap_max_ms, turn_ms - bench->turn_ms);
+    bench->cpu_max_ms = MAX(bench->cpu_max_ms, turn_cpu_ms - bench->turn_cpu_ms);
     bench->turn_ms = turn_ms;
+    bench->turn_cpu_ms = turn_cpu_ms;
 }
 
 /* The change makes the loop pay for the pages that it shares with the child. */
@@ -87,11 +99,13 @@ static void round_run(struct bench *bench)
         (void)uv_run(&bench->member.loop, UV_RUN_ONCE);
     }
     idle_gap_ms = TAKE(bench->gap_max_ms);
+    bench->cpu_max_ms = 0;
     began_ms = now_ms();
     ASSERT(backup_member_write(&bench->member, &stored, &refusal) == STATUS_OK);
     gap_note(bench);
-    printf("%7u %8.1f %10.0f %9.1f %12.1f %15.0f\n", bench->vm_count, (double)stored.size / 1e6,
-           now_ms() - began_ms, TAKE(bench->gap_max_ms), idle_gap_ms, on_loop_ms);
+    printf("%7u %8.1f %10.0f %9.1f %13.1f %12.1f %15.0f\n", bench->vm_count,
+           (double)stored.size / 1e6, now_ms() - began_ms, TAKE(bench->gap_max_ms),
+           bench->cpu_max_ms, idle_gap_ms, on_loop_ms);
 }
 
 int main(int argc, char **argv)
@@ -107,7 +121,7 @@ int main(int argc, char **argv)
     backup_member_start(&bench.member, &bench.fixture);
     ASSERT(timer_new(&bench.member.loop, on_turn, &bench, &bench.timer) == STATUS_OK);
     timer_start(bench.timer, 1);
-    printf("    VMs  file MB  backup ms  stall ms  idle gap ms  on the loop ms\n");
+    printf("    VMs  file MB  backup ms  stall ms  stall CPU ms  idle gap ms  on the loop ms\n");
     for (unsigned round = 0; round < ROUND_COUNT; round++) {
         round_run(&bench);
     }

@@ -195,3 +195,21 @@ later() {
     perimeter_ctl cluster backup saved
     perimeter_tool ete check saved --key ete/key-4.pem
 }
+
+@test "a backup of more than a megabyte is fetched and restored in pieces" {
+    found closed
+    seq 9000 | awk '{ printf "node many-%d {\n    ek = 000b%064x\n    policy = any\n}\n", $1, $1 }' >nodes
+    perimeter_manifest 2
+    perimeter_sign
+    start tc2
+    start tc3
+    all_is_well
+    perimeter_ctl perimeter apply manifest.signed --yes --wait --timeout 120s >/dev/null
+    perimeter_ctl cluster backup saved --wait
+    [ "$(stat -c %s saved)" -gt $((1 << 20)) ]
+    wipe tc1 tc2 tc3
+    start tc1
+    is_ordered tc1 saved
+    restores tc1
+    [ "$(perimeter_local_json tc1 .name node get many-9000)" = many-9000 ]
+}
