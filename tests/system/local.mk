@@ -18,6 +18,7 @@ TESTS += %D%/expiry.bats %D%/emergencies.bats
 TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats
 TESTS += %D%/web.bats
+LONG_TESTS += %D%/web_browser.bats
 # Monitoring. The alerts need Prometheus.
 TESTS += %D%/events.bats
 LONG_TESTS += %D%/alert_rules.bats %D%/alerts.bats
