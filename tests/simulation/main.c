@@ -92,7 +92,8 @@ static bool run_disasters(unsigned replicas, uint64_t first, uint64_t last, bool
         located += world.oracle.located;
     }
     printf("# %llu VMs were found after a recovery\n", (unsigned long long)located);
-    return good && located > 0;
+    /* A single run may have no VM left to find. */
+    return good && (located > 0 || first == last);
 }
 
 static bool run_kept(unsigned replicas)

@@ -107,7 +107,7 @@ static void follow_registration(struct world *world, const struct command *comma
     while (strcmp(fixture_node_name(host).text, command->node_registered.node.text) != 0) {
         host++;
     }
-    is_returning = oracle->registration[host] != 0 && !oracle->quarantined[host];
+    is_returning = oracle->was_admitted[host] && !oracle->quarantined[host];
     if (oracle->revoked[host] || !oracle->listed[host] || (oracle->expired && !is_returning)) {
         world_fail(world, "I1: host %u was registered", host);
     }
@@ -115,6 +115,7 @@ static void follow_registration(struct world *world, const struct command *comma
         world_fail(world, "I4: registration %llu was given twice", (unsigned long long)id);
     }
     oracle->registration[host] = id;
+    oracle->was_admitted[host] = true;
     oracle->lease_live[oracle_slot(id)] = true;
     oracle->quarantined[host] = false;
 }
@@ -308,6 +309,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_REFERENCE_CHUNK:
     case COMMAND_LEVEL_RAISED:
     case COMMAND_BACKUP_FETCHED:
+    case COMMAND_HANDED_OVER:
     case COMMAND_NODE_CORDONED:
     case COMMAND_TOMBSTONES_PURGED:
     case COMMAND_MIGRATION_REPORTED:
@@ -529,6 +531,10 @@ void oracle_copy_goes(struct world *world, unsigned host, unsigned vm)
     if (world->trace) {
         printf("# %6llu ms VM %u goes from host %u\n", (unsigned long long)world_now(world), vm,
                host);
+    }
+    /* The lost members have ordered this, for a reason that the backup may not have. */
+    if (world->disaster.has_struck && era_of(world->hosts[host].registration) == 0) {
+        return;
     }
     if (!known || (known->state != VM_MIGRATING && known->state != VM_RESUMING) ||
         known->stop_requested ||

@@ -287,6 +287,7 @@ struct oracle {
     /* A second, simpler account of who may be given a key. */
     bool lease_live[HISTORY_MAX]; /* by registration */
     uint64_t registration[HOST_COUNT];
+    bool was_admitted[HOST_COUNT]; /* even if a manifest has left it out since */
     bool revoked[HOST_COUNT], quarantined[HOST_COUNT], listed[HOST_COUNT], expired;
     uint64_t manifest_version;
     uint64_t generations[VM_MAX];
