@@ -8,6 +8,7 @@
 #include "lib/base/sha256.h"
 #include "lib/base/typed.h"
 #include "lib/health/health_policy.h"
+#include "lib/protocol/vm/lost_lease.h"
 
 enum {
     POLICY_SIZE_MAX = 3584, /* bytes: fits into a ticket with all else */
@@ -24,8 +25,6 @@ struct policy_rule {
     unsigned value_count; /* at least one; any of them satisfies the rule */
     char values[POLICY_VALUE_COUNT_MAX][POLICY_TEXT_LENGTH_MAX + 1];
 };
-
-enum on_lost_lease { ON_LOST_LEASE_PAUSE, ON_LOST_LEASE_STOP };
 
 /* When the VM's node is quarantined or revoked. */
 enum on_quarantine {

@@ -8,7 +8,7 @@
 #ifndef TCCP_PROTOCOL_RUN_GRANT_H
 #define TCCP_PROTOCOL_RUN_GRANT_H
 
-#include "lib/protocol/vm/launch_policy.h"
+#include "lib/protocol/vm/lost_lease.h"
 #include "lib/protocol/wire/signed_message.h"
 
 struct run_grant {
