@@ -2,6 +2,7 @@
 
 #include "lib/base/time_text.h"
 #include "lib/perimeter/root.h"
+#include "lib/protocol/cluster/member_status.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -26,15 +27,15 @@ PRINTF_LIKE(2, 3) static struct host_diagnosis say(const char *code, const char 
     return diagnosis;
 }
 
-static bool is_in_phase(const struct host_facts *facts, const char *phase)
+static bool is_in_phase(const struct host_facts *facts, enum wire_phase phase)
 {
-    return facts->member && strcmp(facts->member->phase, phase) == 0;
+    return facts->member && wire_phase_of(facts->member->phase) == phase;
 }
 
 bool host_facts_show_service(const struct host_facts *facts)
 {
     return facts->history.registration != 0 ||
-           (is_in_phase(facts, "running") && *facts->member->leader);
+           (is_in_phase(facts, WIRE_PHASE_RUNNING) && *facts->member->leader);
 }
 
 static bool is_about_boot(enum refusal_code code)
@@ -97,14 +98,14 @@ static struct host_diagnosis of_member(const struct host_facts *facts, bool is_c
     const Tccp__OwnState *own = facts->member->own;
     const char *unreachable = facts->history.unreachable.text;
 
-    if (is_in_phase(facts, "running")) {
+    if (is_in_phase(facts, WIRE_PHASE_RUNNING)) {
         return say("no-leader", "the member reaches no majority of the members; check that they "
                                 "run, and the network between them");
     }
-    if (is_in_phase(facts, "endorsement-expired")) {
+    if (is_in_phase(facts, WIRE_PHASE_ENDORSEMENT_EXPIRED)) {
         return of_expiry(facts, is_clock_confirmed);
     }
-    if (is_in_phase(facts, "awaiting-endorsement")) {
+    if (is_in_phase(facts, WIRE_PHASE_AWAITING_ENDORSEMENT)) {
         return say("not-joined",
                    "the member has made a seed, and waits for `tccpctl cluster bootstrap "
                    "--endorsement FILE --addr relay:%s`",
@@ -133,7 +134,7 @@ static struct host_diagnosis of_outage(const struct host_facts *facts, bool is_c
     if (facts->bundle.code != REFUSAL_NONE) {
         return of_refusal(facts, facts->bundle.code, facts->bundle.detail, is_clock_confirmed);
     }
-    if (history->refusal != REFUSAL_NONE && !is_in_phase(facts, "running")) {
+    if (history->refusal != REFUSAL_NONE && !is_in_phase(facts, WIRE_PHASE_RUNNING)) {
         return of_refusal(facts, history->refusal, history->refusal_detail.text,
                           is_clock_confirmed);
     }

@@ -12,6 +12,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
 #include "lib/perimeter/restore_order.h"
+#include "lib/protocol/cluster/member_status.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -210,7 +211,8 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
             *response->status->leader) {
             break;
         }
-        if (exit_code == EXIT_DONE && strcmp(response->status->phase, "endorsement-expired") == 0) {
+        if (exit_code == EXIT_DONE &&
+            wire_phase_of(response->status->phase) == WIRE_PHASE_ENDORSEMENT_EXPIRED) {
             return report(cli, EXIT_NOT_READY, ENDORSEMENT_EXPIRED_REMEDY,
                           "the member has the seed and the state, and will continue as soon as "
                           "its endorsement is renewed");

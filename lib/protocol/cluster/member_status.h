@@ -50,13 +50,19 @@ static inline enum wire_contact wire_contact_of(const char *name)
 }
 
 /* StatusReply.phase. */
-enum wire_phase { WIRE_PHASE_OTHER, WIRE_PHASE_ENDORSEMENT_EXPIRED, WIRE_PHASE_RUNNING };
+enum wire_phase {
+    WIRE_PHASE_OTHER,
+    WIRE_PHASE_ENDORSEMENT_EXPIRED,
+    WIRE_PHASE_RUNNING,
+    WIRE_PHASE_AWAITING_ENDORSEMENT
+};
 
 static inline enum wire_phase wire_phase_of(const char *name)
 {
     static const char *const names[] = {
         [WIRE_PHASE_ENDORSEMENT_EXPIRED] = "endorsement-expired",
         [WIRE_PHASE_RUNNING] = "running",
+        [WIRE_PHASE_AWAITING_ENDORSEMENT] = "awaiting-endorsement",
     };
 
     return wire_name_index(names, ARRAY_SIZE(names), name);
