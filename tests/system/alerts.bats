@@ -197,9 +197,11 @@ fill() {
 
 @test "a member's slow disk is a ticket" {
     stall_and_check() {
-        fsfreeze --freeze tc3/state
-        sleep 0.5 # This is the delay of the disk.
-        fsfreeze --unfreeze tc3/state
+        for _ in {1..20}; do
+            fsfreeze --freeze tc3/state
+            sleep 0.5 # This is the delay of the disk.
+            fsfreeze --unfreeze tc3/state
+        done
         is_firing DiskSlow "member='tc3'"
     }
 
