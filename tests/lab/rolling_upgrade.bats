@@ -69,9 +69,9 @@ launch() {
 
 # The customer keeps the released client, and never repeats a command. The pause leaves the processor to the upgrade.
 start_customer() {
-    lab_continue 'while sleep 0.5; do
+    lab_continue 'round=0; while sleep 0.5; do
         for request in "vm list" "vm resize spare --memory $((128 + ++round % 2))M"; do
-            if "$1" --identity carol.key $request >/dev/null 2>>customer.errors; then echo ok; else echo "$request"; fi
+            if "$1" --identity carol.key -q $request >/dev/null 2>>customer.errors; then echo ok; else echo "$request"; fi
         done
     done >customer.log' "$release/build/cli/tccpctl" &>/dev/null 3>&- &
 }
