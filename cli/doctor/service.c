@@ -5,21 +5,27 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Faults that only a running daemon can see. Each lasts from its event until the one that ends it,
- * or until the launcher starts another agent. */
+/*
+ * Faults that only a running daemon can see, causes before their effects. Each lasts from its event
+ * until the one that ends it, or until the launcher starts another agent. An agent that keeps its
+ * registration does not log its recovery, so some events count only while it has none.
+ */
 static const struct logged_fault {
-    const char *event, *ending_event, *code, *text, *fix;
+    const char *event, *ending_event;
+    bool only_if_unregistered;
+    const char *code, *text, *fix;
 } logged_faults[] = {
-    {"refused-by-coordinator", "registered", "node-refused", "the coordinator refuses this node",
+    {"tpm-unavailable", "tpm-available", false, "tpm-unusable", "the TPM has stopped working",
+     "look for the cause in `dmesg`, and see docs/operate/tpms.md"},
+    {"refused-by-coordinator", "registered", true, "node-refused",
+     "the coordinator refuses this node",
      "as an operator, run `tccpctl node explain`; add a new host to the manifest first"},
-    {"coordinator-refused", "registered", "coordinator-untrusted",
-     "this node does not trust the coordinator",
-     "check the setting perimeter, this host's clock, and the endorsement in `tccpctl status`"},
-    {"not-joined", "running", "member-not-joined", "this member has not joined the cluster",
+    {"coordinator-connection-lost", "registered", true, "node-not-registered",
+     "this node cannot register",
+     "check the setting perimeter, this host's clock, and `tccpctl status`"},
+    {"not-joined", "running", false, "member-not-joined", "this member has not joined the cluster",
      "bootstrap the cluster if it is new; otherwise stop tcd and run doctor again to check the "
      "TPM"},
-    {"tpm-unavailable", "tpm-available", "tpm-unusable", "the TPM has stopped working",
-     "look for the cause in `dmesg`, and see docs/operate/tpms.md"},
 };
 
 static bool is_event(struct view line, const char *event)
@@ -49,27 +55,34 @@ static bool property_is(const struct capture *properties, const char *prefix, co
     return strcmp(last_line_after(properties, prefix).text, value) == 0;
 }
 
-static void logged_fault_check(struct checkup *checkup, const struct logged_fault *fault,
+/* Returns whether it has reported the fault. */
+static bool logged_fault_check(struct checkup *checkup, const struct logged_fault *fault,
                                struct view log)
 {
     struct view last = {0};
+    bool is_unregistered = false, has_ended = false;
 
     while (log.size > 0) {
         struct view line = checkup_split(&log, '\n');
 
-        if (is_event(line, fault->event)) {
+        is_unregistered |= is_event(line, "agent-started") || is_event(line, "registration-lost");
+        is_unregistered &= !is_event(line, "registered");
+        /* A rate-limited line is written late, perhaps after its fault has ended. */
+        if (is_event(line, fault->event) && !(has_ended && view_contains(line, " repeated="))) {
             (void)checkup_split(&line, ' ');
             last = line;
         } else if (is_event(line, fault->ending_event) || is_event(line, "agent-started")) {
             last.size = 0;
+            has_ended = is_event(line, fault->ending_event);
         }
     }
-    if (last.size > 0) {
-        checkup_error(
-            checkup, fault->code,
-            CHECKUP_TEXT("%s: %.*s", fault->text, (int)last.size, (const char *)last.data),
-            fault->fix);
+    if (last.size == 0 || (fault->only_if_unregistered && !is_unregistered)) {
+        return false;
     }
+    checkup_error(checkup, fault->code,
+                  CHECKUP_TEXT("%s: %.*s", fault->text, (int)last.size, (const char *)last.data),
+                  fault->fix);
+    return true;
 }
 
 static void log_check(const struct cli *cli, struct checkup *checkup, const char *invocation)
@@ -77,11 +90,13 @@ static void log_check(const struct cli *cli, struct checkup *checkup, const char
     OWN(capture)
     struct capture log = capture_run(
         cli,
-        CHECKUP_TEXT("journalctl --quiet --output=cat --lines=2000 _SYSTEMD_INVOCATION_ID=%.32s",
+        CHECKUP_TEXT("journalctl --quiet --output=cat --lines=20000 _SYSTEMD_INVOCATION_ID=%.32s",
                      invocation));
 
     for (size_t i = 0; i < ARRAY_SIZE(logged_faults); i++) {
-        logged_fault_check(checkup, &logged_faults[i], bytes_view(&log.output));
+        if (logged_fault_check(checkup, &logged_faults[i], bytes_view(&log.output))) {
+            return;
+        }
     }
 }
 

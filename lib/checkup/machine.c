@@ -118,7 +118,8 @@ bool checkup_file(struct checkup *checkup, const char *key, const char *path)
         checkup_error(
             checkup, "file-denied",
             CHECKUP_TEXT("the user %s may not read %s", checkup_user(), path),
-            CHECKUP_TEXT("chmod a+r %s, and let that user enter the directories above it", path));
+            CHECKUP_TEXT("chmod a+r %s  # the user must also be able to enter its directory",
+                         path));
     } else {
         checkup_error(checkup, "file-missing", CHECKUP_TEXT("%s: %s", path, strerror(errno)),
                       CHECKUP_TEXT("copy the file there, or correct the setting %s", key));
@@ -131,9 +132,9 @@ static void owner_report(struct checkup *checkup, const char *directory, const c
     checkup_error(
         checkup, "directory-denied",
         CHECKUP_TEXT("the user %s (uid %u) has no access to %s", checkup_user(), geteuid(), path),
-        CHECKUP_TEXT("chown -R %s: %s (if nodes share it, give the user the same uid on all of "
-                     "them instead)",
-                     checkup_user(), directory));
+        CHECKUP_TEXT(
+            "chown -R %s: %s  # on shared storage, first give the user one uid on all nodes",
+            checkup_user(), directory));
 }
 
 bool checkup_directory(struct checkup *checkup, const char *key, const char *path)
