@@ -77,6 +77,7 @@ list-test-programs:
 # What takes longest begins first, and short tests come last: so no core is idle at the end.
 include tests/hosts/local.mk
 include tests/lab/local.mk
+include tests/packages/local.mk
 include tests/rules/local.mk
 include tests/formal/local.mk
 include tests/unit/lib/base/local.mk
