@@ -150,7 +150,7 @@ nobody_noticed() {
 
 @test "going back too late stops at the first member, which site.yml then repairs" {
     run play upgrade.yml -e tccp_archive=tccp.tar.xz -e tccp_retries=5
-    ended_with 2
+    ended_with 2 halt
     wait_until 30 holds '.members_answering == 2' status
     play site.yml --limit tccp_members
     hosts_run "$desk/current"

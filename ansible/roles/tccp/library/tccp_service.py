@@ -33,6 +33,7 @@ vms: {description: The number of the launcher's VMs., type: int, returned: alway
 phase: {description: The member's phase. It is empty if the member does not answer., type: str, returned: always}
 serving: {description: Whether the member is part of a cluster that has a leader., type: bool, returned: always}
 leads: {description: Whether it is that leader., type: bool, returned: always}
+journal: {description: The end of its log., type: list, returned: on failure and for a member that does not serve}
 """
 
 
@@ -88,6 +89,10 @@ def inspect(module, name):
     return found
 
 
+def journal_of(module, name):
+    return module.run_command(["journalctl", "--unit", name, "--lines=10", "--output=cat"])[1].splitlines()
+
+
 def commands_for(name, state, found):
     commands = [] if found["enabled"] else [["enable", name]]
     if not found["running"]:
@@ -116,9 +121,10 @@ def main():
         for command in commands:
             code, _, error = module.run_command(["systemctl", *command])
             if code != 0:
-                journal = module.run_command(["journalctl", "--unit", name, "--lines=10", "--output=cat"])[1]
-                module.fail_json(msg=error.strip(), journal=journal.splitlines())
+                module.fail_json(msg=error.strip(), journal=journal_of(module, name))
         found = inspect(module, name)
+    if name == "tcd" and not found["serving"]:
+        found["journal"] = journal_of(module, name)
     module.exit_json(changed=bool(commands), **found)
 
 
