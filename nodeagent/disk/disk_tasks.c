@@ -80,18 +80,30 @@ static enum status snapshot_do(struct disk_job *job)
     return disk_folder_snapshot(&task->place, task->number, &job->copying, &job->refusal);
 }
 
+static enum status erase_do(struct disk_job *job)
+{
+    const struct disk_place *place = &job->task.place;
+
+    if (job->task.keeps_files) {
+        const enum status status = kept_disks_add(place, &job->refusal);
+
+        /* On a full file system the move can fail, and then erasing is what frees space. */
+        if (status != STATUS_FULL) {
+            return status;
+        }
+    }
+    TRY(disk_folder_erase(place, &job->refusal));
+    label_file_remove(place);
+    return STATUS_OK;
+}
+
 static enum status task_do(struct disk_job *job)
 {
     const struct disk_task *task = &job->task;
 
     switch (job->kind) {
     case DISK_TASK_ERASE:
-        /* On a full file system the move can fail, and then erasing is what frees space. */
-        if (!task->keeps_files || !kept_disks_add(&task->place)) {
-            TRY(disk_folder_erase(&task->place, &job->refusal));
-            label_file_remove(&task->place);
-        }
-        return STATUS_OK;
+        return erase_do(job);
     case DISK_TASK_TIDY:
         return disk_folder_tidy(&task->place, task->number, &task->order, &job->refusal);
     case DISK_TASK_SNAPSHOT:

@@ -9,6 +9,7 @@
 #include "nodeagent/host/storage_mark.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/statvfs.h>
 #include <time.h>
 
@@ -28,7 +29,7 @@ struct kept_disks {
     struct timer *timer;
     /* The thread owns these during a sweep. */
     time_t listed_s;
-    unsigned expired_count, displaced_count;
+    struct kept_sweep last;
 };
 
 static int subdirectory_open(int parent, const char *name)
@@ -36,7 +37,7 @@ static int subdirectory_open(int parent, const char *name)
     return parent < 0 ? -1 : openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
-static bool disk_erase(int deleted, const struct digest *disk)
+static bool disk_erase(int deleted, const struct digest *disk, uint64_t *freed_size)
 {
     OWN(fd) int own = subdirectory_open(deleted, hex_digest(disk).text);
     DIR *files = own < 0 ? NULL : fd_open_listing(own);
@@ -46,31 +47,47 @@ static bool disk_erase(int deleted, const struct digest *disk)
         return false;
     }
     while ((file = readdir(files))) {
-        (void)unlinkat(own, file->d_name, 0);
+        struct stat info;
+
+        if (fstatat(own, file->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+            unlinkat(own, file->d_name, 0) == 0) {
+            *freed_size += (uint64_t)info.st_blocks * S_BLKSIZE;
+        }
     }
     (void)closedir(files);
     return unlinkat(deleted, hex_digest(disk).text, AT_REMOVEDIR) == 0;
 }
 
-bool kept_disks_add(const struct disk_place *place)
+/* Sets errno if it fails. */
+static bool directory_move(int all, int own, const char *name)
 {
-    OWN(fd) int all = -1, own = -1, deleted = -1;
-    char name[HEX_SIZE(SHA256_SIZE)];
-    struct refusal refusal;
+    OWN(fd) int deleted = -1;
 
-    if (storage_open(place->folder, "it", &(struct known_file){.id = place->disk}, &all,
-                     &refusal) != STATUS_OK) {
+    if (mkdirat(all, KEPT_DIRECTORY, 0700) != 0 && errno != EEXIST) {
         return false;
     }
-    hex_encode(digest_view(&place->disk), name);
-    own = subdirectory_open(all, name);
-    if (own < 0) {
-        return false;
-    }
-    (void)mkdirat(all, KEPT_DIRECTORY, 0700);
     deleted = subdirectory_open(all, KEPT_DIRECTORY);
     return deleted >= 0 && futimens(own, NULL) == 0 && renameat(all, name, deleted, name) == 0 &&
            fsync(deleted) == 0 && fsync(all) == 0;
+}
+
+enum status kept_disks_add(const struct disk_place *place, struct refusal *ret_refusal)
+{
+    OWN(fd) int all = -1, own = -1;
+    char name[HEX_SIZE(SHA256_SIZE)];
+
+    TRY(storage_open(place->folder, "the node's directory for disks",
+                     &(struct known_file){.id = place->disk}, &all, ret_refusal));
+    hex_encode(digest_view(&place->disk), name);
+    own = subdirectory_open(all, name);
+    if (own < 0 ? errno == ENOENT || errno == ENOTDIR : directory_move(all, own, name)) {
+        return STATUS_OK;
+    }
+    if (errno == ENOSPC || errno == EDQUOT) {
+        return STATUS_FULL;
+    }
+    return refuse(ret_refusal, REFUSAL_DISK_MISSING,
+                  "cannot move the disk's directory into " KEPT_DIRECTORY "/: %s", strerror(errno));
 }
 
 /* --- sweeping --- */
@@ -118,11 +135,34 @@ static size_t disks_list(int deleted, struct kept_disk **disks)
     return count;
 }
 
-static bool space_is_short(int directory)
+/* XFS, Btrfs and ZFS report freed space only later, so this counts what it has erased. Asking the
+ * file system after each disk would erase them all. */
+struct kept_sweep kept_disks_sweep(int deleted, time_t now_s, uint64_t needed_size)
+{
+    struct kept_disk *disks = NULL;
+    const size_t count = disks_list(deleted, &disks);
+    struct kept_sweep sweep = {0};
+    uint64_t freed_size = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (disks[i].deleted_s <= now_s - KEPT_S) {
+            sweep.expired_count += disk_erase(deleted, &disks[i].id, &freed_size);
+        } else if (freed_size < needed_size) {
+            sweep.displaced_count += disk_erase(deleted, &disks[i].id, &freed_size);
+        }
+    }
+    free(disks);
+    return sweep;
+}
+
+static uint64_t space_needed(int directory)
 {
     struct statvfs system;
 
-    return fstatvfs(directory, &system) == 0 && system.f_bavail < system.f_blocks / FREE_SHARE;
+    if (fstatvfs(directory, &system) != 0 || system.f_bavail >= system.f_blocks / FREE_SHARE) {
+        return 0;
+    }
+    return (system.f_blocks / FREE_SHARE - system.f_bavail) * system.f_frsize;
 }
 
 static void sweep_work(void *argument)
@@ -131,33 +171,27 @@ static void sweep_work(void *argument)
     OWN(fd) int all = open(kept->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     OWN(fd) int deleted = subdirectory_open(all, KEPT_DIRECTORY);
     const time_t now_s = time(NULL);
-    struct kept_disk *disks = NULL;
-    size_t count;
+    uint64_t needed_size;
 
-    if (deleted < 0 || (llabs(now_s - kept->listed_s) < LIST_EVERY_S && !space_is_short(deleted))) {
+    if (deleted < 0) {
         return;
     }
-    kept->listed_s = now_s;
-    count = disks_list(deleted, &disks);
-    for (size_t i = 0; i < count; i++) {
-        if (disks[i].deleted_s <= now_s - KEPT_S) {
-            kept->expired_count += disk_erase(deleted, &disks[i].id);
-        } else if (space_is_short(deleted)) {
-            kept->displaced_count += disk_erase(deleted, &disks[i].id);
-        }
+    needed_size = space_needed(deleted);
+    if (needed_size > 0 || llabs(now_s - kept->listed_s) >= LIST_EVERY_S) {
+        kept->listed_s = now_s;
+        kept->last = kept_disks_sweep(deleted, now_s, needed_size);
     }
-    free(disks);
 }
 
 static void sweep_done(void *argument)
 {
     struct kept_disks *kept = argument;
+    const struct kept_sweep sweep = TAKE(kept->last);
 
-    if (kept->expired_count > 0 || kept->displaced_count > 0) {
-        log_event(LOG_NOTICE, "kept-disks-erased", "expired=%u for_space=%u", kept->expired_count,
-                  kept->displaced_count);
+    if (sweep.expired_count > 0 || sweep.displaced_count > 0) {
+        log_event(LOG_NOTICE, "kept-disks-erased", "expired=%u for_space=%u", sweep.expired_count,
+                  sweep.displaced_count);
     }
-    kept->expired_count = kept->displaced_count = 0;
     timer_start(kept->timer, SWEEP_EVERY_MS);
 }
 

@@ -16,8 +16,17 @@
 
 struct uv_loop_s;
 
-/* Moves the disk's directory aside durably. False: it is absent, or was not moved. Blocks. */
-bool kept_disks_add(const struct disk_place *place);
+/* Moves the disk's directory aside durably, if it exists. Returns STATUS_FULL if there is no space
+ * for that, and refuses after any other error. Blocks. */
+WARN_UNUSED enum status kept_disks_add(const struct disk_place *place, struct refusal *ret_refusal);
+
+struct kept_sweep {
+    unsigned expired_count, displaced_count;
+};
+
+/* Erases the expired disks in the open directory `deleted`, and then the oldest ones until
+ * needed_size bytes have been freed. Blocks. */
+struct kept_sweep kept_disks_sweep(int deleted, time_t now_s, uint64_t needed_size);
 
 /* Sweeps one directory of disks every second, on a thread of its own. */
 struct kept_disks;

@@ -2,7 +2,9 @@
  * never is. */
 #include "tests/support/base/test.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
+#include "nodeagent/disk/kept_disks.h"
 #include "nodeagent/host/disk_folder.h"
 #include "nodeagent/host/storage_mark.h"
 
@@ -256,4 +258,27 @@ TEST(an_export_goes_with_its_snapshot_or_by_its_age_and_no_disk_goes_with_it)
     assert_ok(export(fixture, 1));
     assert_ok(disk_folder_unexport(&fixture->place, 1, 5, NULL, &fixture->refusal));
     assert_true(holds(fixture, "test ! -e $vm.export -a -e $vm/0.tree -a -e $vm/1.tree"));
+}
+
+TEST(a_disk_that_cannot_be_moved_aside_stays_for_the_next_attempt)
+{
+    struct fixture *fixture = *state;
+
+    assert_true(holds(fixture, "mkdir other && ln -s other deleted"));
+    assert_missing(fixture, kept_disks_add(&fixture->place, &fixture->refusal));
+    assert_true(holds(fixture, "test -e $vm/0.log && rm deleted"));
+    assert_ok(kept_disks_add(&fixture->place, &fixture->refusal));
+    assert_ok(kept_disks_add(&fixture->place, &fixture->refusal));
+    assert_true(holds(fixture, "test ! -e $vm -a -e deleted/$vm/0.log"));
+}
+
+TEST(a_sweep_erases_no_more_kept_disks_than_the_space_requires)
+{
+    struct fixture *fixture = *state;
+    OWN(fd) int deleted = open(fixture->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    assert_true(holds(fixture, "cp -r $vm $(printf %064d 1) && touch -d yesterday $vm"));
+    assert_int_equal(kept_disks_sweep(deleted, time(NULL), 0).displaced_count, 0);
+    assert_int_equal(kept_disks_sweep(deleted, time(NULL), 1).displaced_count, 1);
+    assert_true(holds(fixture, "test ! -e $vm -a -e $(printf %064d 1)/0.log"));
 }
