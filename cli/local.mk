@@ -123,6 +123,7 @@ cli_libcli_a_SOURCES = \
 	%D%/tenant/quota.c \
 	%D%/cluster/cluster_backup.c %D%/cluster/cluster_backup.h \
 	%D%/cluster/recover.c \
+	%D%/cluster/rotate.c %D%/cluster/rotate.h \
 	%D%/common/remember.c %D%/common/remember.h \
 	%D%/common/report.c \
 	%D%/common/request.c %D%/common/request.h \

@@ -263,7 +263,8 @@ static void on_registered(void *argument, uint64_t registration_id, const char *
         vms_registered(program->vms);
     }
     if (program->options->init_link >= 0) {
-        const bool is_open = node_volume_unlock(program->options->init_link, program->registrant);
+        const bool is_open = node_volume_unlock(program->options->init_link,
+                                                program->config->epoch_min, program->registrant);
 
         program_end(program, is_open ? EXIT_DONE : EXIT_FAILED);
     } else if (program->options->try_once) {

@@ -6,6 +6,6 @@
 
 /* Has init mount the host's volume with the key from this registration. Blocks, and logs a failure.
  */
-bool node_volume_unlock(int init_link, const struct registrant *registrant);
+bool node_volume_unlock(int init_link, uint64_t epoch_min, const struct registrant *registrant);
 
 #endif

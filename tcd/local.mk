@@ -14,7 +14,7 @@ noinst_LIBRARIES += tcd/libtcd.a
 tcd_libtcd_a_SOURCES = \
 	%D%/server/addresses.c %D%/server/addresses.h \
 	%D%/server/api_server.c %D%/server/api_server.h \
-	%D%/server/bootstrap.c \
+	%D%/server/bootstrap.c %D%/server/bootstrap.h \
 	%D%/server/chores.c %D%/server/chores.h \
 	%D%/server/closed_member.c %D%/server/closed_member.h \
 	%D%/server/config.c %D%/server/config.h \
@@ -24,6 +24,9 @@ tcd_libtcd_a_SOURCES = \
 	%D%/nodes/console_relay.c %D%/nodes/console_relay.h \
 	%D%/nodes/console_routes.c %D%/nodes/console_routes.h \
 	%D%/server/restore.c %D%/server/restore.h \
+	%D%/server/rotation.c %D%/server/rotation.h \
+	%D%/server/epoch_switch.c %D%/server/epoch_switch.h \
+	%D%/server/handover.c \
 	%D%/server/startup.c %D%/server/startup.h \
 	%D%/server/survivor.c %D%/server/survivor.h \
 	%D%/server/tcd.h \
@@ -59,6 +62,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \
 	%D%/admin/change_check.c %D%/admin/change_check.h \
+	%D%/admin/rotation_check.c %D%/admin/rotation_check.h \
 	%D%/admin/change_effect.c %D%/admin/change_effect.h %D%/admin/change_effect_nodes.c \
 	%D%/admin/forecast.c %D%/admin/forecast.h \
 	%D%/audit/audit_budget.c %D%/audit/audit_budget.h \
@@ -72,6 +76,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/backup/state_stream.c %D%/backup/state_stream.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
+	%D%/keys/former_seeds.c %D%/keys/former_seeds.h \
 	%D%/keys/keyring.c %D%/keys/keyring.h \
 	%D%/keys/member_drive.c %D%/keys/member_drive.h \
 	%D%/keys/quoter.c %D%/keys/quoter.h \

@@ -1,5 +1,6 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
 #include "cli/cluster/cluster_backup.h"
+#include "cli/cluster/rotate.h"
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/files.h"
@@ -315,6 +316,12 @@ OPTIONS(request_options) = {
     {"out", 0, "FILE", "write the request to this file (default: endorsement-request)"},
     OPTIONS_END,
 };
+OPTIONS(rotate_options) = {
+    {"out", 0, "FILE", "write the request to this file (default: rotation-request)"},
+    {"endorsement", 0, "FILE", "complete the rotation with this endorsement"},
+    {"to", 0, "ADDRESS", "hand the coordinator over to this empty closed member (relay:HOST)"},
+    OPTIONS_END,
+};
 OPTIONS(recover_options) = {
     {"backup", 0, "FILE", "recover from this backup, because no member has survived"},
     {"out", 0, "FILE", "write the request to this file (default: recovery-request)"},
@@ -364,6 +371,18 @@ const struct cli_command cluster_commands[] = {
      "  tccpctl cluster recover --backup coordinator.backup --out recovery\n"
      "  tccpctl cluster recover --order recovery.order",
      recover_options, cluster_recover},
+    {"cluster", "rotate", "MANIFEST", 1, 1, "replace the cluster's seed while the VMs run",
+     "MANIFEST is a signed manifest with the next epoch. Run this command twice. The first run has "
+     "a member make the new seed, and writes a request for the key holders (see `ete endorse`). "
+     "The second run, with --endorsement, gives the seed to all members and puts it into use. "
+     "Either run can be repeated.\n"
+     "Closed members cannot change their seed. With --to in both runs, an empty closed member "
+     "makes the seed and takes the state over. This also moves a perimeter onto closed members.\n"
+     "A rotation protects new VMs. Whoever has the old seed can still open the older ones.\n"
+     "Examples:\n"
+     "  tccpctl cluster rotate manifest.signed --out request\n"
+     "  tccpctl cluster rotate manifest.signed --endorsement request.endorsement",
+     rotate_options, cluster_rotate},
     {"cluster", "status", "", 0, 0, "show how one member sees the cluster",
      "The command asks the member that --addr names, and works even when the cluster has no "
      "leader.\n"

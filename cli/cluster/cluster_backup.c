@@ -122,8 +122,8 @@ static bool piece_add(struct writer *file, struct digest *id, const Tccp__Backup
     return file->size >= piece->size;
 }
 
-static enum exit_code download(const struct cli *cli, struct cli_session *session,
-                               struct loaded_backup *backup)
+enum exit_code cluster_backup_download(const struct cli *cli, struct cli_session *session,
+                                       struct loaded_backup *backup)
 {
     OWN(writer) struct writer file = writer_new(CLUSTER_BACKUP_SIZE_MAX);
     Tccp__BackupGet get = TCCP__BACKUP_GET__INIT;
@@ -197,7 +197,7 @@ enum exit_code cluster_backup_fetch(struct cli *cli)
 
     CLI_TRY(destination_check(cli, path));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(download(cli, session, &backup));
+    CLI_TRY(cluster_backup_download(cli, session, &backup));
     CLI_TRY(file_store(cli, path, 0600, bytes_view(&backup.file)));
     CLI_TRY(fetch_record(cli, session, &backup.verified));
     return cluster_backup_show(cli, path, &backup);

@@ -20,6 +20,9 @@ DEFINE_OWN_VALUE(loaded_backup, loaded_backup_free)
 /* With a NULL id, any perimeter is accepted. The caller frees `backup` in either case. */
 enum exit_code cluster_backup_load(const struct cli *cli, const char *path,
                                    const struct digest *perimeter_id, struct loaded_backup *backup);
+/* The same for a fresh backup from the coordinator. */
+enum exit_code cluster_backup_download(const struct cli *cli, struct cli_session *session,
+                                       struct loaded_backup *backup);
 /* Sends the file to the member that is to recover from it. */
 enum exit_code cluster_backup_upload(const struct cli *cli, struct cli_session *session,
                                      struct view file);

@@ -123,6 +123,16 @@ bool session_keep_refusals(struct cli_session *session, bool keeps)
 
 /* --- who is at the other end --- */
 
+/* Such a certificate fails at its signature, because each epoch has a key of its own. */
+static bool is_from_before_rotation(const struct cli_session *session, enum refusal_code reason)
+{
+    struct certificate bare;
+
+    return reason == REFUSAL_CERTIFICATE_CHAIN && session->trust.endorsement.epoch > 1 &&
+           certificate_check_bare(bytes_view(&session->identity.certificate), now_s(), &bare,
+                                  NULL) != STATUS_OK;
+}
+
 static enum status member_check(struct cli_session *session, const struct view *chain, size_t count,
                                 struct refusal *ret_refusal)
 {
@@ -150,7 +160,8 @@ static enum status member_check(struct cli_session *session, const struct view *
                                    bytes_view(&session->identity.certificate), &certificate, &own);
     session->role = status == STATUS_OK ? certificate.role : ROLE_NONE;
     session->own_is_over = status == STATUS_REFUSED && (own.code == REFUSAL_CERTIFICATE_EXPIRED ||
-                                                        own.code == REFUSAL_OLD_EPOCH);
+                                                        own.code == REFUSAL_OLD_EPOCH ||
+                                                        is_from_before_rotation(session, own.code));
     return STATUS_OK;
 }
 
@@ -714,12 +725,17 @@ enum exit_code cli_session_open_relay(const struct cli *cli, const char *host,
     return EXIT_DONE;
 }
 
-enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
+static enum exit_code session_open(const struct cli *cli, const char *address, bool bare,
+                                   struct cli_session **ret_session)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     bool needs_tls = bare;
 
     CLI_TRY(session_new(cli, &session));
+    if (address) {
+        session->addresses.items[0] = address;
+        session->addresses.count = 1;
+    }
     for (size_t i = 0; i < session->addresses.count; i++) {
         const char *host = address_relay_host(session->addresses.items[i]);
 
@@ -737,6 +753,17 @@ enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_ses
     session_restart_timeout(session);
     *ret_session = TAKE(session);
     return EXIT_DONE;
+}
+
+enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
+{
+    return session_open(cli, NULL, bare, ret_session);
+}
+
+enum exit_code cli_session_open_at(const struct cli *cli, const char *address,
+                                   struct cli_session **ret_session)
+{
+    return session_open(cli, address, false, ret_session);
 }
 
 void cli_session_close(struct cli_session *session)

@@ -18,6 +18,9 @@ struct cli_session;
 /* `bare`: see identity_load(). Over a unix socket there is neither identity nor verification: the
  * socket belongs to the member's own machine. */
 enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session);
+/* The same with this address in place of --addr. It must outlive the session. */
+enum exit_code cli_session_open_at(const struct cli *cli, const char *address,
+                                   struct cli_session **ret_session);
 /* A session with a closed member's local socket, as with --addr relay:HOST. */
 enum exit_code cli_session_open_relay(const struct cli *cli, const char *host,
                                       const struct private_key *key,

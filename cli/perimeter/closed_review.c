@@ -88,8 +88,26 @@ static enum exit_code policies_list(struct closed_review *review)
     return digest_keep(review->cli, &review->policies, &members);
 }
 
+/* The earliest epoch since which all have been closed, as far as this holder knows or vouches. */
+static enum exit_code first_closed_epoch(const struct closed_review *review, uint64_t *ret_epoch)
+{
+    const struct view ledger = bytes_view(&review->ledger);
+    uint64_t epoch = review->manifest->epoch;
+    unsigned vouched = 0;
+
+    CLI_TRY(option_count(review->cli, "closed-since", UINT32_MAX, &vouched));
+    while (ledger_has(ledger, LEDGER_CLOSED, epoch - 1, NULL) ||
+           (vouched != 0 && epoch > vouched &&
+            !ledger_has(ledger, LEDGER_ENDORSEMENT, epoch - 1, NULL))) {
+        epoch--;
+    }
+    *ret_epoch = epoch;
+    return EXIT_DONE;
+}
+
 static enum status image_check(struct view file, const struct manifest *manifest,
-                               struct closed_image *image, struct refusal *refusal)
+                               uint64_t first_closed, struct closed_image *image,
+                               struct refusal *refusal)
 {
     const enum status status = closed_image_open(file, image, refusal);
 
@@ -100,11 +118,19 @@ static enum status image_check(struct view file, const struct manifest *manifest
     if (!digest_equal(&image->identity.perimeter_id, &manifest->perimeter_id)) {
         return refuse(refusal, REFUSAL_NOT_CLOSED, "it was built for another perimeter");
     }
-    /* Whoever has an older seed could hand such a host a file system of their own. */
-    if (image->identity.epoch_min != manifest->epoch) {
-        return refuse(refusal, REFUSAL_NOT_CLOSED,
-                      "it was built for epoch %" PRIu64 ", and the manifest has epoch %" PRIu64,
-                      image->identity.epoch_min, manifest->epoch);
+    /* Whoever has an older seed could hand such a host a file system of their own. Only a node's
+     * volume has to outlive a rotation, and only if it comes from a closed epoch. */
+    if (image->identity.epoch_min > manifest->epoch ||
+        image->identity.epoch_min <
+            (image->identity.role == IMAGE_NODE ? first_closed : manifest->epoch)) {
+        return refuse(
+            refusal, REFUSAL_NOT_CLOSED,
+            "it was built for epoch %" PRIu64 ", and the manifest has epoch %" PRIu64 "%s",
+            image->identity.epoch_min, manifest->epoch,
+            image->identity.role == IMAGE_NODE && image->identity.epoch_min < manifest->epoch
+                ? "; if no epoch since then was open, add --closed-since, because a later image "
+                  "refuses the nodes' volumes"
+                : "");
     }
     return STATUS_OK;
 }
@@ -114,13 +140,15 @@ static enum exit_code image_review(struct closed_review *review, const char *pat
     struct closed_image *image = review->images + review->image_count;
     struct refusal refusal = {.code = REFUSAL_NONE};
     OWN(bytes) struct bytes file = {0};
+    uint64_t first_closed;
     enum status status;
 
+    CLI_TRY(first_closed_epoch(review, &first_closed));
     if (review->image_count == REVIEW_IMAGE_COUNT_MAX) {
         return report_usage(review->cli, "give at most %d images", REVIEW_IMAGE_COUNT_MAX);
     }
     CLI_TRY(file_load(review->cli, path, PE_IMAGE_SIZE_MAX, &file));
-    status = image_check(bytes_view(&file), review->manifest, image, &refusal);
+    status = image_check(bytes_view(&file), review->manifest, first_closed, image, &refusal);
     if (status != STATUS_OK) {
         return report_about(review->cli, "approve", path, status, &refusal);
     }

@@ -66,7 +66,7 @@ static enum status label_open(const struct volume_label *label, uint64_t epoch,
     if (label->epoch != epoch) {
         (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
                        "the volume belongs to epoch %" PRIu64 ", and the coordinator is in epoch "
-                       "%" PRIu64 "; if that epoch is over, " LAST_RESORT,
+                       "%" PRIu64 "; if no approved image accepts the volume's epoch, " LAST_RESORT,
                        label->epoch, epoch);
         return STATUS_UNTRUSTED;
     }
@@ -83,6 +83,17 @@ static enum status label_open(const struct volume_label *label, uint64_t epoch,
                    "the volume belongs to another TPM; put the drive back into that "
                    "machine, or, for a node, have the manifest say that it `replaces` its EK");
     return STATUS_UNTRUSTED;
+}
+
+uint64_t volume_epoch(int link)
+{
+    OWN(bytes) struct bytes record = {0};
+    struct volume_label label;
+
+    return init_link_call(link, INIT_LABEL_READ, (struct view){0}, &record, NULL) == STATUS_OK &&
+                   volume_label_parse(bytes_view(&record), &label) == STATUS_OK
+               ? label.epoch
+               : 0;
 }
 
 enum status volume_unlock(int link, uint64_t epoch, const struct volume_wrapping *wrappings,

@@ -9,6 +9,8 @@
  *   drawn just now. The operator knows neither, and so cannot write a file system for it.
  * - A volume is formatted only while its label is blank. The label is written after the format, and
  *   before the volume is used, so a power cut loses nothing.
+ * - A label keeps the epoch in which its key was drawn, because that seed's holder may know the
+ *   key.
  */
 #ifndef TCCP_APPLIANCE_VOLUME_H
 #define TCCP_APPLIANCE_VOLUME_H
@@ -31,6 +33,9 @@ struct volume_wrapping {
 WARN_UNUSED enum status volume_unlock(int link, uint64_t epoch,
                                       const struct volume_wrapping *wrappings, size_t count,
                                       char *ret_sentence);
+
+/* The epoch that the label claims, or 0 if it is blank or damaged. Blocks. */
+uint64_t volume_epoch(int link);
 
 struct volume_label {
     uint64_t epoch;

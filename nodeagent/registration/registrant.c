@@ -279,6 +279,9 @@ static void on_failure(struct client *client, void *argument, enum status reason
      * at risk for nothing. */
     if (certificate_has_expired(&registrant->own)) {
         registrant_forget_registration(registrant, "its certificate has expired");
+    } else if (registrant->own.id != 0 &&
+               registrant->trust.endorsement.epoch > registrant->own.scope.epoch) {
+        registrant_forget_registration(registrant, "the coordinator has a new seed");
     }
     if (registrant->config.callbacks.on_failure) {
         registrant->config.callbacks.on_failure(registrant->config.argument, reason, detail,

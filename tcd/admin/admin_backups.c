@@ -28,7 +28,8 @@ void admin_backups_describe(const struct registry *registry, Tccp__StatusReply *
 /* Whoever asks on the local socket means this member. Everybody else is sent to the leader. */
 static bool redirect(struct admin_call *call)
 {
-    if (call->session->caller == CALLER_LOCAL || consensus_leads(call->session->admin->consensus)) {
+    if (call->session->caller == CALLER_LOCAL || consensus_leads(call->session->admin->consensus) ||
+        consensus_has_handed_over(call->session->admin->consensus)) {
         return false;
     }
     admin_fail(call, STATUS_NOT_LEADER);

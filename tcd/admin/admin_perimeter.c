@@ -5,6 +5,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_effect.h"
 #include "tcd/admin/change_check.h"
+#include "tcd/admin/rotation_check.h"
 
 #include <stdlib.h>
 
@@ -85,13 +86,15 @@ struct application {
     struct admin_call *call;
     struct documents documents;
     struct in_force *after;
-    uint64_t since_ms; /* a member counts if it has confirmed the log since then */
+    struct bytes former_seeds; /* if it begins an epoch */
+    uint64_t since_ms;         /* a member counts if it has confirmed the log since then */
 };
 
 static void application_free(struct application *application)
 {
     documents_free(&application->documents);
     in_force_release(application->after);
+    bytes_free(&application->former_seeds);
     free(application);
 }
 DEFINE_OWN_POINTER(application, application_free)
@@ -111,6 +114,7 @@ static void application_conclude(const struct application *application)
     }
     command.manifest_applied.manifest = bytes_view(&documents->manifest);
     command.manifest_applied.endorsement = bytes_view(&documents->endorsement);
+    command.manifest_applied.former_seeds = bytes_view(&application->former_seeds);
     command.manifest_applied.closed_members =
         protobuf_view(application->call->request->perimeter_apply->closed_members);
     admin_effect_of_documents(application->call, &command, application->after->bundle->manifest,
@@ -231,8 +235,14 @@ static enum status application_check(struct application *application, struct ref
     }
     TRY(in_force_after(admin, documents, &application->after, ret_refusal));
     TRY(check_stays_closed(application, ret_refusal));
-    return change_check(admin, application->after->bundle, documents->endorsement.size > 0,
-                        ret_refusal);
+    TRY(change_check(admin, application->after->bundle, documents->endorsement.size > 0,
+                     ret_refusal));
+    if (application->after->bundle->manifest->epoch <=
+        registry_scope(admin_registry(admin)).epoch) {
+        return STATUS_OK;
+    }
+    TRY(rotation_check_state(admin, application->after->bundle->manifest, ret_refusal));
+    return rotation_wrap_seeds(admin, application->after->bundle, &application->former_seeds);
 }
 
 static bool changes_member_policy(const struct application *application)

@@ -39,6 +39,10 @@ enum admin_when {
     /* The documents carry the ETE's signatures, and name reference sets by their digests;         \
        whoever brings them adds nothing. */                                                        \
     X(PERIMETER_APPLY, OPERATOR, AT_ONCE, admin_perimeter_apply)                                   \
+    X(ROTATION_BEGIN, OPERATOR, AT_ONCE, admin_rotation_begin)                                     \
+    X(ROTATION_PREPARE, OPERATOR, AT_ONCE, admin_rotation_prepare)                                 \
+    X(ROTATION_SHARE, OPERATOR, AT_ONCE, admin_rotation_share)                                     \
+    X(HANDOVER_GIVE, OPERATOR, CONFIRMED, admin_handover_give)                                     \
     X(PERIMETER_PREVIEW, OPERATOR, CONFIRMED, admin_perimeter_preview)                             \
     /* A quote takes the TPM's time. On the socket too: nobody trusts a member whose endorsement   \
        has ended over the network. */                                                              \
@@ -102,6 +106,7 @@ enum admin_when {
     X(BOOTSTRAP_BEGIN, LOCAL, AT_ONCE, admin_bootstrap_begin)                                      \
     X(BOOTSTRAP_COMPLETE, LOCAL, AT_ONCE, admin_bootstrap_complete)                                \
     /* Without a majority nobody can say who is an operator. */                                    \
+    X(HANDOVER_TAKE, LOCAL, AT_ONCE, admin_handover_take)                                          \
     X(RESTORE_UPLOAD, LOCAL, AT_ONCE, admin_restore_upload)                                        \
     X(RESTORE_ASK, LOCAL, AT_ONCE, admin_restore_ask)                                              \
     X(RESTORE_ORDER, LOCAL, AT_ONCE, admin_restore_order)                                          \

@@ -249,6 +249,17 @@ static enum status caller_now(const struct admin_session *session, enum caller *
     return STATUS_OK;
 }
 
+static bool may_read(const struct consensus *consensus, Tccp__AdminRequest__KindCase kind)
+{
+    if (consensus_has_handed_over(consensus)) {
+        return consensus->calls->is_leader(consensus) &&
+               (kind == TCCP__ADMIN_REQUEST__KIND_HANDOVER_GIVE ||
+                kind == TCCP__ADMIN_REQUEST__KIND_AUDIT_HEAD_GET ||
+                kind == TCCP__ADMIN_REQUEST__KIND_ENROLL);
+    }
+    return consensus_leads(consensus);
+}
+
 static void on_frame(struct api_session *api, struct view frame)
 {
     struct admin_session *session = (struct admin_session *)api;
@@ -302,7 +313,7 @@ static void on_frame(struct api_session *api, struct view frame)
         call->session->admin->dispatch(call);
         return;
     }
-    status = consensus_leads(session->admin->consensus)
+    status = may_read(session->admin->consensus, request->kind_case)
                  ? consensus_read(session->admin->consensus, confirmed, call)
                  : STATUS_NOT_LEADER;
     if (status != STATUS_OK) {

@@ -24,11 +24,6 @@ static unsigned callers_of(Tccp__AdminRequest__KindCase kind)
         return callers;
         ADMIN_REQUEST_LIST(X) /* NOLINT(bugprone-branch-clone) */
 #undef X
-    case TCCP__ADMIN_REQUEST__KIND_ROTATION_BEGIN:
-    case TCCP__ADMIN_REQUEST__KIND_ROTATION_PREPARE:
-    case TCCP__ADMIN_REQUEST__KIND_ROTATION_SHARE:
-    case TCCP__ADMIN_REQUEST__KIND_HANDOVER_GIVE:
-    case TCCP__ADMIN_REQUEST__KIND_HANDOVER_TAKE:
     case TCCP__ADMIN_REQUEST__KIND__NOT_SET:
     case _TCCP__ADMIN_REQUEST__KIND__CASE_IS_INT_SIZE:
         break;

@@ -1,5 +1,6 @@
 #include "tcd/admin/change_check.h"
 
+#include "tcd/admin/rotation_check.h"
 #include "tcd/core/tenant/sponsors.h"
 #include "tcd/members/ek_ends.h"
 
@@ -17,7 +18,7 @@ static enum status check_epoch(const struct admin *admin, const struct manifest 
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_OTHER_SEED,
                         "the manifest is of epoch %llu, and this coordinator has the seed of epoch "
-                        "%llu: every node would lose its lease, and none could register",
+                        "%llu: only `tccpctl cluster rotate` begins a new epoch",
                         (unsigned long long)manifest->epoch, (unsigned long long)epoch);
 }
 
@@ -37,6 +38,17 @@ static enum status check_endorsement(const struct admin *admin, const struct bun
                : refuse(ret_refusal, REFUSAL_OTHER_SEED,
                         "the endorsement is of keys that no member of this coordinator has: nobody "
                         "would trust it any more");
+}
+
+static enum status check_seed(const struct admin *admin, const struct bundle *after,
+                              bool is_endorsement, struct refusal *ret_refusal)
+{
+    if (after->manifest->epoch > authority_scope(admin->keyring->authority)->epoch &&
+        after->endorsed && !digest_is_zero(&admin->keyring->prepared_rotation)) {
+        return rotation_check_members(admin, after, ret_refusal);
+    }
+    TRY(check_epoch(admin, after->manifest, ret_refusal));
+    return is_endorsement ? check_endorsement(admin, after, ret_refusal) : STATUS_OK;
 }
 
 /* --- members --- */
@@ -134,7 +146,7 @@ static bool manifest_takes_place(const struct manifest *manifest, const struct u
     return false;
 }
 
-static enum status check_operators(const struct registry *registry, const struct manifest *manifest,
+enum status change_check_operators(const struct registry *registry, const struct manifest *manifest,
                                    struct refusal *ret_refusal)
 {
     const struct user *user;
@@ -204,14 +216,11 @@ enum status change_check(const struct admin *admin, const struct bundle *after, 
     const struct registry *registry = admin_registry(admin);
     const struct manifest *manifest = after->manifest;
 
-    TRY(check_epoch(admin, manifest, ret_refusal));
-    if (is_endorsement) {
-        TRY(check_endorsement(admin, after, ret_refusal));
-    }
+    TRY(check_seed(admin, after, is_endorsement, ret_refusal));
     TRY(check_level(registry, manifest, ret_refusal));
     TRY(check_members(registry, manifest, ret_refusal));
     TRY(check_renumbering(registry, manifest, ret_refusal));
-    TRY(check_operators(registry, manifest, ret_refusal));
+    TRY(change_check_operators(registry, manifest, ret_refusal));
     /* Whatever runs without locked memory halts where the perimeter is not for development. */
     return manifest_memory_check(manifest, admin->memory_is_locked, ret_refusal);
 }

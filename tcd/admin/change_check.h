@@ -1,7 +1,7 @@
 /*
  * Would the coordinator that runs live on under these documents? The ETE's signatures say that a
  * change is wanted; refused here, before anything is proposed, is what nobody can want, since no
- * later document would mend it: another epoch or seed (there is no rotation of seeds yet), members
+ * later document would mend it: an epoch or seed that not all members have stored, members
  * that go faster than the others can take their place, nobody left who may apply the next manifest,
  * members that would have to halt. What an operator may want despite the harm is in
  * tcd/admin/change_effect.h.
@@ -21,6 +21,11 @@ WARN_UNUSED enum status change_check(const struct admin *admin, const struct bun
 WARN_UNUSED enum status change_check_leader(const struct admin *admin, const struct bundle *after,
                                             const struct host_evidence *evidence,
                                             struct refusal *ret_refusal);
+
+/* Would an operator be left under this manifest? */
+WARN_UNUSED enum status change_check_operators(const struct registry *registry,
+                                               const struct manifest *manifest,
+                                               struct refusal *ret_refusal);
 
 /* Whether the manifest drops, renames or replaces a member that has joined. */
 bool change_drops_members(const struct registry *registry, const struct manifest *manifest);

@@ -70,6 +70,10 @@ static bool documents_next(const struct catch_up *goal, const struct perimeter *
         change->successions[change->succession_count++] =
             bytes_view(&goal->documents.successions[i]);
     }
+    if (goal->bundle->manifest->epoch > perimeter->epoch) {
+        change->former_seeds = bytes_view(&perimeter->successor.former_seeds);
+        change->closed_members = bytes_view(&perimeter->successor.closed_members);
+    }
     change->catches_up = true;
     change->endorsement = goal->documents.endorsement;
     if (change->succession_count > 0 ||

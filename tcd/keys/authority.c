@@ -113,6 +113,17 @@ enum status authority_of_sealed(const struct scope *scope, const struct private_
     return authority_of_seed(scope, secret_view(&seed), ret_authority);
 }
 
+enum status authority_open_former(const struct authority *authority, uint64_t epoch,
+                                  struct view aad, struct view sealed,
+                                  struct authority **ret_authority)
+{
+    const struct scope scope = {authority->scope.perimeter_id, epoch};
+
+    return epoch < authority->scope.epoch
+               ? authority_of_sealed(&scope, authority->tc_kem, aad, sealed, ret_authority)
+               : STATUS_UNTRUSTED;
+}
+
 enum status authority_load(const struct scope *scope, struct tpm *tpm, const char *folder,
                            struct authority **ret_authority)
 {

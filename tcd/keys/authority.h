@@ -48,6 +48,11 @@ WARN_UNUSED enum status authority_of_sealed(const struct scope *scope,
                                             const struct private_key *tk_kem, struct view aad,
                                             struct view sealed, struct authority **ret_authority);
 
+/* The seed of an earlier epoch, which authority_seal_seed_for() has sealed to this one's tc_kem. */
+WARN_UNUSED enum status authority_open_former(const struct authority *authority, uint64_t epoch,
+                                              struct view aad, struct view sealed,
+                                              struct authority **ret_authority);
+
 /*
  * A restarted member's: what authority_store() wrote for this scope. Blocks on the TPM.
  * STATUS_NOT_FOUND: nothing is stored. STATUS_REFUSED: it does not open any more: a PCR that it is
@@ -113,8 +118,9 @@ WARN_UNUSED enum status authority_volume_key(const struct authority *authority,
 WARN_UNUSED enum status authority_state_key(const struct authority *authority, struct view ak_name,
                                             struct secret *ret_key);
 
-/* Seals the seed to a member's tk_kem (a point). Only for a member whose registration is committed;
- * aad: a canonical input that names that registration. entropy: fresh, HPKE_ENTROPY_SIZE bytes. */
+/* Seals the seed to a member's tk_kem (a point). Only for a member that was appraised, or for the
+ * endorsed tc_kem of a later epoch. aad names the occasion. entropy: fresh, HPKE_ENTROPY_SIZE
+ * bytes. */
 WARN_UNUSED enum status authority_seal_seed_for(const struct authority *authority,
                                                 struct view tk_kem, struct view aad,
                                                 struct view entropy, struct bytes *ret_sealed);

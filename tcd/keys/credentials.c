@@ -1,6 +1,7 @@
 #include "tcd/keys/credentials.h"
 
 #include "lib/crypto/entropy.h"
+#include "lib/perimeter/member_chain.h"
 #include "lib/transport/timer.h"
 
 #include <stdio.h>
@@ -42,15 +43,37 @@ static enum status verify_api_peer(void *argument, const struct view *chain, siz
     return credentials_identify(argument, chain[0], time_wall_s(), &certificate, ret_refusal);
 }
 
+static void later_epoch_note(struct credentials *credentials, const struct view *chain,
+                             size_t count)
+{
+    const struct bundle_expectation expectation = {
+        .perimeter_id = credentials->scope.perimeter_id,
+        .memory = {.succession = credentials->succession, .epoch = credentials->scope.epoch + 1},
+        .now_s = time_wall_s(),
+    };
+    struct certificate certificate;
+    struct cluster_trust trust;
+    struct refusal refusal;
+
+    if (member_chain_check(chain, count, &expectation, &trust, &certificate, &refusal) ==
+        STATUS_OK) {
+        credentials->later_epoch = trust.endorsement;
+    }
+}
+
 static enum status verify_member(void *argument, const struct view *chain, size_t count,
                                  struct refusal *ret_refusal)
 {
-    const struct credentials *credentials = argument;
+    struct credentials *credentials = argument;
     struct certificate certificate;
+    const enum status status =
+        certificate_check(chain[0], credentials->tc_sign, &credentials->scope, time_wall_s(),
+                          &certificate, ret_refusal);
 
-    (void)count;
-    TRY(certificate_check(chain[0], credentials->tc_sign, &credentials->scope, time_wall_s(),
-                          &certificate, ret_refusal));
+    if (status != STATUS_OK) {
+        later_epoch_note(credentials, chain, count);
+        return status;
+    }
     return certificate_require_role(&certificate, ROLE_MEMBER, ret_refusal);
 }
 

@@ -28,6 +28,7 @@ struct credentials {
     struct tls_context *raft_server; /* members only */
     struct tls_context *raft_client;
     struct tls_context *admin_client; /* for requests to another member */
+    struct endorsement later_epoch;   /* that a member has shown; its epoch is 0 if none has */
     struct credentials *previous;     /* that these replaced: kept until the end */
 };
 void credentials_free(struct credentials *credentials);

@@ -67,9 +67,15 @@ static enum status folder_begin(const struct custody *custody, const struct mani
 enum status custody_keep(const struct custody *custody, const struct authority *authority,
                          const struct manifest *manifest, struct tpm *tpm)
 {
+    TRY(folder_begin(custody, manifest, tpm));
+    return custody_store(custody, authority, manifest, tpm);
+}
+
+enum status custody_store(const struct custody *custody, const struct authority *authority,
+                          const struct manifest *manifest, struct tpm *tpm)
+{
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
 
-    TRY(folder_begin(custody, manifest, tpm));
     TRY(sealing_pcrs_make(authority, manifest, tpm, &pcrs));
     return authority_store(authority, tpm, &pcrs, custody->state_directory);
 }

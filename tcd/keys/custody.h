@@ -31,6 +31,10 @@ bool custody_is_in_scope(const struct authority *authority, const struct manifes
 WARN_UNUSED enum status custody_keep(const struct custody *custody,
                                      const struct authority *authority,
                                      const struct manifest *manifest, struct tpm *tpm);
+/* Only seals the seed into the state directory. Blocks on the TPM. */
+WARN_UNUSED enum status custody_store(const struct custody *custody,
+                                      const struct authority *authority,
+                                      const struct manifest *manifest, struct tpm *tpm);
 /* For a closed member: seals the seed into this record, and writes it. Blocks on the TPM. */
 WARN_UNUSED enum status custody_keep_record(const struct custody *custody,
                                             const struct authority *authority,

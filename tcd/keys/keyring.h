@@ -4,7 +4,7 @@
  * Invariants:
  * - Only tcd/server writes the fields. The other parts hold a const pointer and read a field each
  *   time they need it, because both are set late and the credentials are replaced.
- * - Both fields are set while the member runs, so a part that acts only as the leader finds them.
+ * - Both pointers are set while the member runs, so a part that acts only as the leader finds them.
  */
 #ifndef TCCP_TCD_KEYRING_H
 #define TCCP_TCD_KEYRING_H
@@ -16,6 +16,7 @@
 struct keyring {
     struct authority *authority;     /* NULL until the member has the cluster's seed */
     struct credentials *credentials; /* NULL until it runs */
+    struct digest prepared_rotation; /* The rotation_id() of a stored next seed, or zero. */
 };
 
 /* tc_sign, in the authority's custody. */

@@ -23,6 +23,9 @@ enum status peer_report_pack(const struct peer_report *report, struct bytes *ret
     }
     message.pcr_values =
         protobuf_data((struct view){(const uint8_t *)pcrs, pcr_count * sizeof *pcrs});
+    if (!digest_is_zero(&report->prepared_rotation)) {
+        message.prepared_rotation = protobuf_data(digest_view(&report->prepared_rotation));
+    }
     message.raft_id = report->raft_id;
     message.command_level = report->command_level;
     message.wall_s = report->wall_s;
@@ -77,6 +80,11 @@ static bool take(const Tccp__MemberReport *message, struct peer_report *ret_repo
         .is_level_held = message->level_held,
         .is_address_unbound = message->address_unbound,
     };
+    if (message->prepared_rotation.len > 0 &&
+        digest_of_view(protobuf_view(message->prepared_rotation), &ret_report->prepared_rotation) !=
+            STATUS_OK) {
+        return false;
+    }
     if (message->pcr_values.len > 0 &&
         pcr_bank_of_view(protobuf_view(message->pcr_values), PEER_PCR_MASK, &ret_report->pcrs) !=
             STATUS_OK) {

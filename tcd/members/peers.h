@@ -37,6 +37,7 @@ struct peer_report {
     bool is_address_unbound; /* it cannot listen where the manifest says (tcd/server/addresses.h) */
     bool can_lead;           /* as far as it knows itself */
     struct pcr_bank pcrs;    /* tcd/members/own_pcrs.h; its mask is PEER_PCR_MASK or 0 */
+    struct digest prepared_rotation;                     /* as in tcd/keys/keyring.h */
     char phase[PEER_TEXT_SIZE], version[PEER_TEXT_SIZE]; /* printable ASCII */
 };
 

@@ -5,6 +5,7 @@
 #include "lib/protocol/wire/node_message.h"
 #include "lib/protocol/wire/sealing.h"
 #include "lib/transport/timer.h"
+#include "tcd/keys/former_seeds.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/nodes/boot_record.h"
 #include "tcd/nodes/node_session.h"
@@ -226,21 +227,15 @@ static enum status volume_key_add(const struct authority *authority, const struc
     return volume_keys_add(keys, &ek, secret_view(&key));
 }
 
-/* Root on an ordinary boot of the same machine must never get these keys: it could write a hostile
- * file system for the closed boot. */
-static enum status volume_keys_release(const struct node_session *session, struct bytes *ret_sealed)
+static enum status volume_keys_of_epoch(const struct node_session *session,
+                                        const struct authority *authority, struct writer *sealed)
 {
-    const struct authority *authority = session->server->config.keyring->authority;
     const struct registration_facts *facts = &session->task->facts;
-    const struct bundle *bundle = session->task->in_force->bundle;
-    const struct manifest_node *node;
+    const struct manifest_node *node = manifest_node_by_ek(
+        session->task->in_force->bundle->manifest, tpm_name_view(&facts->ek_name));
     OWN(volume_keys) struct volume_keys keys = {0};
     OWN(secret) struct secret entropy = {0};
 
-    if (!(appraisal_traits(&facts->appraisal, &bundle->root.id) & 1U << TRAIT_HOST_PROFILE)) {
-        return STATUS_OK;
-    }
-    node = manifest_node_by_ek(bundle->manifest, tpm_name_view(&facts->ek_name));
     TRY(volume_key_add(authority, &node->ek_name, &keys));
     if (node->replaces.size > 0) {
         TRY(volume_key_add(authority, &node->replaces, &keys));
@@ -248,7 +243,32 @@ static enum status volume_keys_release(const struct node_session *session, struc
     TRY(secret_new(HPKE_ENTROPY_SIZE, &entropy));
     entropy_fill(entropy.data, entropy.size);
     return volume_keys_seal(&keys, authority_scope(authority), facts->trusted_key.kem, entropy.data,
-                            ret_sealed);
+                            sealed);
+}
+
+/* Root on an ordinary boot of the same machine must never get these keys: it could write a hostile
+ * file system for the closed boot. The node's image decides which epochs it accepts. */
+static enum status volume_keys_release(const struct node_session *session, struct bytes *ret_sealed)
+{
+    const struct authority *authority = session->server->config.keyring->authority;
+    const struct perimeter *perimeter = registry_perimeter(node_server_registry(session->server));
+    const struct view former_seeds = bytes_view(&perimeter->former_seeds);
+    OWN(writer) struct writer sealed = writer_new(REGISTRATION_MESSAGE_SIZE_MAX);
+    struct reader reader = reader_of(former_seeds);
+
+    if (!(appraisal_traits(&session->task->facts.appraisal,
+                           &session->task->in_force->bundle->root.id) &
+          1U << TRAIT_HOST_PROFILE)) {
+        return STATUS_OK;
+    }
+    TRY(volume_keys_of_epoch(session, authority, &sealed));
+    for (struct former_seed seed = {0}; former_seeds_next(&reader, &seed);) {
+        OWN(authority) struct authority *former = NULL;
+
+        TRY(former_seeds_open(former_seeds, authority, seed.epoch, &former));
+        TRY(volume_keys_of_epoch(session, former, &sealed));
+    }
+    return writer_take(&sealed, ret_sealed);
 }
 
 /* Message 4: what was committed, for the keys that it was committed for. */
@@ -264,6 +284,11 @@ static enum status accept(struct node_session *session, uint64_t id)
     };
     OWN(bytes) struct bytes message = {0};
 
+    /* The host was appraised under these documents, so it gets nothing from another seed. */
+    if (!authority_is_endorsed_by(server->config.keyring->authority,
+                                  session->task->in_force->bundle)) {
+        return STATUS_NOT_READY;
+    }
     TRY(credentials_issue(server->config.keyring->authority,
                           session->task->in_force->bundle->endorsement.not_after_s,
                           is_member ? ROLE_MEMBER : ROLE_NODE, facts->name, facts->trusted_key.sign,

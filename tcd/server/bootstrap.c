@@ -8,6 +8,8 @@
  * seed's keys only if this process has just made the seed, or if the key holders have endorsed it
  * before. The founding request is stored beside the seed, and a repeated first step gets that copy.
  */
+#include "tcd/server/bootstrap.h"
+
 #include "lib/attest/evidence_message.h"
 #include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
@@ -59,13 +61,13 @@ static void founding_free(void *argument)
 }
 DEFINE_OWN_POINTER(founding, founding_free)
 
-static enum status make_seed(struct founding *founding)
+enum status bootstrap_make_seed(const struct scope *scope, struct authority **ret_authority)
 {
     uint8_t entropy[CLUSTER_SEED_SIZE];
     enum status status;
 
     entropy_fill(entropy, sizeof entropy);
-    status = authority_create(&founding->scope, VIEW_OF_ARRAY(entropy), &founding->authority);
+    status = authority_create(scope, VIEW_OF_ARRAY(entropy), ret_authority);
     secret_wipe(entropy, sizeof entropy);
     return status;
 }
@@ -94,11 +96,11 @@ static enum status seal(void *argument, struct tpm *tpm)
     return custody_keep(&tcd->custody, founding->authority, tcd->founding->bundle->manifest, tpm);
 }
 
-/* An EndorsementRequest: the seed's public keys, with the quote over them. */
-static enum status request_pack(const struct tcd *tcd, const struct host_evidence *evidence,
-                                struct view challenge, struct bytes *ret_request)
+enum status bootstrap_pack_request(const struct tcd *tcd, const struct authority *authority,
+                                   const struct host_evidence *evidence, struct view challenge,
+                                   struct bytes *ret_request)
 {
-    const struct scope *scope = authority_scope(tcd->keyring.authority);
+    const struct scope *scope = authority_scope(authority);
     const struct in_force *in_force = consensus_documents(&tcd->consensus);
     const struct tpm_ek *ek = ek_ends_own_key(
         tcd->host, tcd->config.member, (in_force ? in_force : tcd->founding)->bundle->manifest);
@@ -116,16 +118,15 @@ static enum status request_pack(const struct tcd *tcd, const struct host_evidenc
                                                        : endorsement_request_format(challenge);
     request.perimeter_id = protobuf_data(digest_view(&scope->perimeter_id));
     request.epoch = scope->epoch;
-    request.tc_sign = protobuf_data(authority_tc_sign_public(tcd->keyring.authority));
-    request.tc_kem = protobuf_data(authority_tc_kem_point(tcd->keyring.authority));
+    request.tc_sign = protobuf_data(authority_tc_sign_public(authority));
+    request.tc_kem = protobuf_data(authority_tc_kem_point(authority));
     request.member = protobuf_string(tcd->config.member);
     request.evidence = &message;
     request.challenge = protobuf_data(challenge);
     return protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, ret_request);
 }
 
-/* Ends the call: with the request if `status` is STATUS_OK. */
-static void answer_request(struct admin_call *call, enum status status, struct view request)
+void bootstrap_answer(struct admin_call *call, enum status status, struct view request)
 {
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     ProtobufCMessage *message = status == STATUS_OK
@@ -159,11 +160,11 @@ static void answer_stored_request(struct admin_call *call)
                        "directory, restart tcd and bootstrap again");
         return;
     }
-    answer_request(call, status, bytes_view(&request));
+    bootstrap_answer(call, status, bytes_view(&request));
 }
 
-static struct digest request_qualifying(const struct authority *authority,
-                                        const struct manifest_member *member, struct view challenge)
+struct digest bootstrap_qualifying(const struct authority *authority,
+                                   const struct manifest_member *member, struct view challenge)
 {
     return endorsement_request_qualifying(authority_scope(authority),
                                           authority_tc_sign_public(authority),
@@ -208,12 +209,13 @@ static void done(void *argument, struct host_report *report)
     }
     log_event(LOG_NOTICE, "seed-made", "epoch=%llu", (unsigned long long)founding->scope.epoch);
     request_path(tcd, path);
-    status = request_pack(tcd, &report->evidence, (struct view){0}, &request);
+    status = bootstrap_pack_request(tcd, tcd->keyring.authority, &report->evidence,
+                                    (struct view){0}, &request);
     if (status == STATUS_OK) {
         status = tcd->drive ? closed_request_write(tcd, bytes_view(&request))
                             : file_replace(path, bytes_view(&request));
     }
-    answer_request(founding->call, status, bytes_view(&request));
+    bootstrap_answer(founding->call, status, bytes_view(&request));
 }
 
 static enum status found(struct admin_call *call, const struct manifest_member *member)
@@ -229,10 +231,10 @@ static enum status found(struct admin_call *call, const struct manifest_member *
     *founding =
         (struct founding){.call = call, .tcd = tcd, .scope = bundle_scope(tcd->founding->bundle)};
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see that OWN frees it. */
-    TRY(make_seed(founding));
+    TRY(bootstrap_make_seed(&founding->scope, &founding->authority));
     task = (struct host_task){
         .work = {.run = seal, .free = founding_free, .argument = founding},
-        .qualifying = request_qualifying(founding->authority, member, (struct view){0}),
+        .qualifying = bootstrap_qualifying(founding->authority, member, (struct view){0}),
         .demand = appraisal_demand(policy, NULL),
         .deadline_ms = time_boot_ms() + CUSTODY_TIMEOUT_MS,
     };
@@ -354,9 +356,10 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
     }
     log_event(LOG_NOTICE, "endorsement-asked", "peer=%s epoch=%llu", call->session->address,
               (unsigned long long)authority_scope(tcd_of_call(call)->keyring.authority)->epoch);
-    status = request_pack(tcd_of_call(call), evidence,
-                          protobuf_view(call->request->endorsement_ask->challenge), &request);
-    answer_request(call, status, bytes_view(&request));
+    status =
+        bootstrap_pack_request(tcd_of_call(call), tcd_of_call(call)->keyring.authority, evidence,
+                               protobuf_view(call->request->endorsement_ask->challenge), &request);
+    bootstrap_answer(call, status, bytes_view(&request));
 }
 
 /* Later, of any member that has the seed: a request for the next endorsement of the same seed,
@@ -403,7 +406,7 @@ void admin_endorsement_ask(struct admin_call *call)
         return;
     }
     demand = appraisal_demand(&in_force->bundle->manifest->member_policy->pcrs, NULL);
-    qualifying = request_qualifying(tcd->keyring.authority, member, challenge);
+    qualifying = bootstrap_qualifying(tcd->keyring.authority, member, challenge);
     status = quoter_show(tcd->quoter, &qualifying, &demand, shown, call);
     if (status == STATUS_BUSY) {
         answer_refusal(call, REFUSAL_RATE, "its TPM is quoting for somebody else");

@@ -255,9 +255,12 @@ static void on_tick(void *argument)
     own_pcrs_tick(&tcd->own_pcrs, tcd->host, tcd_registry(tcd));
     leadership_tick(&tcd->leadership, time_boot_ms());
     survivor_tick(tcd);
+    epoch_switch_tick(tcd, time_boot_ms());
     backups_tick(tcd->backups, time_boot_ms());
     if (consensus_leads(&tcd->consensus)) {
         lead(tcd);
+    } else if (consensus_has_handed_over(&tcd->consensus)) {
+        node_server_leadership(tcd->node_server, false);
     }
 }
 
@@ -287,6 +290,10 @@ static void on_applied(void *argument, const struct command *command, const stru
     }
     if (outcome->verdict == REFUSAL_NONE) {
         backups_applied(tcd->backups, command->kind);
+    }
+    if (command->kind == COMMAND_HANDED_OVER && outcome->verdict == REFUSAL_NONE) {
+        log_event(LOG_WARNING, "handed-over", "epoch=%llu",
+                  (unsigned long long)command->handed_over.epoch);
     }
     refusals_applied(tcd->refusals, tcd_registry(tcd), command, outcome);
     if (tcd->node_server) {
@@ -406,6 +413,7 @@ static void on_in_force(void *argument, struct in_force *in_force)
     tcd->ek_not_after_s = ek_ends_own_s(tcd->host, tcd->config.member, in_force);
     staged_verdicts_follow(tcd->staged_verdicts, in_force->bundle->manifest);
     references_follow(tcd);
+    epoch_switch_follow(tcd, in_force);
     seal_anew(tcd, in_force);
     /* The log is replayed at each start. What it passes through must not replace what is newer. */
     if (!in_force->bundle->has_endorsement ||
@@ -592,6 +600,7 @@ static struct peer_report describe_to_members(void *argument)
         .ek_not_after_s = tcd->ek_not_after_s,
         .is_level_held = levels_is_held(&tcd->levels),
         .pcrs = tcd->own_pcrs.bank,
+        .prepared_rotation = tcd->keyring.prepared_rotation,
         .is_address_unbound = tcd->addresses.is_unbound,
         .can_lead = tcd->phase == PHASE_RUNNING,
     };
@@ -609,7 +618,8 @@ static struct own_status describe_to_users(void *argument)
     const struct tcd *tcd = argument;
 
     return (struct own_status){
-        .phase = tcd_phase_name(tcd->phase),
+        .phase =
+            consensus_has_handed_over(&tcd->consensus) ? "handed-over" : tcd_phase_name(tcd->phase),
         .rejoin_reason = tcd->phase == PHASE_JOINING_AGAIN ? tcd->rejoin_reason : NULL,
         .is_seed_locked = tcd->is_seed_locked,
     };
@@ -786,6 +796,7 @@ static void finish(struct tcd *tcd)
     node_server_free(tcd->node_server);
     console_relay_free(tcd->console_relay);
     quoter_free(tcd->quoter);
+    rotation_free(&tcd->rotation);
     membership_free(tcd->membership);
     vm_orders_free(tcd->vm_orders);
     activity_free(tcd->activity);

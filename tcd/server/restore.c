@@ -66,12 +66,19 @@ static enum status phase_check(const struct tcd *tcd, struct refusal *ret_refusa
 
 /* --- the backup --- */
 
+struct view restore_uploaded(const struct restore *restore)
+{
+    return (struct view){restore->upload.data, restore->upload.size};
+}
+
 static enum status piece_accept(struct tcd *tcd, const Tccp__BackupPiece *piece,
                                 struct refusal *ret_refusal)
 {
     struct restore *restore;
 
-    TRY(phase_check(tcd, ret_refusal));
+    if (!tcd->drive || tcd->phase != PHASE_AWAITING_ENDORSEMENT) {
+        TRY(phase_check(tcd, ret_refusal));
+    }
     restore = tcd->restore = tcd->restore ?: calloc(1, sizeof *restore);
     if (!restore) {
         return STATUS_NO_MEMORY;
@@ -126,8 +133,8 @@ static enum status upload_verify(const struct tcd *tcd, struct refusal *ret_refu
     struct restore *restore = tcd->restore;
 
     backup_forget(restore);
-    TRY(cluster_backup_verify((struct view){restore->upload.data, restore->upload.size},
-                              &tcd->config.perimeter_id, &restore->backup, ret_refusal));
+    TRY(cluster_backup_verify(restore_uploaded(restore), &tcd->config.perimeter_id,
+                              &restore->backup, ret_refusal));
     TRY(in_force_of_bundle(restore->backup.content.bundle, &tcd->config.perimeter_id, time_wall_s(),
                            &of_backup, ret_refusal));
     TRY(catch_up_documents(of_backup, tcd->founding, time_wall_s(), &documents, ret_refusal));
@@ -383,4 +390,5 @@ void admin_restore_order(struct admin_call *call)
         installation_free(installation);
         survivor_answer(call, status == STATUS_EXISTS ? STATUS_OK : status, &refusal);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): host_send() has taken it over. */
 }

@@ -14,7 +14,12 @@
 #ifndef TCCP_TCD_RESTORE_H
 #define TCCP_TCD_RESTORE_H
 
+#include "lib/base/bytes.h"
+
 struct restore;
+
+/* What has been uploaded, without any check. A handover receives its state in this way too. */
+struct view restore_uploaded(const struct restore *restore);
 
 /* The TPM's thread must have finished with it. NULL is ignored. */
 void restore_free(struct restore *restore);

@@ -313,6 +313,21 @@ static struct command next_command(const struct tcd *tcd, const struct kept_orde
     return command;
 }
 
+/* A state that was handed over to this member's seed is continued like one from a backup. */
+static bool order_of_handover(const struct tcd *tcd, struct kept_order *order)
+{
+    const struct in_force *kept = tcd->consensus.kept;
+
+    if (registry_perimeter(tcd_registry(tcd))->successor.epoch != kept->bundle->manifest->epoch) {
+        return false;
+    }
+    order->recovery = (struct recovery){.era = era_of(tcd->consensus.raft_id),
+                                        .manifest_version = kept->bundle->manifest->version,
+                                        .has_backup = true};
+    order->digest = kept->bundle_digest;
+    return true;
+}
+
 void survivor_tick(struct tcd *tcd)
 {
     OWN(kept_order) struct kept_order order = {0};
@@ -322,7 +337,7 @@ void survivor_tick(struct tcd *tcd)
         tcd->is_proposing_recovery) {
         return;
     }
-    if (order_read(tcd, &order) != STATUS_OK) {
+    if (!order_of_handover(tcd, &order) && order_read(tcd, &order) != STATUS_OK) {
         lifecycle_halt(tcd, HALT_PERMANENT, "recovery",
                        "the order in its state directory cannot be read");
     }

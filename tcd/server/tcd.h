@@ -18,6 +18,8 @@
 #include "tcd/server/addresses.h"
 #include "tcd/server/chores.h"
 #include "tcd/server/config.h"
+#include "tcd/server/epoch_switch.h"
+#include "tcd/server/rotation.h"
 #include "tcd/state/split_bundle.h"
 
 /* Where a member is on its way into the coordinator. */
@@ -66,6 +68,8 @@ struct tcd {
     struct activity *activity;
     struct keyring keyring;
     struct custody custody;
+    struct rotation rotation;
+    struct epoch_switch epoch_switch;
     struct audit_log audit;
     struct reference_sets *reference_sets;
     struct staged_verdicts *staged_verdicts;

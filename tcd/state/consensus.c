@@ -1,4 +1,5 @@
 #include "tcd/state/consensus.h"
+#include "tcd/core/cluster/rotation.h"
 
 #include "lib/perimeter/era.h"
 
@@ -7,10 +8,26 @@ bool consensus_is_in_its_era(const struct consensus *consensus)
     return registry_perimeter(consensus_registry(consensus))->era == era_of(consensus->raft_id);
 }
 
+bool consensus_has_handed_over(const struct consensus *consensus)
+{
+    return registry_is_handed_over(consensus_registry(consensus)) &&
+           consensus_is_in_its_era(consensus);
+}
+
+/* A member that has followed a peer into a new epoch must not use that seed under the old manifest.
+ */
+static bool is_behind_its_seed(const struct consensus *consensus)
+{
+    const uint64_t epoch = registry_perimeter(consensus_registry(consensus))->epoch;
+
+    return consensus->kept && epoch != 0 && epoch < consensus->kept->bundle->manifest->epoch;
+}
+
 bool consensus_leads(const struct consensus *consensus)
 {
     return consensus->calls->is_leader(consensus) && consensus_is_in_its_era(consensus) &&
-           !consensus->starts_again;
+           !consensus->starts_again && !is_behind_its_seed(consensus) &&
+           !consensus_has_handed_over(consensus);
 }
 
 const char *consensus_leader_address(const struct consensus *consensus)
@@ -21,7 +38,7 @@ const char *consensus_leader_address(const struct consensus *consensus)
     const struct member_entry *entry =
         member ? registry_member_entry(registry, member->name.text) : NULL;
 
-    return entry ? entry->address : "";
+    return entry && !consensus_has_handed_over(consensus) ? entry->address : "";
 }
 
 const struct in_force *consensus_documents(const struct consensus *consensus)

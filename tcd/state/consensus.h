@@ -97,6 +97,8 @@ static inline void consensus_statistics(const struct consensus *consensus,
 
 /* False between the order of a recovery and its commit. */
 bool consensus_is_in_its_era(const struct consensus *consensus);
+/* This member has stopped for a successor, and only serves its final state and audit log. */
+bool consensus_has_handed_over(const struct consensus *consensus);
 /* Does this member lead, and has it applied what was committed before? */
 bool consensus_leads(const struct consensus *consensus);
 /* The API address of the member that leads, from the manifest; "" while nobody does. */

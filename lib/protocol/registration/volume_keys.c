@@ -33,23 +33,40 @@ enum status volume_keys_add(struct volume_keys *keys, const struct digest *ek, s
 
 enum status volume_keys_seal(const struct volume_keys *keys, const struct scope *scope,
                              struct view tk_kem, const uint8_t entropy[HPKE_ENTROPY_SIZE],
-                             struct bytes *ret_sealed)
+                             struct writer *list)
 {
-    OWN(bytes) struct bytes info = {0};
+    OWN(bytes) struct bytes info = {0}, sealed = {0};
 
     TRY(sealing_info(SEALING_VOLUME, scope, &info));
-    return hpke_seal(tk_kem, bytes_view(&info), (struct view){0},
-                     (struct view){keys->plaintext.data, keys->count * ITEM_SIZE}, entropy,
-                     ret_sealed);
+    TRY(hpke_seal(tk_kem, bytes_view(&info), (struct view){0},
+                  (struct view){keys->plaintext.data, keys->count * ITEM_SIZE}, entropy, &sealed));
+    writer_u64(list, scope->epoch);
+    writer_sized16(list, bytes_view(&sealed));
+    return list->status;
 }
 
-enum status volume_keys_open(struct view sealed, const struct scope *scope,
+static enum status epoch_find(struct view list, uint64_t epoch, struct view *ret_sealed)
+{
+    for (struct reader reader = reader_of(list); reader.left > 0 && !reader.bad;) {
+        const bool is_wanted = reader_u64(&reader) == epoch;
+
+        *ret_sealed = reader_sized16(&reader, PLAINTEXT_SIZE_MAX + HPKE_OVERHEAD);
+        if (is_wanted && !reader.bad) {
+            return STATUS_OK;
+        }
+    }
+    return STATUS_NOT_FOUND;
+}
+
+enum status volume_keys_open(struct view list, const struct scope *scope,
                              const struct private_key *tk_kem, struct volume_keys *ret_keys)
 {
     OWN(volume_keys) struct volume_keys keys = {0};
     OWN(secret) struct secret plaintext = {0};
     OWN(bytes) struct bytes info = {0};
+    struct view sealed;
 
+    TRY(epoch_find(list, scope->epoch, &sealed));
     TRY(sealing_info(SEALING_VOLUME, scope, &info));
     TRY(hpke_open(tk_kem, bytes_view(&info), (struct view){0}, sealed, &plaintext));
     for (struct reader reader = reader_of(secret_view(&plaintext)); !reader_done(&reader);) {

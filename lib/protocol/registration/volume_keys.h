@@ -1,6 +1,7 @@
 /*
  * The keys with which a closed node unwraps its volume's key (lib/appliance/volume.h). They travel
- * in RegisterAccepted, sealed to the TK of that registration, as one or two of
+ * in RegisterAccepted, as `u64 epoch | u16 size, sealed keys` for each epoch so far. What is sealed
+ * to the TK of that registration is one or two of
  *
  *     SHA-256 of an EK's name | key
  */
@@ -26,12 +27,13 @@ DEFINE_OWN_VALUE(volume_keys, volume_keys_free)
 WARN_UNUSED enum status volume_keys_add(struct volume_keys *keys, const struct digest *ek,
                                         struct view key);
 
-/* Opening returns STATUS_UNTRUSTED for another TK, perimeter or epoch. */
+/* Sealing appends to the list. Opening returns STATUS_NOT_FOUND if the list lacks the epoch, and
+ * STATUS_UNTRUSTED for another TK or perimeter. */
 WARN_UNUSED enum status volume_keys_seal(const struct volume_keys *keys, const struct scope *scope,
                                          struct view tk_kem,
                                          const uint8_t entropy[HPKE_ENTROPY_SIZE],
-                                         struct bytes *ret_sealed);
-WARN_UNUSED enum status volume_keys_open(struct view sealed, const struct scope *scope,
+                                         struct writer *list);
+WARN_UNUSED enum status volume_keys_open(struct view list, const struct scope *scope,
                                          const struct private_key *tk_kem,
                                          struct volume_keys *ret_keys);
 

@@ -28,6 +28,42 @@ const struct node *rotation_outdated_node(const struct registry *registry)
     return NULL;
 }
 
+bool rotation_claims_closed_hosts(const struct registry *registry)
+{
+    const struct disk *disk;
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    while ((vm = table_next(&registry->vms, &cursor))) {
+        if (vm->state != VM_DELETED && launch_policy_needs_closed_hosts(&vm->policy)) {
+            return true;
+        }
+    }
+    cursor = 0;
+    while ((disk = table_next(&registry->second_disks, &cursor))) {
+        if (disk->hosts == DISK_HOSTS_CLOSED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rotation_knows_place(const struct registry *registry, const struct vm *vm,
+                          const struct sighting *chosen)
+{
+    const struct perimeter *perimeter = &registry->perimeter;
+    /* Since the state has had earlier seeds, only a handover begins an era without an order. */
+    const bool was_handed_over =
+        perimeter->former_seeds.size > 0 && perimeter->recovery_order.size == 0;
+
+    /* An era in between may have had a successor that made grants, and was then lost. */
+    if (!was_handed_over || era_of(vm->generation) + 1 != perimeter->era) {
+        return false;
+    }
+    return chosen ? chosen->node == vm->owner.node && chosen->generation <= vm->generation
+                  : vm->state == VM_STOPPED;
+}
+
 void rotation_end_epoch(struct registry *registry, struct view former_seeds)
 {
     struct perimeter *perimeter = &registry->perimeter;

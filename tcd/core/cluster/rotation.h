@@ -9,12 +9,19 @@
 #ifndef TCCP_CORE_ROTATION_H
 #define TCCP_CORE_ROTATION_H
 
+#include "tcd/core/cluster/recovery.h"
 #include "tcd/core/registry.h"
 
 uint64_t registry_vm_epoch(const struct registry *registry, const struct vm *vm);
 bool registry_is_handed_over(const struct registry *registry);
 /* A node with VMs whose release cannot run them after a rotation, or NULL. */
 const struct node *rotation_outdated_node(const struct registry *registry);
+/* Whether a VM or a data disk claims that its key has reached only closed hosts. */
+bool rotation_claims_closed_hosts(const struct registry *registry);
+/* A handover forgets no grant, so a VM need not wait for silent nodes if it is stopped, or if
+ * `chosen`, from recovery_choose(), is where the state expects it. */
+bool rotation_knows_place(const struct registry *registry, const struct vm *vm,
+                          const struct sighting *chosen);
 
 /* Internal to the core. rotation_end_epoch() comes before the new endorsement is stored. */
 void rotation_end_epoch(struct registry *registry, struct view former_seeds);

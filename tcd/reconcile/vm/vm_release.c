@@ -5,6 +5,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/keys/former_seeds.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include "proto/node.pb-c.h"
@@ -171,6 +172,26 @@ static void ticket_was_opened(void *argument, enum status status, struct secret 
     release_free(release);
 }
 
+/* A ticket stays sealed to the seed of the epoch in which the VM was launched. */
+static void ticket_open(const struct vm_orders *orders, const struct vm *vm,
+                        const struct launch_request *request, ticket_opened opened, void *argument)
+{
+    const struct authority *current = orders->config.keyring->authority;
+    const struct perimeter *perimeter = registry_perimeter(vm_orders_registry(orders));
+    OWN(authority) struct authority *former = NULL;
+    const enum status status =
+        vm->epoch == 0
+            ? STATUS_OK
+            : former_seeds_open(bytes_view(&perimeter->former_seeds), current, vm->epoch, &former);
+
+    if (status != STATUS_OK) {
+        opened(argument, status, NULL);
+        return;
+    }
+    authority_open_ticket(former ?: current, bytes_view(&request->ticket), &request->image, opened,
+                          argument);
+}
+
 /*
  * A majority follows this leader even now, and the state holds everything that was committed
  * before: a leader that slept while another one revoked the node finds out here, with the ticket
@@ -196,8 +217,7 @@ static void still_leads(void *argument, enum status status)
         release_free(release);
         return;
     }
-    authority_open_ticket(orders->config.keyring->authority, bytes_view(&release->request.ticket),
-                          &release->request.image, ticket_was_opened, release);
+    ticket_open(orders, vm, &release->request, ticket_was_opened, release);
 }
 
 void vm_orders_release(struct vm_orders *orders, const struct digest *vm_id,
@@ -259,8 +279,7 @@ void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, t
         status = launch_request_parse(bytes_view(&vm->request), &request, &refusal);
     }
     if (status == STATUS_OK) {
-        authority_open_ticket(orders->config.keyring->authority, bytes_view(&request.ticket),
-                              &request.image, trial_opened, trial);
+        ticket_open(orders, vm, &request, trial_opened, trial);
     } else {
         free(trial);
         done(argument, status);

@@ -4,6 +4,7 @@
  * this is in the state: every leader hears it anew.
  */
 #include "lib/crypto/entropy.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdlib.h>
@@ -122,9 +123,15 @@ void vm_search_tick(struct vm_orders *orders)
 /* A node that is silent may run it, by a grant that the state knows nothing of, until its fence. */
 static bool is_time_to_decide(const struct vm_orders *orders, const struct vm *vm)
 {
+    const struct order_state *state = table_find(&orders->table, &vm->id);
+    const struct sighting *chosen =
+        state ? recovery_choose(vm, state->sightings, state->sighting_count) : NULL;
+
     return orders->search_since_ms != 0 &&
-           (orders->all_have_shown || orders->now_ms - orders->search_since_ms >
-                                          vm_orders_fence_ms(vm, orders->longest_lease_s));
+           (orders->all_have_shown ||
+            rotation_knows_place(vm_orders_registry(orders), vm, chosen) ||
+            orders->now_ms - orders->search_since_ms >
+                vm_orders_fence_ms(vm, orders->longest_lease_s));
 }
 
 static void locate(struct vm_orders *orders, struct order_state *state, const struct vm *vm)

@@ -63,6 +63,7 @@ TEST(what_takes_trust_is_told_by_its_kind_and_who_asked)
 
     assert_true(takes_trust(COMMAND_MANIFEST_APPLIED, true));
     assert_true(takes_trust(COMMAND_NODE_REVOKED, true));
+    assert_true(takes_trust(COMMAND_HANDED_OVER, true));
     assert_true(takes_trust(COMMAND_USER_REMOVED, true));
     assert_true(takes_trust(COMMAND_MEMBER_REMOVED, false));
     assert_true(takes_trust(COMMAND_NODE_QUARANTINED, true));

@@ -1,0 +1,86 @@
+#include "tcd/admin/rotation_check.h"
+
+#include "lib/perimeter/closed_members.h"
+#include "lib/perimeter/endorsement_request.h"
+#include "lib/transport/timer.h"
+#include "tcd/core/cluster/rotation.h"
+#include "tcd/keys/former_seeds.h"
+
+#include <inttypes.h>
+
+struct digest rotation_id(const struct bundle *next)
+{
+    const struct digest parts[] = {founding_documents_digest(&next->root, next->manifest),
+                                   endorsement_seed(&next->endorsement)};
+
+    return sha256(VIEW_OF_ARRAY(parts));
+}
+
+enum status rotation_check_state(const struct admin *admin, const struct manifest *next,
+                                 struct refusal *ret_refusal)
+{
+    const struct registry *registry = admin_registry(admin);
+    const struct perimeter *perimeter = registry_perimeter(registry);
+    const struct node *outdated = rotation_outdated_node(registry);
+
+    if (consensus_leader(admin->consensus) == 0 ||
+        perimeter->epoch != authority_scope(admin->keyring->authority)->epoch) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "%s has not caught up with a leader",
+                      admin->member);
+    }
+    if (registry_level(registry) < LEVEL_ROTATION) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "a rotation needs command level %d, and the perimeter is at %u",
+                      LEVEL_ROTATION, registry_level(registry));
+    }
+    if (next->epoch <= perimeter->epoch || next->epoch - perimeter->epoch > EPOCH_STEP_MAX ||
+        next->version <= perimeter->manifest_version) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "have the key holders sign a manifest with `epoch = %" PRIu64
+                      "` and a version above %" PRIu64,
+                      perimeter->epoch + 1, perimeter->manifest_version);
+    }
+    if (perimeter->former_seeds.size >= FORMER_SEEDS_SIZE_MAX) {
+        return refuse(ret_refusal, REFUSAL_LIMIT, "a perimeter can have %d rotations",
+                      ROTATION_COUNT_MAX);
+    }
+    if (outdated) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "node %s runs a release that would lose its VMs at a rotation: upgrade it, "
+                      "including its launcher",
+                      outdated->name.text);
+    }
+    return STATUS_OK;
+}
+
+enum status rotation_check_members(const struct admin *admin, const struct bundle *next,
+                                   struct refusal *ret_refusal)
+{
+    const struct digest id = rotation_id(next);
+    const struct member *member;
+    size_t cursor = 0;
+
+    while ((member = registry_member_next(admin_registry(admin), &cursor))) {
+        const struct peer_report *report =
+            peer_report(peers_find(admin->peers, member->raft_id), time_boot_ms());
+        const bool is_prepared = member->raft_id == admin->consensus->raft_id
+                                     ? digest_equal(&admin->keyring->prepared_rotation, &id)
+                                     : report && digest_equal(&report->prepared_rotation, &id);
+
+        if (!is_prepared) {
+            return refuse(ret_refusal, REFUSAL_NOT_READY,
+                          "member %s has not confirmed the new seed: run `tccpctl cluster rotate` "
+                          "again while all members are up",
+                          member->name.text);
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status rotation_wrap_seeds(const struct admin *admin, const struct bundle *next,
+                                struct bytes *ret_former_seeds)
+{
+    return former_seeds_pass_on(
+        bytes_view(&registry_perimeter(admin_registry(admin))->former_seeds),
+        admin->keyring->authority, &next->endorsement, ret_former_seeds);
+}
