@@ -230,7 +230,7 @@ bool client_command(struct world *world, struct replica *replica, const struct m
     const struct request *request = &client->requests[message->number];
     static struct bytes document; /* freed when the next is made */
     struct fixture_manifest manifest = {.version = world->manifest_version,
-                                        .epoch = 1,
+                                        .epoch = registry_perimeter(replica->registry)->epoch,
                                         .members = 3,
                                         .nodes = world->manifest_hosts,
                                         .plain_revision = world->policy_revision};

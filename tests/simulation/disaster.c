@@ -8,6 +8,7 @@
 #include "tests/simulation/world.h"
 
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
@@ -63,7 +64,10 @@ void disaster_tick(struct world *world)
         world_now(world) < disaster->due_ms) {
         return;
     }
-    if (disaster->due_ms == 0) {
+    if (world->broken.rotates && !registry_is_handed_over(oracle_registry(world))) {
+        return;
+    }
+    if (disaster->due_ms == 0 && !world->broken.rotates) {
         disaster->due_ms = STORM_MS / 4 + world_draw(world, STORM_MS / 2);
     } else if (disaster->backup.size == 0) {
         backup_write(world);
@@ -74,7 +78,8 @@ void disaster_tick(struct world *world)
 
 bool disaster_holds_up(const struct world *world, const struct replica *replica)
 {
-    return world->disaster.has_struck && registry_perimeter(replica->registry)->era == 0;
+    return registry_is_handed_over(replica->registry) ||
+           (world->disaster.has_struck && registry_perimeter(replica->registry)->era == 0);
 }
 
 void disaster_recover(struct world *world, struct replica *replica)
@@ -84,6 +89,13 @@ void disaster_recover(struct world *world, struct replica *replica)
     const struct core_name member = {"tc-1"};
     OWN(bytes) struct bytes manifest = {0};
 
+    if (!world->disaster.has_struck) {
+        return; /* These members have handed the state over. */
+    }
+    if (perimeter->successor.epoch > perimeter->epoch) {
+        rotation_propose(world, replica);
+        return;
+    }
     registry_rest(replica->registry, &command.rests);
     if (registry_level(replica->registry) < LEVEL_RESTORE) {
         command.kind = COMMAND_LEVEL_RAISED;
@@ -161,7 +173,7 @@ void disaster_search(struct world *world, struct replica *replica, const struct 
     struct sighting sightings[HOST_COUNT];
     size_t count = 0;
 
-    if (!recovery_seeks(replica->registry, vm) || !is_time_to_decide(world, replica, vm)) {
+    if (!recovery_seeks(replica->registry, vm)) {
         return;
     }
     for (unsigned host = 0; host < HOST_COUNT; host++) {
@@ -178,6 +190,10 @@ void disaster_search(struct world *world, struct replica *replica, const struct 
         }
     }
     chosen = recovery_choose(vm, sightings, count);
+    if (!is_time_to_decide(world, replica, vm) &&
+        !rotation_knows_place(replica->registry, vm, chosen)) {
+        return;
+    }
     if (survivor && chosen != survivor) {
         world_fail(world, "VM %u was running and is still there, but does not continue", number);
     }

@@ -1,9 +1,11 @@
 # tests/simulation: 1,000 seeds with ./check --all, 400 of them with five members; otherwise a twentieth of each.
-# By hand: cluster_3 REPLICAS FIRST LAST [--disaster] [-v]; a seed that fails is appended to tests/simulation/seeds.
+# By hand: cluster_3 REPLICAS FIRST LAST [--disaster|--rotation] [-v].
+# A seed that fails is appended to tests/simulation/seeds.
 SIMULATION_SOURCES = \
 	%D%/client.c \
 	%D%/coordinator.c \
 	%D%/disaster.c \
+	%D%/rotation.c \
 	%D%/disks.c \
 	%D%/folders.c \
 	%D%/health.c \

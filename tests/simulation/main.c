@@ -96,6 +96,22 @@ static bool run_disasters(unsigned replicas, uint64_t first, uint64_t last, bool
     return good && (located > 0 || first == last);
 }
 
+/* Every other seed has a handover instead of rotations in place. */
+static bool run_rotations(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
+{
+    uint64_t carried_over[2] = {0};
+    bool good = true;
+
+    for (uint64_t seed = first; seed <= last; seed++) {
+        good &= passes(replicas, seed, (struct broken){.rotates = true, .loses_members = seed % 2},
+                       verbose);
+        carried_over[seed % 2] += world.oracle.carried_over;
+    }
+    printf("# %llu readoptions after a rotation in place, %llu after a handover\n",
+           (unsigned long long)carried_over[0], (unsigned long long)carried_over[1]);
+    return good && (first == last || (carried_over[0] > 0 && carried_over[1] > 0));
+}
+
 static bool run_kept(unsigned replicas)
 {
     const char *top = getenv("TOP_SRCDIR");
@@ -196,12 +212,14 @@ int main(int argc, char **argv)
         }
         printf("1..1\n");
         say(1,
-            (argc >= 5 && strcmp(argv[4], "--disaster") == 0 ? run_disasters : run_range)(
+            (argc >= 5 && strcmp(argv[4], "--disaster") == 0   ? run_disasters
+             : argc >= 5 && strcmp(argv[4], "--rotation") == 0 ? run_rotations
+                                                               : run_range)(
                 replicas, strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10), verbose),
             "no_seed_violates_an_invariant");
         return 0;
     }
-    printf("1..%d\n", runs_all() ? 12 : 10);
+    printf("1..%d\n", runs_all() ? 13 : 11);
     say(1, run_kept(replicas), "seeds_that_failed_before_hold");
     say(2, run_range(replicas, CHECK_FIRST, last_seed(), false), "no_seed_violates_an_invariant");
     say(3, finds(replicas, "a", 400), "a_launcher_without_generations_is_found");
@@ -213,9 +231,11 @@ int main(int argc, char **argv)
     say(9, finds(replicas, "look", 400), "a_new_leader_that_forgets_subscriptions_is_found");
     say(10, run_disasters(replicas, CHECK_FIRST, (CHECK_FIRST + last_seed()) / 2, false),
         "no_recovery_from_a_backup_violates_an_invariant");
+    say(11, run_rotations(replicas, CHECK_FIRST, (CHECK_FIRST + last_seed()) / 2, false),
+        "no_rotation_violates_an_invariant");
     if (runs_all()) {
-        say(11, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
-        say(12, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
+        say(12, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
+        say(13, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
     }
     return 0;
 }

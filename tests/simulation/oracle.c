@@ -39,6 +39,7 @@ static void check_release(struct world *world, const struct command *command, ui
                            (command->kind == COMMAND_KEY_REISSUED && !command->vm.destination);
 
     oracle->releases++;
+    rotation_check_release(world, command, registration);
     if (host == HOST_COUNT || !oracle->lease_live[oracle_slot(registration)] ||
         !oracle->listed[host] || oracle->revoked[host] || oracle->quarantined[host] ||
         (oracle->expired && !continues)) {

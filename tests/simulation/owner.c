@@ -185,10 +185,11 @@ void owner_prepare(struct world *world, struct replica *replica)
         const struct node *node = world_node(replica->registry, host);
 
         if (node && node->registration.live && node->host.guest_version == 0) {
-            command.host_reported = (struct host_resources){.guest_version = GUEST_VERSION_SETUP,
-                                                            .second_disks = true,
-                                                            .disk_backups = true,
-                                                            .health_version = HEALTH_VERSION_FIRST};
+            command.host_reported = (struct host_resources){
+                .guest_version = world->broken.rotates ? FEATURE_EPOCH : FEATURE_SETUP,
+                .second_disks = true,
+                .disk_backups = true,
+                .health_version = HEALTH_VERSION_FIRST};
             strcpy(command.host_reported.storage, disk_storage_of(host));
             registry_rest_on_node(node, &command.rests);
             replica_propose(replica, &command, NULL);

@@ -246,7 +246,8 @@ void replica_receive(struct world *world, const struct message *message)
         }
     } else if (message->kind == MESSAGE_MEASURED) {
         health_propose(world, replica, message);
-    } else if (node && node->registration.id == message->registration) {
+    } else if (node && node->registration.id == message->registration &&
+               node->registration.epoch == registry_perimeter(replica->registry)->epoch) {
         if (message->kind == MESSAGE_RENEW) {
             receive_renewal(world, replica, message, node);
         } else {
@@ -544,6 +545,7 @@ void replica_scan(struct world *world, struct replica *replica)
         raise_level(world, replica);
     } else {
         owner_prepare(world, replica);
+        rotation_scan(world, replica);
     }
     while ((vm = registry_vm_next(replica->registry, &cursor))) {
         struct pending pending[PENDING_COUNT_MAX];

@@ -126,7 +126,7 @@ static void propose_start(struct world *world, struct replica *replica)
 static void repair(struct world *world, struct replica *replica)
 {
     const struct perimeter *perimeter = registry_perimeter(replica->registry);
-    struct fixture_manifest manifest = {.epoch = 1, .members = 3, .nodes = 15};
+    struct fixture_manifest manifest = {.epoch = perimeter->epoch, .members = 3, .nodes = 15};
     struct command command = {.kind = COMMAND_MANIFEST_APPLIED};
     struct bytes document;
 

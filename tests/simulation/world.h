@@ -53,6 +53,7 @@ struct broken {
     bool no_first_look;  /* a new leader does not take up the looks of the one before */
     bool loses_members;  /* This breaks no rule: all members are lost once (disaster.c). */
     bool no_search;      /* After that, the leader does not wait for the hosts. */
+    bool rotates;        /* This breaks no rule either (rotation.c). */
 };
 
 enum message_kind {
@@ -305,7 +306,9 @@ struct oracle {
     uint64_t attachments, plugs; /* of second disks; of those, to VMs that ran */
     uint64_t disk_steps;         /* commands about a VM whose disk lasts, accepted or refused */
     uint64_t withdrawals, evacuations;
-    uint64_t located; /* VMs that were found after a recovery */
+    uint64_t located;             /* VMs that were found after a recovery */
+    uint64_t launched_in[VM_MAX]; /* the epoch */
+    uint64_t carried_over;        /* readoptions of VMs from an earlier epoch */
     struct health_account health[VM_MAX];
     uint64_t subscriptions, verdicts, holds, releases_of_held;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
@@ -369,6 +372,12 @@ void disaster_tick(struct world *world);
 bool disaster_holds_up(const struct world *world, const struct replica *replica);
 void disaster_recover(struct world *world, struct replica *replica);
 void disaster_search(struct world *world, struct replica *replica, const struct vm *vm);
+
+/* rotation.c */
+void rotation_scan(struct world *world, struct replica *replica);
+void rotation_propose(struct world *world, struct replica *replica);
+void rotation_check_release(struct world *world, const struct command *command,
+                            uint64_t registration);
 
 /* network.c: takes a copy. Lost, doubled and delayed as it happens. */
 void network_send(struct world *world, const struct message *message);
