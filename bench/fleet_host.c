@@ -41,14 +41,8 @@ static void lease_given(struct fleet_host *host, uint64_t lease_ms)
                    client_address(host->client));
 }
 
-static void lease_lost(struct fleet_host *host)
+static void registration_forget(struct fleet_host *host)
 {
-    if (host->registration_id == 0) {
-        return;
-    }
-    if (fleet_watches(host->fleet, host)) {
-        host->fleet->counts.leases_lost++;
-    }
     host->registration_id = 0;
     client_set_spread(host->client,
                       renewal_return_spread_ms(host->fleet->bundle->manifest->node_count), 0);
@@ -58,9 +52,34 @@ static void lease_lost(struct fleet_host *host)
     client_set_tls(host->client, host->fleet->anonymous);
 }
 
+static void lease_lost(struct fleet_host *host)
+{
+    if (host->registration_id == 0 && !host->is_rotating) {
+        return;
+    }
+    if (fleet_watches(host->fleet, host)) {
+        host->fleet->counts.leases_lost++;
+    }
+    host->is_rotating = false;
+    registration_forget(host);
+}
+
+/* A rotation costs no lease if the new registration comes before the old lease would have ended. */
+static void rotation_end(struct fleet_host *host)
+{
+    struct fleet_counts *counts = &host->fleet->counts;
+    const uint64_t now_ms = time_boot_ms();
+
+    fleet_host_check_lease(host, now_ms);
+    if (host->is_rotating && host->lease_until_ms - now_ms < counts->lease_left_ms) {
+        counts->lease_left_ms = host->lease_until_ms - now_ms;
+    }
+    host->is_rotating = false;
+}
+
 void fleet_host_check_lease(struct fleet_host *host, uint64_t now_ms)
 {
-    if (host->registration_id != 0 && now_ms >= host->lease_until_ms) {
+    if (now_ms >= host->lease_until_ms) {
         lease_lost(host);
     }
 }
@@ -190,6 +209,8 @@ static void take_accepted(struct fleet_host *host, struct view payload)
     Tccp__RegisterAccepted *accepted = (Tccp__RegisterAccepted *)protobuf_unpack(
         &tccp__register_accepted__descriptor, payload, REGISTRATION_MESSAGE_SIZE_MAX);
 
+    rotation_end(host);
+    host->epoch = fleet->bundle->manifest->epoch;
     if (!accepted || bytes_copy(protobuf_view(accepted->certificate), &host->certificate)) {
         die("an acceptance that cannot be read");
     }
@@ -360,6 +381,7 @@ static void on_open(struct client *client, void *argument, const struct connecti
         host->fleet->counts.connections++;
     }
     if (host->registration_id != 0) {
+        host->has_seen_later_epoch = host->fleet->trust.endorsement.epoch > host->epoch;
         resume(host);
     } else {
         say_hello(host);
@@ -408,6 +430,12 @@ static void on_failure(struct client *client, void *argument, enum status reason
     struct fleet_host *host = argument;
 
     (void)client, (void)reason, (void)is_final;
+    /* Like an agent, each host learns of the new seed from a handshake of its own that fails. */
+    if (host->registration_id != 0 && host->has_seen_later_epoch) {
+        registration_forget(host);
+        host->is_rotating = true;
+    }
+    host->has_seen_later_epoch = false;
     if (fleet_watches(host->fleet, host)) {
         struct fleet_counts *counts = &host->fleet->counts;
 

@@ -36,7 +36,11 @@ struct fleet_host {
     struct evidence_demand demand; /* of the last challenge */
     struct soft_ima ima;           /* that the coordinator has appraised */
     struct soft_ima ima_sent;      /* with the evidence that was sent last */
-    uint64_t lease_until_ms;       /* counted from the challenge that the last renewal answered */
+    uint64_t epoch;                /* of the registration */
+    bool has_seen_later_epoch;
+    bool is_rotating; /* It has given its registration up for a new seed, and its lease has not run
+                         out. */
+    uint64_t lease_until_ms; /* counted from the challenge that the last renewal answered */
     uint64_t challenged_at_ms;
     double challenged_at_s;
     struct fleet_vm *vms;
