@@ -4,7 +4,7 @@
 #
 #   closed_site MEMBERS NODES   prepares what the guide expects: a network, names, TPMs, an image store and keys
 #   closed_enter                changes to the operator's directory, and loads the guide's variables
-#   closed_guide HEADING        runs the commands under that heading
+#   closed_guide HEADING [PAGE] runs the commands under that heading
 #   closed_on NAME              switches a host on; its console is $run/NAME.log
 #   closed_cut NAME             cuts its power
 #
@@ -24,7 +24,7 @@ closed_wrappers()
 #!/bin/bash
 case "\$1 \$2" in
 'ete init') set -- "\$@" --no-passphrase ;;
-'ete sign' | 'ete endorse' | 'ete recover' | 'perimeter apply' | 'host update') set -- "\$@" --yes ;;
+'ete sign' | 'ete endorse' | 'ete recover' | 'perimeter apply' | 'host update' | 'cluster rotate') set -- "\$@" --yes ;;
 esac
 HOME=${perimeter@Q} XDG_CONFIG_HOME= exec ${programs@Q}/cli/tccpctl "\$@"
 END
@@ -95,7 +95,7 @@ closed_guide()
     commands=$(awk -v heading="$1" '
         /^```/ { is_code = $0 == "```sh"; next }
         /^##+ / { is_wanted = substr($0, length($1) + 2) == heading }
-        is_code && is_wanted' "$TOP_SRCDIR/docs/operate/closed-hosts.md")
+        is_code && is_wanted' "$TOP_SRCDIR/docs/operate/${2:-closed-hosts.md}")
     [ -n "$commands" ] || return 1
     # shellcheck disable=SC2016  # for that shell
     bash -eo pipefail -c '. "$0"; set -x; eval "$1"; set +x

@@ -285,6 +285,14 @@ boot_unapproved() {
     says tc3 '.epoch == 2'
 }
 
+@test "a seed that may have leaked is replaced" {
+    follow 'The seed may have leaked' 1
+    follow 'Sign the next manifest' 1
+    follow 'The seed may have leaked' 2
+    all_is_well
+    grep -q epoch-switched "$folder/tc3/log"
+}
+
 @test "every block of the page was run" {
     diff <(blocks | cut -f 1 | sort -u) <(sort -u "$folder/followed")
 }

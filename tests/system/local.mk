@@ -166,6 +166,9 @@ LONG_TESTS += %D%/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/cluster_backup.bats
 LONG_TESTS += %D%/cluster_backup_faults.bats %D%/cluster_backup_vms.bats
+# The seed is replaced under running VMs.
+TESTS += %D%/rotation.bats
+LONG_TESTS += %D%/rotation_closed.bats %D%/rotation_faults.bats
 check_DATA += tests/support/tools/die_at_sync.so
 CLEANFILES += tests/support/tools/die_at_sync.so
 tests/support/tools/die_at_sync.so: tests/support/tools/die_at_sync.c
