@@ -172,3 +172,23 @@ is_limited() {
     log_is_complete
     eventually 120 tc2 -- stores tc2 last-words
 }
+
+@test "a history, an export and the remembered head all outlast a rotation" {
+    local key
+
+    eventually 60 n1 -- perimeter_node_serves n1
+    as carol vm launch image-carol --name db --node n1 --wait
+    as carol vm stop db --force --wait
+    as carol audit export db --out epoch-1.audit
+    perimeter_epoch=2 perimeter_manifest 2
+    perimeter_sign
+    as operator cluster rotate manifest.signed --out rotation
+    for key in 1 2; do
+        perimeter_tool ete endorse rotation --manifest manifest.signed --key "ete/key-$key.pem" --yes
+    done
+    as operator cluster rotate manifest.signed --endorsement rotation.endorsement --yes --timeout 120s
+    eventually 60 n1 tc1 -- as carol vm start db --wait
+    [ "$(field carol '[.complete, .epoch, .releases[0, -1].epoch]' audit verify db --since epoch-1.audit)" = '[true,2,1,2]' ]
+    [ "$(offline audit verify --file epoch-1.audit -o json | jq -c '[.complete, .epoch]')" = '[true,1]' ]
+    log_is_complete
+}
