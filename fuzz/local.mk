@@ -401,3 +401,7 @@ FUZZ_TARGETS += fuzz/fuzz_metrics
 fuzz_fuzz_metrics_SOURCES = fuzz/fuzz_metrics.c $(FUZZ_DRIVER)
 fuzz_fuzz_metrics_LDADD = $(LINK_WEB)
 fuzz_fuzz_metrics_LDFLAGS = $(LINK_FLAGS_FUZZ)
+FUZZ_TARGETS += fuzz/fuzz_checkup
+fuzz_fuzz_checkup_SOURCES = fuzz/fuzz_checkup.c $(FUZZ_DRIVER)
+fuzz_fuzz_checkup_LDADD = $(LINK_CLI)
+fuzz_fuzz_checkup_LDFLAGS = $(LINK_FLAGS_FUZZ)

@@ -234,3 +234,4 @@ check_DATA += tests/support/tools/memory_lock.so
 CLEANFILES += tests/support/tools/memory_lock.so
 tests/support/tools/memory_lock.so: tests/support/tools/memory_lock.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
+LONG_TESTS += %D%/vm_rescue.bats
