@@ -56,6 +56,11 @@ swap = 0
 END
 }
 
+@test "a file that has the right values already is not written" {
+    echo 'tcti = "x"' >conf
+    configure '{"tcti": "x", "development": false}' | jq -e '.changed == false'
+}
+
 @test "a store cannot make a member write outside the directory of logins" {
     run -1 module tccp_logins "{\"directory\": \"$PWD/logins\", \"logins\": {\"../outside\": \"a:b\"}}"
     [[ $output == *"not a key id"* ]]

@@ -90,6 +90,9 @@ def main():
         module.fail_json(msg=f"{path} is not encoded in UTF-8. Convert it with iconv.")
 
     after = merge(before, module.params["settings"], module.params["defaults"])
+    # A write causes a restart, which a mark or a spelled-out default is not worth.
+    if {"development": "false", **values_of(before)} == {"development": "false", **values_of(after)}:
+        after = before
     pinned = values_of(before).get("perimeter")
     if pinned and pinned != values_of(after).get("perimeter"):
         module.fail_json(msg=f"{path} belongs to the perimeter {pinned}. To move this host to another, remove the file.")

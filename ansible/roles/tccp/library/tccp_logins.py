@@ -44,7 +44,8 @@ def write(path, text, owner):
         file.write(text)
         file.flush()
         os.fsync(file.fileno())
-    shutil.chown(file.name, owner)
+        # The owner of the directory could replace the name by a symbolic link.
+        shutil.chown(file.fileno(), owner)
     os.replace(file.name, path)
 
 

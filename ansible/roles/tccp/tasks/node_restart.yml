@@ -27,6 +27,15 @@
       changed_when: true
       failed_when: tccp_drain.rc != 0 and not (tccp_stop_unmovable | bool and tccp_drain.stdout)
 
+    - name: Wait until this host has no VM (if it fails, check that tccp_name is right)
+      tccp_service:
+        name: tccp-launcher
+      register: tccp_drained
+      until: tccp_drained.vms == 0
+      retries: "{{ tccp_retries }}"
+      delay: 1
+      when: tccp_drain.rc == 0
+
 - name: Restart the launcher, or replace only the agent
   tccp_service:
     name: tccp-launcher
