@@ -5,6 +5,7 @@
 #include "cli/doctor/capture.h"
 #include "cli/doctor/service.h"
 
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -33,6 +34,14 @@ static bool faults_copy(struct checkup *checkup, struct view lines)
     return has_error;
 }
 
+/* The daemons change to their user by themselves, after the checks that need root. */
+static const char *user_prefix(const struct doctor_role *role)
+{
+    return role == &web && geteuid() == 0 && getpwnam("tccp-web")
+               ? "setpriv --reuid=tccp-web --regid=tccp-web --init-groups "
+               : "";
+}
+
 /* Returns whether the host has this role. */
 static bool role_check(const struct cli *cli, struct checkup *checkup,
                        const struct doctor_role *role)
@@ -46,7 +55,7 @@ static bool role_check(const struct cli *cli, struct checkup *checkup,
     if (cli->verbose) {
         note(cli, "checking %s", role->unit);
     }
-    check = capture_run(cli, CHECKUP_TEXT("%s --check", role->program));
+    check = capture_run(cli, CHECKUP_TEXT("%s%s --check", user_prefix(role), role->program));
     has_error = faults_copy(checkup, bytes_view(&check.output));
     check.errors[strcspn(check.errors, "\n")] = '\0';
     if (check.status == STATUS_NOT_FOUND) {

@@ -91,6 +91,13 @@ fixes() {
     finds check-failed tccp-web.conf
 }
 
+@test "a file of tccp-web that only root can read" {
+    host=tc1
+    mistake 'install -m 600 /dev/null /etc/tccp/tccp-web.conf'
+    finds check-failed tccp-web.conf
+    [[ $output == *'ermission denied'* ]]
+}
+
 @test "a change without a reload" {
     setting nodeagent log-level info
     finds config-not-applied 'systemctl reload tccp-launcher'
