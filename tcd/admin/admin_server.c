@@ -303,7 +303,8 @@ static void on_frame(struct api_session *api, struct view frame)
         return;
     }
     /* Operators have no limit: they can stop the cloud anyway, and must be able to save it. */
-    if (request->id && caller != CALLER_OPERATOR && session->admin->audit &&
+    if ((request->id || request->kind_case == TCCP__ADMIN_REQUEST__KIND_BACKUP_FETCHED) &&
+        caller != CALLER_OPERATOR && caller != CALLER_LOCAL && session->admin->audit &&
         audit_budget_check(&session->admin->audit->budget, &session->key_id, time_wall_s(),
                            &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
