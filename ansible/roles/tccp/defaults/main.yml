@@ -10,6 +10,10 @@ tccp_bundle: "{{ tccp_directory }}/bundle.tccp"
 # The command that acts as an operator. It needs TCCP_ADDR and TCCP_IDENTITY, or a context.
 tccp_tool: tccpctl
 
+# These save several round trips for each task.
+ansible_pipelining: true
+ansible_python_interpreter: /usr/bin/python3
+
 # --- Programs ---
 
 # A directory of .deb files on the controlling machine. If it is empty, the hosts install from their apt sources.

@@ -6,5 +6,9 @@
     msg: Export TCCP_PERIMETER or set tccp_perimeter. `tccpctl ete show DIRECTORY` prints the id.
   when: tccp_perimeter is not match("^tccp1-[a-z2-7]{52}$")
 
+- name: Probe the coordinator, unless the playbook has done so
+  ansible.builtin.include_tasks: probe.yml
+  when: tccp_probe is undefined and tccp_kind in ["member", "node"]
+
 - name: Set up the host
   ansible.builtin.include_tasks: "{{ tccp_kind }}.yml"

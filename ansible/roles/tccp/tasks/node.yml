@@ -15,6 +15,13 @@
   register: tccp_qemu_mode
   changed_when: not tccp_qemu_mode.stdout
 
+# The package sets this at each boot. A node outside development starts no VM without it.
+- name: Turn off core dumps of QEMU
+  ansible.builtin.shell: grep -qx 0 /proc/sys/fs/suid_dumpable || /sbin/sysctl fs.suid_dumpable=0
+  register: tccp_dumpable
+  changed_when: tccp_dumpable.stdout | length > 0
+  when: not tccp_development | bool
+
 - name: Turn off unattended upgrades
   ansible.builtin.lineinfile:
     path: /etc/apt/apt.conf.d/99tccp

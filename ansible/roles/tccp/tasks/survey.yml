@@ -9,15 +9,8 @@
     key: tccp_{{ 'leading' if tccp_service.leads else 'running' if tccp_service.running else 'stopped' }}
   changed_when: false
 
-- name: Find out whether the coordinator answers
-  ansible.builtin.command: "{{ tccp_as_operator }} cluster members --timeout 10s"
-  delegate_to: localhost
-  become: false
-  run_once: true
-  check_mode: false
-  register: tccp_probe
-  changed_when: false
-  failed_when: false
+- name: Probe the coordinator
+  ansible.builtin.import_tasks: probe.yml
 
 # A coordinator without a leader is no reason to stop, because starting the stopped members may be the cure.
 - name: Check the operator's access
