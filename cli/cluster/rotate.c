@@ -113,7 +113,8 @@ static enum exit_code request_ask(struct rotate *rotate, Tccp__AdminResponse **r
                               ADMIN_REQUEST(rotation_begin, &rotate->step), ret_response);
         }
     }
-    return report(rotate->cli, EXIT_NOT_READY, HINT_REPEAT, "no member has joined yet");
+    (void)report(rotate->cli, EXIT_NOT_READY, HINT_REPEAT, "no member has joined yet");
+    return EXIT_NOT_READY;
 }
 
 static enum exit_code request_write(struct rotate *rotate)
