@@ -52,7 +52,7 @@ static enum status summary_write(const struct authority *authority,
     return append(file, bytes_view(&end));
 }
 
-enum status backup_file_write(const struct backup_source *source, int file, struct digest *ret_id)
+enum status backup_file_write(const struct backup_input *source, int file, struct digest *ret_id)
 {
     struct backup_content content = source->content;
     OWN(secret) struct secret key = {0}, entropy = {0};

@@ -6,7 +6,7 @@
 #include "tcd/backup/state_stream.h"
 #include "tcd/keys/authority.h"
 
-struct backup_source {
+struct backup_input {
     const struct authority *authority;
     const struct bundle *bundle;
     struct backup_content content; /* Without the salt, the state's digest and the shares. */
@@ -14,7 +14,7 @@ struct backup_source {
 };
 
 /* With STATUS_IO, errno is set. */
-WARN_UNUSED enum status backup_file_write(const struct backup_source *source, int file,
+WARN_UNUSED enum status backup_file_write(const struct backup_input *source, int file,
                                           struct digest *ret_id);
 
 /* Returns the registry's snapshot. */

@@ -25,7 +25,7 @@ enum {
 /* The worker's thread owns this while is_writing is set, and the loop may only cancel the stream.
  */
 struct job {
-    struct backup_source source;
+    struct backup_input source;
     struct in_force *in_force;
     uint64_t began_ms;
     struct stored_backup written;

@@ -162,7 +162,7 @@ successor_prepare() {
 
 # closed_revived MEMBER COMMAND...
 closed_revived() {
-    process_alive "$1" || { power_cut "$1" && closed_start "$1"; }
+    process_alive "$1" || { power_cut "$1" && closed_start "$1"; } || return
     "${@:2}"
 }
 
