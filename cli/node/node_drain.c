@@ -61,12 +61,29 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
     if (vm->migration != 0 && status->last_migration >= vm->migration) {
         vm->migration = 0;
         vm->failures++;
+        vm->patience = DRAIN_CLEANUP_ROUNDS;
         (void)snprintf(vm->reason, sizeof vm->reason, "%s",
                        *status->detail ? status->detail : "its migration failed");
     }
     if (vm->state != DRAIN_LEFT) {
         vm->state = vm->failures < DRAIN_FAILURE_MAX ? DRAIN_WAITS : DRAIN_LEFT;
     }
+}
+
+void drain_vm_refused(struct drain_vm *vm, const struct refusal *refusal)
+{
+    /* In another state than a moment ago: the next look tells. */
+    if (refusal->code == REFUSAL_WRONG_STATE) {
+        return;
+    }
+    /* The destination of a failed migration takes the VM again once it has erased its copy. */
+    if (refusal->code == REFUSAL_NO_PLACEMENT && vm->patience > 0) {
+        vm->patience--;
+        return;
+    }
+    vm->state = DRAIN_LEFT;
+    (void)snprintf(vm->reason, sizeof vm->reason, "%s%s%.160s", refusal_sentence(refusal->code),
+                   *refusal->detail ? ": " : "", refusal->detail);
 }
 
 static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
@@ -88,14 +105,7 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
     if (session_refusal(drain->session) == REFUSAL_NONE) {
         return exit_code;
     }
-    /* In another state than a moment ago: the next look tells. */
-    if (session_refusal(drain->session) != REFUSAL_WRONG_STATE) {
-        const struct refusal *refusal = session_refusal_said(drain->session);
-
-        vm->state = DRAIN_LEFT;
-        (void)snprintf(vm->reason, sizeof vm->reason, "%s%s%.160s", refusal_sentence(refusal->code),
-                       *refusal->detail ? ": " : "", refusal->detail);
-    }
+    drain_vm_refused(vm, session_refusal_said(drain->session));
     return EXIT_DONE;
 }
 

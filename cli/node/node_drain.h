@@ -17,6 +17,7 @@ struct drain_vm {
     enum drain_state state;
     uint64_t migration; /* that was begun for it; 0: none */
     unsigned failures;  /* of migrations */
+    unsigned patience;  /* the rounds for which it may still find no place */
     uint64_t copied_size,
         copy_size; /* bytes of its disk that moves, or of a snapshot before that */
     char reason[256];
@@ -24,8 +25,12 @@ struct drain_vm {
 
 /* So many migrations of one VM fail before it is left where it is. */
 enum { DRAIN_FAILURE_MAX = 3 };
+/* That is about 15 seconds. */
+enum { DRAIN_CLEANUP_ROUNDS = 50 };
 
 /* What the coordinator says of it now; NULL: there is no such VM any more. */
 void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node);
+/* The coordinator has refused to migrate it. */
+void drain_vm_refused(struct drain_vm *vm, const struct refusal *refusal);
 
 #endif

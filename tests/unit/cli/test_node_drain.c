@@ -71,3 +71,21 @@ TEST(somebody_elses_migration_is_waited_for)
     assert_int_equal(vm.state, DRAIN_WAITS);
     assert_int_equal(vm.failures, 0);
 }
+
+TEST(only_after_a_failed_migration_does_a_vm_wait_for_a_place)
+{
+    const struct refusal no_place = {.code = REFUSAL_NO_PLACEMENT};
+    const Tccp__VmStatus failed = status_of("running", "n1", 0, 1);
+    struct drain_vm vm = {.state = DRAIN_WAITS};
+
+    drain_vm_refused(&vm, &no_place);
+    assert_int_equal(vm.state, DRAIN_LEFT);
+
+    vm = (struct drain_vm){.state = DRAIN_MOVES, .migration = 1};
+    for (unsigned round = 0; round <= DRAIN_CLEANUP_ROUNDS; round++) {
+        drain_vm_look(&vm, &failed, "n1");
+        assert_int_equal(vm.state, DRAIN_WAITS);
+        drain_vm_refused(&vm, &no_place);
+    }
+    assert_int_equal(vm.state, DRAIN_LEFT);
+}
