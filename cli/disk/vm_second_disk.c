@@ -280,7 +280,7 @@ static enum exit_code remove_confirm(const struct cli *cli, const char *what,
     }
     disk_deletion_announce(cli, disk);
     (void)snprintf(text, sizeof text,
-                   "Remove the disk %s of %s? It is erased with all its contents%s%s. Continue",
+                   "Remove the disk %s of %s? It is deleted with all its contents%s%s. Continue",
                    disk->name, size_show(disk->size).text,
                    disk->n_snapshots ? ", and with its snapshots: " : "",
                    snapshot_names_of(disk).text);

@@ -369,7 +369,7 @@ static enum exit_code delete_confirm(const struct cli *cli)
     } else if (vm->disk_lasts) {
         disk_deletion_announce(cli, vm->disk);
         (void)snprintf(loss, sizeof loss,
-                       ", and its disk of %s is erased with all that it ever wrote%s%s",
+                       ", and its disk of %s is deleted with all that it ever wrote%s%s",
                        size_show(vm->disk_size).text,
                        vm->disk && vm->disk->n_snapshots ? ", and with its snapshots: " : "",
                        snapshot_names_of(listed_disk_at(vm, LISTED_BOOT_DISK).status).text);
