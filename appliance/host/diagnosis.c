@@ -152,10 +152,11 @@ static struct host_diagnosis of_outage(const struct host_facts *facts, bool is_c
         return say("service-failed", "the service does not run: %s", history->failure.text);
     }
     if (*history->unreachable.text) {
-        return say("wrong-network",
-                   "no coordinator can be reached (%s); check that it runs, and this host's "
-                   "addresses, gateway and coordinators",
-                   history->unreachable.text);
+        return say(
+            "wrong-network",
+            "no coordinator can be reached (%s); this is expected until the cluster is founded; "
+            "otherwise check that it runs, and this host's addresses, gateway and coordinators",
+            history->unreachable.text);
     }
     return say("starting", "the %s is starting", image_role_name(facts->init.image.role));
 }

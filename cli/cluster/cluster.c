@@ -6,6 +6,7 @@
 #include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/session.h"
+#include "cli/common/settings.h"
 #include "cli/common/wire.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
@@ -33,7 +34,7 @@ static enum exit_code status_ask(const struct cli *cli, Tccp__AdminResponse **re
 /* Into the file that --out names. `next`: the command that takes the endorsement; NULL: none does,
  * because the last endorsement has expired. */
 static enum exit_code request_store(const struct cli *cli, const Tccp__EndorsementRequest *made,
-                                    struct view bytes, const char *next)
+                                    struct view bytes, const char *next, bool founds_closed)
 {
     static const struct column columns[] = {{"FILE", "file", 0},
                                             {"PERIMETER", "perimeter", 0},
@@ -53,8 +54,13 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
     value_set_perimeter(object, "perimeter", &perimeter_id);
     value_set_number(object, "epoch", made->epoch);
     value_set_string(object, "member", made->member);
-    note(cli, "Now the key holders run `tccpctl ete endorse %s%s --manifest SIGNED --key KEY`.",
-         out, made->challenge.len ? " --challenge CHALLENGE" : "");
+    note(cli, "Now the key holders run `tccpctl ete endorse %s%s --manifest SIGNED%s --key KEY`.",
+         out, made->challenge.len ? " --challenge CHALLENGE" : "",
+         founds_closed ? " --image MEMBER.efi" : "");
+    if (founds_closed) {
+        note(cli, "With --image, they state that the members are closed. An epoch that begins "
+                  "without that statement cannot get it later.");
+    }
     if (next) {
         note(cli, "Then `tccpctl %s --endorsement %s.endorsement` puts it into effect.", next, out);
     } else {
@@ -74,15 +80,22 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
     Tccp__BootstrapBegin begin = TCCP__BOOTSTRAP_BEGIN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes bytes = {0};
+    struct address_list addresses;
+    char next[sizeof addresses.text + 32];
+    const char *relay;
 
+    CLI_TRY(setting_addresses(cli, &addresses));
+    relay = address_relay_host(addresses.items[0]);
+    (void)snprintf(next, sizeof next, "cluster bootstrap%s%s", relay ? " --addr relay:" : "",
+                   relay ? relay : "");
     CLI_TRY(ask_once(cli, SESSION_READ, "begin the bootstrap",
                      ADMIN_REQUEST(bootstrap_begin, &begin), &response));
     if (protobuf_pack(&response->endorsement_request->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) !=
         STATUS_OK) {
         return report_status(cli, "save the request", STATUS_TOO_LARGE);
     }
-    return request_store(cli, response->endorsement_request, bytes_view(&bytes),
-                         "cluster bootstrap");
+    return request_store(cli, response->endorsement_request, bytes_view(&bytes), next,
+                         relay != NULL);
 }
 
 /* --- cluster request --- */
@@ -146,7 +159,8 @@ static enum exit_code cluster_request(struct cli *cli)
         return report_status(cli, "save the request", STATUS_TOO_LARGE);
     }
     CLI_TRY(request_try(cli, made, bytes_view(&bytes), &is_endorsed));
-    return request_store(cli, made, bytes_view(&bytes), is_endorsed ? "perimeter apply" : NULL);
+    return request_store(cli, made, bytes_view(&bytes), is_endorsed ? "perimeter apply" : NULL,
+                         false);
 }
 
 /* --- cluster bootstrap, the second step --- */

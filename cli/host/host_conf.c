@@ -7,12 +7,15 @@
 #include "lib/base/text.h"
 #include "lib/daemon/config_file.h"
 #include "lib/perimeter/cluster_trust.h"
+#include "lib/transport/address.h"
 
+#include <arpa/inet.h>
 #include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define HINT "see tccp-host.conf(5)"
 
@@ -219,6 +222,38 @@ static size_t keys_list(struct config_key ret_keys[SETTING_COUNT])
     return count;
 }
 
+static bool can_resolve(const struct config_file *file, const char *host)
+{
+    const size_t length = strlen(host);
+    struct in6_addr ip;
+
+    for (size_t i = 0; i < config_list_size(file, "hosts"); i++) {
+        const char *entry = config_list_item(file, "hosts", i);
+
+        if (strncasecmp(entry, host, length) == 0 && entry[length] == '=') {
+            return true;
+        }
+    }
+    return config_list_size(file, "name-servers") > 0 || inet_pton(AF_INET, host, &ip) == 1 ||
+           inet_pton(AF_INET6, host, &ip) == 1;
+}
+
+static void coordinators_review(const struct packing *packing)
+{
+    for (size_t i = 0; i < config_list_size(packing->file, "coordinators"); i++) {
+        struct address address;
+
+        if (address_parse(config_list_item(packing->file, "coordinators", i), &address) ==
+                STATUS_OK &&
+            !can_resolve(packing->file, address.host)) {
+            note(packing->cli,
+                 "warning: %s: the host cannot resolve the coordinator %s; add it to `hosts`, or "
+                 "set `name-servers`",
+                 packing->path, address.host);
+        }
+    }
+}
+
 enum exit_code host_conf_load(const struct cli *cli, const char *path,
                               const struct image_identity *image, struct host_conf *ret_conf)
 {
@@ -249,5 +284,6 @@ enum exit_code host_conf_load(const struct cli *cli, const char *path,
                             &fault) != STATUS_OK) {
         return report_key(&packing, fault.setting, "", fault.text);
     }
+    coordinators_review(&packing);
     return EXIT_DONE;
 }

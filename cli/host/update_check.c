@@ -64,7 +64,8 @@ static enum exit_code boot_check(const struct update_job *job, struct view event
         text, sizeof text,
         "run `tccpctl host evidence %s DIR`, then %s, and have the manifest signed and applied",
         job->name,
-        node ? "`tccpctl policy predict --image FILE --like DIR` and `tccpctl policy enable`"
+        node ? "`tccpctl policy predict --image NODE.efi --root NODE.root --like DIR` and `tccpctl "
+               "policy enable`"
              : "put the output of `tccpctl policy predict --values --image OLD --image NEW --like "
                "DIR` into the manifest");
     return report(job->cli, EXIT_UNTRUSTED, text, "the policy %s would refuse %s with %s: %s",

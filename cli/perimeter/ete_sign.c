@@ -184,6 +184,11 @@ enum exit_code ete_sign(struct cli *cli)
         note(cli, "%s:\n%.*s", previous.manifest ? "Changes" : "The whole manifest",
              (int)changes.size, (const char *)changes.data);
     }
+    if (!previous.manifest && option_value(cli, "image")) {
+        note(cli,
+             "The manifest's `host_profile` lines have no effect, and say `no` for closed hosts "
+             "too. Whether hosts are closed follows from the images, which are checked below.");
+    }
     if (!previous.manifest && file.manifest->version > 1) {
         note(cli, "warning: this does not show what was added or removed; to see that, give the "
                   "manifest in force as --previous");

@@ -37,6 +37,7 @@ struct draft {
     size_t part_count;
     /* Names of policies, as their texts have them; "": there is none. */
     char member_policy[MANIFEST_NAME_LENGTH_MAX + 1], node_policy[MANIFEST_NAME_LENGTH_MAX + 1];
+    bool has_closed_nodes;
 };
 
 static const char *base_name(const char *path)
@@ -281,6 +282,7 @@ static enum exit_code node_policy_add(struct draft *draft, const char *path, str
     if (status != STATUS_OK) {
         return report_status(draft->cli, "compile the nodes' policy", status);
     }
+    draft->has_closed_nodes = !digest_is_zero(&policy->host_profile);
     digest = sha256(bytes_view(&set));
     (void)fprintf(draft->text, "policy %s {\n    reference %s = enforced\n}\n", draft->node_policy,
                   hex_digest(&digest).text);
@@ -347,7 +349,14 @@ static enum exit_code answer(const struct draft *draft, struct view text)
         return output_text(cli, "manifest", text);
     }
     CLI_TRY(file_create(cli, out, 0644, text));
-    note(cli, "Review the draft and edit it as needed; then run `tccpctl ete sign %s`.", out);
+    if (draft->has_closed_nodes) {
+        note(cli,
+             "Review the draft and edit it as needed; then run\n`tccpctl ete sign %s --with %s "
+             "--image NODE.efi --image MEMBER.efi --key KEY`.",
+             out, option_value(cli, "node-policy"));
+    } else {
+        note(cli, "Review the draft and edit it as needed; then run `tccpctl ete sign %s`.", out);
+    }
     manifest_describe(object, manifest);
     value_set_string(object, "file", out);
     return output_object(cli, object, columns);

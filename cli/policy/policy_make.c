@@ -223,6 +223,13 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
         {"FILES", "files", 0},   {"SIZE", "size", COLUMN_BYTES}, {"FILE", "file", 0},
         {NULL, NULL, 0},
     };
+    /* PCR values pin Secure Boot's state without a rule about it, so "no" would mislead. */
+    static const struct column values_columns[] = {
+        {"POLICY", "policy", 0},
+        {"SIZE", "size", COLUMN_BYTES},
+        {"FILE", "file", 0},
+        {NULL, NULL, 0},
+    };
     const char *out = option_value(cli, "out");
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes text = {0};
@@ -242,5 +249,5 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
     value_set_number(object, "files", policy->file_count);
     value_set_number(object, "size", text.size);
     value_set_string(object, "file", out);
-    return output_object(cli, object, columns);
+    return output_object(cli, object, option_is_set(cli, "values") ? values_columns : columns);
 }

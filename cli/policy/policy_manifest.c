@@ -21,16 +21,18 @@ static const struct column columns[] = {
 
 /* A file with a set or the text of a policy; or the digest itself. */
 static enum exit_code set_read(const struct cli *cli, const char *argument,
-                               struct digest *ret_digest)
+                               struct digest *ret_digest, bool *ret_is_closed)
 {
     OWN(reference_set) struct reference_set *set = NULL;
 
+    *ret_is_closed = false;
     if (!file_exists(argument) &&
         hex_decode(argument, ret_digest->bytes, SHA256_SIZE) == STATUS_OK) {
         return EXIT_DONE;
     }
     CLI_TRY(reference_file_open(cli, argument, &set, NULL));
     *ret_digest = set->digest;
+    *ret_is_closed = !digest_is_zero(&set->host_profile);
     return EXIT_DONE;
 }
 
@@ -40,6 +42,7 @@ struct draft {
     struct bytes text; /* owned */
     uint64_t version;  /* that it becomes */
     bool is_edited;
+    bool is_set_closed;
 };
 
 static void draft_cleanup(struct draft *draft)
@@ -165,6 +168,12 @@ static enum exit_code draft_end(const struct cli *cli, const struct draft *draft
 
         value_set(object, "next", manifest_steps(draft->path, after->version, file));
         CLI_TRY(file_rewrite(cli, draft->path, bytes_view(&draft->text)));
+        if (file && draft->is_set_closed) {
+            note(cli,
+                 "%s is for closed nodes, so add `--image NODE.efi` to `ete sign` below. If the "
+                 "members' policy changes too, also give each of their images as --image.",
+                 file);
+        }
     }
     return output_object(cli, object, columns);
 }
@@ -185,7 +194,7 @@ static enum exit_code run(const struct cli *cli, const char *value, uint64_t oth
     if (!draft.path) {
         return report_usage(cli, "--manifest takes the manifest's text");
     }
-    CLI_TRY(set_read(cli, argument_at(cli, 1), &set));
+    CLI_TRY(set_read(cli, argument_at(cli, 1), &set, &draft.is_set_closed));
     CLI_TRY(file_load(cli, draft.path, MANIFEST_TEXT_SIZE_MAX, &draft.text));
     CLI_TRY(edited(cli, &draft, text_open(bytes_view(&draft.text), &before, &error, &refusal),
                    &error, &refusal));

@@ -10,6 +10,7 @@
 #include "lib/predict/boot.h"
 #include "lib/predict/uki.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -217,6 +218,42 @@ static enum exit_code profile_add(const struct cli *cli, const char *path, struc
     return EXIT_DONE;
 }
 
+static bool root_has_program(const char *root, const char *name)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/usr/sbin/%s", root, name);
+    return file_exists(path);
+}
+
+/* Catches a mix-up of the two roles. A root tree carries no version that could be compared. */
+static enum exit_code role_check(const struct cli *cli, const char *path, struct view file)
+{
+    struct closed_image image;
+    const char *root;
+    bool is_node;
+
+    if (closed_image_open(file, &image, NULL) != STATUS_OK) {
+        return EXIT_DONE;
+    }
+    is_node = image.identity.role == IMAGE_NODE;
+    if (is_node && option_is_set(cli, "values")) {
+        note(cli,
+             "warning: %s is a node image; members need a member image, and nodes get the host "
+             "profile only with --root in place of --values",
+             path);
+    }
+    for (size_t i = 0; (root = option_value_at(cli, "root", i)); i++) {
+        if (root_has_program(root, "tccp-init") &&
+            !root_has_program(root, is_node ? "nodeagent" : "tcd")) {
+            return report(cli, EXIT_FAILED, "give the root that was built together with the image",
+                          "%s is not the root of the %s image %s", root,
+                          image_role_name(image.identity.role), path);
+        }
+    }
+    return EXIT_DONE;
+}
+
 /* --- the command --- */
 
 static enum exit_code image_add(const struct cli *cli, const char *path,
@@ -231,6 +268,7 @@ static enum exit_code image_add(const struct cli *cli, const char *path,
     enum status status;
 
     CLI_TRY(file_load(cli, path, PE_IMAGE_SIZE_MAX, &image));
+    CLI_TRY(role_check(cli, path, bytes_view(&image)));
     status = boot_predict(log, bytes_view(&image), &prediction, &refusal);
     if (status == STATUS_OK) {
         status =

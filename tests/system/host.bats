@@ -70,8 +70,16 @@ diagnosed() {
     [ ! -e new ]
 }
 
+@test "host image warns of a coordinator whose name the host cannot resolve" {
+    head -n 3 n1/host.conf >n1/typo.conf
+    printf '%s\n' 'hosts = {"tc1=192.0.2.1"}' 'coordinators = {"tc1:7440", "tcl:7440", "192.0.2.3:7440"}' >>n1/typo.conf
+    TCCP_HOSTS=typo-hosts perimeter_tool host image node-1.efi --config n1/typo.conf --out typo 2>typo.log
+    [ "$(grep -o 'resolve the coordinator [^;]*' typo.log)" = 'resolve the coordinator tcl' ]
+}
+
 @test "a node that reaches no coordinator says so, and still gives its identity, evidence and log" {
     diagnosed n1 wrong-network 'no coordinator can be reached'
+    diagnosed n1 wrong-network 'expected until the cluster is founded'
     hosted_fails 2 'no coordinator' perimeter_ctl host status n1 --check
     perimeter_ctl host identity n1 | diff - <(sed s/NAME/n1/ n1/identity)
     perimeter_ctl host evidence n1 evidence

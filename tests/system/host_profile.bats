@@ -105,12 +105,25 @@ request_renewal() {
     run -64 predict --image node.efi --image node2.efi
 }
 
+@test "predict notices a mix-up of the roles, and does not deny Secure Boot for PCR values" {
+    mkdir -p member.root/usr/sbin
+    touch member.root/usr/sbin/{tccp-init,tcd}
+    run -1 predict --image node.efi --root member.root
+    [[ $output == *"not the root of the node image"* ]]
+    run -0 predict --image member.efi --root member.root
+    run -0 predict --values --image node.efi --out mixed.policy
+    [[ $output == *"warning: node.efi is a node image"* && $output != *"SECURE BOOT"* ]]
+}
+
 @test "a draft names a predicted policy by its reference set" {
     cp tc1/identity tc1.example
     cp n1/identity n1.example
     perimeter_tool perimeter draft tc1.example n1.example --member-policy members.policy --node-policy node.policy \
-        --manufacturer-ca "$baseline/../ca/root.der" --operator operator.key.pub --perimeter "$(cat id)" --out draft
+        --manufacturer-ca "$baseline/../ca/root.der" --operator operator.key.pub --perimeter "$(cat id)" --out draft 2>hint
+    grep -e "--with node.policy --image NODE.efi" hint
     grep "reference $(digest node.policy.set) = enforced" draft
+    run -0 perimeter_tool policy enable predicted node2.policy --manifest draft
+    [[ $output == *"--image NODE.efi"* ]]
 }
 
 @test "lint and ete sign object to a claim in a policy that was widened" {
@@ -131,6 +144,7 @@ request_renewal() {
 @test "members may boot nothing but member images of this perimeter and epoch" {
     closed_manifest 1 opened.policy
     refuses "PCR 4 may be" sign 1 --image member.efi --image node.efi
+    [[ $output == *"lines have no effect"* ]]
     refuses "another perimeter" sign 1 --image foreign.efi
     image_make old.efi member 1 "$(cat id)" 0
     refuses "built for epoch 0" sign 1 --image old.efi
