@@ -103,6 +103,8 @@ diagnosed() {
     hosted_fails 2 'only a member' perimeter_local n1 cluster status
     rm tc1/hold
     diagnosed tc1 not-joined 'cluster bootstrap --addr relay:tc1'
+    run -0 perimeter_local tc1 cluster bootstrap --out first-request --wait
+    [[ $output == *"--image MEMBER.efi"*"bootstrap --addr relay:tc1 --endorsement"* ]]
     perimeter_bootstrap
     perimeter_enroll
     perimeter_ctl host status tc1 --check --wait
