@@ -3,6 +3,7 @@
 # hosts from blank drives to a running perimeter.
 
 load_support() {
+    bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
     # shellcheck source=tests/support/hosted.sh
