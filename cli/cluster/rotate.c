@@ -141,9 +141,10 @@ static enum exit_code request_write(struct rotate *rotate)
     CLI_TRY(
         file_store_message(cli, out, &tccp__endorsement_request__descriptor, bytes_view(&bytes)));
     note(cli,
-         "Now the key holders run `tccpctl ete endorse %s --manifest %s --key KEY`.\nThen run this "
+         "Now the key holders run `tccpctl ete endorse %s --manifest %s%s --key KEY`.\nThen run "
+         "this "
          "command with --endorsement %s.endorsement, and without --out.",
-         out, argument_at(cli, 0), out);
+         out, argument_at(cli, 0), option_is_set(cli, "to") ? " --image MEMBER.efi" : "", out);
     value_set_string(object, "file", out);
     value_set_number(object, "epoch", made->epoch);
     value_set_string(object, "member", made->member);
