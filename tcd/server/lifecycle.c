@@ -115,7 +115,8 @@ enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocume
     documents.endorsement = bytes_view(&bytes);
     TRY(in_force_new(&documents, &tcd->config.perimeter_id, time_wall_s(), &in_force, ret_refusal));
     if (!in_force->bundle->endorsed) {
-        return refuse(ret_refusal, REFUSAL_ENDORSEMENT_EXPIRED, "the endorsement is not valid now");
+        *ret_refusal = in_force->bundle->unendorsed;
+        return STATUS_REFUSED;
     }
     endorsed = &in_force->bundle->endorsement;
     if (authority_require_keys(tcd->keyring.authority, perimeter_key_view(&endorsed->tc_sign),

@@ -40,9 +40,10 @@ END
     process_start tcd "$TOP_BUILDDIR/tcd/tcd" --config "$folder/tcd.conf"
     wait_until 10 test -S sock
     "$tccpctl" -q cluster bootstrap --addr "unix:$folder/sock" --out ete/request >/dev/null
-    for key in 1 3; do
-        "$tccpctl" -q ete endorse ete/request --manifest ete/manifest-1.signed --key ete/key-$key.pem --yes >/dev/null
-    done
+    "$tccpctl" -q ete endorse ete/request --manifest ete/manifest-1.signed --key ete/key-1.pem --yes >/dev/null
+    run "$tccpctl" cluster bootstrap --addr "unix:$folder/sock" --endorsement ete/request.endorsement
+    [[ $status == 3 && $output == *"has 1 of 2 signatures"* ]]
+    "$tccpctl" -q ete endorse ete/request --manifest ete/manifest-1.signed --key ete/key-3.pem --yes >/dev/null
     "$tccpctl" -q cluster bootstrap --addr "unix:$folder/sock" --endorsement ete/request.endorsement >/dev/null
     "$tccpctl" -q user enroll --addr "127.0.0.1:$api" --perimeter "$id" --identity config/tccp/alice.key --wait >/dev/null
 }
