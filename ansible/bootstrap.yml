@@ -1,6 +1,9 @@
 ---
 # Founds the cluster, after site.yml. The first run fetches the file `request` for the key holders. The second delivers
 # their `request.endorsement`, and waits until the perimeter is complete.
+- name: Check the inventory
+  ansible.builtin.import_playbook: check_inventory.yml
+
 - name: Bootstrap the coordinator
   hosts: tccp_members
   become: true

@@ -1,5 +1,8 @@
 ---
 # Installs TCCP on new hosts, and fetches what the manifest needs from them. Hosts in service are left alone.
+- name: Check the inventory
+  ansible.builtin.import_playbook: check_inventory.yml
+
 - name: Collect the identities of new hosts
   hosts: tccp_members:tccp_nodes
   become: true

@@ -1,6 +1,9 @@
 ---
 # Brings every host to the state that the inventory describes. Hosts in service are changed one at a time, and the
 # first failure among them ends the run.
+- name: Check the inventory
+  ansible.builtin.import_playbook: check_inventory.yml
+
 - name: Inspect the members and nodes
   hosts: tccp_members:tccp_nodes
   become: true

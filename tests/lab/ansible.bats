@@ -66,3 +66,11 @@ END
     [[ $output == *"not a key id"* ]]
     [ ! -e outside ]
 }
+
+@test "a missing inventory is an error, and a misspelled variable gets a warning" {
+    run -2 ansible-playbook -i missing.yml "$TOP_SRCDIR/ansible/site.yml" </dev/null
+    [[ $output == *"Name your inventory"* ]]
+    printf '%s\n' '[tccp_nodes]' 'n1 tccp_vm_memory_mb=1 tccp_uid=744' >inventory
+    run -0 ansible-playbook -i inventory "$TOP_SRCDIR/ansible/check_inventory.yml" </dev/null
+    [[ $output == *"are ignored: tccp_vm_memory_mb. See"* ]]
+}
