@@ -10,6 +10,7 @@
 #include "lib/protocol/cluster/problems.h"
 
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 /* What somebody has to do something about: texts for people, and the same in parts. */
@@ -149,6 +150,11 @@ enum exit_code cluster_status(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(status_ask(session, &response));
     object = status_value(response->status, response->status->members, &lists);
+    if (strcmp(response->status->phase, "empty") == 0) {
+        note(cli,
+             "This member has no state. If all members are empty, run `tccpctl cluster bootstrap` "
+             "for a new cluster, or `tccpctl cluster recover --backup FILE` for a lost one.");
+    }
     return output_object(cli, object, status_columns);
 }
 
@@ -165,6 +171,21 @@ struct status_watch {
     struct report_lists lists; /* in that object */
 };
 
+/* A short terminal gets only the rows from LEADER on, which leaves room for warnings. */
+static const struct column *watch_columns(void)
+{
+    const struct column *first = status_columns;
+    struct winsize size;
+
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 &&
+        size.ws_row < ARRAY_SIZE(status_columns)) {
+        while (strcmp(first->key, "leader") != 0) {
+            first++;
+        }
+    }
+    return first;
+}
+
 static enum exit_code watch_draw(const struct cli *cli, const struct value *object)
 {
     const bool redraws = isatty(STDOUT_FILENO) && cli->format != FORMAT_YAML;
@@ -174,7 +195,8 @@ static enum exit_code watch_draw(const struct cli *cli, const struct value *obje
         return output_end(cli);
     }
     (void)fputs(redraws ? CLEAR_SCREEN : "---\n", stdout);
-    CLI_TRY(output_object(cli, object, status_columns));
+    CLI_TRY(
+        output_object(cli, object, cli->format == FORMAT_NAME ? status_columns : watch_columns()));
     if (redraws) {
         (void)printf("Updated at %s. Press Ctrl-C to quit.\n", time_show(now_s()).text);
     }

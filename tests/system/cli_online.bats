@@ -39,6 +39,7 @@ development = true
 END
     process_start tcd "$TOP_BUILDDIR/tcd/tcd" --config "$folder/tcd.conf"
     wait_until 10 test -S sock
+    [[ $("$tccpctl" cluster status --addr "unix:$folder/sock" 2>&1) == *"cluster recover --backup"* ]]
     "$tccpctl" -q cluster bootstrap --addr "unix:$folder/sock" --out ete/request >/dev/null
     "$tccpctl" -q ete endorse ete/request --manifest ete/manifest-1.signed --key ete/key-1.pem --yes >/dev/null
     run "$tccpctl" cluster bootstrap --addr "unix:$folder/sock" --endorsement ete/request.endorsement
