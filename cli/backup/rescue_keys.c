@@ -119,10 +119,15 @@ static enum exit_code keys_of_record(const struct cli *cli, struct rescued_disk 
     if (!realpath(disk->directory, path) ||
         hex_decode(strrchr(path, '/') + 1, keys->vm.bytes, SHA256_SIZE) != STATUS_OK ||
         !record_find(cli, disk)) {
-        return report(cli, EXIT_NOT_FOUND,
-                      "without that file only a boot disk can be rescued: its directory must have "
-                      "its original name, and --image must hold the VM's NAME.launch",
-                      "%s has no file `" DISK_KEYS_FILE "`", disk->directory);
+        char hint[PATH_MAX];
+
+        (void)snprintf(hint, sizeof hint,
+                       "if it holds the disks' directories, name those: %s/*. Without that file "
+                       "only a boot disk can be rescued: its directory must have its original "
+                       "name, and --image must hold the VM's NAME.launch",
+                       disk->directory);
+        return report(cli, EXIT_NOT_FOUND, hint, "%s has no file `" DISK_KEYS_FILE "`",
+                      disk->directory);
     }
     keys->disk = keys->vm;
     keys->request = bytes_view(&disk->record.request);

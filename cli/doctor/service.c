@@ -24,8 +24,8 @@ static const struct logged_fault {
      "this node cannot register",
      "check the setting perimeter, this host's clock, and `tccpctl status`"},
     {"not-joined", "running", false, "member-not-joined", "this member has not joined the cluster",
-     "bootstrap the cluster if it is new; otherwise stop tcd and run doctor again to check the "
-     "TPM"},
+     "bootstrap the cluster if it is new; if all members have lost their state, use `tccpctl "
+     "cluster recover --backup FILE`; otherwise stop tcd and run doctor again to check the TPM"},
 };
 
 static bool is_event(struct view line, const char *event)

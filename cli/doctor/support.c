@@ -58,6 +58,7 @@ static const char *const config_names[] = {"tcd.conf", "launcher.conf", "nodeage
                                            "tccp-web.conf"};
 
 struct support {
+    const struct cli *cli;
     struct archive *archive;
     struct writer compressed;
     struct value *collected, *missing;
@@ -101,9 +102,18 @@ static void part_add(struct support *support, const char *name, enum redaction r
         entry_add(support, name, redaction, bytes_view(&capture->output));
         value_add(support->collected, value_string(name));
     } else {
+        const char *reason = *capture->errors ? capture->errors : status_text(capture->status);
+
         entry_add(support, CHECKUP_TEXT("%s.error", name), REDACT_URLS,
                   view_string(capture->errors));
         value_add(support->missing, value_string(name));
+        /* Our own commands report their errors as JSON. */
+        if (*reason == '{') {
+            note(support->cli, "%s is missing: the reason is in %s.error in the archive", name,
+                 name);
+        } else {
+            note(support->cli, "%s is missing: %.*s", name, (int)strcspn(reason, "\n"), reason);
+        }
     }
 }
 
@@ -172,6 +182,7 @@ static void cluster_collect(struct support *support, const struct cli *cli)
             answers = exit_code != EXIT_NOT_READY && exit_code != EXIT_TIMED_OUT;
         } else {
             value_add(support->missing, value_string(cluster_parts[i].name));
+            note(cli, "%s is missing: the coordinator does not answer", cluster_parts[i].name);
         }
     }
 }
@@ -214,7 +225,8 @@ enum exit_code support_run(struct cli *cli)
     const char *path = argument_at(cli, 0);
     OWN(value) struct value *result = value_object();
     OWN(support)
-    struct support support = {.compressed = writer_new(ARCHIVE_SIZE_MAX),
+    struct support support = {.cli = cli,
+                              .compressed = writer_new(ARCHIVE_SIZE_MAX),
                               .collected = value_list(),
                               .missing = value_list()};
     OWN(private_key) struct private_key *key = NULL;
