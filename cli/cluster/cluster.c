@@ -187,7 +187,7 @@ static bool level_is_rising(const Tccp__StatusReply *status)
  */
 static enum exit_code running_wait(const struct cli *cli)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000 * 1000};
+    const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
     bool is_running = false;
 
     for (uint64_t waited_ms = 0; waited_ms < cli->timeout_s * UINT64_C(1000);
