@@ -92,6 +92,19 @@ static bool member_warn(const struct cli *cli, const struct host_client *host, b
     return wipes || is_needed;
 }
 
+/* --timeout allows for a boot. A coordinator without a leader must not use it up for a warning. */
+static bool host_warn(struct cli *cli, const struct host_client *host, bool wipes)
+{
+    enum { ADVICE_TIMEOUT_S = 20 };
+    const unsigned timeout_s = cli->timeout_s;
+    bool has_warned;
+
+    cli->timeout_s = timeout_s < ADVICE_TIMEOUT_S ? timeout_s : ADVICE_TIMEOUT_S;
+    has_warned = (host->image.role == IMAGE_NODE ? node_warn : member_warn)(cli, host, wipes);
+    cli->timeout_s = timeout_s;
+    return has_warned;
+}
+
 static enum exit_code power_run(struct cli *cli, Tccp__HostVerb verb, const char *what)
 {
     static const struct column columns[] = {
@@ -107,9 +120,7 @@ static enum exit_code power_run(struct cli *cli, Tccp__HostVerb verb, const char
     if (host.state->trial_left_s > 0) {
         note(cli, "The image of %s is on trial, so the previous one boots next.", host.name);
     }
-    if ((host.image.role == IMAGE_NODE ? node_warn : member_warn)(
-            cli, &host, verb == TCCP__HOST_VERB__HOST_WIPE) ||
-        !returns) {
+    if (host_warn(cli, &host, verb == TCCP__HOST_VERB__HOST_WIPE) || !returns) {
         (void)snprintf(prompt, sizeof prompt, "Do you want to %s %s", what, host.name);
         CLI_TRY(confirm(cli, prompt));
     }
