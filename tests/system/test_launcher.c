@@ -214,8 +214,8 @@ static pid_t port_await(struct fixture *fixture, pid_t before)
 {
     pid_t port;
 
-    for (unsigned waited = 0;
-         !(port = process_child_named(fixture->node.launcher, "(sleep)")) || port == before;
+    for (unsigned waited = 0; !(port = process_child_named(fixture->node.launcher, "(sleep)")) ||
+                              port == before || !process_file_has(port, "environ", "ARGUMENTS=");
          waited += 10) {
         assert_true(waited < NODE_PATIENCE_MS);
         loop_run_for(&fixture->loop, 10);
