@@ -56,11 +56,11 @@ struct attached_disk {
     struct disk_origin origin; /* of a data disk: QEMU needs its passphrase after migrations */
     struct disk_client *store; /* until it has given its last state, or is gone */
     struct timer *timer;
-    bool has_run;             /* its store may have written */
-    unsigned runs_asked;      /* under a grant, and not answered */
-    bool holds_guest;         /* the guest is resumed when no disk holds it */
-    uint64_t keys_generation; /* of the command for which its file `keys` was last written */
+    bool has_run;        /* its store may have written */
+    unsigned runs_asked; /* under a grant, and not answered */
+    bool holds_guest;    /* the guest is resumed when no disk holds it */
     bool asks_state, asks_why;
+    uint64_t keys_generation;       /* of the command for which its file `keys` was last written */
     struct live_snapshot *snapshot; /* NULL: none was asked for */
     struct timer *restore_timer;    /* NULL: no snapshot was restored */
 
