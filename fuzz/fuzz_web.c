@@ -13,10 +13,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader reader = reader_of((struct view){data, size});
     const uint64_t number = reader_u64(&reader);
     const struct view rest = reader_rest(&reader);
-    char *text = strndup(rest.size ? (const char *)rest.data : "", rest.size);
+    char *text = calloc(1, rest.size + 1);
     OWN(writer) struct writer escaped = writer_new(SIZE_MAX);
 
     ASSERT(text);
+    if (rest.size > 0) {
+        memcpy(text, rest.data, rest.size);
+    }
     html(&escaped, "%s", text);
     writer_u8(&escaped, 0);
     ASSERT(!strpbrk((const char *)escaped.data, "<>\"'\n"));

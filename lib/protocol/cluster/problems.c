@@ -281,7 +281,7 @@ static void look_at_documents(const struct finder *finder)
     } else if (status->manifest_expired || is_past(status, status->manifest_not_after_s)) {
         look_at_expired_manifest(finder);
     } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
-        time_print(status->manifest_not_after_s, end);
+        time_said_print(status->manifest_not_after_s, end);
         tell(finder, PROBLEM_MANIFEST_ENDS, "",
              "sign a newer one (`tccpctl ete sign`), then run `tccpctl perimeter apply`",
              "the manifest expires at %s", end);
@@ -541,7 +541,7 @@ static void check_reference_use(const struct finder *finder,
     const struct hex_short digest = hex_short(protobuf_view(set->digest));
     char end[TIME_TEXT_SIZE];
 
-    time_print(use->not_after_s, end);
+    time_said_print(use->not_after_s, end);
     if (use->not_after_s < references->now_s) {
         tell(finder, PROBLEM_REFERENCE_ENDS, digest.text,
              "`tccpctl policy list` shows what is enforced",
