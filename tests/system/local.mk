@@ -13,7 +13,8 @@ TESTS += %D%/audit.bats
 LONG_TESTS += %D%/audit_faults.bats %D%/audit_upgrade.bats
 TESTS += %D%/owners.bats %D%/certificates.bats
 # An endorsement that expires, and the procedures of docs/operate/emergencies.md.
-TESTS += %D%/expiry.bats %D%/emergencies.bats
+TESTS += %D%/expiry.bats
+LONG_TESTS += %D%/emergencies.bats
 # TPMs as manufacturers ship them.
 TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats
