@@ -31,7 +31,7 @@ ITEM = re.compile(
 )
 
 
-def render(value):
+def render(value: object) -> str:
     if isinstance(value, list):
         return "{" + ", ".join(map(render, value)) + "}"
     if isinstance(value, bool) or str(value).isdigit():
@@ -39,15 +39,15 @@ def render(value):
     return json.dumps(value, ensure_ascii=False).replace("$", r"\$")
 
 
-def values_of(text):
+def values_of(text: str) -> dict[str, str]:
     return {item["key"].lower(): item["value"].strip("\"'") for item in ITEM.finditer(text) if item["key"]}
 
 
-def merge(text, settings, defaults):
+def merge(text: str, settings: dict, defaults: dict) -> str:
     wanted = {key: f"{key} = {render(value)}{MARK}\n" for key, value in settings.items() if value not in ("", [], None)}
     unwritten = dict(wanted)
 
-    def replace(item):
+    def replace(item: re.Match) -> str:
         key = (item["key"] or "").lower()
         if key in wanted or (key in settings and item["rest"].rstrip() == MARK):
             return unwritten.pop(key, "")
@@ -60,7 +60,7 @@ def merge(text, settings, defaults):
     return text + "".join(f"{key} = {render(value)}\n" for key, value in defaults.items() if key not in values_of(text))
 
 
-def check(module, program, draft):
+def check(module: AnsibleModule, program: str, draft: str) -> None:
     """An agent that is reloaded with an invalid file does not start, and its VMs would lose their lease."""
     for line in module.run_command([program, "--check", f"--config={draft}"])[1].splitlines():
         # Other findings are about the host or the launcher's file, which later tasks may be about to fix.
@@ -68,7 +68,7 @@ def check(module, program, draft):
             module.fail_json(msg=f"{program} refuses the new settings: " + line.split("\t")[2].replace(draft + ":", ""))
 
 
-def main():
+def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "path": {"type": "path", "required": True},

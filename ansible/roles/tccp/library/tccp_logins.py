@@ -29,17 +29,17 @@ options:
 NAME = re.compile("nodes|[0-9a-f]{64}")
 
 
-def new_login(name):
+def new_login(name: str) -> str:
     return f"{'exports' if name == 'nodes' else name}:{secrets.token_hex(24)}\n"
 
 
-def htpasswd_line(login):
+def htpasswd_line(login: str) -> str:
     # A secret of 192 random bits needs neither a salt nor a slow hash, which nginx would compute for every request.
     user, secret = login.strip().split(":", 1)
     return f"{user}:{{SHA}}{base64.b64encode(hashlib.sha1(secret.encode()).digest()).decode()}\n"
 
 
-def write(path, text, owner):
+def write(path: Path, text: str, owner: str) -> None:
     with tempfile.NamedTemporaryFile("w", dir=path.parent, delete=False) as file:
         file.write(text)
         file.flush()
@@ -49,7 +49,7 @@ def write(path, text, owner):
     os.replace(file.name, path)
 
 
-def main():
+def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "directory": {"type": "path", "required": True},

@@ -37,7 +37,7 @@ journal: {description: The end of its log., type: list, returned: on failure and
 """
 
 
-def is_outdated(pid, files):
+def is_outdated(pid: str, files: list[str]) -> bool:
     try:
         maps = Path(f"/proc/{pid}/maps").read_text(errors="replace")
         ticks = int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19])
@@ -50,7 +50,7 @@ def is_outdated(pid, files):
     return any(os.path.exists(file) and os.stat(file).st_ctime > started for file in files)
 
 
-def inspect_member(module):
+def inspect_member(module: AnsibleModule) -> dict:
     code, output, _ = module.run_command("tccpctl cluster status --addr unix:/run/tccp/tcd.sock -o json --timeout 10s")
     if code != 0:
         return {}
@@ -62,8 +62,8 @@ def inspect_member(module):
     }
 
 
-def inspect_launcher(module, pid):
-    def children(pattern):
+def inspect_launcher(module: AnsibleModule, pid: str) -> dict:
+    def children(pattern: str) -> list[str]:
         return module.run_command(["pgrep", "--parent", pid, pattern])[1].split()
 
     return {
@@ -72,7 +72,7 @@ def inspect_launcher(module, pid):
     }
 
 
-def inspect(module, name):
+def inspect(module: AnsibleModule, name: str) -> dict:
     properties = "--property=ActiveState,UnitFileState,MainPID,FragmentPath,DropInPaths"
     output = module.run_command(["systemctl", "show", properties, name], check_rc=True)[1]
     unit = dict(line.split("=", 1) for line in output.splitlines())
@@ -89,11 +89,11 @@ def inspect(module, name):
     return found
 
 
-def journal_of(module, name):
+def journal_of(module: AnsibleModule, name: str) -> list[str]:
     return module.run_command(["journalctl", "--unit", name, "--lines=10", "--output=cat"])[1].splitlines()
 
 
-def commands_for(name, state, found):
+def commands_for(name: str, state: str, found: dict) -> list[list[str]]:
     commands = [] if found["enabled"] else [["enable", name]]
     if not found["running"]:
         commands.append(["start", name])
@@ -104,7 +104,7 @@ def commands_for(name, state, found):
     return commands
 
 
-def main():
+def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "name": {"type": "str", "required": True},
