@@ -17,13 +17,14 @@ static const struct config_key keys[] = {
     {.name = "may-revert", .type = CONFIG_FLAG},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
     {.name = "on-unhealthy", .type = CONFIG_STRINGS},
+    {.name = "tokens", .type = CONFIG_STRINGS},
     {.name = "attest-every", .type = CONFIG_STRING},
     {.name = "cpu-share", .type = CONFIG_STRING},
     {.name = "forbid-tracing", .type = CONFIG_FLAG},
     {.name = "unknown-is-bad", .type = CONFIG_FLAG},
 };
 #define X(type, name, max) +1
-_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ + 5 /* health */ POLICY_SETTING_LIST(X),
+_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ + 6 /* health */ POLICY_SETTING_LIST(X),
                "each setting of a policy needs a key here, and an option of vm launch");
 #undef X
 
@@ -142,6 +143,7 @@ static const struct setter {
     {"on-quarantine", "on-quarantine", false, quarantine_set},
     {"after", "after", false, after_set},
     {"on-unhealthy", "on-unhealthy", true, health_rule_add},
+    {"tokens", "tokens", true, health_tokens_add},
     {"attest-every", "attest-every", false, health_period_set},
     {"cpu-share", "cpu-share", false, health_cpu_set},
 };
@@ -251,7 +253,8 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     if (launch_policy_contradiction(&policy)) {
         return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(&policy));
     }
-    if (policy.health.rule_count == 0 && (policy.health.period_s || policy.health.counts_unknown)) {
+    if (policy.health.rule_count == 0 &&
+        ((policy.health.period_s && !policy.health.token_needs) || policy.health.counts_unknown)) {
         return report_usage(cli, "attest-every and unknown-is-bad need a rule of on-unhealthy; "
                                  "`tccpctl vm attest --every` watches a VM without one");
     }

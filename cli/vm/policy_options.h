@@ -10,6 +10,7 @@
  *     may-revert = false
  *     needs-host-profile = false
  *     on-unhealthy = {"runtime-integrity=suspend", "cpu-availability=notify:3"}
+ *     tokens = {"runtime-integrity"}
  *     attest-every = "1m"
  *     cpu-share = "50%"
  *     forbid-tracing = false

@@ -66,6 +66,9 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"on-unhealthy", 0, "RULE",                                                                    \
      "respond to an unhealthy verdict: PROPERTY=notify, migrate, suspend or terminate; append "    \
      ":N to respond after N such verdicts in a row; repeatable"},                                  \
+    {"tokens", 0, "PROPERTY,...",                                                                  \
+     "let the guest get signed tokens while these properties and startup-integrity are "           \
+     "healthy; none turns tokens off"},                                                            \
     {"attest-every", 0, "DURATION",                                                                \
      "how often to check the properties that --on-unhealthy names (default: 1m)"},                 \
     {"cpu-share", 0, "PERCENT",                                                                    \

@@ -255,7 +255,8 @@ static LAYOUT(health_policy, struct health_policy,
     VALUE(cpu_percent, cpu_percent),
     VALUE(forbids_tracing, forbids_tracing),
     VALUE(counts_unknown, counts_unknown),
-    VALUE(host_traits, host_traits));
+    VALUE(host_traits, host_traits),
+    VALUE(token_needs, token_needs));
 
 static LAYOUT(health_result, struct health_result,
     VERDICT(verdict, verdict),
