@@ -80,7 +80,8 @@ void process_wait_state(uv_loop_t *loop, pid_t pid, const char *states, unsigned
 
 bool process_file_has(pid_t pid, const char *file, const char *needle)
 {
-    static char text[65536];
+    /* `make check` alone puts more than 64 KiB of test names into the environment. */
+    static char text[4 << 20];
     char path[64];
     size_t size;
     FILE *handle;
@@ -90,6 +91,7 @@ bool process_file_has(pid_t pid, const char *file, const char *needle)
     assert_non_null(handle);
     size = fread(text, 1, sizeof text, handle);
     (void)fclose(handle);
+    assert_true(size < sizeof text);
     return memmem(text, size, needle, strlen(needle)) != NULL;
 }
 
