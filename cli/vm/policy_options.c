@@ -2,6 +2,7 @@
 
 #include "cli/health/health_options.h"
 
+#include "lib/base/time_text.h"
 #include "lib/daemon/config_file.h"
 
 #include <string.h>
@@ -13,6 +14,7 @@ static const struct config_key keys[] = {
     {.name = "on-quarantine", .type = CONFIG_STRING},
     {.name = "after", .type = CONFIG_STRING},
     {.name = "may-migrate", .type = CONFIG_FLAG},
+    {.name = "max-pause", .type = CONFIG_STRING},
     {.name = "may-restart", .type = CONFIG_FLAG},
     {.name = "may-revert", .type = CONFIG_FLAG},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
@@ -132,6 +134,23 @@ static enum status after_set(struct launch_policy *policy, const char *text,
     return STATUS_OK;
 }
 
+static enum status max_pause_set(struct launch_policy *policy, const char *text,
+                                 struct refusal *ret_refusal)
+{
+    uint64_t pause_ms;
+
+    if (duration_ms_parse(view_string(text), &pause_ms) != STATUS_OK ||
+        pause_ms < POLICY_PAUSE_MS_MIN || pause_ms > POLICY_PAUSE_MS_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "takes a duration from %s to %s, such as 1500ms or 5s, not %.40s",
+                      duration_ms_show(POLICY_PAUSE_MS_MIN).text,
+                      duration_ms_show(POLICY_PAUSE_MS_MAX).text, text);
+    }
+    /* The default has one encoding, so that policies with the same meaning are equal. */
+    policy->max_pause_ms = pause_ms == POLICY_PAUSE_MS_DEFAULT ? 0 : (uint32_t)pause_ms;
+    return STATUS_OK;
+}
+
 /* The words that have a value, in a file and as options alike. */
 static const struct setter {
     const char *name, *subject; /* of the sentence that says what is wrong */
@@ -142,6 +161,7 @@ static const struct setter {
     {"on-lost-lease", "on-lost-lease", false, lost_lease_set},
     {"on-quarantine", "on-quarantine", false, quarantine_set},
     {"after", "after", false, after_set},
+    {"max-pause", "max-pause", false, max_pause_set},
     {"on-unhealthy", "on-unhealthy", true, health_rule_add},
     {"tokens", "tokens", true, health_tokens_add},
     {"attest-every", "attest-every", false, health_period_set},

@@ -6,6 +6,7 @@
  *     on-quarantine = "fence"
  *     after = "5m"
  *     may-migrate = true
+ *     max-pause = "2s"
  *     may-restart = false
  *     may-revert = false
  *     needs-host-profile = false

@@ -55,6 +55,9 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"after", 0, "DURATION",                                                                       \
      "how long after the loss of the lease to act, up to 7d (default: 5m)"},                       \
     {"may-migrate", 0, NULL, "allow migration to another node"},                                   \
+    {"max-pause", 0, "DURATION",                                                                   \
+     "the longest pause that a migration may plan for a busy guest, from 50ms to 1m "              \
+     "(default: 2s)"},                                                                             \
     {"may-restart", 0, NULL,                                                                       \
      "restart the VM when QEMU crashes or its node is lost (default with a persistent disk)"},     \
     {"no-restart", 0, NULL, "leave a lost VM down until an owner starts it"},                      \

@@ -157,7 +157,7 @@ static const struct later {
           [81 /* may_have_discards */] = 7,
           [82 /* hosts */] = 7),
     LATER(vm_located, [80 /* hardware */] = 7),
-    LATER(vm_policy, [10 /* health */] = 5),
+    LATER(vm_policy, [10 /* health */] = 5, [190 /* max_pause_ms */] = 7),
     LATER(health_policy, [7 /* token_needs */] = 7),
     LATER(health_resumed, [120 /* grace_ms */] = 7),
     LATER(health_record, [120 /* grace_until_s */] = 7),

@@ -54,6 +54,14 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
     return order;
 }
 
+/* Nodes of earlier releases refuse a policy with a field that they do not know. A source gets the
+ * bound on the pause with each migration instead. */
+static enum status node_policy_build(struct launch_policy policy, struct bytes *ret_policy)
+{
+    policy.max_pause_ms = 0;
+    return launch_policy_build(&policy, ret_policy);
+}
+
 static enum status make_order(const struct release *release, const struct vm *vm,
                               const struct node *node, const struct ticket *ticket,
                               struct bytes *ret_order)
@@ -73,14 +81,16 @@ static enum status make_order(const struct release *release, const struct vm *vm
                    .migration = release->purpose == ORDER_MIGRATE ? vm->migration : 0},
         .nonce = ticket->secret.nonce,
         .key = ticket->secret.key,
-        .policy = bytes_view(&ticket->policy_bytes),
         .image_manifest = bytes_view(&release->request.manifest_bytes),
         .image_location = release->request.image_location,
         .guest = vm_has_setup(vm) ? &guest : NULL,
     };
     uint8_t entropy[HPKE_ENTROPY_SIZE];
+    OWN(bytes) struct bytes policy = {0};
     enum status status;
 
+    TRY(node_policy_build(ticket->policy, &policy));
+    content.policy = bytes_view(&policy);
     ASSERT(node->ek_name.size <= sizeof content.header.node);
     memcpy(content.header.node, node->ek_name.bytes, node->ek_name.size);
     memcpy(content.header.pseudonym,

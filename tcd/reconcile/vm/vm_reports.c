@@ -253,6 +253,7 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
         vm_exports_heard(orders, disk, node, report, detail);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED: /* of a disk, which may have no VM */
+    case TCCP__VM_EVENT__VM_EVENT_MIGRATING:
     case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
     case _TCCP__VM_EVENT_IS_INT_SIZE:
         break;
