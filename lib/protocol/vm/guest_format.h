@@ -20,6 +20,7 @@ enum guest_feature {
     FEATURE_ROUTES = GUEST_VERSION_DISPLAY,          /* routes for each of its networks */
     FEATURE_HOST_PROFILE = GUEST_VERSION_DISPLAY,    /* a proof that can show closed hosts */
     FEATURE_TOKENS = GUEST_VERSION_DISPLAY,          /* a token port, if its policy asks for one */
+    FEATURE_VTPM = GUEST_VERSION_DISPLAY,            /* a TPM, if its launch asks for one */
     /* Nodes that know this format also run VMs of any format from before a rotation. */
     FEATURE_EPOCH = GUEST_VERSION_DISPLAY,
 };

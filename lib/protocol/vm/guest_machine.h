@@ -59,6 +59,7 @@ struct guest_machine {
     struct view command_line; /* of the kernel; empty where there is none */
     unsigned version;         /* without FEATURE_SETUP, it has nothing below */
     struct guest_platform platform;
+    bool has_tpm;
     unsigned card_count;
     struct machine_card cards[GUEST_CARD_COUNT_MAX];
 };

@@ -50,6 +50,7 @@ struct guest_order {
     struct second_disk_orders second_disks; /* only with `disk` */
     unsigned version;                       /* the guest version; 0 means 2 */
     uint64_t epoch;                         /* of the request; 0: the order's */
+    struct view vtpm_secret;                /* of vtpm_secret_seal(); empty: it has no vTPM */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
@@ -63,6 +64,7 @@ struct ordered_guest {
     uint64_t allow_number;
     struct disk_order disk;                 /* where the request says that it lasts */
     struct second_disk_orders second_disks; /* only then; their boxes say whose they are */
+    struct bytes vtpm_secret;               /* for vtpm_secret_open() */
 };
 
 struct order_content {

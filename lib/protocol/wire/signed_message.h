@@ -28,6 +28,7 @@
     X(MIGRATION_TICKET, "tccp-migration-ticket", "migration ticket")       /* tc_sign */           \
     X(MIGRATION_REPORT, "tccp-migration-report", "migration report")       /* tk_sign */           \
     X(MIGRATION_DECISION, "tccp-migration-decision", "migration decision") /* tc_sign */           \
+    X(VTPM_CA, "tccp-vtpm-ca", "CA of a vTPM")                             /* tc_sign */           \
     X(AUDIT_HEAD, "tccp-audit-head", "head of the audit log")              /* tc_sign */           \
     X(HEALTH_MEASUREMENT, "tccp-health-measurement", "health measurement") /* tk_sign */           \
     X(HEALTH_REPORT, "tccp-health-report", "health report")                /* tc_sign */

@@ -206,6 +206,7 @@ struct host_resources {
     char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
     uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
     bool second_disks;                 /* from LEVEL_SECOND_DISKS on: it runs VMs that have some */
+    bool vtpm;                         /* from LEVEL_VTPM on: it runs VMs that have one */
     bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
     uint32_t health_version;           /* from LEVEL_HEALTH on */
     uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
@@ -250,6 +251,7 @@ struct guest_traits {
     struct digest second_key; /* key id; zero: none */
     uint64_t disk_size;       /* bytes; 0: not known */
     bool disk_lasts;          /* then disk_size_is_good(disk_size) */
+    bool vtpm;                /* only with a persistent disk and FEATURE_VTPM */
     bool image_has_disks;     /* its manifest names second disks, whether or not it has them */
     uint32_t version;         /* of guest_version_to_field() */
 };

@@ -73,7 +73,7 @@ static bool host_is_empty(const void *part)
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
            !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
-           !host->health_version && !host->unmarked;
+           !host->health_version && !host->unmarked && !host->vtpm;
 }
 
 static bool subnet_is_empty(const void *part)
@@ -184,6 +184,7 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(disk_space, disk_space),
     VALUE(second_disks, second_disks),
     VALUE(disk_backups, disk_backups),
+    VALUE(vtpm, vtpm),
     VALUE(health_version, health_version),
     VALUE_IN(unmarked, unmarked, 0, STORAGE_ROLES_ALL));
 
@@ -223,6 +224,7 @@ static LAYOUT(guest_traits, struct guest_traits,
     VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX),
     VALUE(disk_lasts, disk_lasts),
     VALUE(image_has_disks, image_has_disks),
+    VALUE(vtpm, vtpm),
     VALUE_IN(guest_version, version, 0, GUEST_VERSION_LATEST));
 
 static LAYOUT(disk_state, struct disk_state,
