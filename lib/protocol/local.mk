@@ -69,4 +69,5 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/ticket.c %D%/vm/ticket.h \
 	%D%/vm/vm_box.c %D%/vm/vm_box.h \
 	%D%/vm/vm_keys.c %D%/vm/vm_keys.h \
-	%D%/vm/vm_secret.c %D%/vm/vm_secret.h
+	%D%/vm/vm_secret.c %D%/vm/vm_secret.h \
+	%D%/vm/vtpm.c %D%/vm/vtpm.h

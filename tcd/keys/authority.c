@@ -4,6 +4,7 @@
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
 #include "lib/perimeter/seed_shares.h"
+#include "lib/protocol/vm/vtpm.h"
 #include "lib/protocol/wire/sealing.h"
 #include "tcd/keys/seed_store.h"
 
@@ -71,6 +72,15 @@ enum status authority_state_key(const struct authority *authority, struct view a
 
     canonical_field(&purpose, ak_name);
     return material_derive(authority, &purpose, KEYING_MATERIAL_SIZE, ret_key);
+}
+
+enum status authority_vtpm_secret(const struct authority *authority, const struct digest *vm,
+                                  struct secret *ret_secret)
+{
+    struct canonical purpose = canonical_begin("tccp-vtpm-secret", &authority->scope);
+
+    canonical_digest(&purpose, vm);
+    return material_derive(authority, &purpose, VTPM_SECRET_SIZE, ret_secret);
 }
 
 /* Every way to an authority ends here. */

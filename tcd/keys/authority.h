@@ -117,6 +117,9 @@ WARN_UNUSED enum status authority_volume_key(const struct authority *authority,
 /* The key for the MACs on the state of the closed member whose TPM has this AK. */
 WARN_UNUSED enum status authority_state_key(const struct authority *authority, struct view ak_name,
                                             struct secret *ret_key);
+/* The secret of the vTPM of a VM that was launched in this epoch (lib/protocol/vm/vtpm.h). */
+WARN_UNUSED enum status authority_vtpm_secret(const struct authority *authority,
+                                              const struct digest *vm, struct secret *ret_secret);
 
 /* Seals the seed to a member's tk_kem (a point). Only for a member that was appraised, or for the
  * endorsed tc_kem of a later epoch. aad names the occasion. entropy: fresh, HPKE_ENTROPY_SIZE

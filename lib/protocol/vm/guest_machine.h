@@ -24,6 +24,9 @@ static inline bool guest_size_is_served(uint32_t vcpu_count, uint64_t memory_siz
            memory_size <= GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
 }
 
+#define GUEST_TPM_DEVICE "tpm-crb,tpmdev=tpm"
+#define GUEST_TPM_PROGRAM "/usr/bin/swtpm"
+
 /* Two options of QEMU. */
 struct guest_device {
     const char *option, *value; /* what the guest sees */

@@ -76,5 +76,8 @@ struct digest guest_machine_configuration(const struct guest_machine *machine,
         canonical_number(&canonical, machine->version);
         canonical_field(&canonical, view_string(board.display));
     }
+    if (machine->has_tpm) {
+        canonical_field(&canonical, view_string(GUEST_TPM_DEVICE));
+    }
     return canonical_hash(&canonical);
 }

@@ -123,6 +123,7 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.allow_number = order->allow_number;
     guest->message.guest_version = guest_version_to_field(order->version);
     guest->message.epoch = order->epoch;
+    guest->message.vtpm_secret = protobuf_data(order->vtpm_secret);
     guest->message.vcpu_count = order->vcpu_count;
     guest->message.memory_size = order->memory_size;
     if (order->disk) {
@@ -171,6 +172,7 @@ void launch_order_free(struct launch_order *order)
     bytes_free(&order->manifest_bytes);
     if (order->guest) {
         launch_request_free(&order->guest->request);
+        bytes_free(&order->guest->vtpm_secret);
         free(TAKE(order->guest));
     }
 }
@@ -210,6 +212,12 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
     if (guest->version > GUEST_VERSION_LATEST ||
         message->guest_version != guest_version_to_field(guest->version)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch order: the VM format");
+    }
+    if (message->vtpm_secret.len > 0) {
+        if (!message->disk || !guest_format_has(guest->version, FEATURE_VTPM)) {
+            return refuse(refusal, REFUSAL_MALFORMED, "launch order: the vTPM");
+        }
+        TRY(bytes_copy(protobuf_view(message->vtpm_secret), &guest->vtpm_secret));
     }
     guest->allow_number = message->allow_number;
     guest->epoch = message->epoch;
