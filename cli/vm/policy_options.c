@@ -17,6 +17,7 @@ static const struct config_key keys[] = {
     {.name = "max-pause", .type = CONFIG_STRING},
     {.name = "may-restart", .type = CONFIG_FLAG},
     {.name = "may-revert", .type = CONFIG_FLAG},
+    {.name = "may-suspend", .type = CONFIG_FLAG},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
     {.name = "on-unhealthy", .type = CONFIG_STRINGS},
     {.name = "tokens", .type = CONFIG_STRINGS},
@@ -227,6 +228,7 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     policy->may_restart = config_flag(file, "may-restart");
     *ret_names_restart = config_has(file, "may-restart");
     policy->may_revert = config_flag(file, "may-revert");
+    policy->may_suspend = config_flag(file, "may-suspend");
     if (config_has(file, "needs-host-profile")) {
         policy->needs_host_profile = config_flag(file, "needs-host-profile");
     }
@@ -261,6 +263,7 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     policy.may_migrate |= option_is_set(cli, "may-migrate");
     policy.may_restart = restarts || (policy.may_restart && !stays_down);
     policy.may_revert |= option_is_set(cli, "may-revert");
+    policy.may_suspend |= option_is_set(cli, "may-suspend");
     if (policy.needs_host_profile || option_is_set(cli, "needs-host-profile")) {
         policy.needs_host_profile = false; /* The ticket carries the trait instead (ADR 73). */
         policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;

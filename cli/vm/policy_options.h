@@ -9,6 +9,7 @@
  *     max-pause = "2s"
  *     may-restart = false
  *     may-revert = false
+ *     may-suspend = true
  *     needs-host-profile = false
  *     on-unhealthy = {"runtime-integrity=suspend", "cpu-availability=notify:3"}
  *     tokens = {"runtime-integrity"}

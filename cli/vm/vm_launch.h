@@ -61,6 +61,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"may-restart", 0, NULL,                                                                       \
      "restart the VM when QEMU crashes or its node is lost (default with a persistent disk)"},     \
     {"no-restart", 0, NULL, "leave a lost VM down until an owner starts it"},                      \
+    {"may-suspend", 0, NULL, "let a drain, a host shutdown or an operator suspend the VM"},        \
     {"may-revert", 0, NULL,                                                                        \
      "if a migration loses the new copy of the VM, allow the old copy to resume, although the "    \
      "disk may have changed since"},                                                               \

@@ -203,6 +203,7 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_FIND_FILE:
         file_searches_start(vms->searches, vm, command->path);
         break;
+    case TCCP__VM_ACTION__VM_ACTION_SUSPEND:
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
     case _TCCP__VM_ACTION_IS_INT_SIZE:
         break;

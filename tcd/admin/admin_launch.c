@@ -215,6 +215,11 @@ static enum status words_check(const struct registry *registry, const char *name
                       "--after of more than 24h needs command level %u, and the perimeter is at %u",
                       level, registry_level(registry));
     }
+    if (policy->may_suspend && registry_level(registry) < LEVEL_SUSPEND) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "--may-suspend needs command level %d, and the perimeter is at %u",
+                      LEVEL_SUSPEND, registry_level(registry));
+    }
     if (policy->max_pause_ms && registry_level(registry) < LEVEL_MAX_PAUSE) {
         return refuse(ret_refusal, REFUSAL_LEVEL,
                       "--max-pause needs command level %d, and the perimeter is at %u",

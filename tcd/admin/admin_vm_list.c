@@ -8,6 +8,7 @@
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/vm_orders.h"
 
@@ -31,6 +32,15 @@ static void fill_card(struct card_item *item, const struct vm_card *card)
     item->message.address6 = item->addresses[FAMILY_IP6].text;
 }
 
+/* Released clients know no state for it, and treat a suspended VM rightly as a stopped one. */
+static const char *suspension_word(const struct vm *vm)
+{
+    if (suspension_is_saved(vm)) {
+        return vm->state == VM_STOPPED ? "saved" : "loading";
+    }
+    return vm->suspension.phase == SUSPENSION_REQUESTED ? "saving" : "";
+}
+
 /* cards: room for those of the VM. */
 static void fill_guest(const struct admin_call *call, struct disk_survey *survey,
                        Tccp__VmStatus *item, const struct vm *vm, void **cards)
@@ -45,6 +55,8 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     for (; item->n_cards < guest->card_count; item->n_cards++) {
         fill_card(cards[item->n_cards], &guest->cards[item->n_cards]);
     }
+    item->suspension = protobuf_string(suspension_word(vm));
+    item->may_suspend = vm->policy.may_suspend && suspension_is_supported(vm);
     item->allow = guest->allow;
     item->allow_pending = condition.is_allow_pending;
     item->reboot_pending = guest->reboot_requested;

@@ -160,6 +160,20 @@ void admin_vm_reboot(struct admin_call *call)
     }
 }
 
+void admin_vm_suspend(struct admin_call *call)
+{
+    const Tccp__VmSuspend *request = call->request->vm_suspend;
+    const struct vm *vm = admin_has_level(call, LEVEL_SUSPEND, "suspensions")
+                              ? admin_find_vm(call, request->vm)
+                              : NULL;
+    struct command command = {.kind = COMMAND_VM_SUSPEND_REQUESTED,
+                              .vm = {.resumes_by_itself = request->resumes_by_itself}};
+
+    if (vm) {
+        admin_change_vm(call, vm, &command);
+    }
+}
+
 void admin_vm_allow(struct admin_call *call)
 {
     const Tccp__VmAllow *request = call->request->vm_allow;

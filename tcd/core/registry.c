@@ -26,6 +26,7 @@
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -282,6 +283,9 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_LOCATED] = recovery_locate,
     [COMMAND_VM_REBOOT_REQUESTED] = guest_request_reboot,
     [COMMAND_VM_REBOOTED] = guest_rebooted,
+    [COMMAND_VM_SUSPEND_REQUESTED] = suspension_request,
+    [COMMAND_VM_SUSPEND_FAILED] = suspension_fail,
+    [COMMAND_VM_MEMORY_FOUND] = suspension_find,
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_COPY_DESTROYED] = vm_copy_destroyed,

@@ -9,6 +9,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/health/health.h"
+#include "tcd/core/vm/suspension.h"
 
 #include "proto/node.pb-c.h"
 
@@ -193,7 +194,9 @@ static void proposal_applied(void *argument, enum status status, const struct ou
         log_event(LOG_NOTICE, "vm-restarted", "vm=%s generation=%llu detail=\"%s\"",
                   hex_short(digest_view(&vm->id)).text, (unsigned long long)vm->generation,
                   vm->detail);
-        restart_rest(proposal.orders, state);
+        if (!suspension_is_saved(vm)) {
+            restart_rest(proposal.orders, state);
+        }
         vm_orders_release(proposal.orders, &proposal.vm, ORDER_LAUNCH);
         restart_next(proposal.orders);
     } else if (proposal.kind == COMMAND_VM_READOPTED ||
@@ -408,7 +411,7 @@ static void restart(struct vm_orders *orders, struct order_state *state, const s
 {
     struct restart *restart;
 
-    if (orders->now_ms < state->restart_at_ms ||
+    if ((orders->now_ms < state->restart_at_ms && !suspension_is_saved(vm)) ||
         !node_link_reaches(&orders->config.nodes, node->registration.id) ||
         (orders->restarted_ms != 0 &&
          orders->now_ms - orders->restarted_ms < RESTART_PATIENCE_MS) ||
@@ -477,6 +480,9 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
         break;
     case PENDING_STOP:
         vm_guests_stop(orders, vm, node);
+        break;
+    case PENDING_SUSPEND:
+        vm_guests_suspend(orders, vm, node);
         break;
     case PENDING_DESTROY:
         if (vm_orders_is_due(orders, &state->told_ms, REPEAT_MS)) {
@@ -615,7 +621,7 @@ static void restart_next(struct vm_orders *orders)
     const struct vm *vm;
 
     while (orders->restarted_ms == 0 && (vm = registry_vm_next(registry, &cursor))) {
-        if (vm->state == VM_LOST && pending_is_to_restart(registry, vm)) {
+        if (vm_has_ended(vm) && pending_is_to_restart(registry, vm)) {
             look_at(orders, vm);
         }
     }

@@ -40,7 +40,7 @@ struct guest_news {
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
     unsigned disk_count;
     struct disk_sighting *disks; /* the first, then the second ones that its node holds */
-    struct told_number told_allow, told_reboot, told_stop, told_disks;
+    struct told_number told_allow, told_reboot, told_stop, told_suspend, told_disks;
     uint64_t rebooted_ms; /* when that was proposed last */
 };
 
@@ -221,6 +221,7 @@ void vm_hosts_clear(struct vm_orders *orders, enum status status);
 void vm_guests_look(struct vm_orders *orders, const struct vm *vm);
 /* PENDING_STOP. */
 void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+void vm_guests_suspend(struct vm_orders *orders, const struct vm *vm, const struct node *node);
 
 /* --- vm_disks.c --- */
 

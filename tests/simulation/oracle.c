@@ -252,6 +252,8 @@ static void follow(struct world *world, const struct command *command,
         oracle->ended_generation[vm] = outcome->generation;
         check_generation(world, vm, outcome, true);
         break;
+    case COMMAND_VM_SUSPEND_FAILED:
+    case COMMAND_VM_MEMORY_FOUND:
     case COMMAND_VM_DELETED:
     case COMMAND_SNAPSHOT_RESTORED:
     case COMMAND_RESTORE_CANCELLED:
@@ -263,6 +265,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_STOP_REQUESTED:
     case COMMAND_VM_REBOOT_REQUESTED:
     case COMMAND_VM_REBOOTED:
+    case COMMAND_VM_SUSPEND_REQUESTED:
     case COMMAND_VM_ALLOWED:
     case COMMAND_VM_RESIZED:
     case COMMAND_COPY_DESTROYED:

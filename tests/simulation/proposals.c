@@ -463,6 +463,8 @@ static void do_pending(struct world *world, struct replica *replica, const struc
         command.kind = COMMAND_GRANT_WITHDRAWN;
         replica_propose(replica, &command, NULL);
         break;
+    case PENDING_SUSPEND:
+        break;
     case PENDING_PAUSE:
         if (replica->paused_generation[world_vm_number(&vm->id)] != vm->generation) {
             tell(world, replica, MESSAGE_PAUSE, vm, pending->node);

@@ -48,6 +48,7 @@ enum on_quarantine {
     X(uint32_t, max_pause_ms, POLICY_PAUSE_MS_MAX) /* 0: the default */                            \
     X(bool, may_revert, true)                                                                      \
     X(bool, may_restart, true)                                                                     \
+    X(bool, may_suspend, true)                                                                     \
     X(bool, needs_host_profile, true)
 
 struct launch_policy {

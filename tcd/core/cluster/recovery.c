@@ -12,6 +12,7 @@
 #include "tcd/core/operations.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -168,6 +169,7 @@ static void vm_doubt(struct registry *registry, struct vm *vm)
 {
     operations_forget(registry, vm);
     guest_doubt(registry, vm);
+    suspension_doubt(vm);
     second_disks_give_up_attaching(registry, vm, "the coordinator was recovered");
     disk_doubt(registry, &vm->disk);
     vm->lost_with_node = false;

@@ -71,6 +71,9 @@
     X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
     X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
+    X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
+    X(VM_MEMORY_FOUND, "vm-memory-found", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
     X(TOMBSTONES_PURGED, "tombstones-purged", 0, 0)                                                \
     X(MIGRATION_AUTHORIZED, "migration-authorized",                                                \
@@ -513,6 +516,8 @@ struct command {
             struct vm_hardware hardware;     /* VM_LOCATED */
             uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
             uint64_t reboot_number;          /* VM_REBOOTED */
+            uint64_t saved_generation;       /* VM_STOPPED, VM_MEMORY_FOUND */
+            bool resumes_by_itself;          /* VM_SUSPEND_REQUESTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */
             uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */

@@ -29,6 +29,7 @@ enum {
     LEVEL_RESTORE = 7,       /* fetched backups are recorded, and a restored state catches up */
     LEVEL_AUDIT_LINKS = 7,   /* audit entries are salted, and linked for each VM */
     LEVEL_ROTATION = 7,      /* the seed can be replaced */
+    LEVEL_SUSPEND = 7,       /* VMs can be suspended to disk */
     LEVEL_MAX_PAUSE = 7,     /* a policy can bound the pause of a migration */
     LEVEL_VTPM = 7,          /* VMs with a TPM */
     LEVEL_LATEST = 7,        /* that this version knows */

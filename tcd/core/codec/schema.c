@@ -54,6 +54,7 @@ static const uint32_t action_kinds[] = {
     [ACTION_REBOOT] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_REBOOT,
     [ACTION_MIGRATE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_MIGRATE,
     [ACTION_DELETE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_DELETE,
+    [ACTION_SUSPEND] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_SUSPEND,
 };
 static const uint32_t snapshot_statuses[] = {
     [SNAPSHOT_WANTED] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_WANTED,
@@ -125,6 +126,14 @@ static bool health_rules_are_empty(const void *policy)
 static bool result_is_empty(const void *result)
 {
     return ((const struct health_result *)result)->verdict == VERDICT_NONE;
+}
+
+static bool suspension_is_empty(const void *part)
+{
+    const struct vm_suspension *suspension = part;
+
+    return suspension->phase == SUSPENSION_NONE && suspension->wake == WAKE_ON_REQUEST &&
+           suspension->largest_size == 0 && suspension->former_start == 0;
 }
 
 static bool baseline_is_empty(const void *baseline)
@@ -490,12 +499,22 @@ BODY(VM_STOP_REQUESTED, vm_stop_requested,
 BODY(VM_STOPPED, vm_stopped,
     DIGEST(vm, vm.vm),
     ENUM(cause, vm.cause, stop_causes),
+    VALUE(saved_generation, vm.saved_generation),
     TEXT(detail, vm.detail),
     VIEW(last_words, vm.last_words, 0, CORE_LAST_WORDS_SIZE_MAX),
     OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty),
     OPTIONAL_PART(found, vm.found, disk_state, disk_state_is_empty),
     SECOND_STATES(vm.seconds),
     OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(VM_SUSPEND_REQUESTED, vm_suspend_requested,
+    DIGEST(vm, vm.vm),
+    VALUE(resumes_by_itself, vm.resumes_by_itself));
+BODY(VM_SUSPEND_FAILED, vm_suspend_failed,
+    DIGEST(vm, vm.vm),
+    TEXT(detail, vm.detail));
+BODY(VM_MEMORY_FOUND, vm_memory_found,
+    DIGEST(vm, vm.vm),
+    VALUE(saved_generation, vm.saved_generation));
 BODY(VM_FENCED, vm_fenced,
     DIGEST(vm, vm.vm));
 BODY(VM_DELETED, vm_deleted,
@@ -844,6 +863,13 @@ static LAYOUT(disk_record, struct disk,
     VALUE(spare, spare),
     VALUE(keep_files, keeps_files));
 
+static LAYOUT(suspension_record, struct vm_suspension,
+    VALUE_IN(phase, phase, 0, SUSPENSION_DISCARDED),
+    VALUE_IN(wake, wake, 0, WAKE_AFTER_SHUTDOWN),
+    VALUE(size, size),
+    VALUE_IN(largest_size, largest_size, 0, DISK_SIZE_MAX),
+    VALUE(former_start, former_start));
+
 static LAYOUT(disk_snapshot, struct vm_snapshot,
     NAME(name, name),
     ENUM(status, status, snapshot_statuses),
@@ -940,6 +966,7 @@ LAYOUT(vm_record, struct vm,
     VALUE(last_migration, last_migration),
     VALUE(last_migration_done, last_migration_done),
     OPTIONAL_PART(health, health, health_record, health_is_empty),
+    OPTIONAL_PART(suspension, suspension, suspension_record, suspension_is_empty),
     PART_LIST(actions, actions, action_count, vm_action, 0, ACTION_KIND_COUNT),
     OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
     OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),

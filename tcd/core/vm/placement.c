@@ -5,6 +5,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/suspension.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .memory_size = vm->memory_size,
                                       .vcpu_count = vm->vcpu_count,
                                       .runs_on = runs_on,
+                                      .suspended = suspension_is_saved(vm) ? vm : NULL,
                                       .guest_version = vm->guest_version,
                                       .is_of_earlier_epoch = vm->epoch != 0,
                                       .platform = vm->guest.traits.platform,
@@ -273,6 +275,11 @@ enum objection placement_objection(const struct registry *registry, const struct
         return OBJECTION_DISK_SPACE;
     }
     if (demand->runs_on && cpu_differs(demand->platform.cpu, &demand->runs_on->host, &node->host)) {
+        return OBJECTION_CPU;
+    }
+    if (demand->suspended &&
+        cpu_differs(demand->platform.cpu,
+                    &registry_node(registry, demand->suspended->owner.node)->host, &node->host)) {
         return OBJECTION_CPU;
     }
     return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;

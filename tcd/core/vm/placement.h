@@ -10,6 +10,7 @@ struct placement_demand {
     uint64_t memory_size;
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */
+    const struct vm *suspended; /* it needs the CPU of this VM's last node; may be NULL */
     uint32_t guest_version;     /* 0: any node runs it */
     struct guest_platform platform;
     unsigned network_count;

@@ -250,6 +250,7 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
     case PENDING_EVACUATE:
     case PENDING_WITHDRAW:
     case PENDING_PAUSE:
+    case PENDING_SUSPEND:
     case PENDING_RESTART:
     case PENDING_ERASE:
     case PENDING_SNAPSHOT:

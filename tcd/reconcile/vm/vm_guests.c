@@ -99,6 +99,14 @@ void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct 
     tell(orders, vm, node, &news->told_stop, message.grace_ms, &message);
 }
 
+void vm_guests_suspend(struct vm_orders *orders, const struct vm *vm, const struct node *node)
+{
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+
+    message.action = TCCP__VM_ACTION__VM_ACTION_SUSPEND;
+    tell(orders, vm, node, &vm_orders_state(orders, &vm->id)->guest.told_suspend, 0, &message);
+}
+
 /* Another whenever a disk comes, goes, is opened or grows: its node then hears of that at once. */
 static uint64_t disks_fingerprint(const struct vm *vm)
 {

@@ -7,6 +7,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include "proto/node.pb-c.h"
@@ -198,7 +199,22 @@ static void take_end(struct vm_orders *orders, const struct vm *vm, const struct
         command.vm.last_words = protobuf_view(report->last_words);
     }
     vm_disks_take_end(vm, report, &command);
+    command.vm.saved_generation = suspension_is_supported(vm) ? report->saved_generation : 0;
+    if (suspension_may_be_found(vm, report->saved_generation)) {
+        command.kind = COMMAND_VM_MEMORY_FOUND;
+    }
     vm_orders_propose(orders, vm, node, &command);
+}
+
+static void take_suspend_failure(struct vm_orders *orders, const struct vm *vm,
+                                 const struct node *node, const Tccp__VmReport *report)
+{
+    struct command command = {.kind = COMMAND_VM_SUSPEND_FAILED};
+
+    if (suspension_is_supported(vm)) {
+        take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
+        vm_orders_propose(orders, vm, node, &command);
+    }
 }
 
 /* Of the VM's present generation; the state machine decides whether this registration may say so.
@@ -224,6 +240,9 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DESTROYED:
         vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_COPY_DESTROYED});
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_SUSPEND_FAILED:
+        take_suspend_failure(orders, vm, node, report);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_PAUSED:
         take_paused(orders, vm, node);
