@@ -10,6 +10,7 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/gcm.c %D%/gcm.h \
 	%D%/ghash.c %D%/ghash.h \
 	%D%/hpke.c %D%/hpke.h %D%/hpke_kdf.c %D%/hpke_kdf.h \
+	%D%/jwt.c %D%/jwt.h \
 	%D%/kdf.c %D%/kdf.h \
 	%D%/key_shares.c %D%/key_shares.h \
 	%D%/keys.h %D%/private_key.c %D%/public_key.c %D%/key_file.c %D%/key_material.h \

@@ -1,6 +1,7 @@
 #include "tcd/keys/authority.h"
 
 #include "lib/appliance/volume.h"
+#include "lib/crypto/jwt.h"
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
 #include "lib/perimeter/seed_shares.h"
@@ -215,6 +216,12 @@ enum status authority_sign(const struct authority *authority, struct view canoni
         return STATUS_DENIED;
     }
     return sign_message(authority->tc_sign, canonical, ret_signature);
+}
+
+enum status authority_sign_token(const struct authority *authority, struct view claims,
+                                 struct bytes *ret_token)
+{
+    return jwt_sign(authority->tc_sign, claims, ret_token);
 }
 
 enum status authority_issue_certificate(const struct authority *authority,

@@ -99,6 +99,10 @@ WARN_UNUSED enum status authority_require_keys(const struct authority *authority
  */
 WARN_UNUSED enum status authority_sign(const struct authority *authority, struct view canonical,
                                        struct bytes *ret_signature);
+/* Signs a guest's token under tc_sign, as jwt_sign() does. The signed bytes begin with "eyJ", a
+ * canonical input with a zero byte and a certificate with 0x30, so none passes for another. */
+WARN_UNUSED enum status authority_sign_token(const struct authority *authority, struct view claims,
+                                             struct bytes *ret_token);
 /* Issues a certificate; content's scope is the authority's, whatever it says. See
  * certificate_issue() for the rest. */
 WARN_UNUSED enum status authority_issue_certificate(const struct authority *authority,
