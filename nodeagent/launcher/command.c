@@ -109,6 +109,11 @@ static void add_setup(struct qemu_command *command, const struct launcher_reques
 {
     add_option(command, "-chardev", "socket,id=console,fd=%d", QEMU_FD_CONSOLE);
     add_file(command, "boot-data", QEMU_FD_BOOT_DATA, false);
+    if (start->machine.has_token_port) {
+        add_option(command, "-chardev", "socket,id=token,fd=%d", QEMU_FD_TOKEN);
+        add_option(command, "-device", TOKEN_BUS_DEVICE);
+        add_option(command, "-device", TOKEN_PORT_DEVICE);
+    }
     if (board->flash_code) {
         add_file(command, "flash-code", QEMU_FD_FLASH_CODE, false);
     }

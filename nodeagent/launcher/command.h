@@ -17,6 +17,7 @@ enum {
     QEMU_FD_KERNEL,  /* present where the machine has a kernel */
     QEMU_FD_INITRD,
     QEMU_FD_CONSOLE,         /* this and all below: of guest version 2 */
+    QEMU_FD_TOKEN,           /* present where it has a token port */
     QEMU_FD_FLASH_CODE = 11, /* present where it has UEFI */
     QEMU_FD_FLASH_VARIABLES, /* a file; where its disk lasts, a socket to its tccp-disk */
     QEMU_FD_BOOT_DATA,

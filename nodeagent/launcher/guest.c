@@ -111,6 +111,9 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
         channel_widen(inherited[QEMU_FD_CONSOLE], CONSOLE_BUFFER_SIZE);
         TRY(guest_notes_new(VM_NOTES_SIZE, &guest->notes_fd));
     }
+    if (request->machine.has_token_port) {
+        TRY(stream_pair(&guest->token_fd, &inherited[QEMU_FD_TOKEN]));
+    }
     if (request->has_disk && sandbox.board.flash_variables) {
         guest->variables = TAKE(sandbox.board.flash_variables);
         TRY(stream_pair(&guest->variables_fd, &inherited[QEMU_FD_FLASH_VARIABLES]));
@@ -137,7 +140,7 @@ enum status guest_start(const struct guest_settings *settings,
         return STATUS_NO_MEMORY;
     }
     guest->process = (struct qemu_process){.pidfd = -1, .output = -1};
-    guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = -1;
+    guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = guest->token_fd = -1;
     guest->console_fd = guest->notes_fd = guest->disk_fd = guest->variables_fd = -1;
     guest->uid_slot = uid_slot;
     guest->hides_messages = settings->hides_messages;
@@ -150,6 +153,7 @@ enum status guest_start(const struct guest_settings *settings,
     fd_close(&descriptors.inherited[QEMU_FD_WITNESS]);
     fd_close(&descriptors.inherited[QEMU_FD_MEMORY]);
     fd_close(&descriptors.inherited[QEMU_FD_CONSOLE]);
+    fd_close(&descriptors.inherited[QEMU_FD_TOKEN]);
     fd_close(&descriptors.inherited[QEMU_FD_FLASH_VARIABLES]);
     fd_close(&descriptors.inherited[QEMU_FD_BOOT_DATA]);
     TRY(status);
@@ -170,6 +174,7 @@ void guest_free(struct guest *guest)
     fd_close(&guest->secrets_fd);
     fd_close(&guest->console_fd);
     fd_close(&guest->notes_fd);
+    fd_close(&guest->token_fd);
     fd_close(&guest->disk_fd);
     fd_close(&guest->variables_fd);
     fd_close(&guest->witness_fd);

@@ -17,6 +17,7 @@ struct guest {
     int secrets_fd;           /* see VM_FD_SECRETS */
     int memory_fd;            /* can only read */
     int console_fd, notes_fd; /* see VM_FD_CONSOLE and VM_FD_NOTES; -1 in guest version 1 */
+    int token_fd;             /* see LAUNCHER_TOKEN_PORT; -1 where it has none */
     int disk_fd;              /* see VM_FD_DISK; -1 where it has none */
     const char *variables;    /* of UEFI, if its tccp-disk keeps them: the template's name */
     int variables_fd;         /* the socket for them, until tccp-disk has it */

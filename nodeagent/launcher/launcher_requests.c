@@ -353,6 +353,10 @@ static enum status do_health(struct launcher *launcher, const struct launcher_re
     if (!guest) {
         return refuse(&answer->refusal, REFUSAL_NOT_FOUND, "no such VM here");
     }
+    if (request->kind == LAUNCHER_TOKEN_PORT) {
+        *ret_fd = fcntl(guest->token_fd, F_DUPFD_CLOEXEC, 0);
+        return *ret_fd >= 0 ? STATUS_OK : STATUS_IO;
+    }
     if (request->kind == LAUNCHER_MONITOR) {
         return monitor_replace(launcher, guest, ret_fd, &answer->refusal);
     }
@@ -453,6 +457,7 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
         return do_prolong(launcher, request, refusal);
     case LAUNCHER_INSPECT:
     case LAUNCHER_MONITOR:
+    case LAUNCHER_TOKEN_PORT:
         return do_health(launcher, request, answer, ret_fd);
     case LAUNCHER_SWITCHES:
         if (request->index >= launcher->settings->switch_fd_count) {

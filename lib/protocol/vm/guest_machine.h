@@ -50,6 +50,10 @@ struct guest_board {
 /* Of guest version 1. */
 extern const struct guest_board guest_board;
 
+/* The two devices of a token port. Its backend is called "token". */
+#define TOKEN_BUS_DEVICE "virtio-serial-pci,max_ports=2,addr=0x3"
+#define TOKEN_PORT_DEVICE "virtserialport,chardev=token,nr=1,name=tccp.token"
+
 struct machine_card {
     uint8_t mac[MAC_SIZE];
     uint16_t mtu; /* 0: the guest is told none */
@@ -63,6 +67,7 @@ struct guest_machine {
     unsigned version;         /* without FEATURE_SETUP, it has nothing below */
     struct guest_platform platform;
     bool has_tpm;
+    bool has_token_port;
     unsigned card_count;
     struct machine_card cards[GUEST_CARD_COUNT_MAX];
 };
