@@ -11,11 +11,13 @@ enum { STORE_BUFFER_BLOCKS = STORE_HEADER_BLOCKS_MAX + STORE_WRITE_BLOCKS_MAX };
 struct store_round {
     enum {
         STORE_ROUND_NONE,
-        STORE_ROUND_VOUCH,
+        STORE_ROUND_RECORDS,
         STORE_ROUND_BLOCKS,
         STORE_ROUND_PAGES,
-        STORE_ROUND_HEAD
+        STORE_ROUND_HEAD,
+        STORE_ROUND_END
     } phase;
+    unsigned unsynced;      /* a bit for each file whose sync has to end before that phase */
     struct store_head head; /* the next; its number and root are known in the last phase */
     struct store_rings end; /* of its records */
     struct store_move {
@@ -23,7 +25,9 @@ struct store_round {
         uint64_t place; /* STORE_NO_PLACE: the tree has not been asked yet */
     } * moves;          /* the latest version of each block, in the order of the blocks */
     size_t move_count, moved;
-    bool has_copied; /* to `data` */
+    size_t loaded;     /* the moves whose leaves have been read ahead */
+    bool covers_chunk; /* a move is copied into a chunk that its records wrote */
+    bool has_copied;   /* to `data` */
 };
 
 struct store {

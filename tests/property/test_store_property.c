@@ -46,6 +46,7 @@ struct counts {
     uint64_t mixed, mixed_taken, failed_reads, nonces;
     uint64_t placed, copied; /* blocks that came to `data` at once, and from the log */
     uint64_t discards, reclaims, punched;
+    uint64_t overtaken_syncs;
     uint64_t first_writes, moves; /* writes with whole chunks, all new or all written before */
 };
 
@@ -362,9 +363,11 @@ static void switch_off(struct world *world, struct store_folder folder)
 {
     store_free(TAKE(world->store));
     world->counts->punched += world->folder.blocks_punched;
+    world->counts->overtaken_syncs += world->folder.overtaken_syncs;
     store_folder_free(&world->folder);
     world->folder = folder;
     world->folder.chance = below(world, UINT64_MAX);
+    world->folder.syncs_in_background = world->seed % 5 != 0;
     world->folder.watch = watch;
     world->folder.watch_argument = world;
 }
@@ -825,7 +828,7 @@ TEST(what_was_flushed_is_there_and_what_is_there_was_written)
     assert_true(counts.begun > counts.runs && counts.rounds > counts.runs);
     assert_true(counts.failed_writes > 0 && counts.put_back > 0 && counts.nonces > 0);
     assert_true(counts.first_writes > counts.runs && counts.moves > counts.rounds);
-    assert_true(counts.copied > counts.rounds);
+    assert_true(counts.copied > counts.rounds && counts.overtaken_syncs > counts.runs);
     assert_true(counts.discards > counts.runs && counts.reclaims > 0 && counts.punched > 0);
     assert_true(counts.older > 0 && counts.newer > 0 && counts.changed > 0);
     assert_true(counts.mixed_taken > 0 && counts.failed_reads > 0);
