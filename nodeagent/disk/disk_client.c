@@ -5,6 +5,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+
+enum { NBD_BUFFER_SIZE = 2 << 20 }; /* bytes in each direction; the kernel doubles it */
 
 /* The socket, which the clients of one tccp-disk share. */
 struct line {
@@ -141,6 +144,17 @@ void disk_client_ask(struct disk_client *client, enum disk_request_kind kind,
 {
     ASSERT(disk_request_fd_count(kind) == 0 && kind != DISK_REQUEST_RUN);
     ask(client, (struct disk_request){.kind = kind}, NULL, on_answer, argument);
+}
+
+enum status disk_socket_pair(int ret_ends[2])
+{
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ret_ends) != 0) {
+        return STATUS_IO;
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        (void)setsockopt(ret_ends[i], SOL_SOCKET, SO_SNDBUF, &(int){NBD_BUFFER_SIZE}, sizeof(int));
+    }
+    return STATUS_OK;
 }
 
 void disk_client_setup(struct disk_client *client, const struct disk_setup *setup,

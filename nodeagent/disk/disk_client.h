@@ -60,6 +60,10 @@ void disk_client_close(struct disk_client *client);
 void disk_client_ask(struct disk_client *client, enum disk_request_kind kind,
                      disk_on_answer on_answer, void *argument);
 
+/* The stream socket between QEMU and tccp-disk. Its buffers hold several large requests if
+ * net.core.wmem_max allows it, so that the two programs work at the same time. */
+WARN_UNUSED enum status disk_socket_pair(int ret_ends[2]);
+
 struct disk_setup {
     struct view key;             /* vm_disk_key() */
     int files[STORE_FILE_COUNT]; /* stay the caller's */

@@ -277,9 +277,7 @@ enum status disk_set_up(struct attached_disk *disk, struct image_set *files,
     struct disk_setup setup;
     int pair[2];
 
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
-        return STATUS_IO;
-    }
+    TRY(disk_socket_pair(pair));
     setup = (struct disk_setup){
         .key = secret_view(&disk->key),
         .nbd_fd = pair[0],

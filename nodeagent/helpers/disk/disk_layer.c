@@ -108,6 +108,15 @@ static enum status export_read(void *argument, uint64_t offset, void *ret_data, 
     return STATUS_OK;
 }
 
+static void export_announce(void *argument, uint64_t offset, size_t size, bool is_write)
+{
+    struct disk_layer *layer = argument;
+
+    if (!layer->empty_image.data) {
+        store_foresee_leaves(layer->store, DISK_IMAGE_OFFSET + offset, size, is_write);
+    }
+}
+
 static void export_foresee(void *argument, uint64_t offset, size_t size)
 {
     struct disk_layer *layer = argument;
@@ -197,7 +206,8 @@ struct nbd_export disk_layer_export(struct disk_layer *layer)
                                .size = STORE_SIZE_MAX - DISK_IMAGE_OFFSET,
                                .block_size = STORE_BLOCK_SIZE,
                                .foresee = export_foresee,
-                               .discard = export_discard};
+                               .discard = export_discard,
+                               .announce = export_announce};
 }
 
 static enum status variables_read(void *argument, uint64_t offset, void *ret_data, size_t size)

@@ -15,8 +15,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Calls on QEMU's socket between two looks at the others: a request takes two or more. */
-enum { NBD_STEPS_MAX = 16 };
+/* Batches of QEMU's requests between two looks at the other sockets. */
+enum { NBD_BATCHES_MAX = 4 };
 
 /* Freeing space costs several syncs, so discards are gathered for this long. */
 enum { RECLAIM_DELAY_MS = 2000 };
@@ -58,60 +58,75 @@ static void nbd_end(struct nbd_link *link)
     link->fd = -1;
 }
 
-/* Reads that wait in the socket go to the drive now. False: nothing has come. */
-static bool nbd_look_ahead(struct nbd_link *link)
+static enum status socket_failure(ssize_t count)
 {
-    uint8_t input[NBD_FORESEEN_INPUT_SIZE];
-    const ssize_t count = recv(link->fd, input, sizeof input, MSG_DONTWAIT | MSG_PEEK);
-
-    if (count > 0) {
-        nbd_session_foresee(link->session, (struct view){input, (size_t)count});
-    }
-    return count >= 0 || errno != EAGAIN;
+    return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
 }
 
-/* STATUS_BUSY: the socket is not ready. */
-static enum status nbd_step(struct nbd_link *link)
+/* STATUS_BUSY: the socket has not taken all. */
+static enum status nbd_send(struct nbd_link *link)
 {
     const struct view output = nbd_session_output(link->session);
     ssize_t count;
 
-    if (output.size > 0) {
-        count = send(link->fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
-    } else if (nbd_session_may_foresee(link->session) && !nbd_look_ahead(link)) {
-        return STATUS_BUSY;
-    } else {
-        size_t size;
-        uint8_t *room = nbd_session_room(link->session, &size);
-
-        count = recv(link->fd, room, size, MSG_DONTWAIT);
-    }
-    if (count <= 0) {
-        return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
-    }
-    if (output.size > 0) {
-        nbd_session_sent(link->session, (size_t)count);
+    if (output.size == 0) {
         return STATUS_OK;
     }
-    return nbd_session_received(link->session, (size_t)count);
+    count = send(link->fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (count <= 0) {
+        return socket_failure(count);
+    }
+    nbd_session_sent(link->session, (size_t)count);
+    return (size_t)count == output.size ? STATUS_OK : STATUS_BUSY;
+}
+
+/* STATUS_BUSY: nothing has come, and no request is left from before. */
+static enum status nbd_receive(struct nbd_link *link)
+{
+    size_t size;
+    uint8_t *room = nbd_session_room(link->session, &size);
+    const ssize_t count = size > 0 ? recv(link->fd, room, size, MSG_DONTWAIT) : 0;
+
+    if (count <= 0) {
+        return nbd_session_can_serve(link->session) ? STATUS_OK : socket_failure(count);
+    }
+    nbd_session_received(link->session, (size_t)count);
+    return STATUS_OK;
+}
+
+static bool takes_requests(const struct disk_unit *unit)
+{
+    return !disk_unit_is_broken(unit) && !disk_copier_is_behind(&unit->copier);
 }
 
 /* What QEMU is owed goes out in any case. */
 static bool nbd_is_served(const struct disk_unit *unit, const struct nbd_link *link)
 {
     return link->session && !disk_unit_is_broken(unit) &&
-           (nbd_session_output(link->session).size > 0 || !disk_copier_is_behind(&unit->copier));
+           (nbd_session_output(link->session).size > 0 || takes_requests(unit));
+}
+
+static enum status nbd_batch(struct disk_unit *unit, struct nbd_link *link)
+{
+    TRY(nbd_send(link));
+    TRY(nbd_receive(link));
+    nbd_session_foresee(link->session);
+    disk_files_submit(&unit->files);
+    while (takes_requests(unit) && nbd_session_can_serve(link->session)) {
+        TRY(nbd_session_serve(link->session));
+    }
+    /* Before the replies: what QEMU takes for written outlasts this process. */
+    disk_files_submit(&unit->files);
+    return nbd_is_served(unit, link) ? nbd_send(link) : STATUS_BUSY;
 }
 
 static void nbd_serve(struct disk_unit *unit, struct nbd_link *link)
 {
     enum status status = STATUS_OK;
 
-    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && nbd_is_served(unit, link);
+    for (unsigned i = 0; i < NBD_BATCHES_MAX && status == STATUS_OK && nbd_is_served(unit, link);
          i++) {
-        status = nbd_step(link);
-        /* Before the answer: what QEMU takes for written outlasts this process. */
-        disk_files_submit(&unit->files);
+        status = nbd_batch(unit, link);
     }
     if (status == STATUS_MALFORMED) {
         log_event(LOG_WARNING, "disk-qemu-misbehaved", "%s", unit->name);
@@ -126,8 +141,11 @@ static struct pollfd nbd_watch(const struct disk_unit *unit, const struct nbd_li
     if (!nbd_is_served(unit, link)) {
         return (struct pollfd){.fd = -1};
     }
-    return (struct pollfd){.fd = link->fd,
-                           .events = nbd_session_output(link->session).size > 0 ? POLLOUT : POLLIN};
+    /* A request that has been received waits only for room for its reply. */
+    if (nbd_session_output(link->session).size > 0 || nbd_session_can_serve(link->session)) {
+        return (struct pollfd){.fd = link->fd, .events = POLLOUT};
+    }
+    return (struct pollfd){.fd = link->fd, .events = POLLIN};
 }
 
 /* --- the agent --- */

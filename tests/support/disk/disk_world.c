@@ -127,7 +127,7 @@ static void nbd_pair(int ends[2])
 {
     const struct timeval patience = {.tv_sec = DISK_PATIENCE_MS / 1000};
 
-    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    assert_ok(disk_socket_pair(ends));
     assert_int_equal(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience), 0);
 }
 
