@@ -54,7 +54,7 @@ bench_cards_LDADD = $(LINK_PORT_WORLD)
 
 # bench/disk: see its head
 check_PROGRAMS += bench/disk
-bench_disk_SOURCES = %D%/disk.c %D%/virtio_disk.c %D%/virtio_disk.h
+bench_disk_SOURCES = %D%/disk.c %D%/null_nbd.c %D%/null_nbd.h %D%/virtio_disk.c %D%/virtio_disk.h
 bench_disk_LDADD = $(LINK_DISK_WORLD)
 
 # bench/disk_copy: see its head
