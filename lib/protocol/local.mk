@@ -61,6 +61,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/launch_proof.c %D%/vm/launch_proof.h \
 	%D%/vm/launch_request.c %D%/vm/launch_request.h \
 	%D%/vm/launched.c %D%/vm/launched.h \
+	%D%/vm/policy_change.c %D%/vm/policy_change.h \
 	%D%/wire/message.h \
 	%D%/migration/migration_hello.c %D%/migration/migration_hello.h \
 	%D%/migration/migration_report.c %D%/migration/migration_report.h \

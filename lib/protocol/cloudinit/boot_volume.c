@@ -5,6 +5,7 @@
 #include "lib/protocol/cloudinit/ssh_key.h"
 #include "lib/protocol/vm/guest_platform.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -64,8 +65,12 @@ static enum status write_meta_data(struct file *file, const struct boot_volume_c
 {
     const struct boot_data *data = &content->data;
 
-    add_format(file, "instance-id: \"tccp-%s\"\nlocal-hostname: \"%.*s\"\n",
-               hex_short(digest_view(&content->vm)).text, (int)data->host_name.size,
+    add_format(file, "instance-id: \"tccp-%s", hex_short(digest_view(&content->vm)).text);
+    /* cloud-init configures the network only for an instance that it has not seen before. */
+    if (content->networks_number > 0) {
+        add_format(file, "-%" PRIu64, content->networks_number);
+    }
+    add_format(file, "\"\nlocal-hostname: \"%.*s\"\n", (int)data->host_name.size,
                (const char *)data->host_name.data);
     if (data->ssh_keys.size > 0 && guest_format_has(content->version, FEATURE_TINY_CLOUD_KEYS)) {
         /* cloud-init reads the entries that are lists, and tiny-cloud those with `openssh-key`. */

@@ -26,6 +26,7 @@ struct boot_volume_content {
     unsigned card_count;
     unsigned version; /* the guest version; 0 means 2 */
     bool has_token_port;
+    uint64_t networks_number; /* of the policy change that last altered its NICs, or 0 */
 };
 
 /* Into BOOT_VOLUME_SIZE bytes of zeroes; no copy of anything secret is left elsewhere. */

@@ -24,6 +24,8 @@ enum guest_feature {
     FEATURE_VTPM = GUEST_VERSION_DISPLAY,            /* a TPM, if its launch asks for one */
     /* Nodes that know this format also run VMs of any format from before a rotation. */
     FEATURE_EPOCH = GUEST_VERSION_DISPLAY,
+    /* They also verify an owner's policy change, for VMs of format 2 as well. */
+    FEATURE_POLICY_CHANGE = GUEST_VERSION_DISPLAY,
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

@@ -8,6 +8,7 @@
 #include "lib/base/sha256.h"
 #include "lib/base/typed.h"
 #include "lib/health/health_policy.h"
+#include "lib/protocol/vm/guest_format.h"
 #include "lib/protocol/vm/lost_lease.h"
 
 enum {
@@ -69,6 +70,17 @@ static inline const char *launch_policy_contradiction(const struct launch_policy
         return "on_quarantine migrate needs may_migrate";
     }
     return health_policy_fault(&policy->health, policy->may_migrate);
+}
+
+/* The option of a setting that a VM of this format cannot have, or NULL. */
+static inline const char *launch_policy_beyond_format(const struct launch_policy *policy,
+                                                      unsigned version)
+{
+    if (policy->health.token_needs != 0 && !guest_format_has(version, FEATURE_TOKENS)) {
+        return "--tokens";
+    }
+    return policy->may_suspend && !guest_format_has(version, FEATURE_SUSPEND) ? "--may-suspend"
+                                                                              : NULL;
 }
 
 /* STATUS_MALFORMED where launch_policy_parse() would refuse it; STATUS_TOO_LARGE. */

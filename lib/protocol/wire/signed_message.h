@@ -19,6 +19,7 @@
 #define SIGNED_KIND_LIST(X)                                                                        \
     X(IMAGE_MANIFEST, "tccp-image-manifest", "image manifest")             /* cust_sign */         \
     X(LAUNCH_REQUEST, "tccp-launch-request", "launch request")             /* cust_sign */         \
+    X(POLICY_CHANGE, "tccp-policy-change", "policy change")                /* an owner */          \
     X(DISK_DEED, "tccp-disk-deed", "key grant of a disk")                  /* its maker */         \
     X(LAUNCH_ORDER, "tccp-launch-order", "launch order")                   /* tc_sign */           \
     X(RUN_GRANT, "tccp-run-grant", "run grant")                            /* tc_sign */           \
