@@ -396,6 +396,9 @@ struct vm {
     struct bytes request; /* as received; the ticket in it is sealed */
     uint64_t epoch;       /* of that request; 0: the current one */
     struct launch_policy policy;
+    struct bytes policy_change;        /* an owner's latest, as received; see policy_changes.h */
+    uint64_t policy_number;            /* of that change; 0: the VM is as it was launched */
+    uint64_t forgotten_policy_number;  /* a higher one from its disk's label, or 0 */
     uint8_t pseudonym[PSEUDONYM_SIZE]; /* of the owner, in what the customer sees */
     uint64_t ticket_expiry_s;
     uint32_t vcpu_count;

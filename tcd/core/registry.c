@@ -26,6 +26,7 @@
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
@@ -288,6 +289,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_MEMORY_FOUND] = suspension_find,
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_RESIZED] = guest_resize,
+    [COMMAND_POLICY_CHANGED] = vm_change_policy,
     [COMMAND_COPY_DESTROYED] = vm_copy_destroyed,
     [COMMAND_TOMBSTONES_PURGED] = tombstones_purge,
     [COMMAND_MIGRATION_AUTHORIZED] = migration_authorize,

@@ -79,6 +79,7 @@ struct order_state {
     struct digest vm;             /* key */
     struct digest order;          /* H(order) that was sent last */
     uint8_t nonce[VM_NONCE_SIZE]; /* n_U, for the customer's report */
+    struct policy_version policy; /* that the order carried */
     bool needs_closed_hosts;      /* by the ticket's own policy */
     uint64_t released_generation; /* of the last order that was sent in this leadership */
     uint64_t sent_ms, proposed_ms, told_ms, told_peer_ms;

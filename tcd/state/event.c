@@ -43,6 +43,7 @@ static const struct {
     [COMMAND_VM_REBOOT_REQUESTED] = {"rebooting", NORMAL},
     [COMMAND_VM_REBOOTED] = {"rebooted", NORMAL},
     [COMMAND_VM_ALLOWED] = {"firewall changed", NORMAL},
+    [COMMAND_POLICY_CHANGED] = {"policy changed", NORMAL},
     [COMMAND_VM_RESIZED] = {"resized", NORMAL},
     [COMMAND_MIGRATION_AUTHORIZED] = {"migrating", NORMAL},
     [COMMAND_MIGRATION_DONE] = {"migrated", NORMAL},
@@ -124,12 +125,12 @@ static void text_add(struct cluster_event *event, const char *separator, struct 
     memcpy(event->text + used, more.data, size);
 }
 
-/* The place of a field's name in the list. This runs for each field of each entry on each member, so
- * it looks at the first letter before it measures a name. */
+/* The place of a field's name in the list. This runs for each field of each entry on each member,
+ * so it looks at the first letter before it measures a name. */
 static const char *const *find_name(struct view name, const char *const *names)
 {
     for (; name.size > 0 && *names; names++) {
-        if ((uint8_t)**names == name.data[0] && view_equal(name, view_string(*names))) {
+        if ((uint8_t) * *names == name.data[0] && view_equal(name, view_string(*names))) {
             return names;
         }
     }

@@ -268,6 +268,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_SUSPEND_REQUESTED:
     case COMMAND_VM_ALLOWED:
     case COMMAND_VM_RESIZED:
+    case COMMAND_POLICY_CHANGED:
     case COMMAND_COPY_DESTROYED:
     case COMMAND_DISKS_OPENED:
     case COMMAND_DISK_ACCEPTED:

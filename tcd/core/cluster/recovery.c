@@ -38,7 +38,8 @@ static uint64_t known_generation(const struct vm *vm)
 
 static bool is_bound_elsewhere(const struct vm *vm, uint64_t node)
 {
-    return vm_disk_is_local(vm) && !vm->policy.may_migrate && node != vm->disk.node;
+    return vm_disk_is_local(vm) && !vm->policy.may_migrate && vm->forgotten_policy_number == 0 &&
+           node != vm->disk.node;
 }
 
 /* Both ends of a migration hear of its generations, but only one is granted each. */

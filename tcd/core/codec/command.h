@@ -70,6 +70,7 @@
     X(VM_REBOOT_REQUESTED, "vm-reboot-requested", RESTS_GENERATION, BY_USER)                       \
     X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
     X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(POLICY_CHANGED, "policy-changed", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
     X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
@@ -276,6 +277,18 @@ static inline unsigned guest_launch_version(const struct guest_launch *guest)
                                           : GUEST_VERSION_FIRST;
 }
 
+/* An owner's change, taken apart (policy_changes.h). */
+struct new_policy {
+    struct digest vm; /* It stands first, as in all commands about a VM. */
+    uint64_t number, replaces;
+    struct view signed_change;
+    struct digest digest;
+    struct core_name name;
+    struct launch_policy policy;
+    unsigned network_count;
+    struct core_name networks[GUEST_CARD_COUNT_MAX];
+};
+
 /* A second disk that is to be made. */
 struct new_disk {
     struct digest id;
@@ -299,6 +312,7 @@ struct vm_hardware {
     uint64_t memory_size; /* bytes */
     unsigned disk_count;
     struct disk_attachment disks[SECOND_DISK_COUNT_MAX]; /* its open data disks */
+    uint64_t policy_number;
 };
 
 struct label_snapshot {
@@ -501,6 +515,7 @@ struct command {
             unsigned disk_count;
             struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
         } launch_authorized;
+        struct new_policy policy_changed;
         /* All the others that concern one VM or one disk; each uses what it needs. The vm stands
          * first here and in launch_authorized. */
         struct {

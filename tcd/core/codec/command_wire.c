@@ -124,6 +124,8 @@ static enum status body_finish(struct command *command)
         return malformed_unless(field_is_storage(command->host_reported.storage));
     case COMMAND_LAUNCH_AUTHORIZED:
         return malformed_unless(launch_is_possible(command));
+    case COMMAND_POLICY_CHANGED:
+        return malformed_unless(!launch_policy_contradiction(&command->policy_changed.policy));
     case COMMAND_DISK_ADDED:
         return malformed_unless(second_disk_name_is_valid(command->vm.disk_name.text) &&
                                 !digest_is_zero(&command->vm.disk_id));

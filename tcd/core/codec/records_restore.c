@@ -18,6 +18,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
+#include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
@@ -360,7 +361,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
         !ownership_actions_are_consistent(vm) || !health_is_consistent(vm) ||
-        vm_disk_lasts(vm) != (message->disk != NULL) ||
+        !vm_policy_change_is_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
         !leftovers_are_consistent(registry, &vm->disk, peer.node) ||
         (message->snapshots && !snapshots_are_consistent(registry, &vm->disk)) ||

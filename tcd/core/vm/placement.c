@@ -20,6 +20,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .suspended = suspension_is_saved(vm) ? vm : NULL,
                                       .guest_version = vm->guest_version,
                                       .is_of_earlier_epoch = vm->epoch != 0,
+                                      .has_policy_change = vm->policy_number != 0,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
                                       .has_second_disks = vm_data_disk_count(vm) > 0,
@@ -151,6 +152,8 @@ static enum objection guest_objection(const struct host_resources *host,
     }
     if (host->guest_version < demand->guest_version ||
         (demand->is_of_earlier_epoch && !guest_format_has(host->guest_version, FEATURE_EPOCH)) ||
+        (demand->has_policy_change &&
+         !guest_format_has(host->guest_version, FEATURE_POLICY_CHANGE)) ||
         (demand->has_discards && !guest_format_has(host->guest_version, FEATURE_DISCARD))) {
         return OBJECTION_RELEASE;
     }

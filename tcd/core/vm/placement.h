@@ -25,6 +25,7 @@ struct placement_demand {
     uint64_t moving_size;
     bool has_second_disks;
     bool is_of_earlier_epoch;
+    bool has_policy_change;
     bool has_discards; /* A VM of a later format may have used one of its disks. */
     bool is_of_backup; /* its image names second disks, or one that it has began as such a one */
 };

@@ -147,6 +147,10 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     struct placement_demand demand = placement_demand_of(vm, NULL);
     struct refusal refusal;
 
+    if (vm->forgotten_policy_number != 0) {
+        return state_refuse(registry, REFUSAL_POLICY_OUTDATED,
+                            "the coordinator's recovery has forgotten it");
+    }
     if (health_holds(vm) && !vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "it is held for its health: only an owner starts it");
@@ -415,6 +419,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     vm->peer_complete = false;
     vm->lost_with_node = false;
     bytes_free(&vm->request);
+    bytes_free(&vm->policy_change);
     health_forget(vm);
     if (vm->guest.cards_held_until_s <= registry->time_s) {
         cards_take_back(registry, &vm->guest);

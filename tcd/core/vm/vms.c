@@ -37,6 +37,7 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_REBOOTED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
     [COMMAND_VM_ALLOWED] = ~IN(VM_DELETED),
     [COMMAND_VM_RESIZED] = IN(VM_STOPPED),
+    [COMMAND_POLICY_CHANGED] = IN(VM_STOPPED),
     [COMMAND_VM_SUSPEND_REQUESTED] = IN(VM_RUNNING),
     [COMMAND_VM_SUSPEND_FAILED] = IN(VM_RUNNING),
     [COMMAND_VM_MEMORY_FOUND] = IN(VM_LAUNCHING),
@@ -382,6 +383,7 @@ void vm_insert(struct registry *registry, struct vm *vm)
 void vm_free(struct vm *vm)
 {
     bytes_free(&vm->request);
+    bytes_free(&vm->policy_change);
     bytes_free(&vm->guest.last_words);
     free(vm->guest.cards);
     free(vm->guest.allow);

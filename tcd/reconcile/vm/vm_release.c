@@ -40,6 +40,7 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
     struct guest_order order = {.request = bytes_view(&vm->request),
                                 .version = vm->guest_version,
                                 .epoch = vm->epoch,
+                                .policy_change = bytes_view(&vm->policy_change),
                                 .card_count = vm->guest.card_count,
                                 .allow = vm->guest.allow,
                                 .allow_number = vm->guest.allow_number,
@@ -115,18 +116,47 @@ static enum status order_digest(struct view order, struct digest *ret_digest)
     return STATUS_OK;
 }
 
-/* The commit went by the state's copy of the policy, which is only some leader's word. The ticket
- * has what the customer sealed, so it has the last say on who gets the key. */
-static enum status check_ticket_policy(const struct release *release, const struct node *node,
-                                       const struct ticket *ticket, struct refusal *ret_refusal)
+static enum status change_verify(const struct release *release, const struct vm *vm,
+                                 const struct ticket *ticket, struct policy_change *change,
+                                 struct refusal *ret_refusal)
 {
-    if (placement_allows(node, &ticket->policy) != REFUSAL_NONE) {
-        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
-                      "the policy in the VM's ticket does not allow node %s", node->name.text);
+    struct scope of_launch = *authority_scope(release->orders->config.keyring->authority);
+
+    if (vm->policy_change.size == 0) {
+        return STATUS_OK;
     }
-    if (release->purpose == ORDER_MIGRATE && !ticket->policy.may_migrate) {
+    of_launch.epoch = vm->epoch ?: of_launch.epoch;
+    TRY(policy_change_parse(bytes_view(&vm->policy_change), change, ret_refusal));
+    TRY(policy_change_authenticate(change, &release->request, &of_launch.perimeter_id, &vm->id,
+                                   ret_refusal));
+    /* The request names the owners, so it has to be by the customer who sealed this ticket. */
+    if (!view_equal(bytes_view(&release->request.guest->owners[0].key),
+                    (struct view){ticket->cust_sign, ticket->cust_sign_size})) {
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "the ticket is another customer's");
+    }
+    TRY(launch_request_authenticate(&release->request, &of_launch, &vm->id, ticket->secret.nonce,
+                                    ret_refusal));
+    return policy_change_check_ticket(change, &ticket->policy, ret_refusal);
+}
+
+/* The commit went by the state's copy of the policy, which is only some leader's word. What the
+ * customer sealed, or an owner has signed since, has the last say on who gets the key. */
+static enum status check_owners_policy(const struct release *release, const struct node *node,
+                                       const struct ticket *ticket,
+                                       const struct policy_change *change,
+                                       struct refusal *ret_refusal)
+{
+    const bool is_changed = change->version.number > 0;
+    const struct launch_policy *policy = is_changed ? &change->settings.policy : &ticket->policy;
+    const char *source = is_changed ? "latest change" : "ticket";
+
+    if (placement_allows(node, policy) != REFUSAL_NONE) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
-                      "the policy in the VM's ticket forbids migration");
+                      "the policy in the VM's %s does not allow node %s", source, node->name.text);
+    }
+    if (release->purpose == ORDER_MIGRATE && !policy->may_migrate) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "the policy in the VM's %s forbids migration", source);
     }
     return STATUS_OK;
 }
@@ -139,13 +169,15 @@ static enum status send_order(const struct release *release, const struct ticket
     const struct vm *vm = registry_vm(registry, &release->vm);
     const struct node *node = vm ? registry_node(registry, recipient_of(release, vm)) : NULL;
     struct order_state *state = vm_orders_state(orders, &release->vm);
+    OWN(policy_change) struct policy_change change = {0};
     OWN(bytes) struct bytes order = {0};
     struct digest digest;
 
     if (!node || !node->registration.live) {
         return STATUS_CONFLICT;
     }
-    TRY(check_ticket_policy(release, node, ticket, ret_refusal));
+    TRY(change_verify(release, vm, ticket, &change, ret_refusal));
+    TRY(check_owners_policy(release, node, ticket, &change, ret_refusal));
     TRY(make_order(release, vm, node, ticket, &order));
     TRY(order_digest(bytes_view(&order), &digest));
     state->sent_ms = orders->now_ms;
@@ -154,6 +186,7 @@ static enum status send_order(const struct release *release, const struct ticket
     /* Only now is there an answer to wait for: a node that is not here yet gets its order as soon
      * as it is. */
     state->order = digest;
+    state->policy = change.version;
     memcpy(state->nonce, ticket->secret.nonce.data, VM_NONCE_SIZE);
     state->needs_closed_hosts = launch_policy_needs_closed_hosts(&ticket->policy);
     state->released_generation = vm->generation;

@@ -57,7 +57,10 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     TRY(bytes_copy(bytes_view(&commit->measurement_bytes), &state->measurement));
     state->launched = commit->launched;
     state->report = (struct launch_report){
-        .fields = {.vm = vm->id, .generation = vm->generation, .image = vm->image},
+        .fields = {.vm = vm->id,
+                   .generation = vm->generation,
+                   .image = vm->image,
+                   .policy = state->policy},
         .measurement = commit->measurement,
         .proof = mac_digest,
         .development = registry_perimeter(registry)->development,

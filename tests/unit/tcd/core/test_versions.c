@@ -45,6 +45,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_SUSPEND_FAILED] = "registration generation",
     [COMMAND_VM_MEMORY_FOUND] = "registration generation",
     [COMMAND_VM_ALLOWED] = "generation",
+    [COMMAND_POLICY_CHANGED] = "generation",
     [COMMAND_VM_RESIZED] = "generation",
     [COMMAND_VM_LOCATED] = "generation",
     [COMMAND_NODE_REGISTERED] = "manifest epoch policy",
@@ -456,6 +457,13 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_vm_command(fixture, kind, 1);
         command.vm.reboot_number = 1;
         strcpy(command.vm.allow.text, "none");
+        break;
+    case COMMAND_POLICY_CHANGED:
+        fixture_add_guests(fixture);
+        fixture_upgrade(fixture, 0);
+        must(fixture, fixture_guest_launch(fixture, 1, 0));
+        must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1));
+        command = fixture_policy_change(fixture_vm(fixture, 1));
         break;
     case COMMAND_VM_RESIZED:
         fixture_add_guests(fixture);
