@@ -14,6 +14,7 @@ SIMULATION_SOURCES = \
 	%D%/network.c \
 	%D%/oracle.c \
 	%D%/owner.c \
+	%D%/policies.c \
 	%D%/proposals.c \
 	%D%/simulate.c \
 	%D%/world.h

@@ -62,6 +62,7 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
 static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
 {
     uint64_t disk_steps = 0, subscriptions = 0, verdicts = 0, holds = 0, releases = 0;
+    uint64_t policy_changes = 0;
     unsigned failures = 0;
 
     for (uint64_t seed = first; seed <= last; seed++) {
@@ -69,6 +70,7 @@ static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool ver
             keep(replicas, seed);
             failures++;
         }
+        policy_changes += world.oracle.policy_changes;
         disk_steps += world.oracle.disk_steps;
         subscriptions += world.oracle.subscriptions;
         verdicts += world.oracle.verdicts;
@@ -79,6 +81,7 @@ static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool ver
     printf("# %llu subscriptions, %llu verdicts, %llu VMs held, %llu let go by their owner\n",
            (unsigned long long)subscriptions, (unsigned long long)verdicts,
            (unsigned long long)holds, (unsigned long long)releases);
+    printf("# %llu policy changes\n", (unsigned long long)policy_changes);
     return failures == 0;
 }
 

@@ -113,6 +113,11 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
     if (vm->state != VM_DELETED && world_chance(world, vm->state == VM_STOPPED ? 2 : 12)) {
         owner_minds_second_disks(world, replica, vm);
     }
+    if (vm->state != VM_DELETED && world_chance(world, vm->state == VM_STOPPED ? 4 : 100)) {
+        struct command change = policy_change_draw(world, vm);
+
+        owner_proposes(world, replica, vm, &change);
+    }
     if (vm->state == VM_RUNNING && world_chance(world, vm_data_disk_count(vm) > 0 ? 50 : 100)) {
         command = about(disk, world_draw(world, 2) == 0 ? COMMAND_DISK_RESIZED
                                                         : COMMAND_VM_STOP_REQUESTED);
@@ -186,7 +191,8 @@ void owner_prepare(struct world *world, struct replica *replica)
 
         if (node && node->registration.live && node->host.guest_version == 0) {
             command.host_reported = (struct host_resources){
-                .guest_version = world->broken.rotates ? FEATURE_EPOCH : FEATURE_SETUP,
+                .guest_version =
+                    policy_host_is_old(world, host) ? FEATURE_SETUP : FEATURE_POLICY_CHANGE,
                 .second_disks = true,
                 .disk_backups = true,
                 .health_version = HEALTH_VERSION_FIRST};

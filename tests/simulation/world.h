@@ -281,6 +281,11 @@ struct health_account {
     uint64_t held_generation; /* at which that began */
 };
 
+struct policy_account {
+    uint64_t number, released_generation;
+    bool is_pinned;
+};
+
 /* What must hold; see oracle.c. */
 struct oracle {
     struct digest history[HISTORY_MAX], roots[HISTORY_MAX];
@@ -310,6 +315,8 @@ struct oracle {
     uint64_t launched_in[VM_MAX]; /* the epoch */
     uint64_t carried_over;        /* readoptions of VMs from an earlier epoch */
     struct health_account health[VM_MAX];
+    struct policy_account policies[VM_MAX];
+    uint64_t policy_changes;
     uint64_t subscriptions, verdicts, holds, releases_of_held;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
 };
@@ -500,5 +507,11 @@ bool oracle_is_settled(const struct world *world);
  */
 bool world_run(struct world *world, uint64_t seed, unsigned replica_count, struct broken broken,
                bool trace);
+
+/* policies.c */
+bool policy_host_is_old(const struct world *world, unsigned host);
+struct command policy_change_draw(struct world *world, const struct vm *vm);
+void policy_follow_change(struct world *world, unsigned vm, const struct new_policy *change);
+void policy_follow_release(struct world *world, unsigned vm, unsigned host, bool is_migration);
 
 #endif
