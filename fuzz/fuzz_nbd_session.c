@@ -45,6 +45,11 @@ static enum status on_flush(UNUSED void *argument)
     return STATUS_OK;
 }
 
+static enum status on_flush_begin(UNUSED void *argument)
+{
+    return STATUS_BUSY;
+}
+
 static void on_foresee(UNUSED void *argument, uint64_t offset, size_t size)
 {
     (void)range_check(offset, size);
@@ -62,6 +67,7 @@ static enum status serve_all(struct nbd_session *session)
         while (nbd_session_can_serve(session)) {
             TRY(nbd_session_serve(session));
         }
+        nbd_session_poll_flush(session);
         ends_touch(nbd_session_output(session));
         nbd_session_sent(session, nbd_session_output(session).size);
     } while (nbd_session_can_serve(session));
@@ -70,9 +76,9 @@ static enum status serve_all(struct nbd_session *session)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const struct nbd_export export = {on_read,    on_write,       on_flush,
-                                      NULL,       STORE_SIZE_MAX, STORE_BLOCK_SIZE,
-                                      on_foresee, on_discard,     on_announce};
+    const struct nbd_export export = {on_read,        on_write,         on_flush,   NULL,
+                                      STORE_SIZE_MAX, STORE_BLOCK_SIZE, on_foresee, on_discard,
+                                      on_announce,    on_flush_begin,   on_flush};
     OWN(nbd_session) struct nbd_session *session = NULL;
     struct reader reader = reader_of((struct view){data, size});
     const size_t piece = reader_u8(&reader) + 1U;

@@ -46,10 +46,10 @@ struct store_files {
     void (*punch)(void *argument, uint64_t offset, size_t size);
     /*
      * Both may be NULL. The first begins a background sync of some files (bit `1 << file` for
-     * each), in place of any earlier one. It covers the writes before this call, and later ones go
-     * on. The second returns STATUS_OK once those writes are durable, or else STATUS_BUSY if it
-     * must not wait. Any other result means that sync() has to do the work. If a background sync
-     * has lost writes, no sync() succeeds after it began.
+     * each). It covers the writes before this call, and later ones go on. The second returns
+     * STATUS_OK once all that were begun have ended, or else STATUS_BUSY if it must not wait. Any
+     * other result means that sync() has to do the work. If a background sync loses writes, no
+     * sync() succeeds after it began.
      */
     void (*sync_begin)(void *argument, unsigned files);
     enum status (*sync_end)(void *argument, bool may_wait);
@@ -114,6 +114,10 @@ WARN_UNUSED enum status store_reclaim(struct store *store);
 /* May be tried again. But once a sync has failed nobody knows what the files hold:
  * store_is_broken(). */
 WARN_UNUSED enum status store_flush(struct store *store);
+/* A flush of the writes so far, during which all other calls may be made. store_flush_end() returns
+ * STATUS_BUSY while the files are at work, and then what store_flush() would. */
+void store_flush_begin(struct store *store);
+WARN_UNUSED enum status store_flush_end(struct store *store);
 /* Every call but store_state() and store_free() fails; another store may open the files. */
 bool store_is_broken(const struct store *store);
 

@@ -34,43 +34,6 @@ enum status store_write_head(struct store *store, const struct store_head *head)
     return store_sync(store, STORE_FILE_TREE);
 }
 
-static unsigned bit_of(enum store_file file)
-{
-    return 1U << file;
-}
-
-static void begin_sync(struct store *store, unsigned files)
-{
-    store->round.unsynced = files;
-    if (files != 0 && store->files.sync_begin) {
-        store->files.sync_begin(store->files.argument, files);
-    }
-}
-
-/* STATUS_BUSY: it goes on in the background. */
-static enum status end_sync(struct store *store, bool may_wait)
-{
-    struct store_round *round = &store->round;
-
-    if (round->unsynced != 0 && store->files.sync_end) {
-        const enum status status = store->files.sync_end(store->files.argument, may_wait);
-
-        if (status == STATUS_BUSY) {
-            return status;
-        }
-        if (status == STATUS_OK) {
-            round->unsynced = 0;
-        }
-    }
-    for (enum store_file file = 0; round->unsynced != 0; file++) {
-        if (round->unsynced & bit_of(file)) {
-            TRY(store_sync(store, file));
-            round->unsynced &= ~bit_of(file);
-        }
-    }
-    return STATUS_OK;
-}
-
 static int compare_moves(const void *left_move, const void *right_move)
 {
     const struct store_move *left = left_move, *right = right_move;
@@ -135,8 +98,7 @@ static enum status begin_round(struct store *store)
     store_log_next_head(log, &round->head);
     round->covers_chunk = keep_latest(store, count);
     /* A block may lose its old version only when the new one cannot be lost. */
-    begin_sync(store, (store->has_unsynced_chunks ? bit_of(STORE_FILE_DATA) : 0) |
-                          (store->is_unsynced ? bit_of(STORE_FILE_LOG) : 0));
+    round->sync = store_sync_records(store);
     return STATUS_OK;
 }
 
@@ -291,8 +253,9 @@ static enum status move_run(struct store *store, size_t count_max)
 static enum status settle_pages(struct store *store)
 {
     TRY(store_tree_finish(store->tree, &store->round.head.root));
-    begin_sync(store, (store->round.has_copied ? bit_of(STORE_FILE_DATA) : 0) |
-                          bit_of(STORE_FILE_LEAVES) | bit_of(STORE_FILE_TREE));
+    store->round.sync =
+        store_sync_begin(store, (store->round.has_copied ? 1U << STORE_FILE_DATA : 0) |
+                                    1U << STORE_FILE_LEAVES | 1U << STORE_FILE_TREE);
     store->round.phase = STORE_ROUND_HEAD;
     return STATUS_OK;
 }
@@ -302,7 +265,7 @@ static enum status settle_head(struct store *store)
 {
     store->round.head.number = store->head.number + 1;
     TRY(put_head(store, &store->round.head));
-    begin_sync(store, bit_of(STORE_FILE_TREE));
+    store->round.sync = store_sync_begin(store, 1U << STORE_FILE_TREE);
     store->round.phase = STORE_ROUND_END;
     return STATUS_OK;
 }
@@ -372,7 +335,7 @@ static enum status advance(struct store *store, size_t blocks)
 
 static enum status step(struct store *store, size_t blocks, bool may_wait)
 {
-    TRY(end_sync(store, may_wait));
+    TRY(store_sync_end(store, store->round.sync, may_wait));
     return advance(store, blocks);
 }
 

@@ -7,7 +7,7 @@ enum {
     SLOTS = STORE_PAGE_SLOTS,
     LEVELS = 5, /* leaves are level 0 */
     TOP = LEVELS - 1,
-    CACHE_SETS = 251, /* a prime, so that strides spread */
+    CACHE_SETS = 1021, /* a prime, so that strides spread */
     CACHE_WAYS = 4,
 };
 _Static_assert(UINT64_C(1) * STORE_LEAF_SLOTS * SLOTS * SLOTS * SLOTS * SLOTS >= STORE_BLOCK_COUNT,

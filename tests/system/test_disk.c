@@ -277,6 +277,41 @@ TEST(a_full_folder_costs_only_the_writes_that_meet_it)
     }
 }
 
+/* A flush with a read right behind it runs in the background. Returns the flush's error. */
+static int flush_beside_a_read(struct test_store *store)
+{
+    uint8_t heads[2][NBD_HEAD_SIZE], reply[16], data[BLOCK];
+    int error = -1;
+
+    nbd_head_make(NBD_FLUSH, 0, 0, heads[0]);
+    nbd_head_make(NBD_READ, AT, BLOCK, heads[1]);
+    if (send(store->nbd_fd, heads, sizeof heads, MSG_NOSIGNAL) != sizeof heads) {
+        return -1;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(heads); i++) {
+        if (recv(store->nbd_fd, reply, sizeof reply, MSG_WAITALL) != sizeof reply) {
+            return -1;
+        }
+        if (memcmp(reply + 8, heads[0] + 8, 8) == 0) {
+            error = reply[7];
+        } else if (reply[7] == 0 && recv(store->nbd_fd, data, BLOCK, MSG_WAITALL) != BLOCK) {
+            return -1;
+        }
+    }
+    return error;
+}
+
+TEST(a_flush_in_the_background_is_answered_without_further_requests)
+{
+    struct test_store *store = begin(*state);
+
+    /* These take several rounds. */
+    for (unsigned i = 0; i < 100; i++) {
+        assert_int_equal(fill(store, AT, i % 2 ? MIB : BLOCK, 1), 0);
+        assert_int_equal(flush_beside_a_read(store), 0);
+    }
+}
+
 /* As under a quota, the folder seems to have room. Without that much, the write fails itself. */
 TEST(a_write_that_fails_behind_its_answer_is_kept_and_holds_up_the_flush)
 {
@@ -294,6 +329,7 @@ TEST(a_write_that_fails_behind_its_answer_is_kept_and_holds_up_the_flush)
     error = fill(store, AT, MIB, 1);
     if (error == 0) {
         assert_int_equal(test_store_ask(store, NBD_FLUSH, 0, NULL, 0), ENOSPC);
+        assert_int_equal(flush_beside_a_read(store), ENOSPC);
         assert_status(test_store_release(store), STATUS_FULL);
         assert_block(store, AT, 1);
     }
@@ -498,14 +534,18 @@ static void places_write_until_the_end(struct test_store *store, struct places *
 
     while (error == 0) {
         const unsigned place = (unsigned)rand_r(seed) % PLACE_COUNT;
-        const uint32_t fua = rand_r(seed) % 8 == 0 ? NBD_FUA : 0;
+        const bool flushes = rand_r(seed) % 8 == 0;
+        const uint32_t fua = flushes && rand_r(seed) % 2 ? NBD_FUA : 0;
 
         places->sent[place] = ++places->last;
         for (size_t i = 0; i < ARRAY_SIZE(data); i++) {
             data[i] = places->last;
         }
         error = test_store_ask(store, NBD_WRITE | fua, AT + place * PLACE_STEP, data, PLACE_SIZE);
-        if (error == 0 && fua) {
+        if (error == 0 && flushes && !fua) {
+            error = flush_beside_a_read(store);
+        }
+        if (error == 0 && flushes) {
             memcpy(places->flushed, places->sent, sizeof places->flushed);
         }
     }

@@ -242,6 +242,11 @@ void disk_files_submit(struct disk_files *files)
     }
 }
 
+int disk_files_event_fd(const struct disk_files *files)
+{
+    return files->queue ? disk_queue_event_fd(files->queue) : -1;
+}
+
 void disk_files_close(struct disk_files *files)
 {
     disk_queue_free(TAKE(files->queue));

@@ -197,6 +197,25 @@ static enum status export_flush(void *argument)
     return outcome_keep(layer, ACCESS_FLUSH, 0, all_flush(layer));
 }
 
+static enum status export_flush_end(void *argument)
+{
+    struct disk_layer *layer = argument;
+    const enum status status = store_flush_end(layer->store);
+
+    return status == STATUS_BUSY ? status : outcome_keep(layer, ACCESS_FLUSH, 0, status);
+}
+
+static enum status export_flush_begin(void *argument)
+{
+    struct disk_layer *layer = argument;
+
+    if (!layer->may_write || disk_variables_save(&layer->variables, layer->store) != STATUS_OK) {
+        return export_flush(layer);
+    }
+    store_flush_begin(layer->store);
+    return export_flush_end(layer);
+}
+
 struct nbd_export disk_layer_export(struct disk_layer *layer)
 {
     return (struct nbd_export){.read = export_read,
@@ -207,7 +226,9 @@ struct nbd_export disk_layer_export(struct disk_layer *layer)
                                .block_size = STORE_BLOCK_SIZE,
                                .foresee = export_foresee,
                                .discard = export_discard,
-                               .announce = export_announce};
+                               .announce = export_announce,
+                               .flush_begin = export_flush_begin,
+                               .flush_end = export_flush_end};
 }
 
 static enum status variables_read(void *argument, uint64_t offset, void *ret_data, size_t size)

@@ -1,9 +1,12 @@
 #include "nodeagent/helpers/disk/disk_queue.h"
 
+#include "lib/base/descriptor.h"
+
 #include <errno.h>
 #include <linux/aio_abi.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -12,7 +15,7 @@
 enum {
     JOBS_MAX = 128,
     /* An event names a job by its slot, and a sync by JOBS_MAX plus its file. */
-    EVENTS_MAX = JOBS_MAX + STORE_FILE_COUNT,
+    EVENTS_MAX = JOBS_MAX + 2 * STORE_FILE_COUNT,
     GATHERED_SIZE_MAX = 1 << 20, /* bytes, after which reads do not wait for a submit */
     HUGE_PAGE_SIZE = 2 << 20,
 };
@@ -38,6 +41,7 @@ struct background_sync {
 
 struct disk_queue {
     aio_context_t context;
+    int event_fd;
     int fds[STORE_FILE_COUNT];
     struct store_files direct;
     uint8_t *ring; /* DISK_QUEUE_SIZE bytes, aligned */
@@ -57,7 +61,9 @@ enum status disk_queue_new(const int fds[STORE_FILE_COUNT], const struct store_f
         free(queue);
         return STATUS_NO_MEMORY;
     }
-    if (syscall(SYS_io_setup, EVENTS_MAX, &queue->context) != 0) {
+    queue->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (queue->event_fd < 0 || syscall(SYS_io_setup, EVENTS_MAX, &queue->context) != 0) {
+        fd_close(&queue->event_fd);
         free(queue->ring);
         free(queue);
         return STATUS_UNSUPPORTED;
@@ -74,6 +80,7 @@ void disk_queue_free(struct disk_queue *queue)
 {
     if (queue) {
         ASSERT(syscall(SYS_io_destroy, queue->context) == 0);
+        fd_close(&queue->event_fd);
         free(queue->ring);
         free(queue);
     }
@@ -114,6 +121,8 @@ static struct iocb request_make(struct disk_queue *queue, uint64_t number, struc
     struct job *last = job_at(queue, number);
     struct iocb block = {.aio_data = number % JOBS_MAX,
                          .aio_lio_opcode = last->is_write ? IOCB_CMD_PWRITEV : IOCB_CMD_PREADV,
+                         .aio_flags = IOCB_FLAG_RESFD,
+                         .aio_resfd = (uint32_t)queue->event_fd,
                          .aio_fildes = (uint32_t)queue->fds[last->file],
                          .aio_buf = (uintptr_t)pieces,
                          .aio_offset = (int64_t)last->offset};
@@ -269,6 +278,11 @@ enum status disk_queue_write(struct disk_queue *queue, enum store_file file, uin
 
 /* --- background syncs --- */
 
+int disk_queue_event_fd(const struct disk_queue *queue)
+{
+    return queue->event_fd;
+}
+
 int disk_queue_sync_error(struct disk_queue *queue, enum store_file *ret_file)
 {
     while (queue->sync.at_drive_count > 0) {
@@ -280,7 +294,7 @@ int disk_queue_sync_error(struct disk_queue *queue, enum store_file *ret_file)
 
 void disk_queue_sync_begin(struct disk_queue *queue, unsigned files)
 {
-    queue->sync.files = files;
+    queue->sync.files |= files;
     queue->sync.after = queue->end;
 }
 
@@ -292,13 +306,15 @@ static enum status sync_submit(struct disk_queue *queue, bool may_wait)
     for (uint64_t i = queue->first; i < sync->after; i++) {
         struct job *job = job_at(queue, i);
 
-        if (is_owed(job)) {
+        if (is_owed(job) && (sync->files & 1U << job->file)) {
             TRY(may_wait || job->state == JOB_FAILED ? job_finish(queue, job) : STATUS_BUSY);
         }
     }
     for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
         struct iocb block = {.aio_data = JOBS_MAX + file,
                              .aio_lio_opcode = IOCB_CMD_FDSYNC,
+                             .aio_flags = IOCB_FLAG_RESFD,
+                             .aio_resfd = (uint32_t)queue->event_fd,
                              .aio_fildes = (uint32_t)queue->fds[file]};
 
         if (sync->files & 1U << file) {

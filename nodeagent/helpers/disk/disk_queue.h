@@ -40,6 +40,9 @@ WARN_UNUSED enum status disk_queue_drain(struct disk_queue *queue);
  * in the second call. */
 void disk_queue_sync_begin(struct disk_queue *queue, unsigned files);
 WARN_UNUSED enum status disk_queue_sync_end(struct disk_queue *queue, bool may_wait);
+/* An eventfd that counts the requests which the kernel has ended. To wait for a sync with poll():
+ * reset it, submit, and go to sleep only if disk_queue_sync_end() then says STATUS_BUSY. */
+int disk_queue_event_fd(const struct disk_queue *queue);
 /*
  * Waits for the syncs that the kernel has. Returns 0, or the errno and the file of one that has
  * ever failed. It is due before every other sync, because the kernel reports a loss only once.

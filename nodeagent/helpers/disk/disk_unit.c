@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -22,8 +23,8 @@ enum { NBD_BATCHES_MAX = 4 };
 enum { RECLAIM_DELAY_MS = 2000 };
 
 enum { LINK_DISK, LINK_VARIABLES, LINK_COUNT };
-enum { END_COPY = LINK_COUNT };
-_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT, "the links, then the copy");
+enum { END_FILES = LINK_COUNT, END_COPY };
+_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT, "the links, the files, then the copy");
 
 /* One connection to QEMU. */
 struct nbd_link {
@@ -117,6 +118,7 @@ static enum status nbd_batch(struct disk_unit *unit, struct nbd_link *link)
     }
     /* Before the replies: what QEMU takes for written outlasts this process. */
     disk_files_submit(&unit->files);
+    nbd_session_poll_flush(link->session);
     return nbd_is_served(unit, link) ? nbd_send(link) : STATUS_BUSY;
 }
 
@@ -146,6 +148,26 @@ static struct pollfd nbd_watch(const struct disk_unit *unit, const struct nbd_li
         return (struct pollfd){.fd = link->fd, .events = POLLOUT};
     }
     return (struct pollfd){.fd = link->fd, .events = POLLIN};
+}
+
+static struct pollfd flush_watch(const struct disk_unit *unit)
+{
+    const struct nbd_session *session = unit->links[LINK_DISK].session;
+
+    if (!session || !nbd_session_is_flushing(session)) {
+        return (struct pollfd){.fd = -1};
+    }
+    return (struct pollfd){.fd = disk_files_event_fd(&unit->files), .events = POLLIN};
+}
+
+static void flush_step(struct disk_unit *unit, const struct pollfd *end)
+{
+    eventfd_t count;
+
+    if (end->revents) {
+        (void)eventfd_read(end->fd, &count);
+        nbd_session_poll_flush(unit->links[LINK_DISK].session);
+    }
 }
 
 /* --- the agent --- */
@@ -311,11 +333,13 @@ int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         ret_ends[i] = nbd_watch(unit, &unit->links[i]);
     }
+    ret_ends[END_FILES] = flush_watch(unit);
     return reclaim_watch(unit, disk_copier_watch(&unit->copier, &ret_ends[END_COPY]));
 }
 
 void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
 {
+    flush_step(unit, &ends[END_FILES]);
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         if (ends[i].revents) {
             nbd_serve(unit, &unit->links[i]);

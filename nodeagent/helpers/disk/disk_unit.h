@@ -7,8 +7,8 @@
 
 #include "nodeagent/disk/disk_control.h"
 
-/* What a unit waits for: QEMU's sockets for the disk and the variables, and its copy's. */
-enum { DISK_UNIT_END_COUNT = 3 };
+/* What a unit waits for: QEMU's sockets for the disk and the variables, its files, and its copy. */
+enum { DISK_UNIT_END_COUNT = 4 };
 
 struct disk_unit;
 struct pollfd;

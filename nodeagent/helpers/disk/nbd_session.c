@@ -44,7 +44,7 @@ enum {
     /* A batch ends early enough for QEMU to work on its replies while the next one is served. */
     BATCH_COUNT_MAX = REQUESTS_MAX / 2,
     BATCH_SIZE = 256 << 10, /* bytes read or written, after which it ends */
-    OUTPUT_SIZE = BATCH_COUNT_MAX * REPLY_HEAD_SIZE + BATCH_SIZE + STORE_WRITE_SIZE_MAX,
+    OUTPUT_SIZE = (BATCH_COUNT_MAX + 1) * REPLY_HEAD_SIZE + BATCH_SIZE + STORE_WRITE_SIZE_MAX,
     /* Input fills a window at the start of its buffer. Beyond that come only the rest of the first
      * message and a short tail, so that no more than the tail ever has to be moved. */
     WINDOW_SIZE = 1 << 20,
@@ -53,6 +53,9 @@ enum {
     /* How far the export is told ahead, in bytes read or written. */
     FORESEEN_SIZE_MAX = 3 << 20,
     ANNOUNCED_SIZE_MAX = 5 << 20,
+    /* A background flush takes longer, and pays only if other requests come meanwhile. So many
+     * flushes are of that kind after the client has had two requests under way. */
+    BACKGROUND_FLUSHES = 8,
 };
 
 enum phase { PHASE_FLAGS, PHASE_OPTION_HEAD, PHASE_OPTION, PHASE_REQUEST };
@@ -73,6 +76,9 @@ struct nbd_session {
     uint8_t *output;
     size_t output_start, output_end; /* of what is still to be sent */
     size_t batch_count, batch_size;
+    unsigned background_flushes_left;
+    bool is_flushing;
+    uint64_t flush_cookie;
 };
 
 /* Big-endian, in `size` bytes. No writer: a reply has its place, in front of its data. */
@@ -247,6 +253,41 @@ static uint32_t request_do(const struct nbd_export *export, const struct request
     return error_of(status);
 }
 
+static void reply_put(struct nbd_session *session, uint32_t error, uint64_t cookie)
+{
+    put(session, MAGIC_REPLY, 4);
+    put(session, error, 4);
+    put(session, cookie, 8);
+}
+
+static void flush_outcome_take(struct nbd_session *session, enum status status)
+{
+    session->is_flushing = status == STATUS_BUSY;
+    if (!session->is_flushing) {
+        reply_put(session, error_of(status), session->flush_cookie);
+    }
+}
+
+bool nbd_session_is_flushing(const struct nbd_session *session)
+{
+    return session->is_flushing;
+}
+
+void nbd_session_poll_flush(struct nbd_session *session)
+{
+    if (session->is_flushing) {
+        flush_outcome_take(session, session->export.flush_end(session->export.argument));
+    }
+}
+
+/* QEMU has one flush under way at a time. A second one is simply waited for. */
+static bool goes_to_background(const struct nbd_session *session, const struct request *request)
+{
+    return request->command == COMMAND_FLUSH && request->flags == 0 &&
+           session->export.flush_begin && session->background_flushes_left > 0 &&
+           !session->is_flushing;
+}
+
 static enum status request_take(struct nbd_session *session, struct view input)
 {
     struct reader reader = reader_of(input);
@@ -257,11 +298,18 @@ static enum status request_take(struct nbd_session *session, struct view input)
     if (request.command == COMMAND_DISCONNECT) {
         return STATUS_CLOSED;
     }
+    if (session->is_flushing || session->input_start < session->input_end) {
+        session->background_flushes_left = BACKGROUND_FLUSHES;
+    }
+    if (goes_to_background(session, &request)) {
+        session->background_flushes_left--;
+        session->flush_cookie = request.cookie;
+        flush_outcome_take(session, session->export.flush_begin(session->export.argument));
+        return STATUS_OK;
+    }
     error = request_do(&session->export, &request, reader_rest(&reader),
                        session->output + session->output_end + REPLY_HEAD_SIZE);
-    put(session, MAGIC_REPLY, 4);
-    put(session, error, 4);
-    put(session, request.cookie, 8);
+    reply_put(session, error, request.cookie);
     if (request.command == COMMAND_READ && error == ERROR_NONE) {
         session->output_end += request.size;
     }
@@ -371,7 +419,7 @@ bool nbd_session_can_serve(const struct nbd_session *session)
     if (reader.left < message_size(session)) {
         return false;
     }
-    /* Output without a batch is that of the handshake. */
+    /* Output without a batch is that of the handshake, or of a background flush. */
     return session->output_end == 0 ||
            (session->batch_count > 0 && session->batch_count < BATCH_COUNT_MAX &&
             session->batch_size < BATCH_SIZE && request_parse(&reader, &request) == STATUS_OK &&

@@ -29,6 +29,10 @@ struct nbd_export {
     /* May be NULL. That read or write will come. This is called for many requests before `foresee`
      * is called for the first of them. */
     void (*announce)(void *argument, uint64_t offset, size_t size, bool is_write);
+    /* Both may be NULL. A flush during which other requests are served. Each returns its result, or
+     * STATUS_BUSY if `flush_end` is to be called later. */
+    enum status (*flush_begin)(void *argument);
+    enum status (*flush_end)(void *argument);
 };
 
 struct nbd_session;
@@ -52,6 +56,11 @@ bool nbd_session_can_serve(const struct nbd_session *session);
 /* Then: carries it out. The connection is over after STATUS_CLOSED, with which the client said
  * goodbye, and after STATUS_MALFORMED. There is no output in either case. */
 WARN_UNUSED enum status nbd_session_serve(struct nbd_session *session);
+
+/* Whether a flush goes on in the background. Later requests may be answered before it. */
+bool nbd_session_is_flushing(const struct nbd_session *session);
+/* If such a flush has ended, this adds its reply to the output. */
+void nbd_session_poll_flush(struct nbd_session *session);
 
 /* The replies of the batch that are still to be sent; may be empty. */
 struct view nbd_session_output(const struct nbd_session *session);

@@ -318,8 +318,12 @@ static void folder_sync_begin(void *argument, unsigned files)
 {
     struct store_folder *folder = argument;
 
-    folder->syncing_files = files;
-    folder->syncing_since = folder->changes;
+    folder->syncing_files |= files;
+    for (size_t file = 0; file < STORE_FILE_COUNT; file++) {
+        if (files & 1U << file) {
+            folder->syncing_since[file] = folder->changes;
+        }
+    }
 }
 
 static void file_sync_up_to(struct folder_file *file, uint64_t change)
@@ -345,15 +349,16 @@ static enum status folder_sync_end(void *argument, bool may_wait)
     if (has_no_power(folder) || folder->sync_fails != 0 || folder->drain_fails != 0) {
         return STATUS_IO;
     }
-    folder->overtaken_syncs += folder->changes > folder->syncing_since;
     for (enum store_file file = 0; file <= STORE_FILE_LOG; file++) {
         if (folder->syncing_files & 1U << file) {
             if (folder->watch) {
                 folder->watch(folder->watch_argument, file, (struct view){0});
             }
-            file_sync_up_to(&folder->files[file], folder->syncing_since);
+            file_sync_up_to(&folder->files[file], folder->syncing_since[file]);
+            folder->overtaken_syncs += folder->changes > folder->syncing_since[file];
         }
     }
+    folder->syncing_files = 0;
     return STATUS_OK;
 }
 

@@ -35,7 +35,7 @@ struct store_folder {
     /* Whether it offers background syncs. These take a while, and cover no later write. */
     bool syncs_in_background;
     unsigned syncing_files;
-    uint64_t syncing_since; /* in `changes` */
+    uint64_t syncing_since[STORE_FILE_COUNT]; /* in `changes` */
 
     /* Called after each write, whatever became of it. Called without data before each sync and
      * after each punch. */

@@ -41,6 +41,17 @@ static enum status on_flush(UNUSED void *argument)
     return called('f');
 }
 
+static enum status on_flush_begin(UNUSED void *argument)
+{
+    (void)called('b');
+    return STATUS_BUSY;
+}
+
+static enum status on_flush_end(UNUSED void *argument)
+{
+    return called('e');
+}
+
 static enum status on_discard(UNUSED void *argument, UNUSED uint64_t offset, UNUSED size_t size)
 {
     return called('d');
@@ -83,10 +94,10 @@ static int renew(UNUSED void **state)
 {
     nbd_session_free(peer.session);
     memset(&peer, 0, sizeof peer);
-    assert_ok(
-        nbd_session_new(&(struct nbd_export){on_read, on_write, on_flush, NULL, STORE_SIZE_MAX,
-                                             BLOCK, on_foresee, on_discard, on_announce},
-                        &peer.session));
+    assert_ok(nbd_session_new(&(struct nbd_export){on_read, on_write, on_flush, NULL,
+                                                   STORE_SIZE_MAX, BLOCK, on_foresee, on_discard,
+                                                   on_announce, on_flush_begin, on_flush_end},
+                              &peer.session));
     drain();
     return 0;
 }
@@ -190,9 +201,19 @@ TEST(no_reply_waits_for_the_sync_of_another_request)
         arrive(commands[i], i, BLOCK);
     }
     assert_string_equal(batch(), "RWR02rwr");
-    assert_string_equal(batch(), "f");
-    assert_string_equal(batch(), "r");
+    assert_string_equal(batch(), "br");
     assert_string_equal(batch(), "wf");
+    assert_int_equal(ask(NBD_FLUSH, 0, 0), 0);
+    assert_string_equal(peer.calls, "f");
+
+    peer.status = STATUS_BUSY;
+    nbd_session_poll_flush(peer.session);
+    assert_int_equal(nbd_session_output(peer.session).size, 0);
+    peer.status = STATUS_FULL;
+    nbd_session_poll_flush(peer.session);
+    assert_int_equal(nbd_session_output(peer.session).size, 16);
+    assert_int_equal(nbd_session_output(peer.session).data[7], ENOSPC);
+    assert_false(nbd_session_is_flushing(peer.session));
 }
 
 /* The writes come for the blocks 0, 1, 2 and so on, and each is filled with its number. */
