@@ -154,6 +154,11 @@ enum status qemu_command_build(const char *program, enum accelerator accelerator
         add_option(&command, "-device", "%s", board.display);
         add_option(&command, "-uuid", "%s", guest_machine_uuid(&start->vm).text);
     }
+    if (machine->has_tpm) {
+        add_option(&command, "-chardev", "socket,id=tpm,fd=%d", QEMU_FD_TPM);
+        add_option(&command, "-tpmdev", "emulator,id=tpm,chardev=tpm");
+        add_option(&command, "-device", GUEST_TPM_DEVICE);
+    }
     if (machine->has_kernel) {
         add_option(&command, "-kernel", "/proc/self/fd/%d", QEMU_FD_KERNEL);
         add_option(&command, "-initrd", "/proc/self/fd/%d", QEMU_FD_INITRD);

@@ -21,9 +21,10 @@ enum {
     QEMU_FD_FLASH_CODE = 11, /* present where it has UEFI */
     QEMU_FD_FLASH_VARIABLES, /* a file; where its disk lasts, a socket to its tccp-disk */
     QEMU_FD_BOOT_DATA,
+    QEMU_FD_TPM = 15,        /* swtpm's control channel, where it has a vTPM */
     QEMU_FD_CARD_FIRST = 16, /* a tap for each card */
     QEMU_FD_END = QEMU_FD_CARD_FIRST + GUEST_CARD_COUNT_MAX,
-    QEMU_ARGUMENTS_MAX = 128,
+    QEMU_ARGUMENTS_MAX = 160,
 };
 
 enum accelerator { ACCELERATOR_TCG, ACCELERATOR_KVM };

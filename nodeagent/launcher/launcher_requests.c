@@ -182,6 +182,13 @@ void launcher_collect_helper(struct launcher *launcher, int fd)
     }
     helper = *at;
     if (helper && helper_process_collect(helper)) {
+        struct guest *guest = guest_find(launcher, &helper->fence->record.vm);
+
+        /* Nothing could bring its PCRs back, and it could neither migrate nor be suspended. */
+        if (helper->kind == HELPER_TPM && guest && helper->fence == &guest->fence) {
+            guest->lost_tpm = true;
+            guest_signal_process(&guest->process, FENCE_KILL);
+        }
         *at = helper->next;
         launcher->slot_users[helper->uid_slot]--;
         helper_process_free(helper);
@@ -241,8 +248,17 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
     TRY(launcher_watch(launcher, guest->process.pidfd));
     TRY(launcher_watch(launcher, guest->process.output));
     TRY(launcher_watch(launcher, guest->witness_fd));
+    if (request->machine.has_tpm) {
+        TRY(helper_add(launcher, guest, HELPER_TPM, &guest->tpm_state_fd, refusal));
+    }
     if (request->has_disk) {
-        TRY(helper_add(launcher, guest, HELPER_DISK, &guest->disk_fd, refusal));
+        const enum status status =
+            helper_add(launcher, guest, HELPER_DISK, &guest->disk_fd, refusal);
+
+        if (status != STATUS_OK && request->machine.has_tpm) {
+            helper_process_orphan(launcher->helpers, launcher_now_ms());
+        }
+        TRY(status);
     }
     launcher->slot_users[slot]++;
     launcher->guest_count++;

@@ -62,6 +62,7 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     request->has_disk = flags & START_FLAG_DISK;
     machine->has_kernel = flags & START_FLAG_KERNEL;
     machine->has_token_port = flags & START_FLAG_TOKEN_PORT;
+    machine->has_tpm = flags & START_FLAG_TPM;
     machine->version = GUEST_VERSION_FIRST;
     if (flags & START_FLAG_SETUP) {
         parse_setup(reader, machine);
@@ -73,6 +74,7 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     }
     reader_require(reader, !(flags & ~START_FLAGS_ALL));
     reader_require(reader, !request->has_disk || (flags & START_FLAG_SETUP));
+    reader_require(reader, !machine->has_tpm || request->has_disk);
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
     reader_require(reader, guest_machine_is_served(machine));
     reader_require(reader, machine->has_kernel || machine->command_line.size == 0);

@@ -71,7 +71,8 @@ enum {
     START_FLAG_DISK = 8,
     START_FLAG_VERSION = 16, /* a guest version above 2 follows the setup */
     START_FLAG_TOKEN_PORT = 32,
-    START_FLAGS_ALL = 63
+    START_FLAG_TPM = 64,
+    START_FLAGS_ALL = 127
 };
 
 struct launcher_request {

@@ -25,10 +25,12 @@ struct guest_machine entry_machine(const struct vm_entry *entry,
                                    const struct image_manifest *manifest)
 {
     const struct entry_guest *guest = entry->guest;
+    struct guest_machine machine =
+        guest ? guest_machine_with_setup(manifest, guest->version, guest->cards, guest->card_count)
+              : guest_machine_of(manifest);
 
-    return guest
-               ? guest_machine_with_setup(manifest, guest->version, guest->cards, guest->card_count)
-               : guest_machine_of(manifest);
+    machine.has_tpm = guest && guest->has_tpm;
+    return machine;
 }
 
 /* --- boot data --- */
@@ -191,6 +193,7 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     struct entry_guest *guest = entry->guest;
 
     guest->version = ordered->version;
+    guest->has_tpm = ordered->vtpm_secret.size > 0;
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
     guest->disk_size = setup->disk_size;

@@ -60,7 +60,7 @@ _Static_assert(sizeof(struct guest_notes) == VM_NOTES_SIZE, "the notes fill thei
 /* What a VM of guest version 2 has besides. */
 struct entry_guest {
     /* Of its order. */
-    bool is_ordered;
+    bool has_tpm, is_ordered;
     unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;

@@ -17,13 +17,14 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
                        const struct vm_secret *secret, const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;
-    const struct guest_machine machine =
+    struct guest_machine machine =
         order->guest ? guest_machine_with_setup(&order->manifest, order->guest->version,
                                                 order->guest->cards, order->guest->card_count)
                      : guest_machine_of(&order->manifest);
     struct proof_fields fields = {
         .vm = header->vm, .generation = header->generation, .image = header->image};
 
+    machine.has_tpm = order->guest && order->guest->vtpm_secret.size > 0;
     memcpy(fields.nonce, secret->nonce.data, sizeof fields.nonce);
     memcpy(fields.pseudonym, header->pseudonym, sizeof fields.pseudonym);
     entry->launched = (struct launched){

@@ -183,6 +183,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     host.guest_version = resources.guest_version;
     host.health_version = launcher_client_health_version();
     host.cpu_level = resources.cpu_level;
+    host.vtpm = resources.has_vtpm;
     host.firmwares = resources.firmwares;
     for (; vms->cards && host.n_networks < resources.network_count; host.n_networks++) {
         networks[host.n_networks] = resources.networks[host.n_networks];
