@@ -18,6 +18,12 @@ enum wire_vm_state wire_vm_state_of(const char *name)
     return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
+bool wire_detail_is_quarantine(const char *detail)
+{
+    return view_begins_with(view_string(detail), "quarantine of node ") ||
+           view_begins_with(view_string(detail), "revocation of node ");
+}
+
 enum wire_disk_condition wire_disk_condition_of(const char *name)
 {
     static const char *const names[] = {

@@ -15,6 +15,8 @@
 
 #include <string.h>
 
+enum { VM_GRACE_MAX_S = 3600 }; /* for a guest to shut down */
+
 static inline bool vm_is_in(const Tccp__VmStatus *vm, enum wire_vm_state state)
 {
     return wire_vm_state_of(vm->state) == state;

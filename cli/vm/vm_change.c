@@ -15,7 +15,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { GRACE_DEFAULT_S = 60, GRACE_MAX_S = 3600 };
+enum { GRACE_DEFAULT_S = 60 };
 
 static const char goes_on[] = "the operation continues: `tccpctl vm get` shows its progress";
 
@@ -131,7 +131,7 @@ static enum exit_code grace_read(const struct cli *cli, uint64_t *ret_grace_ms)
     if (option_is_set(cli, "force") && option_is_set(cli, "grace")) {
         return report_usage(cli, "--force and --grace exclude each other");
     }
-    exit_code = option_duration(cli, "grace", GRACE_MAX_S, &grace_s);
+    exit_code = option_duration(cli, "grace", VM_GRACE_MAX_S, &grace_s);
     *ret_grace_ms = grace_s * 1000;
     return exit_code;
 }
