@@ -125,6 +125,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/vm/vm_guests.c \
 	%D%/reconcile/health/vm_health.c \
 	%D%/reconcile/health/vm_health_verdicts.c \
+	%D%/reconcile/token/token_issuer.c %D%/reconcile/token/token_issuer.h \
+	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
 	%D%/reconcile/vm/vm_hosts.c \
 	%D%/reconcile/migration/vm_migrations.c \
 	%D%/reconcile/node_messages.c \

@@ -52,6 +52,7 @@ struct admin {
     const struct staged_verdicts *staged_verdicts;
     struct evidence_tap *evidence_tap;
     struct console_relay *console_relay;
+    struct token_issuer *tokens;
     struct vm_orders *vm_orders;
     struct backups *backups;
 

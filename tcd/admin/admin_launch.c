@@ -230,6 +230,11 @@ static enum status words_check(const struct registry *registry, const char *name
                       "a policy on health needs command level %d, and the perimeter is at %u",
                       LEVEL_HEALTH, registry_level(registry));
     }
+    if (policy->health.token_needs && registry_level(registry) < LEVEL_DISPLAY) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "--tokens needs command level %d, and the perimeter is at %u", LEVEL_DISPLAY,
+                      registry_level(registry));
+    }
     for (unsigned i = 0; i < policy->health.rule_count; i++) {
         TRY(admin_health_check_level(registry, policy->health.rules[i].property, ret_refusal));
     }

@@ -26,6 +26,7 @@ struct vm_orders_config {
     const struct keyring *keyring;     /* signs, and opens tickets */
     struct node_link nodes;            /* sends */
     const struct leases *leases;
+    struct token_issuer *tokens; /* receives the token requests among the messages of nodes */
     struct store_logins store_logins;
     uint64_t (*now_ms)(void); /* time_boot_ms() */
 };

@@ -17,6 +17,7 @@
 #include "tcd/nodes/node_server.h"
 #include "tcd/nodes/refusals.h"
 #include "tcd/nodes/staged_verdicts.h"
+#include "tcd/reconcile/token/token_issuer.h"
 #include "tcd/reconcile/vm_orders.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/chores.h"
@@ -713,6 +714,8 @@ static enum status make_node_parts(struct tcd *tcd)
         .nodes = node_server_link(tcd->node_server),
     };
     TRY(console_routes_open(&tcd->console_routes, &tcd->console_relay));
+    tcd->tokens =
+        token_issuer_new(&tcd->consensus, &tcd->keyring, node_server_link(tcd->node_server));
     TRY(vm_orders_new(
         &(struct vm_orders_config){
             .consensus = &tcd->consensus,
@@ -720,6 +723,7 @@ static enum status make_node_parts(struct tcd *tcd)
             .nodes = node_server_link(tcd->node_server),
             .leases = tcd->leases,
             .store_logins = store_logins_of(&tcd->config),
+            .tokens = tcd->tokens,
             .now_ms = time_boot_ms,
         },
         &tcd->vm_orders));
@@ -751,6 +755,7 @@ static struct admin admin_of(struct tcd *tcd)
         .evidence_tap = tcd->evidence_tap,
         .console_relay = tcd->console_relay,
         .vm_orders = tcd->vm_orders,
+        .tokens = tcd->tokens,
         .backups = tcd->backups,
         .dispatch = api_server_dispatch,
         .own_status = describe_to_users,
@@ -800,6 +805,7 @@ static void finish(struct tcd *tcd)
     rotation_free(&tcd->rotation);
     membership_free(tcd->membership);
     vm_orders_free(tcd->vm_orders);
+    token_issuer_free(tcd->tokens);
     activity_free(tcd->activity);
     leases_free(tcd->leases);
     refusals_free(tcd->refusals);

@@ -17,6 +17,9 @@ enum {
     ORDER_AGAIN_MS = 2000,
     ANSWER_PATIENCE_MS = 30000,
     LOOK_REST_MS = 200, /* between two looks: each stops the guest for a moment */
+    /* A guest that waits for tokens is checked this often, so many times in a row at most. */
+    TOKEN_RETRY_MS = 5000,
+    TOKEN_RETRY_COUNT_MAX = 60,
     QUESTION_COUNT_MAX = 16,
 };
 
@@ -27,6 +30,7 @@ struct health_news {
     struct health_look look;
     uint64_t begun_ms, told_ms;
     uint64_t looked_ms[PROPERTY_COUNT]; /* when its last look with a verdict began; 0: none did */
+    unsigned unknown_count[PROPERTY_COUNT]; /* of its last verdicts in a row */
     unsigned question_count;
     unsigned served_count; /* the first so many, by the look that is open */
     struct health_question questions[QUESTION_COUNT_MAX];
@@ -112,12 +116,16 @@ static void verdicts_applied(void *argument, enum status status, const struct ou
     if (status != STATUS_OK || outcome->verdict != REFUSAL_NONE) {
         return;
     }
+    vm = registry_vm(vm_orders_registry(proposed.orders), &proposed.vm);
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
         if (news->look.judges[property]) {
+            const struct health_watch *watch = health_watch_of(vm, property);
+            const bool is_unknown = watch && watch->last.verdict == VERDICT_UNKNOWN;
+
+            news->unknown_count[property] = is_unknown ? news->unknown_count[property] + 1 : 0;
             news->looked_ms[property] = news->begun_ms;
         }
     }
-    vm = registry_vm(vm_orders_registry(proposed.orders), &proposed.vm);
     log_response(vm, news);
     answer_first(news, news->served_count, STATUS_OK);
     if (vm->health.response != HEALTH_IGNORE) {
@@ -210,6 +218,28 @@ static bool awaits_verdict_after_grace(const struct vm *vm, enum health_property
            !health_has_grace(vm, time_wall_s());
 }
 
+/*
+ * Tokens need a verdict of this generation, and that of a booting kernel is unknown. An unhealthy
+ * verdict stands for its whole period. So does an unknown one that a rule counts, because more
+ * checks would bring the rule's response forward.
+ */
+static bool is_due_for_tokens(const struct vm_orders *orders, const struct vm *vm,
+                              const struct health_news *news, enum health_property property)
+{
+    const struct health_watch *watch = health_watch_of(vm, property);
+    const struct health_policy *policy = &vm->policy.health;
+
+    if (!watch || !health_policy_token_needs(policy, property)) {
+        return false;
+    }
+    if (watch->generation != vm->generation) {
+        return true;
+    }
+    return watch->last.verdict == VERDICT_UNKNOWN && !policy->counts_unknown &&
+           news->unknown_count[property] <= TOKEN_RETRY_COUNT_MAX &&
+           orders->now_ms >= news->looked_ms[property] + TOKEN_RETRY_MS;
+}
+
 static bool is_due(const struct vm_orders *orders, const struct vm *vm,
                    const struct health_news *news, enum health_property property)
 {
@@ -217,7 +247,8 @@ static bool is_due(const struct vm_orders *orders, const struct vm *vm,
     const uint64_t looked_ms = news->looked_ms[property];
 
     return period_ms > 0 && (looked_ms == 0 || orders->now_ms >= looked_ms + period_ms ||
-                             awaits_verdict_after_grace(vm, property));
+                             awaits_verdict_after_grace(vm, property) ||
+                             is_due_for_tokens(orders, vm, news, property));
 }
 
 /* The node's nonce is over all that owners have given: their reports rest on what it has signed. */
@@ -311,7 +342,7 @@ static bool is_watched(const struct vm *vm)
             return true;
         }
     }
-    return vm->policy.health.rule_count > 0;
+    return vm->policy.health.rule_count > 0 || vm->policy.health.token_needs;
 }
 
 void vm_health_look(struct vm_orders *orders, const struct vm *vm)
