@@ -194,6 +194,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/health/profile_copy.c %D%/health/profile_copy.h \
 	%D%/health/switch_record.c %D%/health/switch_record.h \
 	%D%/health/switch_recorder.c %D%/health/switch_recorder.h \
+	%D%/health/token_port.c %D%/health/token_port.h \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
 	%D%/host/disk_folder.c %D%/host/disk_folder.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
@@ -214,6 +215,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_parts.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
+	%D%/vm/vm_tokens.c \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_migrations.c \

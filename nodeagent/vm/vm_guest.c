@@ -30,6 +30,7 @@ struct guest_machine entry_machine(const struct vm_entry *entry,
               : guest_machine_of(manifest);
 
     machine.has_tpm = guest && guest->has_tpm;
+    machine.has_token_port = entry->tokens.is_enabled;
     return machine;
 }
 
@@ -62,7 +63,8 @@ static enum status volume_make(struct vm_entry *entry, struct view box, struct v
                                           .key = key,
                                           .cards = guest->cards,
                                           .card_count = guest->card_count,
-                                          .version = guest->version};
+                                          .version = guest->version,
+                                          .has_token_port = entry->tokens.is_enabled};
     OWN(bytes) struct bytes plaintext = {0};
     enum status status;
 
@@ -222,6 +224,7 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
 
         entry->health = health_checker_new(entry->vms->health, &vm, order, key);
     }
+    entry_tokens_open(entry);
     return cards_take(entry, order->guest, refusal);
 }
 
@@ -242,6 +245,7 @@ enum status entry_guest_started(struct vm_entry *entry, int console_fd, int note
     }
     guest = guest_of(entry);
     descriptors_close(guest);
+    entry_tokens_open(entry);
     notes = mmap(NULL, sizeof *guest->notes, PROT_READ | PROT_WRITE, MAP_SHARED, notes_fd, 0);
     if (notes != MAP_FAILED) {
         guest->notes = notes;
@@ -261,6 +265,7 @@ void entry_guest_ending(struct vm_entry *entry)
     if (!guest) {
         return;
     }
+    entry_tokens_close(entry);
     port_cards_free(TAKE(guest->port));
     descriptors_close(guest);
     console_keys_drop(guest);

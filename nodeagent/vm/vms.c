@@ -263,6 +263,7 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vms_take_ready},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},
     {TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, take_health_order},
+    {TCCP__NODE_MESSAGE_KIND__TOKEN_REPLY, vms_take_token},
 };
 
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)

@@ -18,6 +18,7 @@
 #include "nodeagent/console/console.h"
 #include "nodeagent/disk/disk_set.h"
 #include "nodeagent/health/health_checker.h"
+#include "nodeagent/health/token_port.h"
 #include "nodeagent/image/file_search.h"
 #include "nodeagent/image/image_jobs.h"
 #include "nodeagent/migration/migrator.h"
@@ -89,6 +90,12 @@ struct entry_guest {
     bool is_stopping;
 };
 
+struct entry_tokens {
+    bool is_enabled;        /* by the policy in its order */
+    struct vm_entry *entry; /* set once the launcher has been asked for the socket */
+    struct token_port *port;
+};
+
 struct vm_entry {
     struct vm_record record; /* key: its vm */
     struct vms *vms;
@@ -130,6 +137,7 @@ struct vm_entry {
     struct disk_set *disks;    /* NULL: what it writes ends with it */
     struct migrator *migrator;
     struct health_checker *health; /* NULL: it cannot be measured */
+    struct entry_tokens tokens;
 
     /* For the coordinator; `has_launched` once an order with the key came. */
     struct launched launched;
@@ -246,6 +254,14 @@ bool entry_is_rebooting(const struct vm_entry *entry);
 /* Its disk set, which is made if it has none. */
 struct disk_set *entry_disks(struct vm_entry *entry);
 struct migrator *entry_migrator_new(struct vm_entry *entry);
+
+/* --- vm_tokens.c --- */
+
+/* Opens the token port once both the order and QEMU are there, which come in either sequence. */
+void entry_tokens_open(struct vm_entry *entry);
+void entry_tokens_close(struct vm_entry *entry);
+void vms_take_token(struct vms *vms, struct view payload,
+                    const struct registrant_identity *identity, const struct public_key *tc_sign);
 
 /* --- vm_pause.c --- */
 

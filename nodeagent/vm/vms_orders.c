@@ -14,7 +14,8 @@
 /* What `Launched` will say. Its measurement is true: nothing else than the manifest's blobs is
  * started under this VM's id, which binds the manifest. */
 static void note_order(struct vm_entry *entry, const struct launch_order *order,
-                       const struct vm_secret *secret, const struct registrant_identity *identity)
+                       const struct vm_secret *secret, const struct launch_policy *policy,
+                       const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;
     struct guest_machine machine =
@@ -25,6 +26,9 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
         .vm = header->vm, .generation = header->generation, .image = header->image};
 
     machine.has_tpm = order->guest && order->guest->vtpm_secret.size > 0;
+    machine.has_token_port =
+        policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
+    entry->tokens.is_enabled = machine.has_token_port;
     memcpy(fields.nonce, secret->nonce.data, sizeof fields.nonce);
     memcpy(fields.pseudonym, header->pseudonym, sizeof fields.pseudonym);
     entry->launched = (struct launched){
@@ -105,7 +109,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     }
     entry = entry_new(vms, &record);
     memcpy(entry->location, order->image_location, sizeof entry->location);
-    note_order(entry, order, secret, identity);
+    note_order(entry, order, secret, policy, identity);
     status = disks_order(entry, order, secret->key, &refusal);
     if (status != STATUS_OK) {
         entry_fail(entry, "its disk", status, &refusal);
@@ -134,7 +138,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     struct refusal refusal = {0};
     enum status status;
 
-    note_order(entry, order, secret, identity);
+    note_order(entry, order, secret, policy, identity);
     status = order->guest ? entry_guest_ordered(entry, order, secret->key, &refusal) : STATUS_OK;
     if (status == STATUS_OK) {
         status = disks_order(entry, order, secret->key, &refusal);
