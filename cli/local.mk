@@ -163,6 +163,7 @@ cli_libcli_a_SOURCES = \
 	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
 	%D%/disk/vm_snapshot_restore.c \
 	%D%/ssh/vm_ssh.c %D%/ssh/vm_ssh.h \
+	%D%/health/token.c \
 	%D%/health/vm_health.c \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \

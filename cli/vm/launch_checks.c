@@ -3,6 +3,8 @@
 #include "cli/image/image_folder.h"
 #include "cli/vm/vm.h"
 
+#include "lib/protocol/token/token_claims.h"
+
 #include <errno.h>
 #include <stdio.h>
 
@@ -51,6 +53,23 @@ enum exit_code launch_size_check(const struct cli *cli, struct cli_session *sess
     return report_refusal_with(
         cli, what, &refusal,
         "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
+}
+
+enum exit_code launch_tokens_check(const struct cli *cli, const struct health_policy *policy,
+                                   const struct image_manifest *image)
+{
+    if (policy->token_needs && !token_name_is_valid(option_value(cli, "name"))) {
+        return report_usage(
+            cli, "a VM with tokens needs a name without '@', which a SPIFFE id cannot hold");
+    }
+    if (health_policy_token_needs(policy, PROPERTY_RUNTIME) && image &&
+        digest_is_zero(&image->kernel_profile)) {
+        return report(cli, EXIT_FAILED,
+                      "seal the image with a kernel profile, or use --tokens startup-integrity",
+                      "the VM would get no tokens: runtime-integrity needs a kernel profile, and "
+                      "the image has none");
+    }
+    return EXIT_DONE;
 }
 
 /* "DIR/web.launch" becomes "DIR/web.0123456789abcdef.launch". */

@@ -109,6 +109,8 @@ static enum exit_code options_read(const struct cli *cli, const struct backup_se
     }
     CLI_TRY(
         policy_read(cli, former ? &former->policy : NULL, &launch->policy, &launch->names_restart));
+    CLI_TRY(
+        launch_tokens_check(cli, &launch->policy.health, former ? NULL : &launch->image.manifest));
     CLI_TRY(guest_options_read(cli, former, &launch->guest));
     return location_read(cli, launch);
 }
