@@ -8,6 +8,8 @@ TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
 # Manifests and revocations, and their effect on members and disks.
 TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
+# Verdicts as traits in OpenStack Placement.
+LONG_TESTS += %D%/openstack.bats
 # Customers against operators and each other.
 TESTS += %D%/audit.bats
 LONG_TESTS += %D%/audit_faults.bats %D%/audit_upgrade.bats
