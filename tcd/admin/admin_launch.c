@@ -292,6 +292,23 @@ static enum status size_choose(const struct launch *launch, struct command *comm
     return STATUS_OK;
 }
 
+static enum status vtpm_choose(const struct admin_call *call, struct guest_traits *traits,
+                               struct refusal *ret_refusal)
+{
+    const Tccp__VmLaunch *asked = call->request->vm_launch;
+
+    if (asked->vtpm && registry_level(admin_registry(call->session->admin)) < LEVEL_VTPM) {
+        return refuse(ret_refusal, REFUSAL_LEVEL, "a vTPM needs command level %d", LEVEL_VTPM);
+    }
+    if (asked->vtpm &&
+        (!traits->disk_lasts || !guest_format_has(asked->guest_version_max, FEATURE_VTPM))) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "a vTPM needs a persistent disk and VM format %d", FEATURE_VTPM);
+    }
+    traits->vtpm = asked->vtpm;
+    return STATUS_OK;
+}
+
 /* Placement sees to the node. This checks the members, and that the proof can carry the answer. */
 static enum status profile_check(const struct launch *launch, const struct launch_policy *policy,
                                  struct refusal *ret_refusal)
@@ -352,6 +369,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
     TRY(size_choose(launch, command, ret_refusal));
+    TRY(vtpm_choose(call, &command->launch_authorized.guest.traits, ret_refusal));
     TRY(admin_launch_disks(call, &launch->request.manifest, command, ret_refusal));
     if (is_check(call)) {
         return launch_show_places(launch, ret_refusal);

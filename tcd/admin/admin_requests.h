@@ -99,6 +99,7 @@ enum admin_when {
     X(VM_PROFILE_SET, CUSTOMER, AT_ONCE, admin_vm_profile_set)                                     \
     X(VM_RESUME, CUSTOMER, AT_ONCE, admin_vm_resume)                                               \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
+    X(VM_TPM_CA_GET, CUSTOMER, CONFIRMED, admin_vm_tpm_ca_get)                                     \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \
     /* A backup is encrypted, and the record of a fetch only silences a warning. */                \

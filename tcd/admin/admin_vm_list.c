@@ -57,6 +57,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     }
     item->suspension = protobuf_string(suspension_word(vm));
     item->may_suspend = vm->policy.may_suspend && suspension_is_supported(vm);
+    item->vtpm = guest->traits.vtpm;
     item->allow = guest->allow;
     item->allow_pending = condition.is_allow_pending;
     item->reboot_pending = guest->reboot_requested;

@@ -522,3 +522,31 @@ void admin_vm_proof_get(struct admin_call *call)
     response.vm_proof = &message;
     admin_answer(call, &response);
 }
+
+void admin_vm_tpm_ca_get(struct admin_call *call)
+{
+    const struct vm *vm = admin_find_vm(call, call->request->vm_tpm_ca_get->vm);
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__VmTpmCa message = TCCP__VM_TPM_CA__INIT;
+    OWN(bytes) struct bytes certificate = {0};
+    enum status status;
+
+    if (!vm) {
+        return;
+    }
+    if (!vm->guest.traits.vtpm || vm->state == VM_DELETED) {
+        const struct refusal refusal = refusal_make(REFUSAL_NOT_FOUND, "the VM has no vTPM");
+
+        admin_refuse(call, &refusal);
+        return;
+    }
+    status = vm_orders_vtpm_ca(call->session->admin->vm_orders, vm, &certificate);
+    if (status != STATUS_OK) {
+        admin_fail(call, status);
+        return;
+    }
+    message.certificate = protobuf_data(bytes_view(&certificate));
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_TPM_CA;
+    response.vm_tpm_ca = &message;
+    admin_answer(call, &response);
+}

@@ -57,6 +57,10 @@ typedef void (*ticket_tried)(void *argument, enum status status);
 void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
                           void *argument);
 
+/* The CA certificate of the VM's vTPM, vouched for by the current tc_sign. */
+WARN_UNUSED enum status vm_orders_vtpm_ca(const struct vm_orders *orders, const struct vm *vm,
+                                          struct bytes *ret_der);
+
 /* The node goes on with its registration on a new connection: orders and grants that were on their
  * way over the old one may be lost, and are sent again. What a grant gives is the same however
  * often it comes. */

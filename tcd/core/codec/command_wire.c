@@ -94,6 +94,8 @@ static bool launch_is_possible(const struct command *command)
 
     return !launch_policy_contradiction(&command->launch_authorized.policy) &&
            guest_platform_is_valid(&guest->traits.platform) && new_disks_are_possible(command) &&
+           (!guest->traits.vtpm ||
+            (guest->traits.disk_lasts && guest_format_has(guest->traits.version, FEATURE_VTPM))) &&
            (!guest->traits.disk_lasts || disk_size_is_good(guest->traits.disk_size)) &&
            (guest_launch_is_present(guest) ||
             (command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX &&

@@ -24,6 +24,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
                                       .has_second_disks = vm_data_disk_count(vm) > 0,
+                                      .has_vtpm = vm->guest.traits.vtpm,
                                       .is_of_backup = vm->guest.traits.image_has_disks};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
@@ -62,6 +63,7 @@ struct placement_demand placement_demand_of_launch(const struct command *launch)
                                       .new_disk_size =
                                           guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
                                       .has_second_disks = launch->launch_authorized.disk_count > 0,
+                                      .has_vtpm = guest->traits.vtpm,
                                       .is_of_backup = guest->traits.image_has_disks};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
@@ -170,6 +172,9 @@ static enum objection guest_objection(const struct host_resources *host,
     if (demand->platform.firmware != FIRMWARE_BIOS &&
         (host->firmwares & 1U << demand->platform.firmware) == 0) {
         return OBJECTION_FIRMWARE;
+    }
+    if (demand->has_vtpm && !host->vtpm) {
+        return OBJECTION_VTPM;
     }
     if (host->cpu_level < demand->platform.cpu) {
         return OBJECTION_CPU_LEVEL;
@@ -382,6 +387,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_FIRMWARE] = "without the firmware",
         [OBJECTION_HEALTH] =
             "of a release that does not watch the health of VMs as its policy asks",
+        [OBJECTION_VTPM] = "without swtpm",
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",

@@ -23,6 +23,7 @@ struct placement_demand {
     /* The VM whose local disks move along, and their bytes with those of their snapshots. */
     const struct vm *moving;
     uint64_t moving_size;
+    bool has_vtpm;
     bool has_second_disks;
     bool is_of_earlier_epoch;
     bool has_policy_change;
@@ -50,6 +51,7 @@ enum objection {
     OBJECTION_DISK_BACKUPS,   /* ... or those of backups */
     OBJECTION_HEALTH,         /* its software does not look after a VM's health */
     OBJECTION_FIRMWARE,
+    OBJECTION_VTPM,
     OBJECTION_CPU_LEVEL,
     OBJECTION_NETWORK,    /* it lacks one of them */
     OBJECTION_STORAGE,    /* it lacks the shared folder */

@@ -221,6 +221,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_DISK_BACKUPS:
     case OBJECTION_HEALTH:
     case OBJECTION_FIRMWARE:
+    case OBJECTION_VTPM:
     case OBJECTION_CPU_LEVEL:
     case OBJECTION_NETWORK:
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "%s",

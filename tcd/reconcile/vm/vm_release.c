@@ -1,6 +1,7 @@
 /* Release after commit: the only place where a VM's key is sealed to a node. See vm_orders.h. */
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/vtpm.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
@@ -63,6 +64,46 @@ static enum status node_policy_build(struct launch_policy policy, struct bytes *
     return launch_policy_build(&policy, ret_policy);
 }
 
+/* Like the ticket, it stays with the seed of the epoch in which the VM was launched. */
+static enum status vtpm_secret_of(const struct vm_orders *orders, const struct vm *vm,
+                                  struct secret *ret_secret)
+{
+    const struct authority *current = orders->config.keyring->authority;
+    const struct perimeter *perimeter = registry_perimeter(vm_orders_registry(orders));
+    OWN(authority) struct authority *former = NULL;
+
+    if (vm->epoch != 0) {
+        TRY(former_seeds_open(bytes_view(&perimeter->former_seeds), current, vm->epoch, &former));
+    }
+    return authority_vtpm_secret(former ?: current, &vm->id, ret_secret);
+}
+
+enum status vm_orders_vtpm_ca(const struct vm_orders *orders, const struct vm *vm,
+                              struct bytes *ret_der)
+{
+    const struct keyring *keyring = orders->config.keyring;
+    const struct signer signer = keyring_signer(keyring);
+    OWN(secret) struct secret secret = {0};
+
+    TRY(vtpm_secret_of(orders, vm, &secret));
+    return vtpm_ca_make(secret_view(&secret), &vm->id, authority_scope(keyring->authority),
+                        bytes_view(&keyring->credentials->ca_certificate), &signer, ret_der);
+}
+
+static enum status vtpm_release(const struct vm_orders *orders, const struct vm *vm,
+                                const struct node *node, struct bytes *ret_sealed)
+{
+    OWN(secret) struct secret secret = {0};
+    OWN(secret) struct secret entropy = {0};
+
+    TRY(vtpm_secret_of(orders, vm, &secret));
+    TRY(secret_new(HPKE_ENTROPY_SIZE, &entropy));
+    entropy_fill(entropy.data, entropy.size);
+    return vtpm_secret_seal(secret_view(&secret), &vm->id,
+                            authority_scope(orders->config.keyring->authority),
+                            VIEW_OF_ARRAY(node->registration.tk_kem), entropy.data, ret_sealed);
+}
+
 static enum status make_order(const struct release *release, const struct vm *vm,
                               const struct node *node, const struct ticket *ticket,
                               struct bytes *ret_order)
@@ -70,7 +111,8 @@ static enum status make_order(const struct release *release, const struct vm *vm
     const struct vm_orders *orders = release->orders;
     struct signer signer = keyring_signer(orders->config.keyring);
     const struct disk_order disk = disk_order_of(&vm->disk);
-    const struct guest_order guest = guest_order_of(vm_orders_registry(orders), vm, &disk);
+    OWN(bytes) struct bytes vtpm_secret = {0};
+    struct guest_order guest = guest_order_of(vm_orders_registry(orders), vm, &disk);
     struct order_content content = {
         .header = {.vm = vm->id,
                    .node_size = node->ek_name.size,
@@ -92,6 +134,10 @@ static enum status make_order(const struct release *release, const struct vm *vm
 
     TRY(node_policy_build(ticket->policy, &policy));
     content.policy = bytes_view(&policy);
+    if (vm->guest.traits.vtpm) {
+        TRY(vtpm_release(orders, vm, node, &vtpm_secret));
+        guest.vtpm_secret = bytes_view(&vtpm_secret);
+    }
     ASSERT(node->ek_name.size <= sizeof content.header.node);
     memcpy(content.header.node, node->ek_name.bytes, node->ek_name.size);
     memcpy(content.header.pseudonym,
