@@ -79,6 +79,7 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/helpers/disk/disk_receiver.c %D%/helpers/disk/disk_receiver.h \
 	%D%/helpers/disk/disk_sender.c %D%/helpers/disk/disk_sender.h \
 	%D%/helpers/disk/disk_server.c %D%/helpers/disk/disk_server.h \
+	%D%/helpers/disk/disk_tpm.c %D%/helpers/disk/disk_tpm.h \
 	%D%/helpers/disk/disk_unit.c %D%/helpers/disk/disk_unit.h \
 	%D%/helpers/disk/disk_variables.c %D%/helpers/disk/disk_variables.h \
 	%D%/helpers/disk/nbd_session.c %D%/helpers/disk/nbd_session.h
@@ -89,6 +90,16 @@ sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/helpers/disk/main.c
 nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-disk.8
+
+# Virtual TPMs. The launcher looks for the program beside its own.
+sbin_PROGRAMS += nodeagent/launcher/tccp-tpm
+nodeagent_launcher_tccp_tpm_SOURCES = \
+	%D%/helpers/tpm/emulator.c %D%/helpers/tpm/emulator.h \
+	%D%/helpers/tpm/main.c \
+	%D%/helpers/tpm/manufacture.c %D%/helpers/tpm/manufacture.h \
+	%D%/helpers/tpm/state_keeper.c %D%/helpers/tpm/state_keeper.h
+nodeagent_launcher_tccp_tpm_LDADD = lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(LINK_DAEMON) $(SECCOMP_LIBS)
+dist_man_MANS += docs/man/tccp-tpm.8
 
 # Looking into guests: tccp-monitor, whose parts are a library for tests. The launcher looks for it beside its own program.
 noinst_LIBRARIES += nodeagent/monitor/libmonitor.a

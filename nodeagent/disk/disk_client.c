@@ -174,6 +174,13 @@ void disk_client_setup(struct disk_client *client, const struct disk_setup *setu
     ask(client, request, fds, on_answer, argument);
 }
 
+void disk_client_start_tpm(struct disk_client *client, struct view secret, disk_on_answer on_answer,
+                           void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_TPM, .key = secret}, NULL, on_answer,
+        argument);
+}
+
 void disk_client_run(struct disk_client *client, const struct disk_state *state, uint64_t size,
                      disk_on_answer on_answer, void *argument)
 {

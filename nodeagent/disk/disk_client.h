@@ -77,6 +77,11 @@ struct disk_setup {
 void disk_client_setup(struct disk_client *client, const struct disk_setup *setup,
                        disk_on_answer on_answer, void *argument);
 
+/* Once after the setup of the boot disk of a VM with a vTPM: hands tccp-tpm its secret and its
+ * state. QEMU waits for that before it answers on QMP. */
+void disk_client_start_tpm(struct disk_client *client, struct view secret, disk_on_answer on_answer,
+                           void *argument);
+
 /*
  * Before each `cont` under a grant, with what the coordinator has committed; QEMU may write after
  * it. Doing it twice does no harm.

@@ -76,7 +76,8 @@ unsigned disk_request_fd_count(enum disk_request_kind kind)
 
 static bool kind_has_key(enum disk_request_kind kind)
 {
-    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_SEND || kind == DISK_REQUEST_RECEIVE;
+    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_SEND ||
+           kind == DISK_REQUEST_RECEIVE || kind == DISK_REQUEST_TPM;
 }
 
 static bool kind_has_state(enum disk_request_kind kind)
@@ -91,7 +92,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const bool is_of_second = first_byte & KIND_OF_SECOND;
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_CUT_ALL ||
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_TPM ||
         kind == (is_of_second ? DISK_REQUEST_LIST : DISK_REQUEST_DROP)) {
         return STATUS_MALFORMED;
     }

@@ -37,6 +37,7 @@ enum disk_request_kind {
     DISK_REQUEST_LIST, /* never about a second disk */
     DISK_REQUEST_DROP, /* always */
     DISK_REQUEST_CUT_ALL,
+    DISK_REQUEST_TPM,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);
@@ -48,7 +49,7 @@ struct disk_request {
     uint64_t size;           /* SETUP, RUN */
     struct disk_state state; /* SETUP, RUN */
     bool is_incoming;        /* SETUP: nothing is remembered, and `state` is zeroes */
-    struct view key;         /* SETUP, SEND, RECEIVE: DISK_KEY_SIZE bytes */
+    struct view key;         /* SETUP, SEND, RECEIVE, TPM: DISK_KEY_SIZE bytes */
     uint64_t number;         /* ADD */
 };
 

@@ -87,6 +87,7 @@ struct disk_set {
     struct secret box_key; /* opens the keys of data disks */
     struct bytes request;  /* the signed launch request, for the file `keys` */
     struct scope scope;
+    struct secret vtpm_secret; /* until tccp-disk has it */
 
     struct second_disk_orders wanted; /* from the coordinator's last command */
     uint64_t order_generation;        /* of that VM_ACTION_DISK; 0: none has come */

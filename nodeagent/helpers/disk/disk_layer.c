@@ -31,6 +31,7 @@ struct disk_layer {
     uint64_t writer; /* as which the store has begun; 0: it has not */
     bool is_closed;  /* the store is */
     bool may_write;  /* QEMU */
+    bool has_run;    /* QEMU was allowed to write at some time */
     struct problem problem;
 };
 
@@ -261,6 +262,27 @@ struct nbd_export disk_layer_export_variables(struct disk_layer *layer)
                                .block_size = DISK_VARIABLES_SECTOR_SIZE};
 }
 
+/* --- the vTPM --- */
+
+enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size)
+{
+    return store_read(layer->store, DISK_TPM_OFFSET, ret_data, size);
+}
+
+enum status disk_layer_write_tpm(struct disk_layer *layer, struct view data)
+{
+    if (!layer->may_write) {
+        return layer->has_run ? STATUS_DENIED : STATUS_OK;
+    }
+    TRY(store_write(layer->store, DISK_TPM_OFFSET, data));
+    return all_flush(layer);
+}
+
+bool disk_layer_is_on_hold(const struct disk_layer *layer)
+{
+    return layer->has_run && !layer->may_write;
+}
+
 /* --- the agent's side --- */
 
 /* The store that it had stays unless this succeeds. */
@@ -406,7 +428,7 @@ enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *
     }
     TRY(status);
     layer->limit = max_u64(layer->limit, disk_layer_limit(run->size));
-    layer->may_write = true;
+    layer->may_write = layer->has_run = true;
     layer->problem.text = NULL;
     reply->state = store_state(layer->store);
     return STATUS_OK;

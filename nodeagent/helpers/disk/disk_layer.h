@@ -47,6 +47,13 @@ struct nbd_export disk_layer_export(struct disk_layer *layer);
  * it succeeds. One that fails is kept, and the disk takes no write or flush until the store has it.
  */
 struct nbd_export disk_layer_export_variables(struct disk_layer *layer);
+/* The vTPM's part of the store, in whole blocks. A write is durable when it succeeds, except that
+ * it is dropped before the first run (disk_tpm.h). */
+WARN_UNUSED enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size);
+WARN_UNUSED enum status disk_layer_write_tpm(struct disk_layer *layer, struct view data);
+/* Whether it has run before, and may not write now. */
+bool disk_layer_is_on_hold(const struct disk_layer *layer);
+
 /* Bytes that the qcow2 of a guest's disk of this size may have: it needs tables besides. */
 uint64_t disk_layer_limit(uint64_t size);
 

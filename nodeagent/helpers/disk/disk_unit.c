@@ -5,6 +5,7 @@
 #include "nodeagent/helpers/disk/disk_clock.h"
 #include "nodeagent/helpers/disk/disk_copier.h"
 #include "nodeagent/helpers/disk/disk_layer.h"
+#include "nodeagent/helpers/disk/disk_tpm.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -23,8 +24,8 @@ enum { NBD_BATCHES_MAX = 4 };
 enum { RECLAIM_DELAY_MS = 2000 };
 
 enum { LINK_DISK, LINK_VARIABLES, LINK_COUNT };
-enum { END_FILES = LINK_COUNT, END_COPY };
-_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT, "the links, the files, then the copy");
+enum { END_TPM = LINK_COUNT, END_FILES, END_COPY };
+_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT, "the links, the TPM, the files, then the copy");
 
 /* One connection to QEMU. */
 struct nbd_link {
@@ -40,6 +41,8 @@ struct disk_unit {
     struct disk_state cut; /* closed: in which the last copy opens, until the agent has heard it */
     struct disk_layer *layer;
     struct nbd_link links[LINK_COUNT];
+    int tpm_fd;
+    struct disk_tpm *tpm;    /* NULL before DISK_REQUEST_TPM */
     uint64_t reclaim_due_ms; /* 0: there is no space to free */
 };
 
@@ -248,6 +251,11 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
     case DISK_REQUEST_SEND:
     case DISK_REQUEST_RECEIVE:
         return copy_begin(unit, request, fds);
+    case DISK_REQUEST_TPM:
+        return unit->tpm || unit->tpm_fd < 0
+                   ? STATUS_CONFLICT
+                   : disk_tpm_new(unit->tpm_fd, request->key, unit->layer, unit->name, &unit->tpm,
+                                  &reply->refusal);
     case DISK_REQUEST_LOOK:
         return STATUS_OK;
     case DISK_REQUEST_CUT:
@@ -334,6 +342,7 @@ int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
         ret_ends[i] = nbd_watch(unit, &unit->links[i]);
     }
     ret_ends[END_FILES] = flush_watch(unit);
+    ret_ends[END_TPM] = disk_tpm_watch(disk_copier_is_behind(&unit->copier) ? NULL : unit->tpm);
     return reclaim_watch(unit, disk_copier_watch(&unit->copier, &ret_ends[END_COPY]));
 }
 
@@ -344,6 +353,9 @@ void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
         if (ends[i].revents) {
             nbd_serve(unit, &unit->links[i]);
         }
+    }
+    if (ends[END_TPM].revents) {
+        disk_tpm_step(unit->tpm);
     }
     reclaim_step(unit);
     disk_copier_step(&unit->copier);
@@ -394,6 +406,7 @@ enum status disk_unit_new(const struct disk_unit_config *config, const struct di
     disk_files_overlap(&unit->files);
     unit->links[LINK_DISK].fd = fds[DISK_SETUP_FD_NBD];
     unit->links[LINK_VARIABLES].fd = config->variables_fd;
+    unit->tpm_fd = config->tpm_fd;
     /* Another node that shares cached files may see a write too late. */
     log_event(unit->files.is_direct ? LOG_INFO : LOG_WARNING, "disk-set-up",
               "%s sequence=%" PRIu64 " incoming=%d direct=%d overlap=%d", unit->name,
@@ -413,6 +426,7 @@ enum status disk_unit_end(struct disk_unit *unit)
     disk_copier_cancel(&unit->copier);
     status = disk_unit_is_broken(unit) ? STATUS_IO : export.flush(export.argument);
     file_error_log(unit);
+    disk_tpm_free(unit->tpm);
     disk_layer_free(unit->layer);
     disk_files_close(&unit->files);
     free(unit);
