@@ -142,6 +142,7 @@ dist_man_MANS += docs/man/tccp-fetch.8
 # The VM side of a node, without any protocol of the coordinator's: QMP, QEMU, images, migration.
 noinst_LIBRARIES += nodeagent/libvm.a
 nodeagent_libvm_a_SOURCES = \
+	%D%/migration/convergence.c %D%/migration/convergence.h \
 	%D%/migration/migration.c %D%/migration/migration.h \
 	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
 	%D%/qemu/drive.c %D%/qemu/drive.h \

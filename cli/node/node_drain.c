@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/progress.h"
+#include "cli/migration/migration_text.h"
 #include "cli/node/node.h"
 
 #include "lib/base/protobuf.h"
@@ -54,6 +55,12 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
     }
     vm->copied_size = status->copied_size;
     vm->copy_size = status->copy_size;
+    if (migration_progress_of(status)) {
+        const Tccp__MigrationProgress *memory = status->migration_progress;
+
+        vm->copied_size += memory->sent_size;
+        vm->copy_size += memory->sent_size + memory->remaining_size;
+    }
     if (status->migration != 0) {
         vm->state = DRAIN_MOVES;
         return;

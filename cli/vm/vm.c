@@ -9,6 +9,7 @@
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/vm_disk_text.h"
 #include "cli/health/health_text.h"
+#include "cli/migration/migration_text.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_owner.h"
@@ -83,6 +84,7 @@ static const struct answer_rule vm_rules[] = {
     {"health_response", .show = SHOW_OR_NULL},
     {"health_property", .show = SHOW_OR_NULL},
     {"actions", .show = SHOW_NEVER},
+    {"migration_progress", .show = SHOW_NEVER},
     {"mobility", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
@@ -139,7 +141,12 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     const bool yields =
         wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_SNAPSHOT_FAILED && remark_on(vm);
 
-    if (!yields && vm_disk_remark(vm, &remark)) {
+    if (migration_progress_of(vm)) {
+        value_set(object, "migration_progress", migration_progress_value(vm->migration_progress));
+    }
+    if (migration_progress_of(vm) && !*vm->detail) {
+        value_set_string(object, "detail", migration_progress_show(vm->migration_progress).text);
+    } else if (!yields && vm_disk_remark(vm, &remark)) {
         value_set_string(object, "detail", remark.text);
     } else if (*vm->health_response ||
                (*health.text && vm_is_in(vm, WIRE_VM_RUNNING) && !remark_on(vm))) {
@@ -384,8 +391,11 @@ const struct cli_command vm_commands[] = {
      vm_reboot_options, vm_reboot},
     {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
      "The VM's policy must allow migration. Its owners and operators can migrate it. Local "
-     "disks and their snapshots are copied while the guest keeps running.\n"
-     "With --wait, the command waits until the VM runs on the new node. It exits with status 1 "
+     "disks and their snapshots are copied while the guest keeps running. A guest that writes to "
+     "memory faster than the link carries it is throttled, and then paused for at most its "
+     "policy's max-pause.\n"
+     "With --wait, the command shows what remains and the rate until the VM runs on the new node. "
+     "It exits with status 1 "
      "if the VM was not moved, and with status 6 if the outcome is still open after --timeout "
      "(default: 10m after the last progress).\n"
      "Example:\n"

@@ -3,6 +3,7 @@
 
 #include "cli/common/progress.h"
 #include "cli/disk/vm_disk_text.h"
+#include "cli/migration/migration_text.h"
 #include "cli/vm/vm_hints.h"
 
 #include "lib/base/arithmetic.h"
@@ -24,6 +25,7 @@
 enum {
     PAUSE_MIN_MS = 20,
     PAUSE_MAX_MS = 300,
+    PAUSE_SWITCHING_MS = 5,
     PASSED_PER_PAUSE = 16,
     PAUSE_PER_ANSWER = 4,
     PATIENCE_S = 600,
@@ -36,6 +38,7 @@ struct sight {
     char state[STATE_SIZE];
     char detail[DETAIL_SIZE]; /* ": why", or "" */
     struct progress progress;
+    bool is_switching; /* a migration is about to end */
 };
 
 static const Tccp__VmStatus *vm_in(const Tccp__VmsReply *vms, const struct digest *id)
@@ -66,6 +69,21 @@ static void sight_update(const struct cli *cli, const struct vm_wait *wait,
     }
 }
 
+static void progress_show(const struct cli *cli, struct cli_session *session,
+                          const Tccp__VmStatus *vm, struct sight *sight)
+{
+    const Tccp__MigrationProgress *memory = migration_progress_of(vm);
+
+    if (memory) {
+        sight->is_switching = memory->paused;
+        progress_update_line(&sight->progress, cli, session, vm->copied_size + memory->sent_size,
+                             migration_progress_show(memory).text);
+    } else {
+        sight->is_switching = sight->is_switching && vm_is_in(vm, WIRE_VM_RESUMING);
+        progress_update(&sight->progress, cli, session, vm->copied_size, vm->copy_size);
+    }
+}
+
 static enum exit_code end_report(const struct cli *cli, const char *name, const Tccp__VmStatus *vm,
                                  const struct sight *sight)
 {
@@ -93,7 +111,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
         return report(cli, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
     }
     sight_update(cli, wait, vm, sight);
-    progress_update(&sight->progress, cli, session, vm->copied_size, vm->copy_size);
+    progress_show(cli, session, vm, sight);
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(cli, name, vm, sight);
     }
@@ -107,10 +125,12 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     return EXIT_DONE;
 }
 
-static void rest(uint64_t passed_ms, uint64_t answer_ms)
+static void rest(const struct sight *sight, uint64_t passed_ms, uint64_t answer_ms)
 {
-    uint64_t pause_ms =
-        max_u64(PAUSE_MIN_MS, max_u64(passed_ms / PASSED_PER_PAUSE, answer_ms * PAUSE_PER_ANSWER));
+    const uint64_t wanted_ms = sight->is_switching
+                                   ? PAUSE_SWITCHING_MS
+                                   : max_u64(PAUSE_MIN_MS, passed_ms / PASSED_PER_PAUSE);
+    uint64_t pause_ms = max_u64(wanted_ms, answer_ms * PAUSE_PER_ANSWER);
     struct timespec pause = {0};
 
     pause.tv_nsec = (long)(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS) * 1000 * 1000;
@@ -150,7 +170,7 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
         (void)snprintf(message, sizeof message, "%s is still %s after %u s%s", wait->subject->name,
                        sight.state, cli->timeout_s, sight.detail);
         now_ms = time_boot_ms();
-        rest(now_ms - begun_ms, now_ms - asked_ms);
+        rest(&sight, now_ms - begun_ms, now_ms - asked_ms);
     }
     progress_hide(&sight.progress);
     progress_tell_interrupt(cli, NULL);

@@ -63,6 +63,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/launched.c %D%/vm/launched.h \
 	%D%/vm/policy_change.c %D%/vm/policy_change.h \
 	%D%/wire/message.h \
+	%D%/migration/migration_failure.h \
 	%D%/migration/migration_hello.c %D%/migration/migration_hello.h \
 	%D%/migration/migration_report.c %D%/migration/migration_report.h \
 	%D%/migration/migration_session.c %D%/migration/migration_session.h \

@@ -99,6 +99,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->changed_at_s = vm->changed_at_s;
     item->detail = protobuf_string(observed.detail);
     item->migration = vm->migration;
+    item->migration_progress = vm_orders_migration_progress(session->admin->vm_orders, vm);
     item->last_migration = vm->last_migration;
     item->last_migration_done = vm->last_migration_done;
     item->stop_pending = vm->stop_requested;

@@ -58,6 +58,7 @@ static void state_free(struct order_state *state, enum status status)
     free(state->guest.disks);
     vm_health_free(state->health, status);
     free(state->sightings);
+    free(state->transfer);
     free(state);
 }
 

@@ -112,6 +112,11 @@ struct copy_progress {
 struct copy_progress vm_orders_copy_progress(const struct vm_orders *orders,
                                              const struct disk *disk);
 
+/* Of the VM's open migration, or else of its last one. NULL if the source has not told this leader.
+ * It is valid until the event loop continues. */
+Tccp__MigrationProgress *vm_orders_migration_progress(const struct vm_orders *orders,
+                                                      const struct vm *vm);
+
 /* Is the state about to learn what a node runs? Then `done` is called at the next tick, or with a
  * failure when the leadership ends before. */
 typedef void (*hosts_awaited)(void *argument, enum status status);

@@ -50,6 +50,12 @@ struct copy_news {
     uint64_t heard_ms, advanced_ms; /* when its node spoke last, and when of more than before */
 };
 
+/* The last progress that the source of a migration has reported. */
+struct memory_transfer {
+    Tccp__MigrationProgress progress;
+    uint64_t advanced_ms; /* when it had last sent more than before */
+};
+
 struct export_news {
     uint64_t number, node; /* of its snapshot, or 0; the id of the node that was told */
     uint64_t asked_ms, told_ms;
@@ -86,9 +92,10 @@ struct order_state {
     uint64_t generation, generation_since_ms; /* when this leader saw the VM at it first */
     uint64_t migration;                       /* the open one that the rest of this line is about */
     uint64_t migration_since_ms, ready_since_ms, failed_ms, reported_ms[SIDE_COUNT];
-    bool is_ready;              /* its destination waits for the source */
-    uint64_t paused_generation; /* at which its node said that it is frozen */
-    uint64_t fence_since_ms;    /* when this leader first saw that its owner has no lease */
+    bool is_ready;                    /* its destination waits for the source */
+    struct memory_transfer *transfer; /* NULL until a source reports progress */
+    uint64_t paused_generation;       /* at which its node said that it is frozen */
+    uint64_t fence_since_ms;          /* when this leader first saw that its owner has no lease */
     uint64_t fence_registration;
     uint64_t restart_at_ms; /* no earlier is it started anew by itself once more */
     struct backoff restart_backoff;
@@ -330,6 +337,9 @@ void vm_migrations_evacuate(struct vm_orders *orders, struct order_state *state,
                             const struct vm *vm, const struct node *destination);
 /* Both nodes hear how the last migration was decided, as long as the owner has not resumed. */
 void vm_migrations_tell(const struct vm_orders *orders, const struct vm *vm);
+/* VM_EVENT_MIGRATING. progress may be NULL. */
+void vm_migrations_progressed(struct vm_orders *orders, const struct node *node,
+                              const struct vm *vm, const Tccp__MigrationProgress *progress);
 /* A side says that nothing comes of it. */
 void vm_migrations_failed(struct vm_orders *orders, const struct node *node, const struct vm *vm,
                           const char *detail);

@@ -47,6 +47,7 @@ SYSTEM_VM = \
 	tests/system/test_vm_launch \
 	tests/system/test_vm_machine \
 	tests/system/test_vm_migration \
+	tests/system/test_vm_migration_busy \
 	tests/system/test_vm_platform \
 	tests/system/test_vm_power
 check_PROGRAMS += $(SYSTEM_VM)
@@ -58,6 +59,7 @@ tests_system_test_vm_fence_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LIN
 tests_system_test_vm_launch_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_machine_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_migration_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_test_vm_migration_busy_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_platform_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)

@@ -149,14 +149,19 @@ static void conclude(struct vm_orders *orders, const struct vm *vm, struct healt
 }
 
 /* While a VM moves there are moments in which its node cannot look. */
-static bool is_worth_repeating(const struct vm *vm, const struct health_measurement *measurement)
+static bool is_worth_repeating(const struct vm_orders *orders, const struct vm *vm,
+                               const struct health_measurement *measurement)
 {
+    const Tccp__MigrationProgress *progress = vm_orders_migration_progress(orders, vm);
     bool is_blind = false;
 
     for (unsigned i = 0; i < PROPERTY_COUNT; i++) {
         const struct finding_names *findings = &measurement->readings[i].findings;
 
-        if (health_verdict_of(findings, &vm->policy.health) == VERDICT_UNHEALTHY) {
+        /* The throttle cuts the guest's work into equal slices, which form a peak of their own. */
+        if (i == PROPERTY_COVERT && progress && progress->throttle_percent > 0) {
+            is_blind |= finding_names_have(findings, FOUND_TWO_PEAKS);
+        } else if (health_verdict_of(findings, &vm->policy.health) == VERDICT_UNHEALTHY) {
             return false;
         }
         is_blind |= finding_names_have(findings, FOUND_NOT_RUNNING) ||
@@ -189,7 +194,7 @@ static enum status take_measurement(struct vm_orders *orders, const struct node 
     TRY(health_measurement_check(message, &news->look.order,
                                  authority_scope(orders->config.keyring->authority), tk_sign,
                                  &measurement, ret_refusal));
-    if (!is_worth_repeating(vm, &measurement)) {
+    if (!is_worth_repeating(orders, vm, &measurement)) {
         conclude(orders, vm, news, &measurement);
     }
     return STATUS_OK;

@@ -250,6 +250,9 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
     case TCCP__VM_EVENT__VM_EVENT_PAUSED:
         take_paused(orders, vm, node);
         return true;
+    case TCCP__VM_EVENT__VM_EVENT_MIGRATING:
+        vm_migrations_progressed(orders, node, vm, report->progress);
+        return true;
     case TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED:
         vm_migrations_failed(orders, node, vm, detail);
         return true;
@@ -275,7 +278,6 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
         vm_exports_heard(orders, disk, node, report, detail);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED: /* of a disk, which may have no VM */
-    case TCCP__VM_EVENT__VM_EVENT_MIGRATING:
     case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
     case _TCCP__VM_EVENT_IS_INT_SIZE:
         break;

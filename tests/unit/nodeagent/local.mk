@@ -9,6 +9,7 @@ UNIT_VM = \
 	tests/unit/nodeagent/launcher/test_sandbox \
 	tests/unit/nodeagent/launcher/test_settings \
 	tests/unit/nodeagent/launcher/test_trust \
+	tests/unit/nodeagent/migration/test_convergence \
 	tests/unit/nodeagent/migration/test_migration_steps \
 	tests/unit/nodeagent/qemu/test_boot_watch \
 	tests/unit/nodeagent/qemu/test_power_steps \
@@ -40,6 +41,7 @@ tests_unit_nodeagent_registration_test_registrant_LDADD = nodeagent/libregistran
 tests_unit_nodeagent_launcher_test_trust_SOURCES = \
 	%D%/launcher/test_trust.c
 tests_unit_nodeagent_launcher_test_trust_LDADD = tests/support/libperimetertest.a $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
+tests_unit_nodeagent_migration_test_convergence_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_migration_test_migration_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 
 UNIT_VMS = \
