@@ -3,6 +3,7 @@
 #include "tests/support/disk/disk_world.h"
 
 #include "lib/protocol/disk/disk_layout.h"
+#include "nodeagent/helpers/disk/disk_files.h"
 #include "nodeagent/helpers/disk/disk_layer.h"
 
 #include <errno.h>
@@ -614,7 +615,7 @@ static void image_mount(struct fixture *fixture)
 }
 
 /* The file system stops without writing its journal, and recovers when it is mounted again. */
-static void image_cut_off(struct fixture *fixture)
+static void image_shut_down(const struct fixture *fixture)
 {
     const unsigned long shut_down = _IOR('X', 125, uint32_t); /* the same for ext4 and XFS */
     const uint32_t without_flush = 2;
@@ -625,6 +626,11 @@ static void image_cut_off(struct fixture *fixture)
                 own.st_dev != parent.st_dev);
     assert_int_equal(ioctl(fd, shut_down, &without_flush), 0);
     (void)close(fd);
+}
+
+static void image_cut_off(struct fixture *fixture)
+{
+    image_shut_down(fixture);
     assert_int_equal(umount(fixture->folder), 0);
     fixture->is_mounted = false;
     image_mount(fixture);
@@ -640,6 +646,35 @@ static void cuts_check(struct fixture *fixture, const char *make_file_system)
         shell_in_folder(fixture, "rm -f 0.* && touch 0.data 0.leaves 0.tree 0.log && sync -f .");
         kills_check(fixture, 6 + disk, image_cut_off);
     }
+}
+
+LONG_TEST(no_sync_succeeds_after_one_in_the_background_has_failed)
+{
+    struct fixture *fixture = *state;
+    const int healthy = disk_folder_open(fixture->folder, STORE_FILE_LOG);
+    int fds[STORE_FILE_COUNT];
+    struct disk_files files;
+    struct store_files calls;
+
+    mounts_make_private();
+    shell_in_folder(fixture, "truncate -s 64M image && mkfs.ext4 -q image");
+    image_mount(fixture);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        fds[i] = disk_folder_open(fixture->folder, (enum store_file)i);
+    }
+    calls = disk_files_take(&files, fds);
+    disk_files_overlap(&files);
+    image_shut_down(fixture);
+    calls.sync_begin(calls.argument, 1U << STORE_FILE_LOG);
+    assert_status(calls.sync_end(calls.argument, true), STATUS_IO);
+
+    /* A healthy file stands in for one whose loss the kernel has already reported. */
+    assert_int_equal(dup2(healthy, fds[STORE_FILE_LOG]), fds[STORE_FILE_LOG]);
+    assert_status(calls.sync(calls.argument, STORE_FILE_LOG), STATUS_IO);
+    calls.sync_begin(calls.argument, 1U << STORE_FILE_LOG);
+    assert_status(calls.sync_end(calls.argument, true), STATUS_IO);
+    disk_files_close(&files);
+    (void)close(healthy);
 }
 
 LONG_TEST(what_was_flushed_is_there_when_ext4_is_cut_off_after_the_kill)

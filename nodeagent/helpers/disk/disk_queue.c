@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 enum {
+    /* An event names a job by its slot, and a sync by JOBS_MAX plus its file. Should the kernel
+     * have no room for a request, that is carried out by a call that waits. */
     JOBS_MAX = 128,
-    /* An event names a job by its slot, and a sync by JOBS_MAX plus its file. */
-    EVENTS_MAX = JOBS_MAX + 2 * STORE_FILE_COUNT,
     GATHERED_SIZE_MAX = 1 << 20, /* bytes, after which reads do not wait for a submit */
     HUGE_PAGE_SIZE = 2 << 20,
 };
@@ -62,7 +62,7 @@ enum status disk_queue_new(const int fds[STORE_FILE_COUNT], const struct store_f
         return STATUS_NO_MEMORY;
     }
     queue->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (queue->event_fd < 0 || syscall(SYS_io_setup, EVENTS_MAX, &queue->context) != 0) {
+    if (queue->event_fd < 0 || syscall(SYS_io_setup, JOBS_MAX, &queue->context) != 0) {
         fd_close(&queue->event_fd);
         free(queue->ring);
         free(queue);
@@ -171,8 +171,8 @@ void disk_queue_submit(struct disk_queue *queue)
 
 static void events_take(struct disk_queue *queue, bool waits)
 {
-    struct io_event events[EVENTS_MAX];
-    const long count = syscall(SYS_io_getevents, queue->context, 1L, (long)EVENTS_MAX, events,
+    struct io_event events[JOBS_MAX];
+    const long count = syscall(SYS_io_getevents, queue->context, 1L, (long)JOBS_MAX, events,
                                waits ? NULL : &(struct timespec){0});
 
     ASSERT(count >= 0 || errno == EINTR);
