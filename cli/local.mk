@@ -173,6 +173,7 @@ cli_libcli_a_SOURCES = \
 	%D%/migration/vm_migrate.c \
 	%D%/health/vm_profile.c \
 	%D%/vm/vm_proof.c \
+	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
 	%D%/vm/vm_wait.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c

@@ -67,6 +67,7 @@ static const struct column detail_columns[] = {
     {"CPU", "cpu_model", 0},
     {"CPU LEVEL", "cpu_level", 0},
     {"FIRMWARES", "firmwares", 0},
+    {"VTPM", "vtpm", 0},
     {"TRAITS", "traits", 0},
     {"NETWORKS", "networks", 0},
     {"STORAGE", "storage", 0},

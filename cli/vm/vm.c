@@ -49,6 +49,7 @@ static const struct column columns[] = {
     {"SECOND KEY", "second_key", COLUMN_WIDE},
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
     {"PERSISTENT", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
+    {"VTPM", "vtpm", COLUMN_ALONE},
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
 };

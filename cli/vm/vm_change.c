@@ -9,6 +9,7 @@
 #include "cli/vm/guest_options.h"
 #include "cli/vm/vm_goal.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
 
@@ -374,6 +375,9 @@ static enum exit_code delete_confirm(const struct cli *cli)
                        vm->disk && vm->disk->n_snapshots ? ", and with its snapshots: " : "",
                        snapshot_names_of(listed_disk_at(vm, LISTED_BOOT_DISK).status).text);
     }
+    if (vm && vm->vtpm) {
+        vm_tpm_warn(cli, VTPM_DELETED);
+    }
     if (vm && vm->n_second_disks) {
         note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
     }
@@ -408,6 +412,9 @@ enum exit_code vm_delete_run(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY((option_is_set(cli, "if-needed") ? vm_look_up_if_any : vm_look_up)(
         cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (vm && vm->vtpm && !can_ask(cli)) {
+        vm_tpm_warn(cli, VTPM_DELETED);
+    }
     if (vm) {
         delete_request.keep_files = disk_deletion_keeps(cli, vm->disk);
         CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));

@@ -39,6 +39,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"disk-size", 0, "SIZE",                                                                       \
      "the size of the boot disk, such as 20G (default and minimum: the image's size)"},            \
     {"ephemeral", 0, NULL, "use no persistent disk, so that each start begins from the image"},    \
+    {"vtpm", 0, NULL, "give the VM a TPM 2.0, whose state is kept with its boot disk"},            \
     LEAVE_OUT_OPTION,                                                                              \
     {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},             \
     {"policy", 0, "FILE",                                                                          \
