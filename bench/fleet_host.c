@@ -429,11 +429,14 @@ static void on_failure(struct client *client, void *argument, enum status reason
 {
     struct fleet_host *host = argument;
 
-    (void)client, (void)reason, (void)is_final;
+    (void)reason, (void)is_final;
     /* Like an agent, each host learns of the new seed from a handshake of its own that fails. */
     if (host->registration_id != 0 && host->has_seen_later_epoch) {
         registration_forget(host);
         host->is_rotating = true;
+        client_start_over(client, renewal_register_by_ms(
+                                      host->lease_until_ms,
+                                      UINT64_C(1000) * host->fleet->bundle->manifest->lease_s));
     }
     host->has_seen_later_epoch = false;
     if (fleet_watches(host->fleet, host)) {
