@@ -63,6 +63,7 @@ static enum status volume_make(struct vm_entry *entry, struct view box, struct v
                                           .key = key,
                                           .cards = guest->cards,
                                           .card_count = guest->card_count,
+                                          .networks_number = guest->networks_number,
                                           .version = guest->version,
                                           .has_token_port = entry->tokens.is_enabled};
     OWN(bytes) struct bytes plaintext = {0};
@@ -195,6 +196,8 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     struct entry_guest *guest = entry->guest;
 
     guest->version = ordered->version;
+    guest->policy = ordered->change.version;
+    guest->networks_number = ordered->change.networks_number;
     guest->has_tpm = ordered->vtpm_secret.size > 0;
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
@@ -249,6 +252,11 @@ enum status entry_guest_started(struct vm_entry *entry, int console_fd, int note
     notes = mmap(NULL, sizeof *guest->notes, PROT_READ | PROT_WRITE, MAP_SHARED, notes_fd, 0);
     if (notes != MAP_FAILED) {
         guest->notes = notes;
+        if (guest->is_ordered) {
+            guest->notes->policy = guest->policy;
+        } else {
+            guest->policy = guest->notes->policy;
+        }
         status = console_open(entry->vms->consoles, &entry->record.vm, console_fd,
                               guest->notes->console, &guest->console);
     }

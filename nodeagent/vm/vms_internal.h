@@ -53,6 +53,7 @@ struct guest_notes {
     uint64_t reboot_begun, reboot_done; /* numbers of the coordinator */
     uint64_t panicked_at_s;
     uint64_t panic_words_size;
+    struct policy_version policy;            /* under which it was started */
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
@@ -62,6 +63,8 @@ _Static_assert(sizeof(struct guest_notes) == VM_NOTES_SIZE, "the notes fill thei
 struct entry_guest {
     /* Of its order. */
     bool has_tpm, is_ordered;
+    struct policy_version policy;
+    uint64_t networks_number;
     unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;

@@ -11,6 +11,20 @@
 #include <inttypes.h>
 #include <string.h>
 
+static struct policy_version policy_version_of(const struct launch_order *order)
+{
+    return order->guest ? order->guest->change.version : (struct policy_version){0};
+}
+
+/* A policy changes only while its VM is stopped, so a recovery has forgotten this copy's change, or
+ * the leader lies. The copy must not prove a policy under which it was not started. */
+static bool has_other_policy(const struct vm_entry *entry, const struct launch_order *order)
+{
+    const struct policy_version ordered = policy_version_of(order);
+
+    return entry->guest && !digest_equal(&entry->guest->policy.digest, &ordered.digest);
+}
+
 /* What `Launched` will say. Its measurement is true: nothing else than the manifest's blobs is
  * started under this VM's id, which binds the manifest. */
 static void note_order(struct vm_entry *entry, const struct launch_order *order,
@@ -22,8 +36,10 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
         order->guest ? guest_machine_with_setup(&order->manifest, order->guest->version,
                                                 order->guest->cards, order->guest->card_count)
                      : guest_machine_of(&order->manifest);
-    struct proof_fields fields = {
-        .vm = header->vm, .generation = header->generation, .image = header->image};
+    struct proof_fields fields = {.vm = header->vm,
+                                  .generation = header->generation,
+                                  .image = header->image,
+                                  .policy = policy_version_of(order)};
 
     machine.has_tpm = order->guest && order->guest->vtpm_secret.size > 0;
     machine.has_token_port =
@@ -183,6 +199,12 @@ static void open_order(struct vms *vms, struct vm_entry *entry, const struct lau
         }
     } else if (begins) {
         begin(vms, entry, order, &secret, &policy, identity);
+    } else if (has_other_policy(entry, order)) {
+        entry->record.registration = order->header.registration;
+        entry->record.generation = order->header.generation;
+        entry_end(entry, RECORD_ENDED,
+                  "it ran under another policy change than the coordinator has: see `tccpctl vm "
+                  "policy set --help`");
     } else {
         take_order_again(entry, order, &secret, &policy, identity);
     }
