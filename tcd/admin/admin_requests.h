@@ -78,6 +78,7 @@ enum admin_when {
     X(VM_ALLOW, CUSTOMER, AT_ONCE, admin_vm_allow)                                                 \
     /* An operator who could accept a disk, or restore one, could turn it back. */                 \
     X(VM_DISK_ACCEPT, CUSTOMER, AT_ONCE, admin_vm_disk_accept)                                     \
+    X(VM_POLICY_SET, CUSTOMER, AT_ONCE, admin_vm_policy_set)                                       \
     X(VM_RESIZE, CUSTOMER, AT_ONCE, admin_vm_resize)                                               \
     X(VM_DISK_RESIZE, CUSTOMER, AT_ONCE, admin_vm_disk_resize)                                     \
     X(VM_DISK_ADD, CUSTOMER, AT_ONCE, admin_vm_disk_add)                                           \

@@ -50,6 +50,8 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;
+    item->policy_number = vm->policy_number;
+    item->forgotten_policy_number = vm->forgotten_policy_number;
     item->epoch = registry_vm_epoch(admin_registry(session->admin), vm);
     item->cards = (Tccp__CardStatus **)cards;
     for (; item->n_cards < guest->card_count; item->n_cards++) {
@@ -72,6 +74,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     }
     if (call->request->vms_list->whole && session->caller == CALLER_CUSTOMER) {
         item->request = protobuf_data(bytes_view(&vm->request));
+        item->policy_change = protobuf_data(bytes_view(&vm->policy_change));
         item->last_words = protobuf_data(condition.last_words);
     }
 }
@@ -228,9 +231,9 @@ static size_t size_of(const Tccp__VmStatus *item)
     };
     size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
                   strlen(item->allow) + strlen(item->network_problem) +
-                  strlen(item->boot_condition) + item->request.len + item->last_words.len +
-                  strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
-                  item->n_actions * ACTION_SIZE_MAX;
+                  strlen(item->boot_condition) + item->request.len + item->policy_change.len +
+                  item->launch_policy.len + item->last_words.len + strlen(item->disk_problem) +
+                  item->n_second_disks * DISK_NAME_SIZE_MAX + item->n_actions * ACTION_SIZE_MAX;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
@@ -245,6 +248,7 @@ struct vm_parts {
     struct admin_list cards, second_disks;
     struct disk_item disks[VMS_REPLY_DISK_COUNT_MAX];
     struct action_items actions[VMS_REPLY_NAMED_COUNT_MAX];
+    struct bytes policies[VMS_REPLY_NAMED_COUNT_MAX];
     size_t card_count, second_count, disk_count;
 };
 
@@ -252,6 +256,9 @@ static void vm_parts_free(struct vm_parts *parts)
 {
     admin_list_free(&parts->cards);
     admin_list_free(&parts->second_disks);
+    for (size_t i = 0; i < ARRAY_SIZE(parts->policies); i++) {
+        bytes_free(&parts->policies[i]);
+    }
 }
 DEFINE_OWN_VALUE(vm_parts, vm_parts_free)
 
@@ -335,6 +342,10 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         }
         if (vm_has_setup(vm)) {
             fill_guest(call, &survey, item, vm, parts->cards.pointers + parts->card_count);
+        }
+        if (item->request.len > 0 && vm->policy_number == 0 &&
+            launch_policy_build(&vm->policy, &parts->policies[reply->n_vms]) == STATUS_OK) {
+            item->launch_policy = protobuf_data(bytes_view(&parts->policies[reply->n_vms]));
         }
         if (vm_disk_lasts(vm)) {
             fill_disks(&survey, vm, *word != '\0', parts, item);

@@ -47,6 +47,7 @@ UNIT_TCD = \
 	tests/unit/tcd/reconcile/test_vm_guests \
 	tests/unit/tcd/reconcile/test_vm_health \
 	tests/unit/tcd/reconcile/test_vm_orders \
+	tests/unit/tcd/reconcile/test_vm_policy \
 	tests/unit/tcd/reconcile/test_vm_release \
 	tests/unit/tcd/reconcile/test_vm_reports \
 	tests/unit/tcd/reconcile/test_vm_search \
@@ -103,6 +104,7 @@ tests_unit_tcd_nodes_test_node_renewal_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_reconcile_test_vm_reports_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_orders_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_vm_policy_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_search_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disks_LDADD = $(LINK_LEADER_TEST)
