@@ -159,6 +159,9 @@ cli_libcli_a_SOURCES = \
 	%D%/disk/vm_disk_text.c %D%/disk/vm_disk_text.h \
 	%D%/vm/vm_find.c \
 	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
+	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
+	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/disk/vm_second_disk.c \
 	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
 	%D%/disk/vm_snapshot_restore.c \

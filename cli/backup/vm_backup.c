@@ -36,15 +36,15 @@ DEFINE_OWN_VALUE(vm_backup, vm_backup_free)
 /* All but the policy, which comes with the files. */
 static enum exit_code settings_take(const struct cli *cli, struct vm_backup *backup)
 {
-    const struct guest_setup *setup = backup->vm.request.guest;
+    const struct vm_settings *current = &backup->vm.settings;
     struct backup_settings *settings = &backup->settings;
     struct refusal refusal;
 
     settings->had_vtpm = backup->vm.status->vtpm;
-    settings->network_count = setup->network_count;
-    memcpy(settings->networks, setup->networks, sizeof settings->networks);
-    return setup->network_count == 0 || firewall_parse(backup->vm.status->allow,
-                                                       &settings->firewall, &refusal) == STATUS_OK
+    settings->network_count = current->network_count;
+    memcpy(settings->networks, current->networks, sizeof settings->networks);
+    return current->network_count == 0 || firewall_parse(backup->vm.status->allow,
+                                                         &settings->firewall, &refusal) == STATUS_OK
                ? EXIT_DONE
                : report_refusal(cli, "read the VM's firewall", &refusal);
 }
@@ -103,7 +103,8 @@ static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
         CLI_TRY(export_copy_get(cli, backup->session, copies, &copies->at[i]));
         CLI_TRY(backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work));
     }
-    backup->settings.policy = copies->at[0].policy;
+    backup->settings.policy =
+        backup->vm.has_policy ? backup->vm.settings.policy : copies->at[0].policy;
     return EXIT_DONE;
 }
 

@@ -137,7 +137,9 @@ static void vms_review(const Tccp__VmsReply *vms, struct value *stops, struct va
             continue;
         }
         if (vm->mobility == TCCP__MOBILITY__MOBILITY_FORBIDDEN) {
-            finding_add(stops, "vm-may-not-migrate", vm->name, "ask its owner to stop it",
+            finding_add(stops, "vm-may-not-migrate", vm->name,
+                        "ask its owner to stop it; on an upgraded node, `tccpctl vm policy set "
+                        "NAME --may-migrate` lets it move next time",
                         "VM %s of %s on %s may not migrate", vm->name,
                         *vm->customer_name ? vm->customer_name : "a removed user", vm->node);
         } else if (vm->mobility == TCCP__MOBILITY__MOBILITY_NO_DESTINATION) {

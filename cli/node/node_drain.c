@@ -89,6 +89,7 @@ void drain_vm_refused(struct drain_vm *vm, const struct refusal *refusal)
         return;
     }
     vm->state = DRAIN_LEFT;
+    vm->is_forbidden = wire_cause_of(refusal) == WIRE_CAUSE_MIGRATION_FORBIDDEN;
     (void)snprintf(vm->reason, sizeof vm->reason, "%s%s%.160s", refusal_sentence(refusal->code),
                    *refusal->detail ? ": " : "", refusal->detail);
 }
@@ -297,6 +298,17 @@ static enum exit_code drain_show(const struct drain *drain)
     return output_object(drain->cli, object, columns);
 }
 
+static const char *policy_advice(const struct drain *drain)
+{
+    for (size_t i = 0; i < drain->count; i++) {
+        if (drain->vms[i].state == DRAIN_LEFT && drain->vms[i].is_forbidden) {
+            return ". While a VM is stopped, its owner can let later drains move it: `tccpctl vm "
+                   "policy set NAME --may-migrate`";
+        }
+    }
+    return "";
+}
+
 static enum exit_code drain_answer(const struct drain *drain)
 {
     char names[NAMES_SIZE], hint[2 * NAMES_SIZE];
@@ -314,8 +326,8 @@ static enum exit_code drain_answer(const struct drain *drain)
     (void)snprintf(hint, sizeof hint,
                    "ask their owners to stop them, or run `tccpctl vm stop NAME`, which only a "
                    "persistent disk survives; then run `tccpctl node drain %s` again. `tccpctl "
-                   "node uncordon %s` lets it take VMs again",
-                   drain->node, drain->node);
+                   "node uncordon %s` lets it take VMs again%s",
+                   drain->node, drain->node, policy_advice(drain));
     return report(drain->cli, EXIT_FAILED, hint, "%s is not empty: %s", drain->node, names);
 }
 

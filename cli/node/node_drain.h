@@ -21,6 +21,7 @@ struct drain_vm {
     uint64_t copied_size,
         copy_size; /* bytes of its disk that moves, or of a snapshot before that */
     char reason[256];
+    bool is_forbidden; /* to migrate, by its policy */
 };
 
 /* So many migrations of one VM fail before it is left where it is. */

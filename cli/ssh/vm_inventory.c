@@ -20,7 +20,7 @@ struct listed_host {
     char name[REQUEST_NAME_LENGTH_MAX + 1];
     struct hex_digest id;
     const Tccp__VmStatus *status;
-    const struct guest_setup *setup; /* signed by its owner */
+    const struct vm_settings *settings; /* signed by its owner */
     struct ssh_host ssh;
 };
 
@@ -61,7 +61,7 @@ static enum exit_code host_visit(const struct cli *cli, struct cli_session *sess
         return report_about(cli, "open the VM", id, status, &refusal);
     }
     host.id = hex_digest(&owned.id);
-    host.setup = owned.request.guest;
+    host.settings = &owned.settings;
     (void)snprintf(host.name, sizeof host.name, "%.*s", is_host_name(owned.name) ? 63 : 16,
                    is_host_name(owned.name) ? owned.name : host.id.text);
     if (!is_host_name(owned.name)) {
@@ -197,8 +197,8 @@ static void inventory_add(const struct cli *cli, const struct listed_host *host,
         group_join(groups, "health", host->status->health_stale ? "stale" : host->status->health,
                    host->name);
     }
-    for (unsigned i = 0; i < host->setup->network_count; i++) {
-        group_join(groups, "network", host->setup->networks[i], host->name);
+    for (unsigned i = 0; i < host->settings->network_count; i++) {
+        group_join(groups, "network", host->settings->networks[i], host->name);
     }
 }
 

@@ -26,10 +26,8 @@ static const struct config_key keys[] = {
     {.name = "forbid-tracing", .type = CONFIG_FLAG},
     {.name = "unknown-is-bad", .type = CONFIG_FLAG},
 };
-#define X(type, name, max) +1
-_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ + 6 /* health */ POLICY_SETTING_LIST(X),
+_Static_assert(ARRAY_SIZE(keys) == POLICY_SETTING_COUNT,
                "each setting of a policy needs a key here, and an option of vm launch");
-#undef X
 
 /* `length` characters as a text of the protocol, without spaces around it: no attribute has any. */
 static bool text_copy(char target[POLICY_TEXT_LENGTH_MAX + 1], const char *text, size_t length)
@@ -103,8 +101,7 @@ static enum status lost_lease_set(struct launch_policy *policy, const char *text
     return STATUS_OK;
 }
 
-static enum status quarantine_set(struct launch_policy *policy, const char *text,
-                                  struct refusal *ret_refusal)
+const char *on_quarantine_name(enum on_quarantine response)
 {
     static const char *const words[] = {
         [ON_QUARANTINE_FENCE] = "fence",
@@ -113,9 +110,15 @@ static enum status quarantine_set(struct launch_policy *policy, const char *text
         [ON_QUARANTINE_MIGRATE] = "migrate",
     };
 
-    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
-        if (strcasecmp(text, words[i]) == 0) {
-            policy->on_quarantine = (enum on_quarantine)i;
+    return words[response];
+}
+
+static enum status quarantine_set(struct launch_policy *policy, const char *text,
+                                  struct refusal *ret_refusal)
+{
+    for (enum on_quarantine response = 0; response <= ON_QUARANTINE_MIGRATE; response++) {
+        if (strcasecmp(text, on_quarantine_name(response)) == 0) {
+            policy->on_quarantine = response;
             return STATUS_OK;
         }
     }

@@ -27,6 +27,12 @@
 
 #include "lib/protocol/vm/launch_policy.h"
 
+#define X(type, name, max) +1
+enum { POLICY_SETTING_COUNT = 3 /* require, on-... */ + 6 /* health */ POLICY_SETTING_LIST(X) };
+#undef X
+
+const char *on_quarantine_name(enum on_quarantine response);
+
 /* former: stands for the file where none is given; may be NULL. *ret_names_restart: may_restart was
  * asked for or switched off, and is not left to the default. */
 enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,

@@ -88,6 +88,9 @@ static const struct answer_rule vm_rules[] = {
     {"migration_progress", .show = SHOW_NEVER},
     {"mobility", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
+    {"policy_change", .show = SHOW_NEVER},
+    {"launch_policy", .show = SHOW_NEVER},
+    {"forgotten_policy_number", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
     {0},
 };

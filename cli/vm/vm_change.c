@@ -9,6 +9,7 @@
 #include "cli/vm/guest_options.h"
 #include "cli/vm/vm_goal.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_policy.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
@@ -261,6 +262,7 @@ enum exit_code vm_start(struct cli *cli)
     if (option_is_set(cli, "if-needed") && is_started(vm, NULL)) {
         return started_show(cli, session, vm);
     }
+    CLI_TRY(vm_policy_before_start(cli, session, vm));
     CLI_TRY(start_await_stop(cli, session, what, vm));
     CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
     if (!response) {
@@ -268,6 +270,7 @@ enum exit_code vm_start(struct cli *cli)
     }
     if (option_is_set(cli, "wait")) {
         CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
+        CLI_TRY(vm_policy_after_start(cli, session, vm));
     }
     CLI_TRY(done_show(cli, response->done));
     start_tell(cli, vm);

@@ -129,8 +129,9 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
     const struct vm_hint of_state = hint_of_state(vm, word, asked);
 
     if (cause == WIRE_CAUSE_MIGRATION_FORBIDDEN) {
-        return hint_make("only a VM that was launched with --may-migrate can move, and a policy "
-                         "cannot be changed after the launch");
+        return hint_make("an owner can allow it while the VM is stopped: `tccpctl vm policy set %s "
+                         "--may-migrate`",
+                         word);
     }
     if (cause == WIRE_CAUSE_RESTART_FORBIDDEN) {
         return hint_make("its owner can start it");

@@ -24,24 +24,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "launch nothing, but show how many nodes could run the VM, and why the others could not"}
 #define KEY_FILE_OPTION                                                                            \
     {"key-file", 0, "FILE", "the image's key (default: vm.key in the image's directory)"}
-#define LAUNCH_OPTIONS                                                                             \
-    {"network", 0, "NETWORK", "add a NIC on this network; repeatable up to 8 times"},              \
-    {"allow", 0, "RULES", "the inbound firewall rules, as for `vm allow` (default: tcp/22)"},      \
-    {"ssh-key", 0, "FILE", "SSH public keys that may log in; repeatable"},                         \
-    {"user-data", 0, "FILE",                                                                       \
-     "user data for cloud-init: #cloud-config or a script, up to 16K, optionally compressed "      \
-     "with gzip"},                                                                                 \
-    {"hostname", 0, "HOST", "the guest's host name (default: the VM's name)"},                     \
-    {"second-key", 0, "FILE",                                                                      \
-     "the public key of a second owner, who gets the same rights to the VM as you"},               \
-    {"memory", 0, "SIZE", "the memory size in whole MiB, such as 4G (default: the image's)"},      \
-    {"vcpu", 0, "NUMBER", "the number of virtual CPUs (default: the image's)"},                    \
-    {"disk-size", 0, "SIZE",                                                                       \
-     "the size of the boot disk, such as 20G (default and minimum: the image's size)"},            \
-    {"ephemeral", 0, NULL, "use no persistent disk, so that each start begins from the image"},    \
-    {"vtpm", 0, NULL, "give the VM a TPM 2.0, whose state is kept with its boot disk"},            \
-    LEAVE_OUT_OPTION,                                                                              \
-    {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},             \
+#define VM_POLICY_OPTIONS                                                                          \
     {"policy", 0, "FILE",                                                                          \
      "read the VM's policy from this file, whose keys are the options from --require to "          \
      "--unknown-is-bad"},                                                                          \
@@ -80,7 +63,26 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "the share below which cpu-availability is unhealthy (default: 50)"},                         \
     {"forbid-tracing", 0, NULL,                                                                    \
      "treat tracers in the guest's kernel as a failure of runtime-integrity"},                     \
-    {"unknown-is-bad", 0, NULL, "let --on-unhealthy treat the verdict unknown as unhealthy"},      \
+    {"unknown-is-bad", 0, NULL, "let --on-unhealthy treat the verdict unknown as unhealthy"}
+#define LAUNCH_OPTIONS                                                                             \
+    {"network", 0, "NETWORK", "add a NIC on this network; repeatable up to 8 times"},              \
+    {"allow", 0, "RULES", "the inbound firewall rules, as for `vm allow` (default: tcp/22)"},      \
+    {"ssh-key", 0, "FILE", "SSH public keys that may log in; repeatable"},                         \
+    {"user-data", 0, "FILE",                                                                       \
+     "user data for cloud-init: #cloud-config or a script, up to 16K, optionally compressed "      \
+     "with gzip"},                                                                                 \
+    {"hostname", 0, "HOST", "the guest's host name (default: the VM's name)"},                     \
+    {"second-key", 0, "FILE",                                                                      \
+     "the public key of a second owner, who gets the same rights to the VM as you"},               \
+    {"memory", 0, "SIZE", "the memory size in whole MiB, such as 4G (default: the image's)"},      \
+    {"vcpu", 0, "NUMBER", "the number of virtual CPUs (default: the image's)"},                    \
+    {"disk-size", 0, "SIZE",                                                                       \
+     "the size of the boot disk, such as 20G (default and minimum: the image's size)"},            \
+    {"ephemeral", 0, NULL, "use no persistent disk, so that each start begins from the image"},    \
+    {"vtpm", 0, NULL, "give the VM a TPM 2.0, whose state is kept with its boot disk"},            \
+    LEAVE_OUT_OPTION,                                                                              \
+    {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},             \
+    VM_POLICY_OPTIONS,                                                                             \
     {"location", 0, "URL",                                                                         \
      "the directory or HTTP(S) URL where nodes find the image (default: the image store, or "      \
      "else file://DIR)"},                                                                          \
