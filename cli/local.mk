@@ -148,6 +148,7 @@ cli_libcli_a_SOURCES = \
 	%D%/backup/vm_rescue.c %D%/backup/vm_rescue.h \
 	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
 	%D%/vm/vm_change.c \
+	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
 	%D%/console/vm_console.c \
 	%D%/console/vm_console_keyboard.c %D%/console/vm_console_keyboard.h \
 	%D%/console/vm_console_screen.c %D%/console/vm_console_screen.h \

@@ -82,6 +82,7 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/helpers/disk/disk_tpm.c %D%/helpers/disk/disk_tpm.h \
 	%D%/helpers/disk/disk_unit.c %D%/helpers/disk/disk_unit.h \
 	%D%/helpers/disk/disk_variables.c %D%/helpers/disk/disk_variables.h \
+	%D%/helpers/disk/disk_memory.c %D%/helpers/disk/disk_memory.h \
 	%D%/helpers/disk/nbd_session.c %D%/helpers/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
 	lib/disk/libdisk.a lib/daemon/libdaemon.a $(LINK_IMAGE) $(SECCOMP_LIBS)
@@ -146,6 +147,7 @@ nodeagent_libvm_a_SOURCES = \
 	%D%/migration/migration.c %D%/migration/migration.h \
 	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
 	%D%/qemu/drive.c %D%/qemu/drive.h \
+	%D%/qemu/memory_stream.c %D%/qemu/memory_stream.h \
 	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
 	%D%/qemu/power.c %D%/qemu/power.h \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \
@@ -198,6 +200,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/kept_disks.c %D%/disk/kept_disks.h \
 	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/disk/live_snapshot.c \
+	%D%/disk/saved_memory.c %D%/disk/saved_memory.h \
 	%D%/health/health_checker.c %D%/health/health_checker.h \
 	%D%/health/host_threads.c %D%/health/host_threads.h \
 	%D%/health/kernel_probe.c %D%/health/kernel_probe.h \
@@ -228,6 +231,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
 	%D%/vm/vm_tokens.c \
+	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_migrations.c \

@@ -45,6 +45,17 @@ enum wire_disk_condition wire_disk_condition_of(const char *name)
     return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
+enum wire_suspension wire_suspension_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_SUSPENSION_SAVING] = "saving",
+        [WIRE_SUSPENSION_SAVED] = "saved",
+        [WIRE_SUSPENSION_LOADING] = "loading",
+    };
+
+    return wire_name_index(names, ARRAY_SIZE(names), name);
+}
+
 enum wire_snapshot_state wire_snapshot_state_of(const char *name)
 {
     static const char *const names[] = {

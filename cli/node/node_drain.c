@@ -11,6 +11,7 @@
 #include "cli/common/progress.h"
 #include "cli/migration/migration_text.h"
 #include "cli/node/node.h"
+#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/transport/timer.h"
@@ -46,7 +47,7 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
 {
     vm->copied_size = vm->copy_size = 0;
     if (!status || vm_has_ended(status)) {
-        vm->state = DRAIN_ENDED;
+        vm->state = status && vm_is_saved(status) ? DRAIN_SUSPENDED : DRAIN_ENDED;
         return;
     }
     if (strcmp(status->node, node) != 0) {
@@ -61,9 +62,15 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
         vm->copied_size += memory->sent_size;
         vm->copy_size += memory->sent_size + memory->remaining_size;
     }
-    if (status->migration != 0) {
+    vm->may_suspend = status->may_suspend && !vm_is_in(status, WIRE_VM_PAUSED);
+    if (status->migration != 0 || vm_is_being_saved(status)) {
         vm->state = DRAIN_MOVES;
         return;
+    }
+    if (TAKE(vm->is_suspending)) {
+        vm->state = DRAIN_LEFT;
+        (void)snprintf(vm->reason, sizeof vm->reason, "%s",
+                       *status->detail ? status->detail : "its suspension failed");
     }
     if (vm->migration != 0 && status->last_migration >= vm->migration) {
         vm->migration = 0;
@@ -94,6 +101,28 @@ void drain_vm_refused(struct drain_vm *vm, const struct refusal *refusal)
                    *refusal->detail ? ": " : "", refusal->detail);
 }
 
+static enum exit_code vm_ask_to_suspend(struct drain *drain, struct drain_vm *vm)
+{
+    Tccp__VmSuspend message = TCCP__VM_SUSPEND__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    message.vm = protobuf_data(digest_view(&vm->subject.vm));
+    message.resumes_by_itself = true;
+    session_keep_refusals(drain->session, true);
+    exit_code = session_ask(drain->session, SESSION_CHANGE, "suspend a VM",
+                            ADMIN_REQUEST(vm_suspend, &message), &response);
+    session_keep_refusals(drain->session, false);
+    vm->reason[0] = '\0';
+    vm->is_suspending = exit_code == EXIT_DONE;
+    vm->state = vm->is_suspending ? DRAIN_MOVES : DRAIN_WAITS;
+    if (session_refusal(drain->session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    drain_vm_refused(vm, session_refusal_said(drain->session));
+    return EXIT_DONE;
+}
+
 static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
 {
     Tccp__VmMigrate message = TCCP__VM_MIGRATE__INIT;
@@ -114,7 +143,7 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
         return exit_code;
     }
     drain_vm_refused(vm, session_refusal_said(drain->session));
-    return EXIT_DONE;
+    return vm->state == DRAIN_LEFT && vm->may_suspend ? vm_ask_to_suspend(drain, vm) : EXIT_DONE;
 }
 
 /* --- all of them --- */
@@ -138,7 +167,7 @@ static void names_of(const struct drain *drain, size_t size, char *ret_names)
     for (size_t i = 0; i < drain->count && used < size; i++) {
         const struct drain_vm *vm = &drain->vms[i];
 
-        if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED) {
+        if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED && vm->state != DRAIN_SUSPENDED) {
             used += (size_t)snprintf(ret_names + used, size - used, "%s%s%s%s%s", used ? ", " : "",
                                      vm->subject.name, *vm->reason ? " (" : "", vm->reason,
                                      *vm->reason ? ")" : "");
@@ -280,7 +309,8 @@ static enum exit_code drain_show(const struct drain *drain)
 {
     static const struct column columns[] = {
         {"NODE", "node", 0},   {"VMS", "vms", 0},   {"MOVED", "moved", 0},
-        {"ENDED", "ended", 0}, {"LEFT", "left", 0}, {NULL, NULL, 0},
+        {"ENDED", "ended", 0}, {"LEFT", "left", 0}, {"SUSPENDED", "suspended", 0},
+        {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
     struct value *left = value_list();
@@ -295,6 +325,7 @@ static enum exit_code drain_show(const struct drain *drain)
         }
     }
     value_set(object, "left", left);
+    value_set_number(object, "suspended", count_of(drain, DRAIN_SUSPENDED));
     return output_object(drain->cli, object, columns);
 }
 
@@ -314,7 +345,13 @@ static enum exit_code drain_answer(const struct drain *drain)
     char names[NAMES_SIZE], hint[2 * NAMES_SIZE];
     enum exit_code exit_code = drain_show(drain);
 
-    if (drain->resting > 0) {
+    if (count_of(drain, DRAIN_SUSPENDED) > 0) {
+        note(drain->cli,
+             "VMs that cannot move were suspended (%zu); they resume after `tccpctl node uncordon "
+             "%s`",
+             count_of(drain, DRAIN_SUSPENDED), drain->node);
+    }
+    if (drain->resting > count_of(drain, DRAIN_SUSPENDED)) {
         note(drain->cli,
              "VMs that do not run were not moved (%" PRIu64 "); their local disks stay on %s",
              drain->resting, drain->node);

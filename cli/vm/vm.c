@@ -13,6 +13,7 @@
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_owner.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -87,6 +88,7 @@ static const struct answer_rule vm_rules[] = {
     {"actions", .show = SHOW_NEVER},
     {"migration_progress", .show = SHOW_NEVER},
     {"mobility", .show = SHOW_NEVER},
+    {"suspension", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
     {"policy_change", .show = SHOW_NEVER},
     {"launch_policy", .show = SHOW_NEVER},
@@ -110,6 +112,9 @@ static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStat
                 value_add(addresses, value_string(both[family]));
             }
         }
+    }
+    if (*vm->suspension) {
+        value_set_string(object, "state", vm_state_word(vm));
     }
     value_set(object, "addresses", addresses);
     value_set(object, "networks", networks);
@@ -319,6 +324,8 @@ OPTIONS(vm_start_options) = {
 /* clang-format on */
 OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
 OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_suspend_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+
 OPTIONS(vm_delete_options) = {ERASE_NOW_OPTION, IF_NEEDED_OPTION, OPTIONS_END};
 OPTIONS(vm_resize_options) = {
     {"memory", 0, "SIZE", "the memory size in whole MiB, such as 512M or 4G"},
@@ -405,16 +412,27 @@ const struct cli_command vm_commands[] = {
      "Example:\n"
      "  tccpctl vm migrate web --node n2 --wait",
      vm_migrate_options, vm_migrate},
+    {"vm", "suspend", "NAME|ID", 1, 1, "save a running VM's memory to its disk",
+     "The node writes the VM's memory to its persistent boot disk, encrypted like the disk, and "
+     "ends the VM. `vm resume` continues it, and `vm stop` discards the memory. A suspended VM "
+     "takes no memory or CPUs, but its memory counts against your disk quota.\n"
+     "The VM's owners can suspend it. Operators can only if its policy has may-suspend.\n"
+     "With --wait, the command waits until the VM is suspended. If the memory cannot be saved, the "
+     "guest keeps running, and the command exits with status 1.\n"
+     "Example:\n"
+     "  tccpctl vm suspend web --wait",
+     vm_suspend_options, vm_suspend},
     {"vm", "stop", "NAME|ID", 1, 1, "stop a VM",
      "The node presses the VM's power button, and powers the VM off when the grace period is "
      "over. With --wait, the command waits until the VM has stopped.\n"
      "A persistent disk keeps its contents. A VM that was launched with --ephemeral loses "
      "everything that it has written since it started, so at a terminal the command asks for "
-     "confirmation, unless you pass --yes.",
+     "confirmation, unless you pass --yes.\n"
+     "Stopping a suspended VM discards its saved memory, and always needs confirmation or --yes.",
      vm_stop_options, vm_stop},
     {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
      "The VM starts from its persistent disk, or from its image if it is ephemeral. If the VM "
-     "is still stopping, the command first waits until it has stopped.\n"
+     "is still stopping, the command first waits until it has stopped. A suspended VM is resumed.\n"
      "The VM's owners can always start it. Operators can too, but they can start a lost VM "
      "only if its policy has may-restart.\n"
      "With --wait, the command waits until the VM runs. It exits with status 3 if the disk is "

@@ -1,6 +1,7 @@
 #include "cli/vm/vm_hints.h"
 
 #include "cli/common/wire.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@ static const struct {
     {ASKED(ATTEST), NEED_RUNNING},
     {ASKED(MIGRATE), NEED_RUNNING},
     {ASKED(REBOOT), NEED_RUNNING},
+    {ASKED(SUSPEND), NEED_RUNNING},
     /* Whoever asks for these two wants it to run, and may have picked the wrong one. */
     {ASKED(RESUME), NEED_RUNNING},
     {ASKED(START), NEED_RUNNING},
@@ -66,6 +68,13 @@ struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
                          "time to remove the cause)",
                          word, word);
     }
+    if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
+        return hint_make("%s`tccpctl vm resume %s` resumes it, and `tccpctl vm stop %s` discards "
+                         "its saved memory",
+                         disk_prevents_start(vm) ? "once the operator has brought its files back, "
+                                                 : "",
+                         word, word);
+    }
     if (disk_prevents_start(vm)) {
         return hint_make("it cannot start yet: `tccpctl vm get %s` says what its disk needs", word);
     }
@@ -84,6 +93,9 @@ struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
 
 struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
 {
+    if (vm_is_saved(vm)) {
+        return vm_hint_to_run(vm, word);
+    }
     if (vm_is_in(vm, WIRE_VM_STOPPED) || vm_is_in(vm, WIRE_VM_DELETED)) {
         return no_hint;
     }
@@ -108,6 +120,9 @@ static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
     /* These two accept a VM that has ended, so they were refused for another reason. */
     if (vm_has_ended(vm) && (asked == ASKED(START) || asked == ASKED(DELETE))) {
         return no_hint;
+    }
+    if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
+        return vm_hint_to_run(vm, word);
     }
     switch (need) {
     case NEED_RUNNING:

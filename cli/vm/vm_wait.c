@@ -5,6 +5,7 @@
 #include "cli/disk/vm_disk_text.h"
 #include "cli/migration/migration_text.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/protobuf.h"
@@ -54,14 +55,14 @@ static const Tccp__VmStatus *vm_in(const Tccp__VmsReply *vms, const struct diges
 static void sight_update(const struct cli *cli, const struct vm_wait *wait,
                          const Tccp__VmStatus *vm, struct sight *sight)
 {
-    bool is_new = strcmp(sight->state, vm->state) != 0;
+    bool is_new = strcmp(sight->state, vm_state_word(vm)) != 0;
     struct disk_text remark;
     const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
 
     if (vm->stop_pending && vm->disk_condition[0] == '\0') {
         detail = "it is being stopped";
     }
-    (void)snprintf(sight->state, sizeof sight->state, "%s", vm->state);
+    (void)snprintf(sight->state, sizeof sight->state, "%s", vm_state_word(vm));
     (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *detail ? ": " : "", detail);
     if (is_new && isatty(STDERR_FILENO)) {
         progress_hide(&sight->progress);
@@ -92,10 +93,16 @@ static enum exit_code end_report(const struct cli *cli, const char *name, const 
     struct refusal refusal;
 
     if (!disk_refusal(&disk, &refusal)) {
-        return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
+        return report(cli, EXIT_FAILED,
+                      vm_is_saved(vm) ? vm_hint_to_run(vm, scoped_name_of(cli, name).text).text
+                                      : "",
+                      "%s is %s%s", name, sight->state, sight->detail);
     }
     (void)snprintf(what, sizeof what, "run %s", name);
-    return report_refusal_with(cli, what, &refusal, disk_refusal_hint(&disk, refusal.code).text);
+    return report_refusal_with(cli, what, &refusal,
+                               vm_is_saved(vm)
+                                   ? vm_hint_to_run(vm, scoped_name_of(cli, name).text).text
+                                   : disk_refusal_hint(&disk, refusal.code).text);
 }
 
 static enum exit_code look(const struct cli *cli, struct cli_session *session,

@@ -215,6 +215,12 @@ void disk_client_receive(struct disk_client *client, int fd, struct view key,
         argument);
 }
 
+void disk_client_memory(struct disk_client *client, const struct disk_request *request, int fd,
+                        disk_on_answer on_answer, void *argument)
+{
+    ask(client, *request, &fd, on_answer, argument);
+}
+
 void disk_client_forget(struct disk_client *client, const void *argument)
 {
     rpc_forget(client->line->rpc, client, argument);

@@ -119,6 +119,19 @@ void disk_client_send(struct disk_client *client, int fd, struct view key, disk_
 void disk_client_receive(struct disk_client *client, int fd, struct view key,
                          disk_on_answer on_answer, void *argument);
 
+/*
+ * The DISK_REQUEST_MEMORY_ requests, for the boot disk. `fd` stays the caller's.
+ * - RESERVE follows the setup. Its number is the size of the largest memory that the disk may hold.
+ * - SAVE stores what comes from the socket `fd`, up to its end.
+ * - WATCH answers with that transfer as its copy, which is DISK_COPY_ARRIVED at the end.
+ * - SEAL then gives the memory its label, and makes it durable.
+ * - FIND answers STATUS_NOT_FOUND unless the disk holds memory with the label.
+ * - LOAD does the same, and then sends the memory to `fd`. Both work only before the first run.
+ * A run gives up any transfer, and erases the memory.
+ */
+void disk_client_memory(struct disk_client *client, const struct disk_request *request, int fd,
+                        disk_on_answer on_answer, void *argument);
+
 /* No answer to this client with this argument comes any more. */
 void disk_client_forget(struct disk_client *client, const void *argument);
 

@@ -66,8 +66,9 @@ struct attached_disk {
 
     /* States for the coordinator; zeroes mean that there is none. */
     struct disk_state opened, noted, told;
-    struct disk_state last;  /* closed, after QEMU's end */
-    struct disk_state found; /* in files that were refused */
+    struct disk_state last;     /* closed, after QEMU's end */
+    struct disk_state found;    /* in files that were refused */
+    struct disk_state released; /* of a data disk, when the VM's memory was last saved */
 
     uint64_t size;      /* as the guest sees it; 0: QEMU has not said so */
     bool is_waited_for; /* QEMU has paused the guest at an I/O error of this disk */

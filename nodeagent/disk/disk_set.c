@@ -291,6 +291,12 @@ enum status disk_set_up(struct attached_disk *disk, struct image_set *files,
     };
     memcpy(setup.files, files->store, sizeof setup.files);
     disk_client_setup(disk->store, &setup, on_answer, disk);
+    if (disk->order.memory_size > 0) {
+        const struct disk_request reserve = {.kind = DISK_REQUEST_MEMORY_RESERVE,
+                                             .number = disk->order.memory_size};
+
+        disk_client_memory(disk->store, &reserve, -1, NULL, NULL);
+    }
     (void)close(pair[0]);
     secret_free(&disk->key);
     files->overlay = pair[1];

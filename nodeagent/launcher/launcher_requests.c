@@ -525,7 +525,9 @@ void launcher_read_request(struct launcher *launcher)
             log_event(LOG_WARNING, "agent-misbehaved", "status=\"%s\"", status_text(status));
         }
         (void)epoll_ctl(launcher->epoll_fd, EPOLL_CTL_DEL, launcher->agent.channel, NULL);
-        child_kill(&launcher->agent);
+        if (!launcher->is_stopping) {
+            child_kill(&launcher->agent);
+        }
     }
     channel_message_close_fds(&launcher->message);
 }

@@ -223,6 +223,11 @@ void child_replace(struct child *child)
     child_signal(child, SIGTERM);
 }
 
+void child_dismiss(struct child *child)
+{
+    child_signal(child, SIGINT);
+}
+
 void child_kill(struct child *child)
 {
     child_signal(child, SIGKILL);

@@ -45,6 +45,8 @@ struct vms {
     uint64_t ended_count; /* VMs, since the agent started */
     bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
+    /* The host shuts down. The VMs that this ends are not reported, or they would stay down. */
+    bool is_shutting_down;
 };
 
 /* What one agent leaves the next of a guest, in the launcher's VM_FD_NOTES. A later release may add
@@ -53,7 +55,11 @@ struct guest_notes {
     uint64_t reboot_begun, reboot_done; /* numbers of the coordinator */
     uint64_t panicked_at_s;
     uint64_t panic_words_size;
+<<<<<<< Updated upstream
     struct policy_version policy;            /* under which it was started */
+=======
+    uint64_t needs_keys; /* A suspension or a resume has left QEMU's disks inactive. */
+>>>>>>> Stashed changes
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
@@ -109,10 +115,11 @@ struct vm_entry {
     struct image_manifest manifest;
     uint64_t start_generation;
 
-    /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate kept, since QEMU
-     * wants them again when the guest goes on after a migration, at either end. */
+    /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate or be suspended
+     * kept, since QEMU wants them again when the guest goes on after a migration, at either end. */
     struct secret image_key, overlay_key;
     bool keeps_keys;
+    bool has_stream; /* QEMU may still be sending its memory for a save that was given up. */
     bool needs_keys; /* QEMU gave the disk away, or has not taken it over yet */
 
     /* On its way up; closed when QEMU has its disk. */
@@ -139,6 +146,8 @@ struct vm_entry {
     struct entry_guest *guest; /* NULL: of guest version 1 */
     struct disk_set *disks;    /* NULL: what it writes ends with it */
     struct migrator *migrator;
+    struct suspender *suspender;   /* NULL: it cannot be suspended, or has ended */
+    uint64_t saved_generation;     /* at its end, the label of the memory on its disk; 0: none */
     struct health_checker *health; /* NULL: it cannot be measured */
     struct entry_tokens tokens;
 

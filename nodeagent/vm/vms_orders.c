@@ -6,6 +6,7 @@
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/launch_proof.h"
 #include "lib/protocol/vm/vm_keys.h"
+#include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
@@ -73,7 +74,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
 static enum status take_keys(struct vm_entry *entry, const struct launch_order *order,
                              const struct vm_secret *secret, const struct launch_policy *policy)
 {
-    entry->keeps_keys = policy->may_migrate && entry_can_move(entry);
+    entry->keeps_keys = (policy->may_migrate && entry_can_move(entry)) || entry->suspender;
     if (entry->image_key.size > 0) {
         return STATUS_OK; /* They never change. */
     }
@@ -133,6 +134,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     }
     entry->overlay_mode = overlay_mode_of(entry, header, policy);
     entry->needs_keys = header->purpose == ORDER_MIGRATE;
+    entry_suspend_ordered(entry, order, policy);
     status = take_keys(entry, order, secret, policy);
     if (status == STATUS_OK && order->guest) {
         status = entry_guest_ordered(entry, order, secret->key, &refusal);
@@ -171,7 +173,11 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
         (void)record_move(&entry->record, RECORD_DECIDED);
         entry->is_adopted = true;
     }
-    if (((policy->may_migrate && entry_can_move(entry)) || entry->needs_keys) &&
+    entry_suspend_ordered(entry, order, policy);
+    if (entry->record.state == RECORD_ENDING) {
+        return;
+    }
+    if (((policy->may_migrate && entry_can_move(entry)) || entry->suspender || entry->needs_keys) &&
         take_keys(entry, order, secret, policy) == STATUS_OK) {
         entry_keyed(entry);
     }

@@ -5,7 +5,7 @@ SIMULATION_SOURCES = \
 	%D%/client.c \
 	%D%/coordinator.c \
 	%D%/disaster.c \
-	%D%/rotation.c \
+	%D%/rotation.c %D%/suspension.c \
 	%D%/disks.c \
 	%D%/folders.c \
 	%D%/health.c \

@@ -6,6 +6,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
@@ -124,6 +125,11 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
         command.vm.disk_size = disk->size + DISK_SECTOR_SIZE;
         owner_proposes(world, replica, vm, &command);
     }
+    if (world->broken.suspends && vm->state == VM_RUNNING && world_chance(world, 15)) {
+        owner_proposes(world, replica, vm,
+                       &(struct command){.kind = COMMAND_VM_SUSPEND_REQUESTED,
+                                         .vm.resumes_by_itself = world_draw(world, 2)});
+    }
     if ((vm->state != VM_STOPPED && vm->state != VM_LOST) ||
         (!world->calm && world_draw(world, OWNER_RESTS_SCANS) != 0)) {
         return;
@@ -134,7 +140,8 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
     }
     node = placement_pick(replica->registry, &demand, 0);
     if ((disk = owner_accepts(world, replica, vm, node != NULL))) {
-        command = about(disk, COMMAND_DISK_ACCEPTED);
+        command = about(disk, suspension_is_saved(vm) ? COMMAND_VM_STOP_REQUESTED
+                                                      : COMMAND_DISK_ACCEPTED);
         command.vm.found = disk->found;
     } else if (node && !world_chance(world, 10)) {
         command.kind = COMMAND_RESTART_AUTHORIZED;

@@ -54,6 +54,8 @@ struct broken {
     bool loses_members;  /* This breaks no rule: all members are lost once (disaster.c). */
     bool no_search;      /* After that, the leader does not wait for the hosts. */
     bool rotates;        /* This breaks no rule either (rotation.c). */
+    bool suspends;       /* Nor does this (suspension.c). */
+    bool no_label;       /* Saved memory is loaded whatever its label is. */
 };
 
 enum message_kind {
@@ -69,6 +71,7 @@ enum message_kind {
     MESSAGE_DESTROY,
     MESSAGE_STOP,
     MESSAGE_PAUSE,
+    MESSAGE_SUSPEND,
     MESSAGE_ERASE,
     MESSAGE_SNAPSHOT,
     MESSAGE_TIDY,
@@ -85,6 +88,7 @@ enum message_kind {
     MESSAGE_PAUSED, /* frozen, as asked at that generation */
     MESSAGE_OPENED, /* its disks, or the second one that is being attached */
     MESSAGE_NOT_ATTACHED,
+    MESSAGE_NOT_SAVED,
     MESSAGE_ERASED,
     MESSAGE_TAKEN,
     MESSAGE_NOT_TAKEN,
@@ -111,7 +115,14 @@ struct part {
     uint32_t ready[SNAPSHOT_NAME_COUNT], restore; /* numbers of snapshots */
 };
 
+struct memory_image {
+    uint64_t generation; /* its label; 0: there is none */
+    uint64_t run;        /* the VM's entry in run_counts when it was saved */
+    uint32_t chains[PART_MAX];
+};
+
 struct files {
+    struct memory_image memory;
     uint32_t mark; /* the writer that began last */
     uint32_t sequence, flushed;
     uint32_t chains[WRITE_MAX + 1]; /* after each write */
@@ -169,7 +180,8 @@ struct message {
     struct boot_counters boot;
     enum refusal_code verdict;
     uint64_t id;
-    uint64_t start_generation;
+    uint64_t start_generation, saved_generation;
+    bool must_resume;
     uint64_t revision; /* of the state that it was made of */
     struct part parts[PART_MAX];
     unsigned part; /* that it is about, or that was found so: */
@@ -193,11 +205,14 @@ struct copy {
     bool frozen_by_migration, transferred;
     uint64_t lost_generation; /* it died; to be reported */
     enum stop_cause cause;
-    uint64_t started; /* no order to start at this generation, or an earlier one, is new */
+    uint64_t started;    /* no order to start at this generation, or an earlier one, is new */
+    uint64_t loaded_run; /* of the memory that it is to resume from; 0: none */
+    uint64_t unsaved_generation; /* at which a save has failed */
     struct store stores[PART_MAX];
     uint64_t revision; /* of the last word on which disks it has */
     /* To be reported with its end. */
     struct part last[PART_MAX];
+    uint64_t saved_generation;
     unsigned refused_part;
     struct stamp found;
 };
@@ -310,7 +325,7 @@ struct oracle {
     uint64_t snapshots, restores, moves, spares;
     uint64_t attachments, plugs; /* of second disks; of those, to VMs that ran */
     uint64_t disk_steps;         /* commands about a VM whose disk lasts, accepted or refused */
-    uint64_t withdrawals, evacuations;
+    uint64_t withdrawals, evacuations, resumes;
     uint64_t located;             /* VMs that were found after a recovery */
     uint64_t launched_in[VM_MAX]; /* the epoch */
     uint64_t carried_over;        /* readoptions of VMs from an earlier epoch */
@@ -343,7 +358,8 @@ struct world {
     struct folder folders[DISK_MAX][HOST_COUNT + 1]; /* the last one is the shared one */
     bool is_turned_back[DISK_MAX];                   /* and not opened since */
     uint32_t write_count;
-    uint64_t keys; /* numbers of trusted keys and nonces given so far */
+    uint64_t run_counts[VM_MAX]; /* how often a copy has begun to run */
+    uint64_t keys;               /* numbers of trusted keys and nonces given so far */
     unsigned vm_count;
     bool trace; /* say what is committed and what happens to copies */
     bool calm;  /* no more faults, nothing lost, no new requests */
@@ -422,6 +438,12 @@ void disks_flush(struct world *world, unsigned host, unsigned vm, bool closes,
 void disk_lose_power(struct world *world, unsigned host, unsigned vm);
 /* Whoever holds the files of a disk that is not in use puts an older state back. */
 void disk_turn_back(struct world *world, unsigned disk);
+
+/* suspension.c */
+void memory_save(struct world *world, unsigned host, unsigned vm);
+/* After disk_open(). It ends a copy that has not found what the order expects. */
+void memory_load(struct world *world, const struct message *order);
+void memory_runs(struct world *world, struct copy *copy, unsigned vm);
 
 /* owner.c */
 void owner_prepare(struct world *world, struct replica *replica);

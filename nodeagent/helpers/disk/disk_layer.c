@@ -478,6 +478,16 @@ uint64_t disk_layer_present_limit(const struct disk_layer *layer)
     return DISK_IMAGE_OFFSET + layer->limit;
 }
 
+bool disk_layer_may_write(const struct disk_layer *layer)
+{
+    return layer->may_write;
+}
+
+struct store *disk_layer_store(const struct disk_layer *layer)
+{
+    return layer->store;
+}
+
 bool disk_layer_has_begun(const struct disk_layer *layer)
 {
     return layer->writer != 0;

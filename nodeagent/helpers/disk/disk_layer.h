@@ -29,6 +29,10 @@ bool disk_layer_is_incoming(const struct disk_layer *layer);
 uint64_t disk_layer_present_limit(const struct disk_layer *layer);
 /* The store has begun to write, whether or not it was released since. */
 bool disk_layer_has_begun(const struct disk_layer *layer);
+/* Whether that writer may write now. */
+bool disk_layer_may_write(const struct disk_layer *layer);
+/* NULL until the files are open. A run may replace it. */
+struct store *disk_layer_store(const struct disk_layer *layer);
 /* Of one that has. Until the next write, the files open in just this closed state. */
 WARN_UNUSED enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state);
 

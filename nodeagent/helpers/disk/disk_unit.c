@@ -5,6 +5,7 @@
 #include "nodeagent/helpers/disk/disk_clock.h"
 #include "nodeagent/helpers/disk/disk_copier.h"
 #include "nodeagent/helpers/disk/disk_layer.h"
+#include "nodeagent/helpers/disk/disk_memory.h"
 #include "nodeagent/helpers/disk/disk_tpm.h"
 
 #include <errno.h>
@@ -24,8 +25,9 @@ enum { NBD_BATCHES_MAX = 4 };
 enum { RECLAIM_DELAY_MS = 2000 };
 
 enum { LINK_DISK, LINK_VARIABLES, LINK_COUNT };
-enum { END_TPM = LINK_COUNT, END_FILES, END_COPY };
-_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT, "the links, the TPM, the files, then the copy");
+enum { END_TPM = LINK_COUNT, END_FILES, END_MEMORY, END_COPY };
+_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT,
+               "the links, the TPM, the files, the memory, then the copy");
 
 /* One connection to QEMU. */
 struct nbd_link {
@@ -40,6 +42,7 @@ struct disk_unit {
     enum disk_copy_state logged_copy;
     struct disk_state cut; /* closed: in which the last copy opens, until the agent has heard it */
     struct disk_layer *layer;
+    struct disk_memory memory;
     struct nbd_link links[LINK_COUNT];
     int tpm_fd;
     struct disk_tpm *tpm;    /* NULL before DISK_REQUEST_TPM */
@@ -185,7 +188,8 @@ static enum status run_do(struct disk_unit *unit, const struct disk_request *req
         return refuse(&reply->refusal, REFUSAL_DISK_CHANGED, "only a part of it has arrived");
     }
     entropy_fill(salt, sizeof salt);
-    return disk_layer_run(unit->layer, request, salt, reply);
+    TRY(disk_layer_run(unit->layer, request, salt, reply));
+    return disk_memory_drop(&unit->memory, &reply->refusal);
 }
 
 static enum status copy_begin(struct disk_unit *unit, const struct disk_request *request,
@@ -200,13 +204,14 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
     if (request->kind == DISK_REQUEST_RECEIVE) {
         return disk_layer_is_incoming(unit->layer)
                    ? disk_copier_receive(copier, fds[0], request->key,
-                                         disk_layer_present_limit(unit->layer))
+                                         disk_memory_store_limit(&unit->memory))
                    : STATUS_CONFLICT;
     }
     if (!disk_layer_has_begun(unit->layer)) {
         return STATUS_NOT_READY;
     }
-    /* What the guest has discarded is not to be copied. */
+    /* Neither used-up memory nor what the guest has discarded is to be copied. */
+    (void)!disk_memory_erase(&unit->memory);
     disk_layer_reclaim(unit->layer);
     return request->kind == DISK_REQUEST_SEND ? disk_copier_send(copier, fds[0], request->key)
                                               : disk_copier_copy(copier, fds);
@@ -256,6 +261,13 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
                    ? STATUS_CONFLICT
                    : disk_tpm_new(unit->tpm_fd, request->key, unit->layer, unit->name, &unit->tpm,
                                   &reply->refusal);
+    case DISK_REQUEST_MEMORY_RESERVE:
+    case DISK_REQUEST_MEMORY_SAVE:
+    case DISK_REQUEST_MEMORY_WATCH:
+    case DISK_REQUEST_MEMORY_SEAL:
+    case DISK_REQUEST_MEMORY_FIND:
+    case DISK_REQUEST_MEMORY_LOAD:
+        return disk_memory_do(&unit->memory, request, fds, reply);
     case DISK_REQUEST_LOOK:
         return STATUS_OK;
     case DISK_REQUEST_CUT:
@@ -280,7 +292,10 @@ bool disk_unit_is_releasing(const struct disk_unit *unit)
 
 void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply)
 {
-    reply->copy = unit->copier.copy;
+    /* The answer to a question about the memory has that transfer instead. */
+    if (reply->copy.state == DISK_COPY_NONE) {
+        reply->copy = unit->copier.copy;
+    }
     (void)snprintf(reply->problem, sizeof reply->problem, "%s",
                    disk_layer_tell_problem(unit->layer));
 }
@@ -343,7 +358,10 @@ int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
     }
     ret_ends[END_FILES] = flush_watch(unit);
     ret_ends[END_TPM] = disk_tpm_watch(disk_copier_is_behind(&unit->copier) ? NULL : unit->tpm);
-    return reclaim_watch(unit, disk_copier_watch(&unit->copier, &ret_ends[END_COPY]));
+    return reclaim_watch(unit,
+                         disk_memory_watch(&unit->memory,
+                                           disk_copier_watch(&unit->copier, &ret_ends[END_COPY]),
+                                           &ret_ends[END_MEMORY]));
 }
 
 void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
@@ -357,6 +375,7 @@ void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
     if (ends[END_TPM].revents) {
         disk_tpm_step(unit->tpm);
     }
+    disk_memory_step(&unit->memory);
     reclaim_step(unit);
     disk_copier_step(&unit->copier);
     copy_failure_log(unit);
@@ -404,6 +423,7 @@ enum status disk_unit_new(const struct disk_unit_config *config, const struct di
         return status;
     }
     disk_files_overlap(&unit->files);
+    unit->memory = disk_memory_of(unit->layer, fds[STORE_FILE_DATA]);
     unit->links[LINK_DISK].fd = fds[DISK_SETUP_FD_NBD];
     unit->links[LINK_VARIABLES].fd = config->variables_fd;
     unit->tpm_fd = config->tpm_fd;
@@ -421,6 +441,7 @@ enum status disk_unit_end(struct disk_unit *unit)
     const struct nbd_export export = disk_layer_export(unit->layer);
     enum status status;
 
+    disk_memory_cancel(&unit->memory);
     nbd_end(&unit->links[LINK_DISK]);
     nbd_end(&unit->links[LINK_VARIABLES]);
     disk_copier_cancel(&unit->copier);

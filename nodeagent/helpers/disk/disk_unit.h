@@ -7,9 +7,9 @@
 
 #include "nodeagent/disk/disk_control.h"
 
-/* What a unit waits for: QEMU's sockets for the disk and the variables, tccp-tpm's, its files, and
- * its copy. */
-enum { DISK_UNIT_END_COUNT = 5 };
+/* What a unit waits for: QEMU's sockets for the disk and the variables, tccp-tpm's, its files,
+ * its saved memory and its copy. */
+enum { DISK_UNIT_END_COUNT = 6 };
 
 struct disk_unit;
 struct pollfd;
