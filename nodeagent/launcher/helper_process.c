@@ -39,7 +39,7 @@ static enum status spawn(struct helper_process *helper, const struct guest_setti
     const uid_t uid = settings->uid_first + kinds[helper->kind].uid_offset + helper->uid_slot;
     const struct sandbox sandbox = {.uid = uid,
                                     .gid = (gid_t)uid,
-                                    .lacks_proc = !is_disk,
+                                    .lacks_proc = helper->kind == HELPER_MONITOR,
                                     .qemu = settings->qemu,
                                     .board.flash_variables = variables};
     OWN(fd) int tpm_fd = fd_take(is_disk ? &guest->tpm_state_fd : &guest->tpm_fd);
