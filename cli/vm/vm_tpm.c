@@ -56,7 +56,7 @@ void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss)
         [VTPM_NOT_IMPORTED] =
             "the new VM does NOT have the keys of the original's vTPM. Open sealed "
             "volumes with a passphrase or a recovery key, and seal them again",
-        [VTPM_RESTORED] = "the vTPM goes back to the snapshot too. Keys that it has stored since "
+        [VTPM_RESTORED] = "the vTPM goes back with the boot disk. Keys that it has stored since "
                           "then are lost, even if a data disk needs them, and its counters go back",
         [VTPM_DELETED] =
             "the vTPM is deleted with the VM. Data disks and backups that are sealed to "
