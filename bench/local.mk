@@ -82,3 +82,8 @@ bench_vm_hosts_LDADD = $(bench_agents_LDADD)
 # bench/image_store: see its head
 check_PROGRAMS += bench/store_get
 bench_store_get_LDADD = lib/protocol/libprotocol.a $(LINK_PROTO) $(LINK_OBJECTS)
+
+# bench/vtpm: see its head
+check_PROGRAMS += bench/vtpm
+bench_vtpm_SOURCES = %D%/vtpm.c %D%/meter.c %D%/meter.h $(VTPM_WORLD)
+bench_vtpm_LDADD = $(LINK_DISK_WORLD)

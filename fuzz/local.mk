@@ -410,3 +410,7 @@ FUZZ_TARGETS += fuzz/fuzz_checkup
 fuzz_fuzz_checkup_SOURCES = fuzz/fuzz_checkup.c $(FUZZ_DRIVER)
 fuzz_fuzz_checkup_LDADD = $(LINK_CLI)
 fuzz_fuzz_checkup_LDFLAGS = $(LINK_FLAGS_FUZZ)
+FUZZ_TARGETS += fuzz/fuzz_vtpm_ca
+fuzz_fuzz_vtpm_ca_SOURCES = fuzz/fuzz_vtpm_ca.c $(FUZZ_DRIVER)
+fuzz_fuzz_vtpm_ca_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_vtpm_ca_LDFLAGS = $(LINK_FLAGS_FUZZ)

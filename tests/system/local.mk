@@ -81,6 +81,14 @@ tests_system_test_disk_seconds_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_disk_variables_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
 
+# Virtual TPMs: their state without QEMU, and guests that use them.
+VTPM_WORLD = tests/support/tpm/vtpm_world.c tests/support/tpm/vtpm_world.h
+check_PROGRAMS += tests/system/test_vtpm
+TESTS += tests/system/test_vtpm
+tests_system_test_vtpm_SOURCES = %D%/test_vtpm.c $(VTPM_WORLD)
+tests_system_test_vtpm_LDADD = $(LINK_DISK_WORLD)
+LONG_TESTS += %D%/vtpm.bats
+
 # The agent's VMs under a real launcher; the test plays the coordinator.
 check_PROGRAMS += tests/system/test_agent_second_disks
 TESTS += tests/system/test_agent_second_disks
