@@ -140,11 +140,13 @@ UNIT_HEALTH_PROBES = \
 	tests/unit/nodeagent/monitor/test_monitor \
 	tests/unit/nodeagent/monitor/test_monitor_client \
 	tests/unit/nodeagent/vm/test_host_threads \
+	tests/unit/nodeagent/vm/test_token_port \
 	tests/unit/nodeagent/vm/test_switch_record
 check_PROGRAMS += $(UNIT_HEALTH_PROBES)
 TESTS += $(UNIT_HEALTH_PROBES)
 tests_unit_nodeagent_monitor_test_monitor_LDADD = $(LINK_MONITOR) $(LINK_TEST)
 tests_unit_nodeagent_monitor_test_monitor_client_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_token_port_LDADD = tests/support/libnettest.a $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_threads_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_switch_record_LDADD = $(LINK_VMS) $(LINK_TEST)
 

@@ -41,6 +41,7 @@ UNIT_TCD = \
 	tests/unit/tcd/replication/test_witness \
 	tests/unit/tcd/state/test_machine \
 	tests/unit/tcd/state/test_reference_sets \
+	tests/unit/tcd/reconcile/test_tokens \
 	tests/unit/tcd/reconcile/test_vm_disk_moves \
 	tests/unit/tcd/reconcile/test_vm_disks \
 	tests/unit/tcd/reconcile/test_vm_exports \
@@ -112,6 +113,7 @@ tests_unit_tcd_reconcile_test_vm_disk_moves_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_exports_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_second_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_snapshots_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_tokens_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_health_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_guests_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)

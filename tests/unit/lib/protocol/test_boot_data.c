@@ -169,6 +169,7 @@ TEST(the_largest_boot_data_fits_the_volume)
         .data = {view_string("web"), VIEW_OF_ARRAY(keys), VIEW_OF_ARRAY(user_data)},
         .cards = cards,
         .card_count = GUEST_CARD_COUNT_MAX,
+        .has_token_port = true,
         .version = GUEST_VERSION_LATEST,
     };
     struct ip_prefix longest;
