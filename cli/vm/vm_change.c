@@ -9,22 +9,16 @@
 #include "cli/vm/guest_options.h"
 #include "cli/vm/vm_goal.h"
 #include "cli/vm/vm_hints.h"
-<<<<<<< Updated upstream
 #include "cli/vm/vm_policy.h"
-#include "cli/vm/vm_tpm.h"
-    == == ==
-    =
 #include "cli/vm/vm_suspend.h"
-        >>>>>>> Stashed changes
+#include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-        enum {
-            GRACE_DEFAULT_S = 60
-        };
+enum { GRACE_DEFAULT_S = 60 };
 
 static const char goes_on[] = "the operation continues: `tccpctl vm get` shows its progress";
 
