@@ -55,11 +55,8 @@ struct guest_notes {
     uint64_t reboot_begun, reboot_done; /* numbers of the coordinator */
     uint64_t panicked_at_s;
     uint64_t panic_words_size;
-<<<<<<< Updated upstream
-    struct policy_version policy;            /* under which it was started */
-=======
-    uint64_t needs_keys; /* A suspension or a resume has left QEMU's disks inactive. */
->>>>>>> Stashed changes
+    struct policy_version policy; /* under which it was started */
+    uint64_t needs_keys;          /* A suspension or a resume has left QEMU's disks inactive. */
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
