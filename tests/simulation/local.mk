@@ -1,11 +1,12 @@
 # tests/simulation: 1,000 seeds with ./check --all, 400 of them with five members; otherwise a twentieth of each.
-# By hand: cluster_3 REPLICAS FIRST LAST [--disaster|--rotation] [-v].
+# By hand: cluster_3 REPLICAS FIRST LAST [--disaster|--rotation|--suspension] [-v].
 # A seed that fails is appended to tests/simulation/seeds.
 SIMULATION_SOURCES = \
 	%D%/client.c \
 	%D%/coordinator.c \
 	%D%/disaster.c \
-	%D%/rotation.c %D%/suspension.c \
+	%D%/rotation.c \
+	%D%/suspension.c \
 	%D%/disks.c \
 	%D%/folders.c \
 	%D%/health.c \
