@@ -128,6 +128,15 @@ void *table_find(const struct table *table, const void *key)
     return table->index[at] == INDEX_EMPTY ? NULL : table->slots[table->index[at]].record;
 }
 
+bool table_seek(const struct table *table, const void *key, size_t *ret_cursor)
+{
+    if (!table_find(table, key)) {
+        return false;
+    }
+    *ret_cursor = (size_t)table->index[probe(table, key, key_hash(table, key))] + 1;
+    return true;
+}
+
 void table_insert(struct table *table, void *record)
 {
     const void *key = key_of(table, record);

@@ -25,6 +25,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/codec/layout.c %D%/codec/layout.h %D%/codec/layout_rows.h \
 	%D%/cluster/leases.c \
 	%D%/codec/level.c %D%/codec/level.h \
+	%D%/index.c %D%/index.h \
 	%D%/limits.h \
 	%D%/cluster/manifest.c %D%/cluster/manifest.h \
 	%D%/cluster/members.c %D%/cluster/members.h \

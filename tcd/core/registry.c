@@ -18,6 +18,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
+#include "tcd/core/index.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/operations.h"
 #include "tcd/core/rests.h"
@@ -112,6 +113,7 @@ struct registry *registry_new(void)
     registry->next_node = 1;
     registry->next_registration = 1;
     registry->next_migration = 1;
+    registry->index = index_new();
     TABLE_INIT(&registry->members, struct member, raft_id);
     TABLE_INIT(&registry->users, struct user, name);
     TABLE_INIT(&registry->users_by_key, struct user, key_id);
@@ -180,6 +182,7 @@ void registry_free(struct registry *registry)
     if (!registry) {
         return;
     }
+    index_free(registry->index);
     table_free(&registry->users_by_key);
     table_free(&registry->nodes_by_ek);
     table_free(&registry->nodes_by_name);

@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/codec/records_pack.h"
+#include "tcd/core/index.h"
 
 #include <stdlib.h>
 
@@ -278,6 +279,7 @@ enum status registry_restore(struct view bytes, struct registry **ret_registry)
         return STATUS_MALFORMED;
     }
     TRY(records_finish(registry));
+    index_restore(registry);
     *ret_registry = TAKE(registry);
     return STATUS_OK;
 }

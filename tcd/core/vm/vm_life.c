@@ -12,6 +12,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
+#include "tcd/core/index.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/ownership.h"
@@ -552,6 +553,7 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
             account_remove_tombstone(registry, &vm->customer, TOMBSTONE_VM);
             ASSERT(table_remove(&registry->vms, &vm->id) == vm);
             (void)table_remove(&registry->disks, &vm->id);
+            index_remove_disk(registry, &vm->disk);
             vm_free(vm);
         }
     }
