@@ -4,6 +4,7 @@
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
+#include "cli/common/table.h"
 #include "cli/common/wire.h"
 #include "cli/console/last_lines.h"
 #include "cli/disk/disk_deletion.h"
@@ -169,32 +170,45 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     return object;
 }
 
+static void rows_add(struct output_rows *rows, const struct name_scope *scope,
+                     const Tccp__VmsReply *vms)
+{
+    const bool has_deleted = option_is_set(rows->cli, "all");
+    struct answer_plan plan;
+
+    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
+    output_rows_narrow(rows, &plan);
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = vms->vms[i];
+
+        if ((has_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
+            name_scope_lists(scope, vm_listed_owner(vm))) {
+            OWN(value) struct value *object = vm_shown(rows->cli, &plan, vm);
+
+            name_scope_mark(rows->cli, scope, vm->name, vm_listed_owner(vm), object);
+            output_rows_add(rows, object);
+        }
+    }
+}
+
 enum exit_code vm_list(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    struct answer_plan plan;
-    struct output_rows rows;
+    OWN(admin_response) Tccp__AdminResponse *page = NULL;
+    struct output_rows rows = output_rows_begin(cli, columns);
+    OWN(table_view) struct table_view *unprinted = rows.table;
     struct name_scope scope;
-    const bool has_deleted = option_is_set(cli, "all");
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vms_ask(cli, session, &response));
+    /* A failure must not leave half a list. Only a table is printed at its end, so the other
+     * formats need all pages first. */
+    CLI_TRY(rows.table ? vms_ask_next(session, &page) : vms_ask(cli, session, &page));
     CLI_TRY(name_scope_read(cli, session, &scope));
-    rows = output_rows_begin(cli, columns);
-    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
-    output_rows_narrow(&rows, &plan);
-    for (size_t i = 0; i < response->vms->n_vms; i++) {
-        const Tccp__VmStatus *vm = response->vms->vms[i];
-
-        if ((has_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
-            name_scope_lists(&scope, vm_listed_owner(vm))) {
-            OWN(value) struct value *object = vm_shown(cli, &plan, vm);
-
-            name_scope_mark(cli, &scope, vm->name, vm_listed_owner(vm), object);
-            output_rows_add(&rows, object);
-        }
+    while (page) {
+        rows_add(&rows, &scope, page->vms);
+        CLI_TRY(vms_ask_next(session, &page));
     }
+    rows.table = TAKE(unprinted);
     return output_rows_end(&rows);
 }
 

@@ -7,6 +7,7 @@
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/rotation.h"
+#include "tcd/core/index.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
@@ -136,8 +137,8 @@ static void fill_actions(Tccp__VmStatus *item, const struct vm *vm, struct actio
 
 /* In one answer: far below what a message may be long. */
 enum {
-    VMS_REPLY_COUNT_MAX = 4096,
-    VMS_REPLY_CARD_COUNT_MAX = 8192,
+    VMS_REPLY_COUNT_MAX = 1024, /* so that it stays in the CPU's cache */
+    VMS_REPLY_CARD_COUNT_MAX = 2048,
     VMS_REPLY_DISK_COUNT_MAX = 32,  /* that are described: a first one costs a look at all nodes */
     VMS_REPLY_NAMED_COUNT_MAX = 32, /* VMs that a word finds, which come with their actions */
     VMS_REPLY_SECOND_DISK_COUNT_MAX = 1024,
@@ -151,6 +152,10 @@ bool admin_word_means(const char *word, const char *name, const struct digest *i
 
     if (*word == '\0' || strcmp(name, word) == 0) {
         return true;
+    }
+    /* This runs for every VM, and the first digit rules out most. */
+    if (*word != "0123456789abcdef"[id->bytes[0] >> 4]) {
+        return false;
     }
     hex_encode(digest_view(id), text);
     return strncmp(text, word, strlen(word)) == 0;
@@ -205,17 +210,7 @@ static void add_unknown(const struct admin_session *session, const char *word,
 /* Leaves the cursor behind the VM that was shown last. False: there is none. */
 static bool list_go_on(const struct registry *registry, struct view after, size_t *cursor)
 {
-    const struct vm *vm;
-
-    if (after.size == 0) {
-        return true;
-    }
-    while ((vm = registry_vm_next(registry, cursor))) {
-        if (view_equal(digest_view(&vm->id), after)) {
-            return true;
-        }
-    }
-    return false;
+    return after.size == 0 || registry_vm_seek(registry, after, cursor);
 }
 
 /* No less than it takes in the answer: its long fields, and the most that the others can be. */
