@@ -74,7 +74,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/backup/backup_file.c %D%/backup/backup_file.h \
 	%D%/backup/backups.c %D%/backup/backups.h \
 	%D%/backup/catch_up.c %D%/backup/catch_up.h \
-	%D%/backup/state_stream.c %D%/backup/state_stream.h \
+	%D%/state/machine_snapshot.c %D%/state/machine_snapshot.h \
+	%D%/state/state_stream.c %D%/state/state_stream.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/former_seeds.c %D%/keys/former_seeds.h \
@@ -130,6 +131,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
 	%D%/reconcile/vm/vm_hosts.c \
 	%D%/reconcile/migration/vm_migrations.c \
+	%D%/reconcile/agenda.c %D%/reconcile/agenda.h \
+	%D%/reconcile/schedule.c %D%/reconcile/schedule.h \
 	%D%/reconcile/node_messages.c \
 	%D%/reconcile/vm_orders.c %D%/reconcile/vm_orders.h \
 	%D%/reconcile/vm_orders_internal.h \
@@ -163,6 +166,7 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/replica_queue.c %D%/replication/replica_queue.h \
 	%D%/replication/replica_snapshots.c \
 	%D%/replication/replica_witness.c \
+	%D%/replication/replica_writer.c \
 	%D%/replication/segment.c %D%/replication/segment.h \
 	%D%/replication/witness.c %D%/replication/witness.h
 tcd_libreplica_a_CFLAGS = $(AM_CFLAGS) $(RAFT_CFLAGS) $(LIBUV_CFLAGS)

@@ -67,7 +67,7 @@ WARN_UNUSED enum status vm_orders_vtpm_ca(const struct vm_orders *orders, const 
 void vm_orders_resumed(struct vm_orders *orders, const struct node *node);
 
 /* Is a node that is quarantined or revoked still to be told something about its VMs, by their
- * policies? Its connection is kept so long. As of the last tick. */
+ * policies? Its connection is kept so long. */
 bool vm_orders_obliges(const struct vm_orders *orders, uint64_t registration);
 
 /* From a node, over the connection of this live registration. */

@@ -14,6 +14,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/vm/pending.h"
+#include "tcd/reconcile/schedule.h"
 #include "tcd/reconcile/vm_orders.h"
 
 #include "proto/node.pb-c.h"
@@ -68,8 +69,7 @@ struct export_news {
 /* What this leader knows of a disk beside the state. */
 struct disk_news {
     struct digest disk;    /* key */
-    struct disk_note note; /* that the state has yet to take; all zeroes: none */
-    uint64_t noted_ms;     /* when that was proposed last */
+    struct disk_note note; /* the last one that its node sent */
     /* By the node's id: for each leftover, and at last for the disk itself. */
     struct erasure_news {
         struct told_number told, decided;
@@ -112,21 +112,17 @@ struct order_state {
     struct health_news *health; /* NULL until it is first looked at */
 };
 
-/* A registration of a bad node that is still to hear of its VMs. */
-struct obligation {
-    uint64_t registration; /* key */
-};
-
 struct vm_orders {
     struct vm_orders_config config;
     struct table table;
-    struct table disks;       /* of struct disk_news */
-    struct table obligations; /* as of the last tick */
-    struct table unknown;     /* of struct unknown_vm */
-    uint64_t now_ms;          /* of the last tick */
-    size_t first_seeker;      /* of another place, whose turn it is at the next one */
-    uint64_t restarted_ms;    /* a new start was proposed then, and has not been decided; 0: none */
-    struct table hosts;       /* what nodes reported, until the state has it; vm_hosts.c */
+    struct table disks; /* of struct disk_news */
+    struct schedule schedule;
+    struct agenda notes;    /* disks with a checkpoint that the state does not have yet */
+    struct agenda restarts; /* VMs that wait until another one's restart is decided */
+    struct table unknown;   /* of struct unknown_vm */
+    uint64_t now_ms;        /* of the last tick */
+    uint64_t restarted_ms;  /* a new start was proposed then, and has not been decided; 0: none */
+    struct table hosts;     /* what nodes reported, until the state has it; vm_hosts.c */
     size_t host_proposal_count; /* HostReported commands that are not decided yet */
     struct host_waiter *host_waiters;
     struct image_search *image_searches;
@@ -143,7 +139,8 @@ static inline const struct registry *vm_orders_registry(const struct vm_orders *
     return consensus_registry(orders->config.consensus);
 }
 
-/* What is known of this VM; made where there was nothing. */
+/* What is known of this VM; made where there was nothing. Since the caller may change it, a visit
+ * to the VM is scheduled. */
 struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm);
 /* refusal may be NULL. */
 void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
@@ -197,7 +194,8 @@ void vm_search_sighted(struct vm_orders *orders, const struct vm *vm, const stru
                        const Tccp__VmCopy *copy);
 /* Once a tick, and then for each VM. */
 void vm_search_tick(struct vm_orders *orders);
-void vm_search_look(struct vm_orders *orders, const struct vm *vm);
+/* Returns true while copies that nodes have shown are still to be dealt with. */
+bool vm_search_look(struct vm_orders *orders, const struct vm *vm);
 void vm_search_clear(struct vm_orders *orders);
 /* The copy of a sought VM that this node has shown, or NULL. */
 struct sighting *vm_search_sighting(const struct vm_orders *orders, const struct digest *vm,
@@ -225,8 +223,9 @@ void vm_hosts_clear(struct vm_orders *orders, enum status status);
 
 /* --- vm_guests.c --- */
 
-/* Tells its node of a reboot, a firewall, a disk or its size that is still to come. */
-void vm_guests_look(struct vm_orders *orders, const struct vm *vm);
+/* Tells its node of a reboot, a firewall, a disk or its size that is still to come. Returns true
+ * while there is any. */
+bool vm_guests_look(struct vm_orders *orders, const struct vm *vm);
 /* PENDING_STOP. */
 void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct node *node);
 void vm_guests_suspend(struct vm_orders *orders, const struct vm *vm, const struct node *node);
@@ -265,8 +264,10 @@ void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
 void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node);
 /* What ENDED or FAILED says of the disks, into its VM_STOPPED. */
 void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
-/* Has the files of detached disks erased, has heirs inherit disks, and proposes the notes that the
- * state does not have yet. */
+/* Has an heir inherit the disk, has its files erased if it is detached, and forgets it once it is
+ * gone. */
+void vm_disks_look(struct vm_orders *orders, const struct digest *id);
+/* Proposes the notes that the state does not have yet. */
 void vm_disks_tick(struct vm_orders *orders);
 
 /* --- vm_labels.c --- */
@@ -306,8 +307,9 @@ void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const s
 
 /* --- vm_health.c --- */
 
-/* Begins a look that is due, and repeats or gives up one that is open. */
-void vm_health_look(struct vm_orders *orders, const struct vm *vm);
+/* Begins a look that is due, and repeats or gives up one that is open. Returns when it has to be
+ * called again, or AGENDA_NEVER. */
+uint64_t vm_health_look(struct vm_orders *orders, const struct vm *vm);
 /* Who waits hears the status. news may be NULL. */
 void vm_health_free(struct health_news *news, enum status status);
 

@@ -643,6 +643,7 @@ static enum status make_state(struct tcd *tcd)
         .on_in_force = on_in_force,
         .on_fatal = on_machine_fatal,
         .argument = tcd,
+        .memory_is_locked = tcd->memory_is_locked,
     };
     const struct reference_sets_config references = {
         .worker = tcd->verifiers,

@@ -26,6 +26,7 @@ struct machine_callbacks {
     /* This member must not go on: `reason` is a stable name for the log. */
     void (*on_fatal)(void *argument, const char *reason, const char *detail);
     void *argument;
+    bool memory_is_locked; /* Then the process that serializes a snapshot locks its memory too. */
 };
 
 WARN_UNUSED enum status machine_new(const struct digest *perimeter_id,

@@ -11,6 +11,7 @@ SIMULATION_SOURCES = \
 	%D%/folders.c \
 	%D%/health.c \
 	%D%/host.c \
+	%D%/indexes.c \
 	%D%/main.c \
 	%D%/network.c \
 	%D%/oracle.c \
@@ -24,7 +25,7 @@ check_PROGRAMS += $(SIMULATION)
 TESTS += $(SIMULATION)
 
 # The simulation runs libraft's fixture without a replica, so it links libraft without our wrappers.
-SIMULATION_LDADD = tests/support/libcorefixture.a tcd/libreplica.a $(LINK_CORE) \
+SIMULATION_LDADD = tests/support/libcorefixture.a tcd/libtcd.a tcd/libreplica.a $(LINK_CORE) \
 	$(RAFT_LIBS:-Wl,--wrap%=) $(LIBUV_LIBS)
 tests_simulation_cluster_3_SOURCES = $(SIMULATION_SOURCES)
 tests_simulation_cluster_3_CPPFLAGS = $(AM_CPPFLAGS) $(RAFT_CFLAGS) -DCHECK_REPLICAS=3 -DCHECK_FIRST=1 -DCHECK_LAST=600

@@ -536,4 +536,7 @@ struct command policy_change_draw(struct world *world, const struct vm *vm);
 void policy_follow_change(struct world *world, unsigned vm, const struct new_policy *change);
 void policy_follow_release(struct world *world, unsigned vm, unsigned host, bool is_migration);
 
+/* indexes.c */
+void indexes_check(struct world *world, const struct registry *registry);
+
 #endif

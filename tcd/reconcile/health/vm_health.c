@@ -3,6 +3,7 @@
  * has one look at a time, which serves all that was due or asked for when it began. All here can be
  * lost: a new leader looks anew, and owners ask again.
  */
+#include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
@@ -228,32 +229,37 @@ static bool awaits_verdict_after_grace(const struct vm *vm, enum health_property
  * verdict stands for its whole period. So does an unknown one that a rule counts, because more
  * checks would bring the rule's response forward.
  */
-static bool is_due_for_tokens(const struct vm_orders *orders, const struct vm *vm,
-                              const struct health_news *news, enum health_property property)
+static uint64_t due_for_tokens_ms(const struct vm *vm, const struct health_news *news,
+                                  enum health_property property)
 {
     const struct health_watch *watch = health_watch_of(vm, property);
     const struct health_policy *policy = &vm->policy.health;
 
     if (!watch || !health_policy_token_needs(policy, property)) {
-        return false;
+        return AGENDA_NEVER;
     }
     if (watch->generation != vm->generation) {
-        return true;
+        return 0;
     }
     return watch->last.verdict == VERDICT_UNKNOWN && !policy->counts_unknown &&
-           news->unknown_count[property] <= TOKEN_RETRY_COUNT_MAX &&
-           orders->now_ms >= news->looked_ms[property] + TOKEN_RETRY_MS;
+                   news->unknown_count[property] <= TOKEN_RETRY_COUNT_MAX
+               ? news->looked_ms[property] + TOKEN_RETRY_MS
+               : AGENDA_NEVER;
 }
 
-static bool is_due(const struct vm_orders *orders, const struct vm *vm,
-                   const struct health_news *news, enum health_property property)
+static uint64_t property_due_ms(const struct vm *vm, const struct health_news *news,
+                                enum health_property property)
 {
     const uint64_t period_ms = health_period_s(vm, property) * UINT64_C(1000);
     const uint64_t looked_ms = news->looked_ms[property];
 
-    return period_ms > 0 && (looked_ms == 0 || orders->now_ms >= looked_ms + period_ms ||
-                             awaits_verdict_after_grace(vm, property) ||
-                             is_due_for_tokens(orders, vm, news, property));
+    if (period_ms == 0) {
+        return AGENDA_NEVER;
+    }
+    if (looked_ms == 0 || awaits_verdict_after_grace(vm, property)) {
+        return 0;
+    }
+    return min_u64(looked_ms + period_ms, due_for_tokens_ms(vm, news, property));
 }
 
 /* The node's nonce is over all that owners have given: their reports rest on what it has signed. */
@@ -268,7 +274,7 @@ static bool look_plan(const struct vm_orders *orders, const struct vm *vm,
     struct sha256 hash;
 
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
-        look.judges[property] = is_due(orders, vm, news, property);
+        look.judges[property] = orders->now_ms >= property_due_ms(vm, news, property);
         for (unsigned i = 0; i < news->question_count; i++) {
             look.judges[property] |= news->questions[i].wants[property];
         }
@@ -350,19 +356,34 @@ static bool is_watched(const struct vm *vm)
     return vm->policy.health.rule_count > 0 || vm->policy.health.token_needs;
 }
 
-void vm_health_look(struct vm_orders *orders, const struct vm *vm)
+static uint64_t next_due_ms(const struct vm_orders *orders, const struct vm *vm,
+                            const struct health_news *news)
+{
+    uint64_t due_ms = AGENDA_NEVER;
+
+    /* A grace period ends by the wall clock, which can be set. */
+    if (news->question_count > 0 || health_has_grace(vm, time_wall_s())) {
+        return orders->now_ms;
+    }
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        due_ms = min_u64(due_ms, property_due_ms(vm, news, property));
+    }
+    return max_u64(due_ms, orders->now_ms);
+}
+
+uint64_t vm_health_look(struct vm_orders *orders, const struct vm *vm)
 {
     const bool is_measurable = health_is_measurable(vm);
     struct health_news *news =
         is_measurable && is_watched(vm) ? news_make(orders, vm) : news_find(orders, &vm->id);
 
     if (!news || news->state == LOOK_PROPOSED) {
-        return;
+        return news ? orders->now_ms : AGENDA_NEVER;
     }
     /* When it runs again, all is due at once. */
     if (!is_measurable) {
         vm_health_free(TAKE(vm_orders_state(orders, &vm->id)->health), STATUS_REFUSED);
-        return;
+        return AGENDA_NEVER;
     }
     if (news->look.order.generation != vm->generation) {
         news->state = LOOK_NONE;
@@ -376,7 +397,9 @@ void vm_health_look(struct vm_orders *orders, const struct vm *vm)
     }
     if (news->state == LOOK_ORDERED) {
         look_pursue(orders, vm, news);
+        return orders->now_ms;
     }
+    return next_due_ms(orders, vm, news);
 }
 
 enum status vm_orders_attest(struct vm_orders *orders, const struct vm *vm,
@@ -390,6 +413,6 @@ enum status vm_orders_attest(struct vm_orders *orders, const struct vm *vm,
     }
     news->questions[news->question_count++] = *question;
     orders->now_ms = orders->config.now_ms();
-    vm_health_look(orders, vm);
+    (void)vm_health_look(orders, vm);
     return STATUS_OK;
 }

@@ -130,7 +130,7 @@ static void tell_disks(struct vm_orders *orders, const struct vm *vm, const stru
     }
 }
 
-void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
+bool vm_guests_look(struct vm_orders *orders, const struct vm *vm)
 {
     const struct vm_guest *guest = &vm->guest;
     Tccp__VmCommand allow = TCCP__VM_COMMAND__INIT, reboot = TCCP__VM_COMMAND__INIT;
@@ -139,11 +139,18 @@ void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
 
     if ((guest->allow_number == 0 && !guest->reboot_requested && !vm_disk_lasts(vm)) ||
         vm->state == VM_LAUNCHING || vm_has_ended(vm)) {
-        return;
+        return false;
     }
     node = registry_node(vm_orders_registry(orders), vm->owner.node);
     if (!node->registration.live || node->registration.id != vm->owner.registration) {
-        return;
+        return false;
+    }
+    if (!guest->reboot_requested && !is_allow_pending(vm, news_of(orders, vm)) &&
+        !are_disks_pending(vm, news_of(orders, vm))) {
+        return false;
+    }
+    if (!node_link_reaches(&orders->config.nodes, node->registration.id)) {
+        return true;
     }
     news = &vm_orders_state(orders, &vm->id)->guest;
     if (is_allow_pending(vm, news_of(orders, vm))) {
@@ -161,6 +168,7 @@ void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
         reboot.grace_ms = guest->reboot_grace_ms;
         tell(orders, vm, node, &news->told_reboot, reboot.number, &reboot);
     }
+    return true;
 }
 
 /* --- from the node --- */

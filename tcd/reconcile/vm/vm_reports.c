@@ -5,6 +5,7 @@
 #include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/index.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/suspension.h"
@@ -436,7 +437,7 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
         }
     }
     vm_labels_take(orders, node, inventory);
-    while ((vm = registry_vm_next(registry, &cursor))) {
+    while ((vm = registry_node_vm_next(registry, node->id, &cursor))) {
         struct command command = {
             .kind = COMMAND_VM_STOPPED,
             .vm = {.cause = STOP_LOST, .detail = "its node came back without it"},

@@ -42,6 +42,8 @@ UNIT_TCD = \
 	tests/unit/tcd/state/test_machine \
 	tests/unit/tcd/state/test_reference_sets \
 	tests/unit/tcd/reconcile/test_tokens \
+	tests/unit/tcd/state/test_machine_snapshot \
+	tests/unit/tcd/reconcile/test_schedule \
 	tests/unit/tcd/reconcile/test_vm_disk_moves \
 	tests/unit/tcd/reconcile/test_vm_disks \
 	tests/unit/tcd/reconcile/test_vm_exports \
@@ -104,6 +106,8 @@ tests_unit_tcd_admin_test_admin_server_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_renewal_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_reconcile_test_vm_reports_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_state_test_machine_snapshot_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_schedule_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_orders_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_policy_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_LEADER_TEST)

@@ -1,4 +1,4 @@
-#include "tcd/backup/state_stream.h"
+#include "tcd/state/state_stream.h"
 
 #include "lib/base/descriptor.h"
 
@@ -7,7 +7,7 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
-/* A child that hangs would prevent all later backups. */
+/* A child that hangs would prevent all later backups or snapshots. */
 enum { CHILD_TIMEOUT_S = 600 };
 
 static bool child_isolate(int pipe, bool locks_memory)
