@@ -247,6 +247,7 @@ static void resume(struct fleet_host *host)
     message.registration_id = host->registration_id;
     ASSERT(protobuf_pack(&message.base, REGISTRATION_HELLO_SIZE_MAX, &payload) == STATUS_OK);
     host->state = HOST_LIVE;
+    host->has_reconnected = true;
     fleet_host_send(host, TCCP__NODE_MESSAGE_KIND__RESUME, bytes_view(&payload));
     if (fleet_watches(host->fleet, host)) {
         fleet_count_work(host->fleet);
@@ -315,6 +316,12 @@ static void take_renew_accepted(struct fleet_host *host, struct view payload)
         lease_given(host, accepted->lease_ms);
     }
     tccp__renew_accepted__free_unpacked(accepted, NULL);
+    if (host->fleet->is_writing) {
+        fleet_vms_checkpoint(host);
+    }
+    if (TAKE(host->has_reconnected) && host->vms) {
+        fleet_vms_report(host);
+    }
     if (fleet_watches(host->fleet, host)) {
         counts->renewals++;
         counts->lease_left_ms = left_ms < counts->lease_left_ms ? left_ms : counts->lease_left_ms;

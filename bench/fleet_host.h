@@ -44,6 +44,7 @@ struct fleet_host {
     uint64_t challenged_at_ms;
     double challenged_at_s;
     struct fleet_vm *vms;
+    bool has_reconnected; /* and has yet to repeat its reports */
 };
 
 struct fleet {
@@ -71,6 +72,7 @@ struct fleet {
     void (*on_registered)(void *argument);
     void *argument;
 
+    bool is_writing;
     size_t watch_first, watch_count;
     double watched_since_s;
     struct fleet_counts counts;
@@ -96,5 +98,6 @@ void fleet_vms_report(struct fleet_host *host);
 WARN_UNUSED enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessageKind kind,
                                        struct view payload);
 void fleet_vms_forget(struct fleet_host *host);
+void fleet_vms_checkpoint(struct fleet_host *host);
 
 #endif

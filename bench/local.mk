@@ -79,6 +79,13 @@ bench_vm_hosts_SOURCES = %D%/vm_hosts.c $(FLEET_FILES)
 bench_vm_hosts_CPPFLAGS = $(bench_agents_CPPFLAGS)
 bench_vm_hosts_LDADD = $(bench_agents_LDADD)
 
+# bench/scale: see its head
+check_PROGRAMS += bench/probed_tcd
+bench_probed_tcd_SOURCES = %D%/probed_tcd.c %D%/vm_copies.h $(tcd_tcd_SOURCES)
+bench_probed_tcd_CPPFLAGS = $(tcd_tcd_CPPFLAGS)
+bench_probed_tcd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=uv_run,--wrap=vm_orders_tick
+bench_probed_tcd_LDADD = $(tcd_tcd_LDADD)
+
 # bench/image_store: see its head
 check_PROGRAMS += bench/store_get
 bench_store_get_LDADD = lib/protocol/libprotocol.a $(LINK_PROTO) $(LINK_OBJECTS)
