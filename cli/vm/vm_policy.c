@@ -7,14 +7,16 @@
 #include "cli/vm/policy_settings.h"
 #include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_launch.h"
+#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/token/token_claims.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-static const char what[] = "change the VM's policy";
+static const char what[] = "change the VM";
 
 /* --- checks --- */
 
@@ -64,6 +66,10 @@ enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
         refusal = refusal_make(REFUSAL_POLICY_CHANGE, "the VM's format is too old for %s", lacking);
         return report_refusal(cli, what, &refusal);
     }
+    if (wanted->policy.health.token_needs && !token_name_is_valid(wanted->name)) {
+        return report_usage(
+            cli, "a VM with tokens needs a name without '@', which a SPIFFE id cannot hold");
+    }
     if (!vm_settings_same_networks(&vm->settings, wanted) && vm->request.guest->disk_lasts &&
         has_user_data(vm) && !cli->assume_yes) {
         return report(cli, EXIT_FAILED, "pass --yes if the user data is safe to run twice",
@@ -105,12 +111,13 @@ enum exit_code vm_policy_after_start(const struct cli *cli, struct cli_session *
     struct launch_verdict verdict;
 
     CLI_TRY(changed_vm_open(cli, session, vm, &owned));
-    return owned.status ? owned_vm_prove(cli, session, &owned, true, &record, &verdict) : EXIT_DONE;
+    return owned.status ? owned_vm_prove(cli, session, &owned, false, &record, &verdict)
+                        : EXIT_DONE;
 }
 
 /* --- the change --- */
 
-/* The coordinator's texts cannot know the command, and some default hints are about launches. */
+/* The default hint of this code is about launches. */
 static enum exit_code refusal_show(const struct cli *cli, const struct refusal *refusal)
 {
     return refusal->code == REFUSAL_NO_PLACEMENT
@@ -267,6 +274,18 @@ static enum exit_code base_find(const struct cli *cli, const struct cli_session 
     return EXIT_DONE;
 }
 
+/* Unlike at a launch this is no error, because an owner may have added a profile since. */
+static void profile_warn(const struct cli *cli, const struct owned_vm *vm,
+                         const struct vm_settings *wanted)
+{
+    if (health_policy_period_s(&wanted->policy.health, PROPERTY_RUNTIME) > 0 &&
+        health_policy_period_s(&vm->settings.policy.health, PROPERTY_RUNTIME) == 0 &&
+        digest_is_zero(&vm->request.manifest.kernel_profile)) {
+        note(cli, "warning: the image has no kernel profile, so runtime-integrity is unknown "
+                  "unless `tccpctl vm profile` adds one");
+    }
+}
+
 static enum exit_code vm_policy_set(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
@@ -285,12 +304,13 @@ static enum exit_code vm_policy_set(struct cli *cli)
         return unchanged_show(cli, "%s has these settings already", vm.name);
     }
     CLI_TRY(vm_policy_check(cli, &vm, wanted));
-    if (!vm_is_in(vm.status, WIRE_VM_STOPPED)) {
+    if (!vm_is_in(vm.status, WIRE_VM_STOPPED) || vm_is_saved(vm.status)) {
         return report(cli, exit_code_of(REFUSAL_WRONG_STATE),
                       vm_hint_to_stop(vm.status, vm_argument(cli).text).text, "cannot %s: it is %s",
-                      what, vm.status->state);
+                      what, vm_is_saved(vm.status) ? "suspended" : vm.status->state);
     }
     CLI_TRY(change_send(cli, session, &vm, wanted, base.number + 1, &change));
+    profile_warn(cli, &vm, wanted);
     value_set_bool(object, "changed", true);
     CLI_TRY(settings_show(cli, wanted, &change, object));
     note(cli, "the policy applies from the next start: `tccpctl vm start %s --wait`",

@@ -100,6 +100,7 @@ dave() {
     id=$(vm_id web)
     run -5 dave vm policy set "$id" --name shop
     run -5 dave vm policy set "$id" --tokens startup-integrity
+    run -64 customer vm policy set web --name a@b --tokens startup-integrity
     customer vm policy set web --name shop --tokens startup-integrity
     dave vm policy set "$id" --may-revert
     shows '.signed_by == "second-owner" and .may_revert and .tokens == ["startup-integrity"]' vm policy show shop
@@ -115,6 +116,13 @@ dave() {
     customer vm inventory | grep -q network_dmz
     eventually 120 tc1 n2 -- shows '.health == "healthy"' vm get shop
     fails_with "vm policy set shop --may-migrate" customer vm migrate shop
+}
+
+@test "a damaged record of the latest change is reported, not ignored" {
+    cp -r .local/state/tccp/policies intact
+    truncate -s 10 .local/state/tccp/policies/*
+    fails_with "damaged file" customer vm policy show shop
+    cp intact/* .local/state/tccp/policies/
 }
 
 @test "the audit log has each change, with its digest" {
@@ -134,4 +142,12 @@ dave() {
 @test "a suspended VM does not change" {
     customer vm suspend twin --wait
     fails_with "suspended" customer vm policy set twin --may-migrate
+}
+
+@test "a change lets the operator suspend a VM, which resumes under that change" {
+    customer vm policy set shop --may-suspend
+    customer vm start shop --wait
+    perimeter_ctl vm suspend shop --wait
+    customer vm resume shop --wait
+    shows '.policy_number == 8' vm proof get shop
 }
