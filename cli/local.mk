@@ -5,6 +5,11 @@ LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a \
 	$(LINK_OBJECTS) lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
+	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \
+	%D%/apply/apply_step.c %D%/apply/apply_step.h \
+	%D%/apply/apply_survey.c %D%/apply/apply_survey.h \
+	%D%/apply/vm_file.c %D%/apply/vm_file.h \
+	%D%/apply/vm_apply.c \
 	%D%/common/answer.c %D%/common/answer.h \
 	%D%/policy/archived_files.c %D%/policy/archived_files.h \
 	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \

@@ -98,9 +98,10 @@ enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *s
 
     CLI_TRY(launch_record_load(cli, path, &record));
     CLI_TRY(vms_ask_about(cli, session, hex_digest(&record.vm).text, false, &response));
-    /* Another customer's VM is not listed, whether it exists or not. */
+    /* Another customer's VM is not listed, whether it exists or not. `vm apply` need not wait
+     * for a request in flight: only one can get the name, and it compares that VM with its file. */
     is_gone =
-        record.sealed_at_s + IN_FLIGHT_S < now_s() &&
+        (cli->applied_file || record.sealed_at_s + IN_FLIGHT_S < now_s()) &&
         view_equal(bytes_view(&record.cust_sign), private_key_spki(session_identity(session)->key));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         if (view_equal(protobuf_view(response->vms->vms[i]->vm), digest_view(&record.vm))) {

@@ -529,6 +529,13 @@ static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlace
     OWN(value) struct value *list = value_list();
     enum exit_code exit_code;
 
+    if (cli->applied_file) {
+        return places->node_count > 0
+                   ? EXIT_DONE
+                   : report(cli, EXIT_FAILED, "`tccpctl vm launch --dry-run` lists all reasons",
+                            "no node could run the VM%s%s", places->n_objections ? ": " : "",
+                            places->n_objections ? places->objections[0]->reason : "");
+    }
     for (size_t i = 0; i <= places->n_objections; i++) {
         const Tccp__LaunchObjection *objection = i > 0 ? places->objections[i - 1] : NULL;
         struct value *row = value_object();

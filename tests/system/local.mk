@@ -8,6 +8,9 @@ TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
 # Manifests and revocations, and their effect on members and disks.
 TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
+# VMs that are described in files.
+TESTS += %D%/apply.bats
+LONG_TESTS += %D%/apply_faults.bats %D%/apply_playbook.bats
 # Verdicts as traits in OpenStack Placement.
 LONG_TESTS += %D%/openstack.bats
 # Customers against operators and each other.
