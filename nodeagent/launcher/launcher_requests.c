@@ -43,7 +43,7 @@ static void tell(struct launcher *launcher, const struct launcher_notice *notice
     OWN(bytes) struct bytes message = {0};
     enum status status = launcher_notice_encode(notice, &message);
 
-    if (launcher->agent.channel < 0 || launcher->is_stopping) {
+    if (launcher->agent.channel < 0) {
         return;
     }
     if (status == STATUS_OK) {
