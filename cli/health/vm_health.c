@@ -198,7 +198,7 @@ static enum exit_code answer_show(const struct cli *cli, struct cli_session *ses
     object = health_value(owned->name, &reports, answer);
     value_set_hex(object, "vm", digest_view(&owned->id));
     if (!question) {
-        value_set_string(object, "state", owned->status->state);
+        value_set_string(object, "state", vm_state_word(owned->status));
         value_set_bool(object, "stale", health_has_stale(answer));
         value_set_time(object, "grace_ends_at", owned->status->health_grace_ends_at_s);
         health_value_add_past(object, answer);
@@ -302,7 +302,7 @@ static enum exit_code vm_health(struct cli *cli)
     CLI_TRY(vm_ask(cli, session, SESSION_READ, "get the VM's health", owned.status,
                    ADMIN_REQUEST(vm_health_get, &get), &response));
     if (!vm_is_in(owned.status, WIRE_VM_RUNNING)) {
-        note(cli, "%s is %s%s%s", owned.name, owned.status->state,
+        note(cli, "%s is %s%s%s", owned.name, vm_state_word(owned.status),
              *owned.status->detail ? ": " : "", owned.status->detail);
     }
     if (owned.status->health_grace_ends_at_s) {

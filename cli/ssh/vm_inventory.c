@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/ssh/ssh_host.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -192,7 +193,7 @@ static void inventory_add(const struct cli *cli, const struct listed_host *host,
 
     value_set(value_child(tccp, "hosts"), host->name, variables_of(cli, host));
     groups = value_child(tccp, "children");
-    group_join(groups, "state", host->status->state, host->name);
+    group_join(groups, "state", vm_state_word(host->status), host->name);
     if (*host->status->health) {
         group_join(groups, "health", host->status->health_stale ? "stale" : host->status->health,
                    host->name);

@@ -172,9 +172,7 @@ enum refusal_code suspension_check_command(struct registry *registry, const stru
                             "it was suspended before a recovery, so only an owner can resume it");
     }
     if (suspension_is_saved(vm) && conflicts[kind]) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "it is suspended, and its saved memory fits only its present hardware "
-                            "and disks");
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is suspended to disk");
     }
     /* An evacuation has no actor, and does not wait. */
     if (vm->suspension.phase == SUSPENSION_REQUESTED && conflicts[kind] && !digest_is_zero(actor)) {
