@@ -57,9 +57,11 @@ struct migration_text migration_failure_hint(const char *reason, const char *vm)
     struct migration_text hint;
 
     if (strstr(reason, MIGRATION_TOO_BUSY)) {
-        (void)snprintf(hint.text, sizeof hint.text,
-                       "it stays on its node, at full speed; try again when it is less busy, or "
-                       "after an owner has raised its max-pause");
+        (void)snprintf(
+            hint.text, sizeof hint.text,
+            "it stays on its node, at full speed; try again when it is less busy, or "
+            "have an owner stop it and run `tccpctl vm policy set %s --max-pause DURATION`",
+            vm);
     } else {
         (void)snprintf(hint.text, sizeof hint.text,
                        "it stays on its node (see `tccpctl vm get %s`); %s, or choose another node "

@@ -10,6 +10,7 @@
 
 enum {
     SIZE_LEVEL = 7, /* the command level at which all members know VmLaunch's size */
+    PAUSE_LEVEL = 7,
     /* For so long, a request that got no answer may be about to be carried out. */
     IN_FLIGHT_S = 600,
 };
@@ -35,24 +36,37 @@ enum exit_code launch_name_check(const struct cli *cli, struct cli_session *sess
     return EXIT_DONE;
 }
 
-enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session)
+static enum exit_code level_check(const struct cli *cli, struct cli_session *session,
+                                  unsigned level, const char *who_needs, const char *hint)
 {
     static const char what[] = "launch the VM";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     struct refusal refusal;
 
+    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    if (response->status->level >= level) {
+        return EXIT_DONE;
+    }
+    refusal = refusal_make(REFUSAL_LEVEL, "%s command level %u", who_needs, level);
+    return report_refusal_with(cli, what, &refusal, hint);
+}
+
+enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session)
+{
     if (!option_is_set(cli, "memory") && !option_is_set(cli, "vcpu")) {
         return EXIT_DONE;
     }
-    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
-    if (response->status->level >= SIZE_LEVEL) {
-        return EXIT_DONE;
-    }
-    refusal = refusal_make(REFUSAL_LEVEL, "--memory and --vcpu need command level %d", SIZE_LEVEL);
-    return report_refusal_with(
-        cli, what, &refusal,
-        "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
+    return level_check(cli, session, SIZE_LEVEL, "--memory and --vcpu need",
+                       "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
+}
+
+enum exit_code launch_pause_check(const struct cli *cli, struct cli_session *session,
+                                  uint32_t max_pause_ms)
+{
+    return max_pause_ms == 0 ? EXIT_DONE
+                             : level_check(cli, session, PAUSE_LEVEL, "--max-pause needs",
+                                           "leave it out, or ask the operator to upgrade");
 }
 
 enum exit_code launch_tokens_check(const struct cli *cli, const struct health_policy *policy,

@@ -333,6 +333,26 @@ TEST(a_migration_has_the_look_begun_anew_and_its_blind_moments_are_no_verdict)
     assert_int_equal(watch(PROPERTY_RUNTIME)->generation, vm()->generation);
 }
 
+TEST(the_throttle_of_a_migration_is_not_taken_for_a_covert_channel)
+{
+    Tccp__MigrationProgress progress = TCCP__MIGRATION_PROGRESS__INIT;
+
+    settle();
+    fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
+    leader_assume_key_sent(&world.leader, vm(), world.now_ms);
+    assert_ok(ask(PROPERTY_COVERT));
+    assert_int_equal(orders_after(SOON_MS), 1);
+    progress.migration = vm()->migration;
+    progress.throttle_percent = 50;
+    vm_migrations_progressed(world.leader.orders, fixture_node(&world.core, 0), vm(), &progress);
+    measure();
+    assert_null(watch(PROPERTY_COVERT));
+    progress.throttle_percent = 0;
+    vm_migrations_progressed(world.leader.orders, fixture_node(&world.core, 0), vm(), &progress);
+    measure();
+    assert_int_equal(watch(PROPERTY_COVERT)->last.verdict, VERDICT_UNHEALTHY);
+}
+
 TEST(only_so_many_questions_wait)
 {
     unsigned count = 0;
