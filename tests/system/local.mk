@@ -150,6 +150,8 @@ LONG_TESTS += %D%/disks.bats
 TESTS += %D%/storage_marks.bats
 # Export, import and copy.
 TESTS += %D%/backups.bats %D%/discard.bats
+# Suspension to disk.
+TESTS += %D%/suspend.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Reports on real guests whose kernels are changed, and the responses.
@@ -221,7 +223,10 @@ LONG_TESTS += %D%/test_upgrade_older.sh
 LONG_TESTS += %D%/test_debian_13.sh
 # ./check samples these faults with tpm.bats, migration.bats and test_vm_migration_faults.
 LONG_TESTS += %D%/member_tpm.bats %D%/migration_faults.bats
+# Each party is killed at each step of a suspension, a resume and a migration.
+LONG_TESTS += %D%/suspend_faults.bats
 TESTS += $(LONG_TESTS)
+tests/system/suspend_faults.log: TEST_LIMIT_S = 5400
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/second_disks.log: TEST_LIMIT_S = 5400
