@@ -217,6 +217,8 @@ check_PROGRAMS += tests/support/tools/recorder_watch
 LONG_TESTS += %D%/expiry_vms.bats \
 	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
+# Guest tokens in real services. quickstart.bats has the short form.
+LONG_TESTS += %D%/tokens.bats
 # Upgrades from the releases before the last.
 LONG_TESTS += %D%/test_upgrade_older.sh
 # ./quickstart in a Debian 13 root.
@@ -230,6 +232,7 @@ tests/system/suspend_faults.log: TEST_LIMIT_S = 5400
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/second_disks.log: TEST_LIMIT_S = 5400
+tests/system/tokens.log: TEST_LIMIT_S = 5400
 tests/system/health.log: TEST_LIMIT_S = 5400
 tests/system/health_honest.log: TEST_LIMIT_S = 5400
 # Automake would take the name of a program's log for a rule of ours.
