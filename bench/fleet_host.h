@@ -52,6 +52,7 @@ struct fleet {
     size_t count;
     struct fleet_host *hosts;
     struct soft_ca ca; /* of their TPMs */
+    bool wants_tokens;
 
     struct digest perimeter_id;
     const char *addresses[FLEET_MEMBER_MAX];
@@ -99,5 +100,9 @@ WARN_UNUSED enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessag
                                        struct view payload);
 void fleet_vms_forget(struct fleet_host *host);
 void fleet_vms_checkpoint(struct fleet_host *host);
+
+/* fleet_tokens.c */
+void fleet_token_ask(struct fleet_host *host, struct view vm);
+WARN_UNUSED enum status fleet_token_receive(struct fleet_host *host, struct view payload);
 
 #endif

@@ -68,7 +68,7 @@ void fleet_vms_report(struct fleet_host *host)
     report.memory_size = UINT64_C(1) << 40;
     report.cpu_count = CPU_COUNT;
     report.accelerator = protobuf_string("tcg");
-    report.guest_version = GUEST_VERSION_SETUP;
+    report.guest_version = GUEST_VERSION_LATEST;
     report.cpu_level = CPU_LEVEL_COUNT - 1;
     report.firmwares = (1U << FIRMWARE_COUNT) - 1;
     report.health_version = HEALTH_VERSION_FIRST;
@@ -209,10 +209,21 @@ enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessageKind kind, 
     const struct scope scope = bundle_scope(host->fleet->bundle);
 
     return kind == TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER   ? take_order(host, payload, &scope)
+           : kind == TCCP__NODE_MESSAGE_KIND__TOKEN_REPLY  ? fleet_token_receive(host, payload)
            : kind == TCCP__NODE_MESSAGE_KIND__RUN_GRANT    ? take_grant(host, payload, &scope)
            : kind == TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER ? take_look(host, payload, &scope)
            : kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND   ? handle_command(host, payload)
                                                            : STATUS_UNSUPPORTED;
+}
+
+void fleet_want_tokens(struct fleet *fleet, bool wants)
+{
+    fleet->wants_tokens = wants;
+    for (size_t i = 0; wants && i < fleet->count; i++) {
+        for (const struct fleet_vm *vm = fleet->hosts[i].vms; vm; vm = vm->next) {
+            fleet_token_ask(&fleet->hosts[i], digest_view(&vm->launched.vm));
+        }
+    }
 }
 
 void fleet_vms_forget(struct fleet_host *host)

@@ -29,7 +29,7 @@ bench_by_hand_LDADD = $(LINK_VM) $(LINK_PROTOCOL)
 bench_watch_SOURCES = %D%/watch.c %D%/sign_of_life.c %D%/sign_of_life.h
 
 FLEET_FILES = %D%/fleet.c %D%/fleet.h %D%/fleet_host.c %D%/fleet_host.h %D%/fleet_vms.c \
-	%D%/soft_node.c %D%/soft_node.h
+	%D%/fleet_tokens.c %D%/soft_node.c %D%/soft_node.h
 
 # bench/renewal: see its head
 check_PROGRAMS += bench/agents
