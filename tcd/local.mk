@@ -53,6 +53,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_perimeter.c \
 	%D%/admin/admin_quotas.c \
 	%D%/admin/launch_version.c %D%/admin/launch_version.h \
+	%D%/admin/admin_slices.c %D%/admin/admin_slices.h \
 	%D%/admin/admin_reads.c \
 	%D%/admin/admin_references.c \
 	%D%/admin/admin_requests.h \

@@ -32,8 +32,13 @@ static uint64_t key_hash(const struct table *table, const void *key)
     while (left > 0) {
         size_t size = left < sizeof word ? left : sizeof word;
 
-        word = 0;
-        memcpy(&word, at, size);
+        /* A constant size makes the copy one instruction. */
+        if (size == sizeof word) {
+            memcpy(&word, at, sizeof word);
+        } else {
+            word = 0;
+            memcpy(&word, at, size);
+        }
         hash = mix(hash ^ word) + 0x9e3779b97f4a7c15U;
         at += size;
         left -= size;

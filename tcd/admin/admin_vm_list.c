@@ -137,12 +137,13 @@ static void fill_actions(Tccp__VmStatus *item, const struct vm *vm, struct actio
 
 /* In one answer: far below what a message may be long. */
 enum {
-    VMS_REPLY_COUNT_MAX = 1024, /* so that it stays in the CPU's cache */
+    VMS_REPLY_COUNT_MAX = 512, /* so that it stays in the CPU's cache */
     VMS_REPLY_CARD_COUNT_MAX = 2048,
     VMS_REPLY_DISK_COUNT_MAX = 32,  /* that are described: a first one costs a look at all nodes */
     VMS_REPLY_NAMED_COUNT_MAX = 32, /* VMs that a word finds, which come with their actions */
     VMS_REPLY_SECOND_DISK_COUNT_MAX = 1024,
     VMS_REPLY_SIZE_MAX = 3 * 1024 * 1024,
+    VMS_REPLY_TRIED_COUNT_MAX = 65536, /* nodes that are tried as destinations */
     VMS_UNKNOWN_COUNT_MAX = 1024,
 };
 
@@ -285,7 +286,8 @@ static void fill_disks(struct disk_survey *survey, const struct vm *vm, bool des
     }
 }
 
-static Tccp__Mobility mobility_of(const struct registry *registry, const struct vm *vm)
+static Tccp__Mobility mobility_of(const struct registry *registry, const struct vm *vm,
+                                  size_t *tried_count)
 {
     const struct node *source = registry_node(registry, vm->owner.node), *node;
     struct placement_demand demand;
@@ -300,6 +302,7 @@ static Tccp__Mobility mobility_of(const struct registry *registry, const struct 
     /* Any node will do, whereas placement_pick() would look at all nodes for each VM. */
     demand = placement_demand_of(vm, source);
     while ((node = registry_node_next(registry, &cursor))) {
+        ++*tried_count;
         if (node != source && placement_objection(registry, node, &demand) == OBJECTION_NONE) {
             return TCCP__MOBILITY__MOBILITY_MOVABLE;
         }
@@ -316,7 +319,7 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
     const size_t count_max = *word ? VMS_REPLY_NAMED_COUNT_MAX : VMS_REPLY_COUNT_MAX;
     struct disk_survey survey = {.session = call->session};
     const struct vm *vm;
-    size_t size = 0;
+    size_t size = 0, tried_count = 0;
 
     while ((vm = registry_vm_next(registry, &cursor))) {
         Tccp__VmStatus *item = &items[reply->n_vms];
@@ -324,13 +327,14 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         if (!is_asked_for(call, vm)) {
             continue;
         }
-        if (reply->n_vms == count_max || size > VMS_REPLY_SIZE_MAX || !has_room(parts, vm)) {
+        if (reply->n_vms == count_max || size > VMS_REPLY_SIZE_MAX ||
+            tried_count > VMS_REPLY_TRIED_COUNT_MAX || !has_room(parts, vm)) {
             reply->has_more = true;
             return;
         }
         fill_vm(call->session, item, vm);
         if (call->request->vms_list->with_mobility && call->session->caller != CALLER_CUSTOMER) {
-            item->mobility = mobility_of(registry, vm);
+            item->mobility = mobility_of(registry, vm, &tried_count);
         }
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);

@@ -150,6 +150,11 @@ enum status audit_store_flush(struct audit_store *store)
 enum status audit_store_sync(struct audit_store *store)
 {
     TRY(audit_store_flush(store));
+    return audit_store_sync_flushed(store);
+}
+
+enum status audit_store_sync_flushed(const struct audit_store *store)
+{
     return fdatasync(store->entries.fd) == 0 && fdatasync(store->tree.fd) == 0 ? STATUS_OK
                                                                                : STATUS_IO;
 }

@@ -62,6 +62,7 @@ static void state_free(struct order_state *state, enum status status)
 {
     bytes_free(&state->measurement);
     bytes_free(&state->leaf);
+    free(state->inclusion);
     bytes_free(&state->guest.last_words);
     free(state->guest.disks);
     vm_health_free(state->health, status);

@@ -106,7 +106,7 @@ struct order_state {
     struct launched launched;
     struct bytes measurement, leaf;
     struct launch_report report;
-    struct merkle_proof inclusion;
+    struct merkle_proof *inclusion; /* It is larger than all the rest, and most VMs have none. */
     bool has_proof;
     struct guest_news guest;
     struct health_news *health; /* NULL until it is first looked at */

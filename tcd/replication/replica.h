@@ -63,6 +63,9 @@ struct replica_machine {
     /* May the command be proposed? Anything but STATUS_OK is what replica_propose() returns. NULL:
      * every one may. What it finds out it may leave in the slot, for apply(). */
     enum status (*check)(void *context, struct view command, void *proposer_slot);
+    /* Makes the effects of applied commands durable. It runs on a thread after snapshot(), before
+     * the log is shortened, and a failure is fatal. May be NULL. */
+    enum status (*sync)(void *context);
 };
 
 /* Whose certificate is it? Called for the peer of every connection, after the TLS context's verify

@@ -93,8 +93,12 @@ static void job_work(void *argument)
 {
     const struct replica *replica = argument;
     struct snapshot_job *job = replica->writer.job;
+    const struct replica_machine *machine = &replica->config.machine;
 
     job->status = job_complete(job);
+    if (job->status == STATUS_OK && machine->sync) {
+        job->status = machine->sync(machine->context);
+    }
     job->checksum = checksum_of(replica, &job->snapshot);
 }
 
@@ -109,7 +113,7 @@ static void job_done(void *argument)
                replica->writer.put(&replica->io, job->trailing, job->request, &job->snapshot,
                                    job->done) != 0) {
         replica_fatal(replica, REPLICA_FAULT_LOG,
-                      "cannot complete a snapshot; the host may be out of memory");
+                      "cannot complete a snapshot: check the host's memory and disk");
     }
 }
 

@@ -6,6 +6,7 @@
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
 #include "lib/transport/timer.h"
+#include "tcd/admin/admin_slices.h"
 #include "tcd/backup/backups.h"
 #include "tcd/keys/custody.h"
 #include "tcd/members/ek_ends.h"
@@ -311,7 +312,14 @@ static enum status before_snapshot(void *argument)
 {
     struct tcd *tcd = argument;
 
-    return audit_log_sync(&tcd->audit);
+    return audit_log_flush(&tcd->audit);
+}
+
+static enum status sync_before_snapshot(void *argument)
+{
+    const struct tcd *tcd = argument;
+
+    return audit_store_sync_flushed(tcd->audit.store);
 }
 
 static void on_restored(void *argument)
@@ -639,6 +647,7 @@ static enum status make_state(struct tcd *tcd)
     struct machine_callbacks callbacks = {
         .on_applied = on_applied,
         .before_snapshot = before_snapshot,
+        .sync = sync_before_snapshot,
         .on_restored = on_restored,
         .on_in_force = on_in_force,
         .on_fatal = on_machine_fatal,
@@ -776,6 +785,7 @@ static enum status make_parts(struct tcd *tcd, struct refusal *ret_refusal)
         .started_boot_ms = tcd->started_boot_ms,
     };
     tcd->admin = admin_of(tcd);
+    TRY(admin_slices_new(tcd->loop, &tcd->admin.slices));
     TRY(timer_new(tcd->loop, on_tick, tcd, &tcd->ticker));
     return api_server_new(tcd, &tcd->api_server, ret_refusal);
 }
@@ -792,6 +802,7 @@ enum status lifecycle_start(struct tcd *tcd, struct refusal *ret_refusal)
 static void finish(struct tcd *tcd)
 {
     /* The workers' last jobs may speak of sessions, and sessions of the quoter. */
+    admin_slices_free(TAKE(tcd->admin.slices));
     worker_close(tcd->verifiers);
     backups_close(tcd->backups);
     daemon_end_within(TPM_PATIENCE_S);

@@ -185,6 +185,14 @@ static enum status snapshot(void *context, struct replica_snapshot *ret_snapshot
                                  ret_snapshot);
 }
 
+static enum status effects_sync(void *context)
+{
+    const struct machine *machine = context;
+
+    return machine->callbacks.sync ? machine->callbacks.sync(machine->callbacks.argument)
+                                   : STATUS_OK;
+}
+
 static enum status restore(void *context, struct view bytes)
 {
     struct machine *machine = context;
@@ -234,5 +242,6 @@ struct replica_machine machine_interface(struct machine *machine)
         .restore = restore,
         .position = position,
         .check = check,
+        .sync = effects_sync,
     };
 }

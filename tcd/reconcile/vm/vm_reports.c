@@ -54,6 +54,10 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     bytes_free(&state->leaf);
     bytes_free(&state->measurement);
     state->has_proof = false;
+    state->inclusion = state->inclusion ?: malloc(sizeof *state->inclusion);
+    if (!state->inclusion) {
+        return STATUS_NO_MEMORY;
+    }
     TRY(bytes_copy(outcome->leaves[last], &state->leaf));
     TRY(bytes_copy(bytes_view(&commit->measurement_bytes), &state->measurement));
     state->launched = commit->launched;
@@ -72,7 +76,7 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     memcpy(state->report.fields.pseudonym, vm->pseudonym, sizeof vm->pseudonym);
     memcpy(state->report.fields.nonce, state->nonce, VM_NONCE_SIZE);
     TRY(machine_last_leaf_proof(orders->config.consensus->machine, state->report.leaf_index,
-                                &state->inclusion));
+                                state->inclusion));
     state->has_proof = true;
     return STATUS_OK;
 }
@@ -497,7 +501,7 @@ enum status vm_orders_proof(const struct vm_orders *orders, const struct vm *vm,
             .mac = state->launched.proof,
             .measurement = bytes_view(&state->measurement),
             .leaf = bytes_view(&state->leaf),
-            .inclusion = &state->inclusion,
+            .inclusion = state->inclusion,
         },
         ret_proof);
 }

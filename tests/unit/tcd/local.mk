@@ -5,6 +5,7 @@ UNIT_TCD = \
 	tests/unit/tcd/admin/test_admin_guests \
 	tests/unit/tcd/admin/test_admin_second_disks \
 	tests/unit/tcd/admin/test_admin_server \
+	tests/unit/tcd/admin/test_admin_slices \
 	tests/unit/tcd/admin/test_admin_vms \
 	tests/unit/tcd/admin/test_authorize \
 	tests/unit/tcd/admin/test_change_check \
@@ -102,6 +103,7 @@ tests_unit_tcd_state_test_machine_LDADD = tests/support/libperimetertest.a tests
 tests_unit_tcd_state_test_reference_sets_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_tcd_state_test_reference_sets_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_staged_verdicts_LDADD = tests/support/libperimetertest.a $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_admin_test_admin_slices_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_server_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_renewal_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
