@@ -1,25 +1,58 @@
 /*
- * The members of bench/scale: all of tcd, with two additions that the linker's --wrap puts in.
+ * The members of bench/scale: all of tcd, with three additions that the linker's --wrap puts in.
  *
  * - A long turn of the event loop is printed as `turn WALL_MS CPU_MS`. Idle time does not count.
  * - Once the perimeter's only VM runs, the leader commits copies of it (vm_copies.h), each with a
  *   persistent disk, and subscribes to the health of one VM on each node. That takes a tenth of the
  *   CPU time of real launches. It prints `copied`, and reconciles again once a file `go` exists.
+ * - All members share a few cores, unlike real ones. So they have the election timeout of closed
+ *   members, and take a snapshot only when a file `snapshot.PID` appears.
  */
 #include "bench/vm_copies.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
+#include <raft.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <uv.h>
 
-enum { TURN_SHOWN_MS = 3, NODES_AT_ONCE = 128, HEALTH_PERIOD_S = 30 };
+enum { TURN_SHOWN_MS = 3, NODES_AT_ONCE = 128, HEALTH_PERIOD_S = 30, ELECTION_TIMEOUT_MS = 1000 };
 
 int real_run(uv_loop_t *loop, uv_run_mode mode) __asm__("__real_uv_run");
 int probed_run(uv_loop_t *loop, uv_run_mode mode) __asm__("__wrap_uv_run");
 void real_tick(struct vm_orders *orders, uint64_t now_ms) __asm__("__real_vm_orders_tick");
 void copying_tick(struct vm_orders *orders, uint64_t now_ms) __asm__("__wrap_vm_orders_tick");
+
+__typeof__(replica_open) real_open __asm__("__real_replica_open");
+__typeof__(replica_open) patient_open __asm__("__wrap_replica_open");
+void real_threshold(struct raft *raft,
+                    unsigned count) __asm__("__real_raft_set_snapshot_threshold");
+void gated_threshold(struct raft *raft,
+                     unsigned count) __asm__("__wrap_raft_set_snapshot_threshold");
+
+/* --- shared cores --- */
+
+enum status patient_open(const struct replica_config *config, struct replica **ret_replica,
+                         char ret_error[REPLICA_ERROR_SIZE])
+{
+    struct replica_config patient = *config;
+
+    patient.election_timeout_ms = ELECTION_TIMEOUT_MS;
+    patient.snapshot_bytes = 1;
+    return real_open(&patient, ret_replica, ret_error);
+}
+
+/* A count of 1 asks for a snapshot now. */
+void gated_threshold(struct raft *raft, unsigned count)
+{
+    char gate[sizeof "snapshot.-2147483648"];
+
+    (void)snprintf(gate, sizeof gate, "snapshot.%d", (int)getpid());
+    if (count > 1 || (access(gate, F_OK) == 0 && unlink(gate) == 0)) {
+        real_threshold(raft, count);
+    }
+}
 
 /* --- turns of the loop --- */
 
@@ -66,7 +99,7 @@ struct copier {
     const struct consensus *consensus;
     const struct vm *original;
     size_t node_cursor, lane_count;
-    bool is_over;
+    bool has_failed, is_over;
 };
 
 /* It fills one node after the other, with one command at a time. */
@@ -145,21 +178,27 @@ static void lane_advance(void *argument, enum status status, const struct outcom
     struct copier *copier = lane->copier;
     struct command command = {0};
 
+    /* The next leader continues. */
+    if (status != STATUS_OK) {
+        copier->has_failed = true;
+        copier->lane_count--;
+        return;
+    }
     /* A version is stale when the node has just renewed its lease. */
-    if (status != STATUS_OK || (outcome && outcome->verdict != REFUSAL_NONE &&
-                                outcome->verdict != REFUSAL_STALE_VERSION)) {
-        (void)fprintf(stderr, "cannot copy: %s\n", outcome ? outcome->detail : status_text(status));
+    if (outcome && outcome->verdict != REFUSAL_NONE && outcome->verdict != REFUSAL_STALE_VERSION) {
+        (void)fprintf(stderr, "cannot copy: %s\n", outcome->detail);
         _exit(EXIT_FAILURE);
     }
     while (!lane->node || !command_fill(lane, &command)) {
         lane->number++;
-        if (!lane->node || lane->node->vm_count == COPIES_PER_NODE) {
+        if (!lane->node ||
+            lane->number + (lane->node->id == copier->original->owner.node) == COPIES_PER_NODE) {
             lane->number = 0;
             lane->node =
                 registry_node_next(consensus_registry(copier->consensus), &copier->node_cursor);
         }
         if (!lane->node) {
-            if (--copier->lane_count == 0) {
+            if (--copier->lane_count == 0 && !copier->has_failed) {
                 (void)fputs("copied\n", stderr);
             }
             return;
@@ -177,11 +216,11 @@ void copying_tick(struct vm_orders *orders, uint64_t now_ms)
     copier.is_over = copier.is_over || access("go", F_OK) == 0;
     if (copier.is_over || !first || first->state != VM_RUNNING) {
         real_tick(orders, now_ms);
-    } else if (!copier.original) {
+    } else if (!copier.original || (copier.has_failed && copier.lane_count == 0)) {
         copier = (struct copier){
             .consensus = orders->config.consensus, .original = first, .lane_count = NODES_AT_ONCE};
         for (size_t i = 0; i < NODES_AT_ONCE; i++) {
-            lanes[i].copier = &copier;
+            lanes[i] = (struct lane){.copier = &copier};
             lane_advance(&lanes[i], STATUS_OK, NULL);
         }
     }
