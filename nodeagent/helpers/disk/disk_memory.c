@@ -234,6 +234,10 @@ static enum status piece_load(struct disk_memory *memory)
     const uint64_t offset = memory->head.offset + memory->transfer.copied_size;
     const uint64_t left = memory->head.size - memory->transfer.copied_size;
 
+    /* The drive reads the next piece meanwhile. Reads have to be announced in their order. */
+    if (offset == memory->head.offset) {
+        store_foresee(store_of(memory), offset, PIECE_SIZE);
+    }
     if (left > PIECE_SIZE) {
         store_foresee(store_of(memory), offset + PIECE_SIZE, PIECE_SIZE);
     }
