@@ -105,6 +105,17 @@ page() {
     [[ $(in_guest cat /etc/debian_version) == 13.* ]]
 }
 
+@test "cloud-init installs tccp-token beside the owner's own files, and only root gets a token" {
+    printf '#cloud-config\nbootcmd: ["true"]\nwrite_files: [{path: /etc/mine}]\n' >user-data
+    seal tokens debian-12
+    launch --network lan --ssh-key id_ed25519.pub --user-data user-data --tokens runtime-integrity
+    customer token keys >jwks.json
+    eventually "$BOOT_S" n1 -- in_guest test -e /etc/mine -a -e /dev/virtio-ports/tccp.token
+    in_guest sudo tccp-token my-service >token
+    [ "$(tr -d '\n' <token | jose jws ver -i - -k jwks.json -O - | jq -r .aud)" = my-service ]
+    run -5 in_guest tccp-token my-service
+}
+
 @test "a disk that only UEFI starts boots without its owner naming a firmware" {
     seal uefi uefi-only --cpu x86-64-v2
     launch_and_log_in
