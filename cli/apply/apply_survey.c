@@ -7,6 +7,7 @@
 #include "cli/image/image_platform.h"
 #include "cli/vm/guest_options.h"
 #include "cli/vm/policy_options.h"
+#include "cli/vm/vm_suspend.h"
 
 #include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/vm/guest_machine.h"
@@ -41,9 +42,12 @@ enum apply_power apply_power_of(const Tccp__VmStatus *vm, const struct launch_po
     case WIRE_VM_RUNNING:
     case WIRE_VM_MIGRATING:
     case WIRE_VM_RESUMING:
+        if (vm_is_being_saved(vm)) {
+            return APPLY_SAVED;
+        }
         return vm->stop_pending ? APPLY_STOPPED : APPLY_RUNNING;
     case WIRE_VM_STOPPED:
-        return *vm->suspension ? APPLY_SAVED : APPLY_STOPPED;
+        return vm_is_saved(vm) ? APPLY_SAVED : APPLY_STOPPED;
     case WIRE_VM_LOST:
         return policy->may_restart ? APPLY_LOST : APPLY_HELD;
     case WIRE_VM_PAUSED:

@@ -13,6 +13,7 @@
 #include "cli/common/output.h"
 #include "cli/vm/policy_settings.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <stdlib.h>
 
@@ -152,7 +153,7 @@ static void item_finish(const struct cli *cli, struct apply_job *job, struct app
 
     value_set_string(item->row, "name", item->file.name);
     value_set(item->row, "vm", vm ? value_hex(protobuf_view(vm->vm)) : value_null());
-    value_set_string(item->row, "state", vm ? vm->state : NULL);
+    value_set_string(item->row, "state", vm ? vm_state_word(vm) : NULL);
     value_set_string(item->row, "address", *address ? address : NULL);
     value_set_bool(item->row, "held", is_held);
     value_set(item->row, "actions", TAKE(item->actions));
@@ -221,7 +222,7 @@ static bool must_wait(const Tccp__VmStatus *vm, const struct apply_plan *plan)
         (plan->count > 0 && plan->actions[0].verb == APPLY_STOP)) {
         return false;
     }
-    if (!vm_is_in(vm, WIRE_VM_RUNNING) || vm->stop_pending || *vm->suspension) {
+    if (!vm_is_in(vm, WIRE_VM_RUNNING) || vm->stop_pending || vm_is_being_saved(vm)) {
         return true;
     }
     return plan->count == 0 &&
@@ -329,6 +330,7 @@ static enum exit_code vm_apply(struct cli *cli)
     uint64_t grace_s;
 
     CLI_TRY(option_duration(cli, "grace", VM_GRACE_MAX_S, &grace_s));
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see that OWN frees it. */
     CLI_TRY(files_read(cli, &job));
     CLI_TRY(identity_load(cli, false, &job.identity));
     inner.unlocked_key = job.identity.key;

@@ -48,12 +48,12 @@ apply_despite_kills() {
     applies "" site/stopped.vm
     echo 'memory = "96M"' >>site/stopped.vm
     refused 1 "saved memory" site/stopped.vm
-    vm_has web '.suspension == "saved"'
+    vm_is web suspended
     applies start site/web.vm
 }
 
 @test "a lost VM that may not restart stays down until its owner starts it" {
-    kill -KILL "$(perimeter_qemus "$(vm_id web)")"
+    kill -KILL "$(perimeter_qemus n1)"
     eventually 30 n1 -- vm_is web lost
     refused 3 "tccpctl vm start web" site/web.vm --restart
     tccpctl vm start web --wait

@@ -19,7 +19,7 @@ play() {
     cd site
     mkdir inventory
     ssh-keygen -q -t ed25519 -N '' -f id_ed25519
-    tccpctl image seal "$images/debian-12-genericcloud-amd64.qcow2" --out web --vcpu 1 --memory 768M
+    tccpctl image seal "$images/debian-12-genericcloud-amd64.qcow2" --out web --vcpu 1 --memory 512M --no-kernel-profile
     play --check
     grep -E '^localhost .* changed=2 ' <<<"$output"
     run -4 tccpctl vm get web

@@ -107,6 +107,15 @@ TEST(whatever_a_policy_has_stopped_is_held)
     }
 }
 
+TEST(a_vm_that_is_being_suspended_is_not_stopped_like_a_running_one)
+{
+    Tccp__VmStatus vm = TCCP__VM_STATUS__INIT;
+
+    vm.state = protobuf_string("running");
+    vm.suspension = protobuf_string("saving");
+    assert_int_equal(apply_power_of(&vm, &(struct launch_policy){0}), APPLY_SAVED);
+}
+
 /* Does what the coordinator would do, and fails where it would refuse. */
 static void model_act(struct apply_difference *vm, struct apply_action action, bool may_restart)
 {
