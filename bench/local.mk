@@ -61,6 +61,10 @@ bench_disk_LDADD = $(LINK_DISK_WORLD)
 check_PROGRAMS += bench/disk_copy
 bench_disk_copy_LDADD = $(LINK_DISK_WORLD)
 
+# The baseline of bench/suspend.
+check_PROGRAMS += bench/disk_stream
+bench_disk_stream_LDADD = $(LINK_DISK_WORLD)
+
 # bench/console_echo: see its head
 check_PROGRAMS += bench/console_echo
 
