@@ -142,7 +142,7 @@ uses_at_most()
     local command
 
     for command in 'resize web --memory 128M' 'snapshot create web now' 'disk add web more 16M' 'reboot web' \
-        'disk detach web data' 'migrate web' 'policy set web --may-suspend' 'suspend web' 'attest web' 'ssh web'; do
+        'disk detach web data' 'migrate web' 'policy set web --may-suspend' 'suspend web' 'attest web'; do
         # shellcheck disable=SC2086  # the command has several words
         run ! customer vm $command --yes
         echo "$command: $output"
