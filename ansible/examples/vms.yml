@@ -35,6 +35,7 @@
 
 - name: Configure the guests
   hosts: web:&state_running
+  tags: guests
   gather_facts: false
   tasks:
     - name: Wait until the guest has booted
