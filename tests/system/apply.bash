@@ -60,7 +60,7 @@ refused() {
 
     said=$(tccpctl vm apply --grace 1s "${@:3}" 2>&1) || ended=$?
     echo "$said"
-    [ "$ended" = "$1" ]
+    [ "$ended" = "$1" ] || return
     [[ $said == *"$2"* ]]
 }
 

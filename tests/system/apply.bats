@@ -9,7 +9,7 @@ web() {
 }
 
 @test "a mistake in any file is reported before anything is launched" {
-    { echo '#cloud-config' && seq -f '# %g' 1500; } >site/user-data
+    { echo '#cloud-config'; seq -f '# %g' 1500; } >site/user-data
     web 'disk = {"data=1M"}'
     describe bad 'memroy = "1G"'
     refused 64 "site/bad.vm:3: " site/{web,bad}.vm
