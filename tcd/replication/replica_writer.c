@@ -12,6 +12,7 @@
 #include "lib/daemon/worker.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 struct snapshot_job {
     struct replica_snapshot state;
@@ -75,8 +76,8 @@ static enum status job_complete(struct snapshot_job *job)
     buffers[count++] = (struct raft_buffer){job->header, sizeof job->header};
     for (size_t i = 0; i < state.part_count; i++) {
         /* libraft only reads them, but has no const. */
-        buffers[count++] =
-            (struct raft_buffer){(void *)(uintptr_t)state.parts[i].data, state.parts[i].size};
+        memcpy(&buffers[count].base, &state.parts[i].data, sizeof buffers[count].base);
+        buffers[count++].len = state.parts[i].size;
         size += state.parts[i].size;
     }
     replica_snapshot_header(job->revision, &job->digest, size, job->header);
