@@ -38,33 +38,45 @@ static enum status record_load(struct disk_tpm *tpm, size_t *ret_size)
     return disk_layer_read_tpm(tpm->layer, tpm->record, stored_size(*ret_size));
 }
 
-enum status disk_tpm_new(int fd, struct view secret, struct disk_layer *layer, const char *name,
-                         struct disk_tpm **ret_tpm, struct refusal *ret_refusal)
+static enum status greeting_begin(struct disk_tpm *tpm, struct view secret,
+                                  struct refusal *ret_refusal)
 {
-    OWN(disk_tpm) struct disk_tpm *tpm = calloc(1, sizeof *tpm);
-    const uint8_t is_incoming = disk_layer_is_incoming(layer);
-    enum status status;
+    const uint8_t is_incoming = disk_layer_is_incoming(tpm->layer);
     size_t size = 0;
+    const enum status status = is_incoming ? STATUS_OK : record_load(tpm, &size);
 
-    if (!tpm) {
-        return STATUS_NO_MEMORY;
-    }
-    tpm->fd = -1;
-    tpm->name = name;
-    tpm->layer = layer;
-    status = is_incoming ? STATUS_OK : record_load(tpm, &size);
     if (status == STATUS_UNTRUSTED || status == STATUS_MALFORMED) {
         return refuse(ret_refusal, REFUSAL_DISK_CHANGED, "its vTPM's state was changed or damaged");
     }
     TRY(status);
     /* An empty socket has room for these, so the secret is not kept here. */
-    if (send(fd, secret.data, secret.size, MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t)secret.size ||
-        send(fd, &is_incoming, 1, MSG_DONTWAIT | MSG_NOSIGNAL) != 1) {
+    if (send(tpm->fd, secret.data, secret.size, MSG_DONTWAIT | MSG_NOSIGNAL) !=
+            (ssize_t)secret.size ||
+        send(tpm->fd, &is_incoming, 1, MSG_DONTWAIT | MSG_NOSIGNAL) != 1) {
         return refuse(ret_refusal, REFUSAL_NOT_READY, "tccp-tpm has ended");
     }
     tpm->output = (struct view){tpm->record, DISK_TPM_HEAD_SIZE + size};
+    return STATUS_OK;
+}
+
+enum status disk_tpm_new(int fd, struct view secret, struct disk_layer *layer, const char *name,
+                         struct disk_tpm **ret_tpm, struct refusal *ret_refusal)
+{
+    struct disk_tpm *tpm = calloc(1, sizeof *tpm);
+    enum status status;
+
+    if (!tpm) {
+        return STATUS_NO_MEMORY;
+    }
     tpm->fd = fd;
-    *ret_tpm = TAKE(tpm);
+    tpm->name = name;
+    tpm->layer = layer;
+    status = greeting_begin(tpm, secret, ret_refusal);
+    if (status != STATUS_OK) {
+        free(tpm);
+        return status;
+    }
+    *ret_tpm = tpm;
     return STATUS_OK;
 }
 
@@ -108,6 +120,18 @@ static enum status socket_status(ssize_t count)
     return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
 }
 
+enum status disk_tpm_change_parse(struct view received, size_t *ret_size)
+{
+    if (received.size < DISK_TPM_HEAD_SIZE) {
+        return STATUS_BUSY;
+    }
+    TRY(disk_tpm_head_parse(received.data, ret_size));
+    if (*ret_size == 0 || received.size > DISK_TPM_HEAD_SIZE + *ret_size) {
+        return STATUS_MALFORMED;
+    }
+    return received.size < DISK_TPM_HEAD_SIZE + *ret_size ? STATUS_BUSY : STATUS_OK;
+}
+
 static enum status change_receive(struct disk_tpm *tpm)
 {
     const ssize_t count = recv(tpm->fd, tpm->record + tpm->received_size,
@@ -116,16 +140,7 @@ static enum status change_receive(struct disk_tpm *tpm)
 
     TRY(socket_status(count));
     tpm->received_size += (size_t)count;
-    if (tpm->received_size < DISK_TPM_HEAD_SIZE) {
-        return STATUS_BUSY;
-    }
-    TRY(disk_tpm_head_parse(tpm->record, &size));
-    if (size == 0 || tpm->received_size > DISK_TPM_HEAD_SIZE + size) {
-        return STATUS_MALFORMED;
-    }
-    if (tpm->received_size < DISK_TPM_HEAD_SIZE + size) {
-        return STATUS_BUSY;
-    }
+    TRY(disk_tpm_change_parse((struct view){tpm->record, tpm->received_size}, &size));
     record_save(tpm, size);
     return STATUS_OK;
 }

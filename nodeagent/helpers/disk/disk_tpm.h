@@ -33,6 +33,9 @@ WARN_UNUSED static inline enum status disk_tpm_head_parse(const uint8_t *head, s
     return *ret_size <= DISK_TPM_STATE_SIZE_MAX ? STATUS_OK : STATUS_MALFORMED;
 }
 
+/* Pure. Returns STATUS_BUSY until the record is complete. Nothing may follow it. */
+WARN_UNUSED enum status disk_tpm_change_parse(struct view received, size_t *ret_size);
+
 struct disk_layer;
 struct disk_tpm;
 struct pollfd;
@@ -44,7 +47,6 @@ WARN_UNUSED enum status disk_tpm_new(int fd, struct view secret, struct disk_lay
                                      struct refusal *ret_refusal);
 /* Accepts NULL. */
 void disk_tpm_free(struct disk_tpm *tpm);
-DEFINE_OWN_POINTER(disk_tpm, disk_tpm_free)
 
 /* What poll() has to wait for before disk_tpm_step(). Accepts NULL. */
 struct pollfd disk_tpm_watch(const struct disk_tpm *tpm);
