@@ -164,7 +164,7 @@ files() {
 @test "when swtpm dies the VM ends with that reason, and the counter has lost nothing" {
     [ "$(in_guest safe count)" = 3 ]
     kill -KILL "$(helper_of n2 swtpm)"
-    eventually 30 n2 -- vm_is safe stopped
+    eventually 30 n2 -- vm_is safe lost
     customer vm get safe | grep 'its vTPM has ended'
     cp -a "$(files safe)" at-three
     customer vm start safe --wait
