@@ -1,6 +1,5 @@
 #include "lib/base/bytes.h"
 
-#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,14 +39,9 @@ bool view_contains(struct view view, const char *text)
 
 bool view_is_zero(struct view view)
 {
-    uint64_t any = 0, word;
-    size_t i = 0;
+    uint8_t any = 0;
 
-    for (; view.size - i >= sizeof word; i += sizeof word) {
-        memcpy(&word, view.data + i, sizeof word);
-        any |= word;
-    }
-    for (; i < view.size; i++) {
+    for (size_t i = 0; i < view.size; i++) {
         any |= view.data[i];
     }
     return any == 0;
@@ -112,26 +106,26 @@ void reader_copy(struct reader *reader, void *destination, size_t size)
     }
 }
 
-static inline uint64_t read_big_endian(struct reader *reader, size_t size)
+static uint64_t read_big_endian(struct reader *reader, size_t size)
 {
     struct view view = reader_view(reader, size);
     uint64_t value = 0;
 
-    if (view.size > 0) {
-        memcpy(&value, view.data, size);
+    for (size_t i = 0; i < view.size; i++) {
+        value = value << 8 | view.data[i];
     }
-    return be64toh(value) >> (64 - 8 * size);
+    return value;
 }
 
-static inline uint64_t read_little_endian(struct reader *reader, size_t size)
+static uint64_t read_little_endian(struct reader *reader, size_t size)
 {
     struct view view = reader_view(reader, size);
     uint64_t value = 0;
 
-    if (view.size > 0) {
-        memcpy(&value, view.data, size);
+    for (size_t i = view.size; i > 0; i--) {
+        value = value << 8 | view.data[i - 1];
     }
-    return le64toh(value);
+    return value;
 }
 
 uint8_t reader_u8(struct reader *reader)
@@ -209,7 +203,7 @@ struct writer writer_new(size_t size_max)
 
 static bool writer_reserve(struct writer *writer, size_t more)
 {
-    size_t capacity = writer->capacity ? writer->capacity : 512;
+    size_t capacity = writer->capacity ? writer->capacity : 256;
     uint8_t *data;
 
     if (writer->status == STATUS_OK && more > writer->size_max - writer->size) {
@@ -235,10 +229,7 @@ static bool writer_reserve(struct writer *writer, size_t more)
 
 void writer_view(struct writer *writer, struct view view)
 {
-    const bool fits = writer->status == STATUS_OK && view.size <= writer->capacity - writer->size &&
-                      view.size <= writer->size_max - writer->size;
-
-    if ((fits || writer_reserve(writer, view.size)) && view.size) {
+    if (writer_reserve(writer, view.size) && view.size) {
         memcpy(writer->data + writer->size, view.data, view.size);
         writer->size += view.size;
     }
@@ -246,9 +237,12 @@ void writer_view(struct writer *writer, struct view view)
 
 static void write_big_endian(struct writer *writer, uint64_t value, size_t size)
 {
-    const uint64_t octets = htobe64(value << (64 - 8 * size));
+    uint8_t octets[8];
 
-    writer_view(writer, (struct view){(const uint8_t *)&octets, size});
+    for (size_t i = 0; i < size; i++) {
+        octets[i] = (uint8_t)(value >> (8 * (size - 1 - i)));
+    }
+    writer_view(writer, (struct view){octets, size});
 }
 
 void writer_u8(struct writer *writer, uint8_t value)

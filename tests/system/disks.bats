@@ -416,6 +416,6 @@ shows_restore() {
 
 @test "deleting it leaves nothing in the shared folder" {
     customer vm stop db --force --wait
-    customer vm delete db --yes --erase-now
+    customer vm delete db --yes
     eventually 30 n1 n2 -- is_empty shared
 }
