@@ -154,7 +154,7 @@ static void use_set(struct value *policies, const Tccp__ReferenceUse *use)
     char end[TIME_TEXT_SIZE] = "";
 
     if (use->not_after_s && use->not_after_s <= TIME_TEXT_MAX_S) {
-        time_print(use->not_after_s < TIME_TEXT_MAX_S ? use->not_after_s : TIME_TEXT_MAX_S, end);
+        time_print(use->not_after_s, end);
     }
     value_set_string(policies, use->policy, use->staged ? "staged" : *end ? end : "enforced");
 }
