@@ -8,10 +8,12 @@
  *         "ready"
  *
  *     point PERIMETER ADDRESS PID [...]     where the coordinator's members are
- *     register FIRST COUNT MANNER           these hosts register: prompt, mute, slow or loud
- *     watch FIRST COUNT SECONDS             what happens to these hosts meanwhile
- *     close FIRST COUNT                     these hosts leave
- *     floor                                 what OpenSSL needs on this machine
+ *     register FIRST COUNT MANNER           these hosts register: prompt, mute, slow, loud or
+ * hosting watch FIRST COUNT SECONDS             what happens to these hosts meanwhile close FIRST
+ * COUNT                     these hosts leave copies                                the hosts take
+ * copies of the only VM (vm_copies.h) write, rest                           the copies start or
+ * stop writing to their disks floor                                 what OpenSSL needs on this
+ * machine
  *
  * cpu_us, loop_us and rss are the leader's: of the member that leads when the answer is given.
  */
@@ -164,7 +166,7 @@ static void measure_end(void *argument)
         "seconds=%.3f cpu_us=%.0f loop_us=%.0f rss=%ld registrations=%llu renewals=%llu "
         "connections=%llu disconnections=%llu redirects=%llu refusals=%llu lost=%llu "
         "left_ms=%llu live=%zu peak=%u p50_ms=%.2f p99_ms=%.2f longest_ms=%.2f leader=%s pid=%d "
-        "refusal=\"%s\" failure=\"%s\"\n",
+        "measurements=%llu grants=%llu refusal=\"%s\" failure=\"%s\"\n",
         seconds, process_cpu_us(member->pid) - member->cpu_us,
         process_loop_us(member->pid) - member->loop_us, process_rss(member->pid),
         (unsigned long long)counts->registrations, (unsigned long long)counts->renewals,
@@ -172,8 +174,9 @@ static void measure_end(void *argument)
         (unsigned long long)counts->redirects, (unsigned long long)counts->refusals,
         (unsigned long long)counts->leases_lost, (unsigned long long)counts->lease_left_ms,
         fleet_live(bench->fleet), peak, percentile(counts, 0.5), percentile(counts, 0.99),
-        percentile(counts, 1), member->address, (int)member->pid, counts->first_refusal,
-        counts->first_failure);
+        percentile(counts, 1), member->address, (int)member->pid,
+        (unsigned long long)counts->measurements, (unsigned long long)counts->grants,
+        counts->first_refusal, counts->first_failure);
     (void)fflush(stdout);
 }
 
@@ -286,10 +289,11 @@ static void on_registered(void *argument)
 
 static enum fleet_manner manner_of(const char *name)
 {
-    return strcmp(name, "prompt") == 0 ? FLEET_PROMPT
-           : strcmp(name, "mute") == 0 ? FLEET_MUTE
-           : strcmp(name, "slow") == 0 ? FLEET_SLOW
-                                       : FLEET_LOUD;
+    return strcmp(name, "prompt") == 0    ? FLEET_PROMPT
+           : strcmp(name, "mute") == 0    ? FLEET_MUTE
+           : strcmp(name, "slow") == 0    ? FLEET_SLOW
+           : strcmp(name, "hosting") == 0 ? FLEET_HOSTING
+                                          : FLEET_LOUD;
 }
 
 static void obey(struct bench *bench, char *line)
@@ -311,6 +315,12 @@ static void obey(struct bench *bench, char *line)
         timer_start(bench->timer, (uint64_t)seconds * 1000);
     } else if (sscanf(line, "close %zu %zu", &first, &count) == 2) {
         fleet_close(bench->fleet, first, count);
+        say("ok");
+    } else if (strcmp(line, "copies") == 0) {
+        fleet_copy_vm(bench->fleet);
+        say("ok");
+    } else if (strcmp(line, "write") == 0 || strcmp(line, "rest") == 0) {
+        fleet_set_writing(bench->fleet, strcmp(line, "write") == 0);
         say("ok");
     } else if (strcmp(line, "floor") == 0) {
         floor_say();

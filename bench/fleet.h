@@ -32,6 +32,8 @@ enum fleet_manner {
 struct fleet_counts {
     uint64_t registrations, renewals, connections, disconnections, refusals, redirects;
     uint64_t measurements;  /* of the health of VMs; by all hosts */
+    uint64_t grants;        /* that all hosts have received */
+    uint64_t tokens;        /* that all hosts have received */
     uint64_t leases_lost;   /* by the host's own clock, or by the coordinator's word */
     uint64_t lease_left_ms; /* of the lease that was renewed last of all; UINT64_MAX: none was */
     char first_refusal[96], first_failure[96];
@@ -59,11 +61,17 @@ void fleet_register(struct fleet *fleet, size_t first, size_t count, enum fleet_
 void fleet_watch(struct fleet *fleet, size_t first, size_t count);
 /* Up to date now: leases that ran out without a word are counted as lost. */
 const struct fleet_counts *fleet_counts(struct fleet *fleet);
+/* Starts or stops all VMs asking for one token after another. */
+void fleet_want_tokens(struct fleet *fleet, bool wants);
 /* Of the watched: how many have a live lease. */
 size_t fleet_live(const struct fleet *fleet);
 /* The member that the last registration or renewal came from. */
 const char *fleet_leader(const struct fleet *fleet);
 /* The hosts [first, first + count) leave; they may register again. */
 void fleet_close(struct fleet *fleet, size_t first, size_t count);
+/* Fills all hosts with copies of the only VM that any of them has (vm_copies.h). */
+void fleet_copy_vm(struct fleet *fleet);
+/* While the copies write, each renewal is followed by a checkpoint of their disks. */
+void fleet_set_writing(struct fleet *fleet, bool is_writing);
 
 #endif

@@ -247,6 +247,7 @@ static void resume(struct fleet_host *host)
     message.registration_id = host->registration_id;
     ASSERT(protobuf_pack(&message.base, REGISTRATION_HELLO_SIZE_MAX, &payload) == STATUS_OK);
     host->state = HOST_LIVE;
+    host->has_reconnected = true;
     fleet_host_send(host, TCCP__NODE_MESSAGE_KIND__RESUME, bytes_view(&payload));
     if (fleet_watches(host->fleet, host)) {
         fleet_count_work(host->fleet);
@@ -315,6 +316,12 @@ static void take_renew_accepted(struct fleet_host *host, struct view payload)
         lease_given(host, accepted->lease_ms);
     }
     tccp__renew_accepted__free_unpacked(accepted, NULL);
+    if (host->fleet->is_writing) {
+        fleet_vms_checkpoint(host);
+    }
+    if (TAKE(host->has_reconnected) && host->vms) {
+        fleet_vms_report(host);
+    }
     if (fleet_watches(host->fleet, host)) {
         counts->renewals++;
         counts->lease_left_ms = left_ms < counts->lease_left_ms ? left_ms : counts->lease_left_ms;
@@ -429,11 +436,14 @@ static void on_failure(struct client *client, void *argument, enum status reason
 {
     struct fleet_host *host = argument;
 
-    (void)client, (void)reason, (void)is_final;
+    (void)reason, (void)is_final;
     /* Like an agent, each host learns of the new seed from a handshake of its own that fails. */
     if (host->registration_id != 0 && host->has_seen_later_epoch) {
         registration_forget(host);
         host->is_rotating = true;
+        client_start_over(client, renewal_register_by_ms(
+                                      host->lease_until_ms,
+                                      UINT64_C(1000) * host->fleet->bundle->manifest->lease_s));
     }
     host->has_seen_later_epoch = false;
     if (fleet_watches(host->fleet, host)) {
@@ -468,6 +478,10 @@ void fleet_host_open(struct fleet_host *host, enum fleet_manner manner)
     };
 
     host->manner = manner;
+    /* Benchmarks with VMs do not measure registrations, so they spare the manifest's transfer. */
+    if (manner == FLEET_HOSTING) {
+        host->bundle = fleet->bundle_digest;
+    }
     host->is_awaited = true;
     host->state = HOST_CONNECTING;
     ASSERT(!host->client && client_open(&config, &host->client) == STATUS_OK);

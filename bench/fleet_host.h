@@ -44,6 +44,7 @@ struct fleet_host {
     uint64_t challenged_at_ms;
     double challenged_at_s;
     struct fleet_vm *vms;
+    bool has_reconnected; /* and has yet to repeat its reports */
 };
 
 struct fleet {
@@ -51,6 +52,7 @@ struct fleet {
     size_t count;
     struct fleet_host *hosts;
     struct soft_ca ca; /* of their TPMs */
+    bool wants_tokens;
 
     struct digest perimeter_id;
     const char *addresses[FLEET_MEMBER_MAX];
@@ -71,6 +73,7 @@ struct fleet {
     void (*on_registered)(void *argument);
     void *argument;
 
+    bool is_writing;
     size_t watch_first, watch_count;
     double watched_since_s;
     struct fleet_counts counts;
@@ -96,5 +99,10 @@ void fleet_vms_report(struct fleet_host *host);
 WARN_UNUSED enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessageKind kind,
                                        struct view payload);
 void fleet_vms_forget(struct fleet_host *host);
+void fleet_vms_checkpoint(struct fleet_host *host);
+
+/* fleet_tokens.c */
+void fleet_token_ask(struct fleet_host *host, struct view vm);
+WARN_UNUSED enum status fleet_token_receive(struct fleet_host *host, struct view payload);
 
 #endif

@@ -29,7 +29,7 @@ bench_by_hand_LDADD = $(LINK_VM) $(LINK_PROTOCOL)
 bench_watch_SOURCES = %D%/watch.c %D%/sign_of_life.c %D%/sign_of_life.h
 
 FLEET_FILES = %D%/fleet.c %D%/fleet.h %D%/fleet_host.c %D%/fleet_host.h %D%/fleet_vms.c \
-	%D%/soft_node.c %D%/soft_node.h
+	%D%/fleet_tokens.c %D%/soft_node.c %D%/soft_node.h
 
 # bench/renewal: see its head
 check_PROGRAMS += bench/agents
@@ -54,12 +54,16 @@ bench_cards_LDADD = $(LINK_PORT_WORLD)
 
 # bench/disk: see its head
 check_PROGRAMS += bench/disk
-bench_disk_SOURCES = %D%/disk.c %D%/virtio_disk.c %D%/virtio_disk.h
+bench_disk_SOURCES = %D%/disk.c %D%/null_nbd.c %D%/null_nbd.h %D%/virtio_disk.c %D%/virtio_disk.h
 bench_disk_LDADD = $(LINK_DISK_WORLD)
 
 # bench/disk_copy: see its head
 check_PROGRAMS += bench/disk_copy
 bench_disk_copy_LDADD = $(LINK_DISK_WORLD)
+
+# The baseline of bench/suspend.
+check_PROGRAMS += bench/disk_stream
+bench_disk_stream_LDADD = $(LINK_DISK_WORLD)
 
 # bench/console_echo: see its head
 check_PROGRAMS += bench/console_echo
@@ -79,6 +83,19 @@ bench_vm_hosts_SOURCES = %D%/vm_hosts.c $(FLEET_FILES)
 bench_vm_hosts_CPPFLAGS = $(bench_agents_CPPFLAGS)
 bench_vm_hosts_LDADD = $(bench_agents_LDADD)
 
+# bench/scale: see its head
+check_PROGRAMS += bench/probed_tcd
+bench_probed_tcd_SOURCES = %D%/probed_tcd.c %D%/vm_copies.h $(tcd_tcd_SOURCES)
+bench_probed_tcd_CPPFLAGS = $(tcd_tcd_CPPFLAGS)
+bench_probed_tcd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=uv_run,--wrap=vm_orders_tick \
+	-Wl,--wrap=replica_open,--wrap=raft_set_snapshot_threshold
+bench_probed_tcd_LDADD = $(tcd_tcd_LDADD)
+
 # bench/image_store: see its head
 check_PROGRAMS += bench/store_get
 bench_store_get_LDADD = lib/protocol/libprotocol.a $(LINK_PROTO) $(LINK_OBJECTS)
+
+# bench/vtpm: see its head
+check_PROGRAMS += bench/vtpm
+bench_vtpm_SOURCES = %D%/vtpm.c %D%/meter.c %D%/meter.h $(VTPM_WORLD)
+bench_vtpm_LDADD = $(LINK_DISK_WORLD)

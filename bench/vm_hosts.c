@@ -6,7 +6,7 @@
  * Makes so many hosts, writes their manufacturer's certificate and their entries for a manifest,
  * and says "ready". Reads the line `PERIMETER ADDRESS...`, registers them there, and says
  * "registered". From then on it answers each line with the number of measurements that they have
- * signed.
+ * signed. The lines `tokens on` and `tokens off` are answered with the number of tokens instead.
  */
 #include "bench/fleet.h"
 
@@ -27,10 +27,15 @@ static void on_registered(UNUSED void *argument)
 
 static void on_line(uv_poll_t *input, UNUSED int status, UNUSED int events)
 {
-    char line[LINE_SIZE];
+    char line[LINE_SIZE] = "";
 
-    if (read(STDIN_FILENO, line, sizeof line) <= 0) {
+    if (read(STDIN_FILENO, line, sizeof line - 1) <= 0) {
         _exit(0);
+    }
+    if (view_begins_with(view_string(line), "tokens ")) {
+        fleet_want_tokens(input->data, strcmp(line, "tokens on\n") == 0);
+        (void)printf("%llu\n", (unsigned long long)fleet_counts(input->data)->tokens);
+        return;
     }
     (void)printf("%llu\n", (unsigned long long)fleet_counts(input->data)->measurements);
 }

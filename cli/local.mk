@@ -5,6 +5,11 @@ LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a \
 	$(LINK_OBJECTS) lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
+	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \
+	%D%/apply/apply_step.c %D%/apply/apply_step.h \
+	%D%/apply/apply_survey.c %D%/apply/apply_survey.h \
+	%D%/apply/vm_file.c %D%/apply/vm_file.h \
+	%D%/apply/vm_apply.c \
 	%D%/common/answer.c %D%/common/answer.h \
 	%D%/policy/archived_files.c %D%/policy/archived_files.h \
 	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
@@ -148,6 +153,7 @@ cli_libcli_a_SOURCES = \
 	%D%/backup/vm_rescue.c %D%/backup/vm_rescue.h \
 	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
 	%D%/vm/vm_change.c \
+	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
 	%D%/console/vm_console.c \
 	%D%/console/vm_console_keyboard.c %D%/console/vm_console_keyboard.h \
 	%D%/console/vm_console_screen.c %D%/console/vm_console_screen.h \
@@ -159,18 +165,24 @@ cli_libcli_a_SOURCES = \
 	%D%/disk/vm_disk_text.c %D%/disk/vm_disk_text.h \
 	%D%/vm/vm_find.c \
 	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
+	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
+	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/disk/vm_second_disk.c \
 	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
 	%D%/disk/vm_snapshot_restore.c \
 	%D%/ssh/vm_ssh.c %D%/ssh/vm_ssh.h \
+	%D%/health/token.c \
 	%D%/health/vm_health.c \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/ssh/vm_inventory.c \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
+	%D%/migration/migration_text.c %D%/migration/migration_text.h \
 	%D%/migration/vm_migrate.c \
 	%D%/health/vm_profile.c \
 	%D%/vm/vm_proof.c \
+	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
 	%D%/vm/vm_wait.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c

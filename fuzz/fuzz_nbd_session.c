@@ -45,40 +45,57 @@ static enum status on_flush(UNUSED void *argument)
     return STATUS_OK;
 }
 
+static enum status on_flush_begin(UNUSED void *argument)
+{
+    return STATUS_BUSY;
+}
+
 static void on_foresee(UNUSED void *argument, uint64_t offset, size_t size)
 {
     (void)range_check(offset, size);
 }
 
+static void on_announce(UNUSED void *argument, uint64_t offset, size_t size, UNUSED bool is_write)
+{
+    (void)range_check(offset, size);
+}
+
+static enum status serve_all(struct nbd_session *session)
+{
+    do {
+        nbd_session_foresee(session);
+        while (nbd_session_can_serve(session)) {
+            TRY(nbd_session_serve(session));
+        }
+        nbd_session_poll_flush(session);
+        ends_touch(nbd_session_output(session));
+        nbd_session_sent(session, nbd_session_output(session).size);
+    } while (nbd_session_can_serve(session));
+    return STATUS_OK;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct nbd_export export = {on_read,        on_write,         on_flush,   NULL,
-                                      STORE_SIZE_MAX, STORE_BLOCK_SIZE, on_foresee, on_discard};
+                                      STORE_SIZE_MAX, STORE_BLOCK_SIZE, on_foresee, on_discard,
+                                      on_announce,    on_flush_begin,   on_flush};
     OWN(nbd_session) struct nbd_session *session = NULL;
     struct reader reader = reader_of((struct view){data, size});
     const size_t piece = reader_u8(&reader) + 1U;
     enum status status = nbd_session_new(&export, &session);
 
     while (status == STATUS_OK && !reader.bad) {
-        const struct view output = nbd_session_output(session);
-        uint8_t *room;
         size_t count;
+        uint8_t *room = nbd_session_room(session, &count);
 
-        ends_touch(output);
-        nbd_session_sent(session, output.size);
-        if (nbd_session_may_foresee(session)) {
-            struct reader ahead = reader;
-
-            nbd_session_foresee(session, reader_view(&ahead, ahead.left));
-        }
-        room = nbd_session_room(session, &count);
         ASSERT(count > 0);
         if (reader.left > 0) {
             count = count < piece ? count : piece;
             count = count < reader.left ? count : reader.left;
         }
         reader_copy(&reader, room, count);
-        status = nbd_session_received(session, count);
+        nbd_session_received(session, count);
+        status = serve_all(session);
     }
     return 0;
 }

@@ -26,7 +26,7 @@ static void try_base64(struct view text)
 
 static void try_times(struct view text)
 {
-    uint64_t seconds;
+    uint64_t seconds, milliseconds;
     char again[TIME_TEXT_SIZE];
 
     if (time_parse(text, &seconds) == STATUS_OK) {
@@ -37,6 +37,9 @@ static void try_times(struct view text)
     }
     if (duration_parse(text, &seconds) == STATUS_OK) {
         ASSERT(text.size >= 2);
+    }
+    if (duration_ms_parse(text, &milliseconds) == STATUS_OK) {
+        ASSERT(milliseconds % 1000 == 0 || text.data[text.size - 2] == 'm');
     }
 }
 

@@ -37,6 +37,7 @@ static void programs_check(struct checkup *checkup, const struct launcher_config
     program_check(checkup, config->launcher.port.arguments[0]);
     program_check(checkup, config->disk_program);
     program_check(checkup, config->monitor_program);
+    program_check(checkup, config->tpm_program);
     if (realpath(config->launcher.agent.arguments[0], agent)) {
         program_check(checkup, CHECKUP_TEXT("%s/" FETCH_PROGRAM, dirname(agent)));
     }

@@ -79,8 +79,10 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/helpers/disk/disk_receiver.c %D%/helpers/disk/disk_receiver.h \
 	%D%/helpers/disk/disk_sender.c %D%/helpers/disk/disk_sender.h \
 	%D%/helpers/disk/disk_server.c %D%/helpers/disk/disk_server.h \
+	%D%/helpers/disk/disk_tpm.c %D%/helpers/disk/disk_tpm.h \
 	%D%/helpers/disk/disk_unit.c %D%/helpers/disk/disk_unit.h \
 	%D%/helpers/disk/disk_variables.c %D%/helpers/disk/disk_variables.h \
+	%D%/helpers/disk/disk_memory.c %D%/helpers/disk/disk_memory.h \
 	%D%/helpers/disk/nbd_session.c %D%/helpers/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
 	lib/disk/libdisk.a lib/daemon/libdaemon.a $(LINK_IMAGE) $(SECCOMP_LIBS)
@@ -89,6 +91,16 @@ sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/helpers/disk/main.c
 nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-disk.8
+
+# Virtual TPMs. The launcher looks for the program beside its own.
+sbin_PROGRAMS += nodeagent/launcher/tccp-tpm
+nodeagent_launcher_tccp_tpm_SOURCES = \
+	%D%/helpers/tpm/emulator.c %D%/helpers/tpm/emulator.h \
+	%D%/helpers/tpm/main.c \
+	%D%/helpers/tpm/manufacture.c %D%/helpers/tpm/manufacture.h \
+	%D%/helpers/tpm/state_keeper.c %D%/helpers/tpm/state_keeper.h
+nodeagent_launcher_tccp_tpm_LDADD = lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(LINK_DAEMON) $(SECCOMP_LIBS)
+dist_man_MANS += docs/man/tccp-tpm.8
 
 # Looking into guests: tccp-monitor, whose parts are a library for tests. The launcher looks for it beside its own program.
 noinst_LIBRARIES += nodeagent/monitor/libmonitor.a
@@ -131,9 +143,11 @@ dist_man_MANS += docs/man/tccp-fetch.8
 # The VM side of a node, without any protocol of the coordinator's: QMP, QEMU, images, migration.
 noinst_LIBRARIES += nodeagent/libvm.a
 nodeagent_libvm_a_SOURCES = \
+	%D%/migration/convergence.c %D%/migration/convergence.h \
 	%D%/migration/migration.c %D%/migration/migration.h \
 	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
 	%D%/qemu/drive.c %D%/qemu/drive.h \
+	%D%/qemu/memory_stream.c %D%/qemu/memory_stream.h \
 	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
 	%D%/qemu/power.c %D%/qemu/power.h \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \
@@ -186,6 +200,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/kept_disks.c %D%/disk/kept_disks.h \
 	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/disk/live_snapshot.c \
+	%D%/disk/saved_memory.c %D%/disk/saved_memory.h \
 	%D%/health/health_checker.c %D%/health/health_checker.h \
 	%D%/health/host_threads.c %D%/health/host_threads.h \
 	%D%/health/kernel_probe.c %D%/health/kernel_probe.h \
@@ -194,6 +209,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/health/profile_copy.c %D%/health/profile_copy.h \
 	%D%/health/switch_record.c %D%/health/switch_record.h \
 	%D%/health/switch_recorder.c %D%/health/switch_recorder.h \
+	%D%/health/token_port.c %D%/health/token_port.h \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
 	%D%/host/disk_folder.c %D%/host/disk_folder.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
@@ -214,6 +230,8 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_parts.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
+	%D%/vm/vm_tokens.c \
+	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_migrations.c \

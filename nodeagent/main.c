@@ -44,6 +44,7 @@ enum exit_code {
 
 enum {
     SECRET_HEAP_SIZE = 1 << 20,
+    SHUTDOWN_POLL_MS = 100,
     TRY_ROUNDS = 2,     /* how often `--try` asks each member */
     TPM_PATIENCE_S = 3, /* at the end; less than what a launcher has (launcher.h) */
 };
@@ -224,6 +225,10 @@ static void program_stop(void *argument)
 {
     struct program *program = argument;
 
+    if (program->vms && program->exit_code == EXIT_DONE && vms_delay_shutdown(program->vms)) {
+        timer_start(program->stop, SHUTDOWN_POLL_MS);
+        return;
+    }
     notify_stopping();
     vms_close(TAKE(program->vms));
     if (program->registrant) {
@@ -379,8 +384,13 @@ static void on_launcher_lost(void *argument)
 
 static void on_signal(void *argument, int signal_number)
 {
-    (void)signal_number;
-    program_stop(argument);
+    struct program *program = argument;
+
+    /* The launcher sends SIGTERM to replace the agent, and SIGINT when it ends the VMs too. */
+    if (signal_number == SIGINT && program->vms) {
+        vms_shut_down(program->vms);
+    }
+    program_stop(program);
 }
 
 static void on_watchdog(void *argument)

@@ -107,6 +107,8 @@ static void node_files_add(struct found *found, const char *programs, const char
 
         if (file->kind == NODE_FILE_PROGRAM) {
             (void)found_add(found, "%s/%s", programs, file->name);
+        } else if (file->kind == NODE_FILE_SWTPM) {
+            (void)found_add(found, GUEST_TPM_PROGRAM);
         } else if (file->kind != NODE_FILE_QEMU) {
             for (const char *const *at = node_file_directories(file->kind); *at; at++) {
                 (void)found_add(found, "%s/%s/%s", prefix, *at, file->name);

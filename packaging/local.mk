@@ -14,6 +14,11 @@ dist_sysusers_DATA += packaging/systemd/tccp-web.sysusers.conf
 dist_man_MANS += docs/man/tccp-web.1 docs/man/tccp-web.conf.5
 endif
 
+dist_sbin_SCRIPTS = packaging/openstack/tccp-placement
+SYSTEMD_UNITS += packaging/systemd/tccp-placement.service
+dist_sysusers_DATA += packaging/systemd/tccp-placement.sysusers.conf
+dist_man_MANS += docs/man/tccp-placement.8
+
 # Only the programs move with the prefix. Configuration is always in /etc/tccp, and state in /var/lib.
 fill_in_unit = sed -e 's|[@]sbindir[@]|$(sbindir)|g' -e 's|[@]bindir[@]|$(bindir)|g'
 

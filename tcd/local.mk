@@ -53,12 +53,14 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_perimeter.c \
 	%D%/admin/admin_quotas.c \
 	%D%/admin/launch_version.c %D%/admin/launch_version.h \
+	%D%/admin/admin_slices.c %D%/admin/admin_slices.h \
 	%D%/admin/admin_reads.c \
 	%D%/admin/admin_references.c \
 	%D%/admin/admin_requests.h \
 	%D%/admin/admin_server.c %D%/admin/admin_server.h \
 	%D%/admin/admin_snapshots.c \
 	%D%/admin/admin_vm_list.c \
+	%D%/admin/admin_vm_policy.c \
 	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \
 	%D%/admin/change_check.c %D%/admin/change_check.h \
@@ -73,7 +75,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/backup/backup_file.c %D%/backup/backup_file.h \
 	%D%/backup/backups.c %D%/backup/backups.h \
 	%D%/backup/catch_up.c %D%/backup/catch_up.h \
-	%D%/backup/state_stream.c %D%/backup/state_stream.h \
+	%D%/state/machine_snapshot.c %D%/state/machine_snapshot.h \
+	%D%/state/state_stream.c %D%/state/state_stream.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/former_seeds.c %D%/keys/former_seeds.h \
@@ -125,8 +128,12 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/vm/vm_guests.c \
 	%D%/reconcile/health/vm_health.c \
 	%D%/reconcile/health/vm_health_verdicts.c \
+	%D%/reconcile/token/token_issuer.c %D%/reconcile/token/token_issuer.h \
+	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
 	%D%/reconcile/vm/vm_hosts.c \
 	%D%/reconcile/migration/vm_migrations.c \
+	%D%/reconcile/agenda.c %D%/reconcile/agenda.h \
+	%D%/reconcile/schedule.c %D%/reconcile/schedule.h \
 	%D%/reconcile/node_messages.c \
 	%D%/reconcile/vm_orders.c %D%/reconcile/vm_orders.h \
 	%D%/reconcile/vm_orders_internal.h \
@@ -160,6 +167,7 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/replica_queue.c %D%/replication/replica_queue.h \
 	%D%/replication/replica_snapshots.c \
 	%D%/replication/replica_witness.c \
+	%D%/replication/replica_writer.c \
 	%D%/replication/segment.c %D%/replication/segment.h \
 	%D%/replication/witness.c %D%/replication/witness.h
 tcd_libreplica_a_CFLAGS = $(AM_CFLAGS) $(RAFT_CFLAGS) $(LIBUV_CFLAGS)

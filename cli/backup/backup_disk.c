@@ -2,6 +2,7 @@
 
 #include "cli/common/files.h"
 #include "cli/common/meter.h"
+#include "cli/vm/vm_tpm.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/text.h"
@@ -354,6 +355,16 @@ static struct disk_sealing sealing_of(const struct backup_source *source)
         .source = source, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
 }
 
+/* A state that is damaged counts too, and does not keep the disk from being saved. */
+static bool holds_vtpm(const struct disk_sealing *sealing)
+{
+    uint8_t block[STORE_BLOCK_SIZE];
+
+    return sealing->store &&
+           (store_read(sealing->store, DISK_TPM_OFFSET, block, sizeof block) != STATUS_OK ||
+            !view_is_zero(VIEW_OF_ARRAY(block)));
+}
+
 static enum exit_code seal(const struct cli *cli, const char *title, struct disk_sealing *sealing,
                            struct image_work *work)
 {
@@ -367,6 +378,7 @@ static enum exit_code seal(const struct cli *cli, const char *title, struct disk
     note(cli, "verifying %s, and encrypting it under a fresh key ...", title);
     status = flatten(work, meter_begin(cli, &meter), sealing);
     meter_end(&meter);
+    work->had_vtpm |= status == STATUS_OK && holds_vtpm(sealing);
     return status == STATUS_OK
                ? image_work_take_disk(cli, work, manifest_add(&work->manifest, sealing))
                : report_failure(cli, work, status, sealing);
@@ -415,6 +427,9 @@ enum exit_code backup_seal_settings(const struct cli *cli, const struct backup_s
     uint8_t nonce[AEAD_NONCE_SIZE];
     enum status status;
 
+    if (settings->had_vtpm) {
+        vm_tpm_warn(cli, VTPM_NOT_IN_BACKUP);
+    }
     entropy_fill(nonce, sizeof nonce);
     status = backup_settings_seal(settings, secret_view(&work->key), &work->image, nonce, &box);
     return status == STATUS_OK ? image_work_store(cli, work, IMAGE_SETTINGS_FILE, bytes_view(&box))

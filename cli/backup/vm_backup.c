@@ -36,14 +36,15 @@ DEFINE_OWN_VALUE(vm_backup, vm_backup_free)
 /* All but the policy, which comes with the files. */
 static enum exit_code settings_take(const struct cli *cli, struct vm_backup *backup)
 {
-    const struct guest_setup *setup = backup->vm.request.guest;
+    const struct vm_settings *current = &backup->vm.settings;
     struct backup_settings *settings = &backup->settings;
     struct refusal refusal;
 
-    settings->network_count = setup->network_count;
-    memcpy(settings->networks, setup->networks, sizeof settings->networks);
-    return setup->network_count == 0 || firewall_parse(backup->vm.status->allow,
-                                                       &settings->firewall, &refusal) == STATUS_OK
+    settings->had_vtpm = backup->vm.status->vtpm;
+    settings->network_count = current->network_count;
+    memcpy(settings->networks, current->networks, sizeof settings->networks);
+    return current->network_count == 0 || firewall_parse(backup->vm.status->allow,
+                                                         &settings->firewall, &refusal) == STATUS_OK
                ? EXIT_DONE
                : report_refusal(cli, "read the VM's firewall", &refusal);
 }
@@ -89,6 +90,7 @@ static struct value *backup_value(const struct cli *cli, const struct vm_backup 
     value_set_string(object, "key_file", work->key_path);
     value_set(object, "second_disks", second_disks);
     value_set(object, "left_out", backup_gap_value(backup->vm.status, work));
+    value_set_bool(object, "vtpm_left_out", backup->settings.had_vtpm);
     return object;
 }
 
@@ -101,7 +103,8 @@ static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
         CLI_TRY(export_copy_get(cli, backup->session, copies, &copies->at[i]));
         CLI_TRY(backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work));
     }
-    backup->settings.policy = copies->at[0].policy;
+    backup->settings.policy =
+        backup->vm.has_policy ? backup->vm.settings.policy : copies->at[0].policy;
     return EXIT_DONE;
 }
 
@@ -235,6 +238,8 @@ static enum exit_code vm_copy(struct cli *cli)
      "write the backup's key to this file (default: vm.key in the backup's directory)"}
 #define NO_NETWORK_OPTION                                                                          \
     {"no-network", 0, NULL, "give the VM no NIC, even if the exported VM had one"}
+#define NO_VTPM_OPTION                                                                             \
+    {"no-vtpm", 0, NULL, "give the VM no vTPM (default: a new one, if the exported VM had one)"}
 /* clang-format on */
 
 OPTIONS(vm_export_options) = {
@@ -244,8 +249,8 @@ OPTIONS(vm_export_options) = {
     OPTIONS_END,
 };
 OPTIONS(vm_import_options) = {
-    NAME_OPTION,  LAUNCH_OPTIONS,  NO_NETWORK_OPTION, DRY_RUN_OPTION,
-    AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
+    NAME_OPTION,    LAUNCH_OPTIONS, NO_NETWORK_OPTION, NO_VTPM_OPTION,
+    DRY_RUN_OPTION, AGAIN_OPTION,   KEY_FILE_OPTION,   OPTIONS_END,
 };
 OPTIONS(vm_copy_options) = {
     {"out", 0, "DIR",
@@ -254,6 +259,7 @@ OPTIONS(vm_copy_options) = {
     EXPORT_OPTIONS,
     LAUNCH_OPTIONS,
     NO_NETWORK_OPTION,
+    NO_VTPM_OPTION,
     OPTIONS_END,
 };
 OPTIONS(vm_rescue_options) = {
@@ -279,7 +285,8 @@ const struct cli_command vm_backup_commands[] = {
      "else from directories that this machine shares with the nodes. It verifies them and "
      "seals them under a new key into the new directory DIR. No plaintext is written. The "
      "backup depends on neither the VM nor its image afterwards.\n"
-     "A data disk that cannot be exported is skipped with a warning, even with -q.\n"
+     "A data disk that cannot be exported is skipped with a warning, even with -q. A vTPM is never "
+     "exported.\n"
      "The command exits with status 3 if the files are older or newer than expected, or were "
      "changed. It exits with status 6 if a snapshot or its files do not arrive within "
      "--timeout (default: 10m after the last progress).\n"

@@ -138,6 +138,7 @@ static enum exit_code backup_write(const struct cli *cli, struct rescue *rescue)
         CLI_TRY(backup_seal_rescued(cli, &rescue->sources.at[i], rescue->files[i], &work));
     }
     CLI_TRY(image_work_sign(cli, &work, rescue->identity, &rescue->perimeter_id));
+    settings.had_vtpm = work.had_vtpm;
     CLI_TRY(backup_seal_settings(cli, &settings, &work));
     CLI_TRY(image_work_end(cli, &work));
     return result_show(cli, rescue, &work);

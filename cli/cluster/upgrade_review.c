@@ -136,8 +136,15 @@ static void vms_review(const Tccp__VmsReply *vms, struct value *stops, struct va
         if (vm_has_ended(vm)) {
             continue;
         }
-        if (vm->mobility == TCCP__MOBILITY__MOBILITY_FORBIDDEN) {
-            finding_add(stops, "vm-may-not-migrate", vm->name, "ask its owner to stop it",
+        if (vm->may_suspend && vm->mobility != TCCP__MOBILITY__MOBILITY_MOVABLE &&
+            !vm_is_in(vm, WIRE_VM_PAUSED)) {
+            finding_add(warnings, "vm-will-be-suspended", vm->name,
+                        "it resumes when its node is uncordoned",
+                        "VM %s cannot leave %s, so a drain suspends it", vm->name, vm->node);
+        } else if (vm->mobility == TCCP__MOBILITY__MOBILITY_FORBIDDEN) {
+            finding_add(stops, "vm-may-not-migrate", vm->name,
+                        "ask its owner to stop it; on an upgraded node, `tccpctl vm policy set "
+                        "NAME --may-migrate` lets it move next time",
                         "VM %s of %s on %s may not migrate", vm->name,
                         *vm->customer_name ? vm->customer_name : "a removed user", vm->node);
         } else if (vm->mobility == TCCP__MOBILITY__MOBILITY_NO_DESTINATION) {

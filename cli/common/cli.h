@@ -88,6 +88,10 @@ struct cli {
     /* For a program that opens sessions for as long as it runs. Each may be NULL. */
     struct private_key *unlocked_key; /* of the identity, so that its passphrase is needed once */
     struct cli_failure *failure;      /* receives the latest failure, which is then not printed */
+
+    /* The file for which `vm apply` runs this command as a step, or NULL. The command's failures
+     * then name that file, and output_object() prints nothing. */
+    const char *applied_file;
 };
 
 /* An argument; NULL where fewer were given. */

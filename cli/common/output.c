@@ -185,6 +185,9 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
 {
     size_t width = 0;
 
+    if (cli->applied_file) {
+        return EXIT_DONE;
+    }
     if (print_structured(cli, object)) {
         return output_end(cli);
     }

@@ -15,20 +15,28 @@ void progress_hide(struct progress *progress)
     progress->shown_length = 0;
 }
 
-void progress_update(struct progress *progress, const struct cli *cli, struct cli_session *session,
-                     uint64_t copied_size, uint64_t size)
+void progress_update_line(struct progress *progress, const struct cli *cli,
+                          struct cli_session *session, uint64_t copied_size, const char *line)
 {
     if (copied_size > progress->copied_size && !option_is_set(cli, "timeout")) {
         session_restart_timeout(session);
     }
     progress->copied_size = copied_size;
     progress_hide(progress);
-    if (size > 0 && !cli->quiet && isatty(STDERR_FILENO)) {
+    if (line && !cli->quiet && isatty(STDERR_FILENO)) {
         /* The cursor stays at its beginning, so that a failure is written over it; the two
          * spaces are for the echo of Ctrl-C. */
-        progress->shown_length =
-            fprintf(stderr, "  copied %s\r", disk_copying_show(copied_size, size).text) - 1;
+        progress->shown_length = fprintf(stderr, "  %s\r", line) - 1;
     }
+}
+
+void progress_update(struct progress *progress, const struct cli *cli, struct cli_session *session,
+                     uint64_t copied_size, uint64_t size)
+{
+    char line[sizeof "copied " + sizeof(struct disk_text)];
+
+    (void)snprintf(line, sizeof line, "copied %s", disk_copying_show(copied_size, size).text);
+    progress_update_line(progress, cli, session, copied_size, size > 0 ? line : NULL);
 }
 
 /* --- interrupts --- */

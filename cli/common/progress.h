@@ -5,7 +5,7 @@
 
 #include "cli/common/session.h"
 
-/* Of disks that nodes copy. Begins with zeroes. */
+/* Of disks or memory that nodes copy. Begins with zeroes. */
 struct progress {
     uint64_t copied_size; /* bytes, at the last look */
     int shown_length;     /* of its line on the terminal; 0: there is none */
@@ -15,6 +15,9 @@ struct progress {
  * copied the session's time begins anew, unless --timeout has named it. */
 void progress_update(struct progress *progress, const struct cli *cli, struct cli_session *session,
                      uint64_t copied_size, uint64_t size);
+/* The same with a line of the caller's; NULL: there is none. */
+void progress_update_line(struct progress *progress, const struct cli *cli,
+                          struct cli_session *session, uint64_t copied_size, const char *line);
 /* Before anything else is written to the terminal. */
 void progress_hide(struct progress *progress);
 

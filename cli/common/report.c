@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+enum { MESSAGE_SIZE = 1024 };
+
 enum exit_code exit_code_of(enum refusal_code code)
 {
     static const enum exit_code exit_codes[REFUSAL_CODE_COUNT] = {
@@ -27,6 +29,12 @@ enum exit_code exit_code_of(enum refusal_code code)
 static void failure_print(const struct cli *cli, const char *code, const char *message,
                           const char *hint)
 {
+    char with_file[MESSAGE_SIZE];
+
+    if (cli->applied_file) {
+        (void)snprintf(with_file, sizeof with_file, "%s: %s", cli->applied_file, message);
+        message = with_file;
+    }
     if (cli->failure) {
         (void)snprintf(cli->failure->message, sizeof cli->failure->message, "%s", message);
         (void)snprintf(cli->failure->hint, sizeof cli->failure->hint, "%s", hint ? hint : "");
@@ -69,8 +77,6 @@ static const char *exit_code_name(enum exit_code exit_code)
     }
     return "failed";
 }
-
-enum { MESSAGE_SIZE = 1024 };
 
 enum exit_code report(const struct cli *cli, enum exit_code exit_code, const char *hint,
                       const char *format, ...)

@@ -3,12 +3,15 @@
 #ifndef TCCP_CLI_TABLE_H
 #define TCCP_CLI_TABLE_H
 
+#include "lib/base/status.h"
 #include <stddef.h>
+
 #include <stdio.h>
 
 struct table_view;
 struct table_view *table_view_new(void);
 void table_view_free(struct table_view *table);
+DEFINE_OWN_POINTER(table_view, table_view_free)
 /* All columns first, then the cells, row by row. */
 void table_view_column(struct table_view *table, const char *title);
 void table_view_cell(struct table_view *table, const char *text);

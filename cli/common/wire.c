@@ -18,6 +18,12 @@ enum wire_vm_state wire_vm_state_of(const char *name)
     return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
+bool wire_detail_is_quarantine(const char *detail)
+{
+    return view_begins_with(view_string(detail), "quarantine of node ") ||
+           view_begins_with(view_string(detail), "revocation of node ");
+}
+
 enum wire_disk_condition wire_disk_condition_of(const char *name)
 {
     static const char *const names[] = {
@@ -36,6 +42,17 @@ enum wire_disk_condition wire_disk_condition_of(const char *name)
     if (view_begins_with(view_string(name), "disk-")) {
         return WIRE_DISK_REFUSED;
     }
+    return wire_name_index(names, ARRAY_SIZE(names), name);
+}
+
+enum wire_suspension wire_suspension_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_SUSPENSION_SAVING] = "saving",
+        [WIRE_SUSPENSION_SAVED] = "saved",
+        [WIRE_SUSPENSION_LOADING] = "loading",
+    };
+
     return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 

@@ -31,6 +31,18 @@ enum wire_vm_state {
 };
 enum wire_vm_state wire_vm_state_of(const char *name);
 
+/* Whether VmStatus.detail gives the quarantine or revocation of the VM's node as the cause. */
+bool wire_detail_is_quarantine(const char *detail);
+
+/* VmStatus.suspension. */
+enum wire_suspension {
+    WIRE_SUSPENSION_NONE,
+    WIRE_SUSPENSION_SAVING,
+    WIRE_SUSPENSION_SAVED,
+    WIRE_SUSPENSION_LOADING,
+};
+enum wire_suspension wire_suspension_of(const char *name);
+
 /* VmStatus.disk_condition and LastingDisk.condition. */
 enum wire_disk_condition {
     WIRE_DISK_OTHER,

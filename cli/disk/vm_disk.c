@@ -6,6 +6,7 @@
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_disk_text.h"
+#include "cli/vm/vm_tpm.h"
 
 #include "lib/protocol/disk/disk_message.h"
 
@@ -118,6 +119,9 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
          disk->status->found_left_behind
              ? left_behind
              : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
+    if (disk->vm->vtpm && !*disk->name && found.sequence < remembered.sequence) {
+        vm_tpm_warn(cli, VTPM_RESTORED);
+    }
     if (disk->status->found_left_behind && disk->vm->n_second_disks) {
         note(&telling, "Its data disks revert with it: %s.", second_disk_names_of(disk->vm).text);
     }

@@ -6,6 +6,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/vm_snapshot.h"
+#include "cli/vm/vm_tpm.h"
 
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
@@ -87,6 +88,9 @@ static enum exit_code restore_confirm(const struct restore *restore)
     note(&telling, "All that %s wrote%s%s since %s is lost.", name,
          *restore->disk.name ? " to " : "", restore->disk.name,
          time_show(restore->snapshot->created_at_s).text);
+    if (restore->disk.vm->vtpm && !*restore->disk.name) {
+        vm_tpm_warn(&telling, VTPM_RESTORED);
+    }
     if (!telling.assume_yes) {
         note(&telling, "To keep it, first run `tccpctl vm snapshot create %s NAME%s`.",
              vm_argument(&telling).text,

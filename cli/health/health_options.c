@@ -104,6 +104,23 @@ enum status health_rule_add(struct launch_policy *policy, const char *text,
     return STATUS_OK;
 }
 
+enum status health_tokens_add(struct launch_policy *policy, const char *text,
+                              struct refusal *ret_refusal)
+{
+    do {
+        const struct view name = part_take(&text, ",");
+        enum health_property property;
+
+        if (strcmp(word_of(name).text, "none") == 0) {
+            policy->health.token_needs = 0;
+        } else {
+            TRY(health_property_read(name, &property, ret_refusal));
+            policy->health.token_needs |= 1U << property | 1U << PROPERTY_STARTUP;
+        }
+    } while (*text);
+    return STATUS_OK;
+}
+
 enum status health_period_set(struct launch_policy *policy, const char *text,
                               struct refusal *ret_refusal)
 {

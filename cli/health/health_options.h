@@ -12,6 +12,9 @@ WARN_UNUSED enum status health_property_read(struct view text, enum health_prope
 /* Adds "PROPERTY=RESPONSE" or "PROPERTY=RESPONSE:IN-A-ROW". */
 WARN_UNUSED enum status health_rule_add(struct launch_policy *policy, const char *text,
                                         struct refusal *ret_refusal);
+/* Adds "PROPERTY,..." to what tokens depend on. The word "none" removes all that came before it. */
+WARN_UNUSED enum status health_tokens_add(struct launch_policy *policy, const char *text,
+                                          struct refusal *ret_refusal);
 WARN_UNUSED enum status health_period_set(struct launch_policy *policy, const char *text,
                                           struct refusal *ret_refusal);
 /* "80" or "80%". */

@@ -5,6 +5,7 @@
 #include "cli/health/health_show.h"
 #include "cli/health/health_text.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -197,7 +198,7 @@ static enum exit_code answer_show(const struct cli *cli, struct cli_session *ses
     object = health_value(owned->name, &reports, answer);
     value_set_hex(object, "vm", digest_view(&owned->id));
     if (!question) {
-        value_set_string(object, "state", owned->status->state);
+        value_set_string(object, "state", vm_state_word(owned->status));
         value_set_bool(object, "stale", health_has_stale(answer));
         value_set_time(object, "grace_ends_at", owned->status->health_grace_ends_at_s);
         health_value_add_past(object, answer);
@@ -301,7 +302,7 @@ static enum exit_code vm_health(struct cli *cli)
     CLI_TRY(vm_ask(cli, session, SESSION_READ, "get the VM's health", owned.status,
                    ADMIN_REQUEST(vm_health_get, &get), &response));
     if (!vm_is_in(owned.status, WIRE_VM_RUNNING)) {
-        note(cli, "%s is %s%s%s", owned.name, owned.status->state,
+        note(cli, "%s is %s%s%s", owned.name, vm_state_word(owned.status),
              *owned.status->detail ? ": " : "", owned.status->detail);
     }
     if (owned.status->health_grace_ends_at_s) {
@@ -346,6 +347,8 @@ static enum exit_code vm_resume(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    const Tccp__VmStatus *vm;
     Tccp__VmResume resume = TCCP__VM_RESUME__INIT;
     struct vm_subject subject;
     uint64_t grace_s = 0;
@@ -353,11 +356,22 @@ static enum exit_code vm_resume(struct cli *cli)
     CLI_TRY(option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s));
     resume.grace_s = (uint32_t)grace_s;
     CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (*vm->suspension && grace_s > 0) {
+        return report_usage(cli, "--for is only for a VM that its health policy has paused");
+    }
+    if (*vm->suspension || (option_is_set(cli, "if-needed") && vm_is_in(vm, WIRE_VM_RUNNING) &&
+                            !vm_is_suspended(vm) && grace_s == 0)) {
+        return vm_start_listed(cli, session, vm);
+    }
+    if (option_is_set(cli, "node")) {
+        return report_usage(cli, "--node is only for a VM that is suspended to disk");
+    }
     if (grace_s > 0) {
         CLI_TRY(grace_check_level(cli, session));
     }
-    CLI_TRY(vm_change(cli, session, "resume the VM", ADMIN_REQUEST(vm_resume, &resume), &resume.vm,
-                      &subject, &response));
+    CLI_TRY(vm_change_listed(cli, session, "resume the VM", vm, ADMIN_REQUEST(vm_resume, &resume),
+                             &resume.vm, &subject, &response));
     if (grace_s > 0) {
         note(cli,
              "the health policy of %s does not respond for %s; `tccpctl vm resume %s` ends "
@@ -398,6 +412,9 @@ OPTIONS(vm_health_options) = {
 OPTIONS(vm_resume_options) = {
     {"for", 0, "DURATION",
      "a grace period of up to 24h, in which the VM's policy does not respond"},
+    {"node", 0, "NODE",
+     "resume a VM from its disk on this node (default: the coordinator chooses)"},
+    IF_NEEDED_OPTION,
     OPTIONS_END,
 };
 
@@ -425,12 +442,16 @@ const struct cli_command vm_health_commands[] = {
      "  tccpctl vm health web --out web.health\n"
      "  tccpctl vm health verify web.health --healthy",
      vm_health_options, vm_health},
-    {"vm", "resume", "NAME|ID", 1, 1, "resume a VM that its policy has suspended",
+    {"vm", "resume", "NAME|ID", 1, 1, "resume a suspended VM",
+     "A VM that was suspended to disk continues from its saved memory, on any node that reaches "
+     "its disks and has the same kind of CPU. With --wait, the command exits with status 3 if the "
+     "files are refused as older, newer or changed.\n"
+     "A VM that its health policy has suspended continues on its node. "
      "The policy stays in effect, so a VM that is still unhealthy is suspended again "
      "immediately. Use --for to get a grace period in which you can log in and remove the "
      "cause. During a grace period, this command sets a new end for it, or ends it if you omit "
      "--for.\n"
-     "Only the VM's owners can resume it. With --wait, the command waits until the VM runs.\n"
+     "Only its owners can resume such a VM. With --wait, the command waits until the VM runs.\n"
      "Example:\n"
      "  tccpctl vm resume web --for 10m --wait",
      vm_resume_options, vm_resume},

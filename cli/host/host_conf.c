@@ -2,6 +2,7 @@
 
 #include "cli/common/files.h"
 #include "cli/common/passphrase.h"
+#include "cli/perimeter/certificate_files.h"
 
 #include "lib/attest/certificate_list.h"
 #include "lib/base/text.h"
@@ -18,8 +19,6 @@
 #include <strings.h>
 
 #define HINT "see tccp-host.conf(5)"
-
-enum { PEM_LINE_BYTES = 48 };
 
 struct packing {
     const struct cli *cli;
@@ -78,21 +77,6 @@ static enum exit_code bundle_pack(const struct packing *packing, const char *pat
     return EXIT_DONE;
 }
 
-static void certificate_write(struct view der, struct writer *pem)
-{
-    struct reader reader = reader_of(der);
-    char line[BASE64_SIZE(PEM_LINE_BYTES)];
-
-    writer_format(pem, "-----BEGIN CERTIFICATE-----\n");
-    while (reader.left > 0) {
-        base64_encode(
-            reader_view(&reader, reader.left < PEM_LINE_BYTES ? reader.left : PEM_LINE_BYTES),
-            line);
-        writer_format(pem, "%s\n", line);
-    }
-    writer_format(pem, "-----END CERTIFICATE-----\n");
-}
-
 /* Only the certificates are copied, so a private key in the same file stays here. */
 static enum exit_code certificates_pack(const struct packing *packing, enum host_setting setting,
                                         const char *path)
@@ -108,7 +92,7 @@ static enum exit_code certificates_pack(const struct packing *packing, enum host
         return report_key(packing, setting, path, certificate_list_error(status));
     }
     for (size_t i = 0; i < list.count; i++) {
-        certificate_write(list.items[i], &pem);
+        certificate_write_pem(list.items[i], &pem);
     }
     host_settings_write(packing->record, setting, (struct view){pem.data, pem.size});
     return pem.status == STATUS_OK

@@ -56,7 +56,8 @@ static bool node_warn(const struct cli *cli, const struct host_client *host, boo
              host->name);
     } else if (names.size > 0) {
         note(cli,
-             "The VMs on %s will stop, and lose their memory and their ephemeral disks. `tccpctl "
+             "The VMs on %s will stop, and lose their memory and their ephemeral disks, unless "
+             "their policy lets them be suspended. `tccpctl "
              "node drain %s` moves them away first.",
              host->name, host->name);
     }

@@ -15,6 +15,7 @@ struct image_work {
     char key_path[IMAGE_PATH_SIZE];                     /* where the key is to be */
     bool has_key_elsewhere;                             /* that was written, outside the folder */
     struct secret key;                                  /* the image's */
+    bool had_vtpm; /* the files from which a backup is made hold one */
     struct image_manifest manifest;
     struct digest image; /* H(manifest), once it is signed */
 };

@@ -5,6 +5,7 @@
  */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/migration/migration_text.h"
 #include "cli/vm/vm.h"
 #include "cli/vm/vm_hints.h"
 
@@ -26,7 +27,8 @@ struct vm_migrate {
     uint64_t generation;
     char node[NODE_NAME_SIZE]; /* where to; "": the caller may not see it */
     char detail[DETAIL_SIZE];
-    struct vm_hint hint; /* where it cannot be asked to move again */
+    struct vm_hint hint;              /* where it cannot be asked to move again */
+    Tccp__MigrationProgress progress; /* the last that was seen; only its numbers are valid */
     uint64_t begun_ms, took_s;
     const Tccp__Done *done; /* of the beginning */
 };
@@ -34,6 +36,9 @@ struct vm_migrate {
 /* Until it is decided, and if it was moved, until it runs there. */
 static bool is_over(struct vm_migrate *migrate, const Tccp__VmStatus *vm)
 {
+    if (vm->migration_progress && vm->migration_progress->migration == migrate->migration) {
+        migrate->progress = *vm->migration_progress;
+    }
     if (vm->last_migration < migrate->migration) {
         return false;
     }
@@ -88,6 +93,9 @@ static enum exit_code migrate_show(const struct cli *cli, const struct vm_migrat
     value_set_string(object, "node", *migrate->node ? migrate->node : NULL);
     if (is_moved) {
         value_set_number(object, "seconds", migrate->took_s);
+        value_set(
+            object, "migration_progress",
+            migration_progress_value(migrate->progress.migration ? &migrate->progress : NULL));
     }
     value_set_number(object, "audit_leaf", migrate->done->leaf_index);
     value_set_number(object, "revision", migrate->done->revision);
@@ -103,11 +111,10 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
     case OUTCOME_MOVED:
         return migrate_show(cli, migrate);
     case OUTCOME_ABORTED:
-        (void)snprintf(hint, sizeof hint,
-                       "it stays on its node (see `tccpctl vm get %s`); try again, or choose "
-                       "another node with --node",
-                       migrate->argument.text);
-        return report(cli, EXIT_FAILED, *migrate->hint.text ? migrate->hint.text : hint,
+        return report(cli, EXIT_FAILED,
+                      *migrate->hint.text
+                          ? migrate->hint.text
+                          : migration_failure_hint(migrate->detail, migrate->argument.text).text,
                       "%s was not moved: migration %" PRIu64 " failed%s%s", name,
                       migrate->migration, *migrate->detail ? ": " : "", migrate->detail);
     case OUTCOME_OPEN:

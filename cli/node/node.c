@@ -67,6 +67,7 @@ static const struct column detail_columns[] = {
     {"CPU", "cpu_model", 0},
     {"CPU LEVEL", "cpu_level", 0},
     {"FIRMWARES", "firmwares", 0},
+    {"VTPM", "vtpm", 0},
     {"TRAITS", "traits", 0},
     {"NETWORKS", "networks", 0},
     {"STORAGE", "storage", 0},
@@ -392,7 +393,9 @@ const struct cli_command node_commands[] = {
      "The command cordons the node and migrates its VMs, a few at a time, until the node "
      "reports that it has none. If you run it again, it resumes where it stopped. After the "
      "maintenance, run `node uncordon`.\n"
-     "If some VMs cannot be moved, the command names them and exits with status 1. It exits "
+     "A VM that cannot be moved is suspended to disk if its policy has may-suspend, and resumes "
+     "after `node uncordon`.\n"
+     "If other VMs cannot be moved, the command names them and exits with status 1. It exits "
      "with status 6 after --timeout (default: one hour after the last progress in copying a "
      "local disk).",
      NULL, node_drain},

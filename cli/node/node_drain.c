@@ -9,7 +9,9 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/progress.h"
+#include "cli/migration/migration_text.h"
 #include "cli/node/node.h"
+#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/transport/timer.h"
@@ -45,7 +47,7 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
 {
     vm->copied_size = vm->copy_size = 0;
     if (!status || vm_has_ended(status)) {
-        vm->state = DRAIN_ENDED;
+        vm->state = status && vm_is_saved(status) ? DRAIN_SUSPENDED : DRAIN_ENDED;
         return;
     }
     if (strcmp(status->node, node) != 0) {
@@ -54,9 +56,21 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
     }
     vm->copied_size = status->copied_size;
     vm->copy_size = status->copy_size;
-    if (status->migration != 0) {
+    if (migration_progress_of(status)) {
+        const Tccp__MigrationProgress *memory = status->migration_progress;
+
+        vm->copied_size += memory->sent_size;
+        vm->copy_size += memory->sent_size + memory->remaining_size;
+    }
+    vm->may_suspend = status->may_suspend && !vm_is_in(status, WIRE_VM_PAUSED);
+    if (status->migration != 0 || vm_is_being_saved(status)) {
         vm->state = DRAIN_MOVES;
         return;
+    }
+    if (TAKE(vm->is_suspending)) {
+        vm->state = DRAIN_LEFT;
+        (void)snprintf(vm->reason, sizeof vm->reason, "%s",
+                       *status->detail ? status->detail : "its suspension failed");
     }
     if (vm->migration != 0 && status->last_migration >= vm->migration) {
         vm->migration = 0;
@@ -82,8 +96,31 @@ void drain_vm_refused(struct drain_vm *vm, const struct refusal *refusal)
         return;
     }
     vm->state = DRAIN_LEFT;
+    vm->is_forbidden = wire_cause_of(refusal) == WIRE_CAUSE_MIGRATION_FORBIDDEN;
     (void)snprintf(vm->reason, sizeof vm->reason, "%s%s%.160s", refusal_sentence(refusal->code),
                    *refusal->detail ? ": " : "", refusal->detail);
+}
+
+static enum exit_code vm_ask_to_suspend(struct drain *drain, struct drain_vm *vm)
+{
+    Tccp__VmSuspend message = TCCP__VM_SUSPEND__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    message.vm = protobuf_data(digest_view(&vm->subject.vm));
+    message.resumes_by_itself = true;
+    session_keep_refusals(drain->session, true);
+    exit_code = session_ask(drain->session, SESSION_CHANGE, "suspend a VM",
+                            ADMIN_REQUEST(vm_suspend, &message), &response);
+    session_keep_refusals(drain->session, false);
+    vm->reason[0] = '\0';
+    vm->is_suspending = exit_code == EXIT_DONE;
+    vm->state = vm->is_suspending ? DRAIN_MOVES : DRAIN_WAITS;
+    if (session_refusal(drain->session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    drain_vm_refused(vm, session_refusal_said(drain->session));
+    return EXIT_DONE;
 }
 
 static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
@@ -106,7 +143,7 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
         return exit_code;
     }
     drain_vm_refused(vm, session_refusal_said(drain->session));
-    return EXIT_DONE;
+    return vm->state == DRAIN_LEFT && vm->may_suspend ? vm_ask_to_suspend(drain, vm) : EXIT_DONE;
 }
 
 /* --- all of them --- */
@@ -130,7 +167,7 @@ static void names_of(const struct drain *drain, size_t size, char *ret_names)
     for (size_t i = 0; i < drain->count && used < size; i++) {
         const struct drain_vm *vm = &drain->vms[i];
 
-        if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED) {
+        if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED && vm->state != DRAIN_SUSPENDED) {
             used += (size_t)snprintf(ret_names + used, size - used, "%s%s%s%s%s", used ? ", " : "",
                                      vm->subject.name, *vm->reason ? " (" : "", vm->reason,
                                      *vm->reason ? ")" : "");
@@ -272,7 +309,8 @@ static enum exit_code drain_show(const struct drain *drain)
 {
     static const struct column columns[] = {
         {"NODE", "node", 0},   {"VMS", "vms", 0},   {"MOVED", "moved", 0},
-        {"ENDED", "ended", 0}, {"LEFT", "left", 0}, {NULL, NULL, 0},
+        {"ENDED", "ended", 0}, {"LEFT", "left", 0}, {"SUSPENDED", "suspended", 0},
+        {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
     struct value *left = value_list();
@@ -287,7 +325,19 @@ static enum exit_code drain_show(const struct drain *drain)
         }
     }
     value_set(object, "left", left);
+    value_set_number(object, "suspended", count_of(drain, DRAIN_SUSPENDED));
     return output_object(drain->cli, object, columns);
+}
+
+static const char *policy_advice(const struct drain *drain)
+{
+    for (size_t i = 0; i < drain->count; i++) {
+        if (drain->vms[i].state == DRAIN_LEFT && drain->vms[i].is_forbidden) {
+            return ". While a VM is stopped, its owner can let later drains move it: `tccpctl vm "
+                   "policy set NAME --may-migrate`";
+        }
+    }
+    return "";
 }
 
 static enum exit_code drain_answer(const struct drain *drain)
@@ -295,7 +345,13 @@ static enum exit_code drain_answer(const struct drain *drain)
     char names[NAMES_SIZE], hint[2 * NAMES_SIZE];
     enum exit_code exit_code = drain_show(drain);
 
-    if (drain->resting > 0) {
+    if (count_of(drain, DRAIN_SUSPENDED) > 0) {
+        note(drain->cli,
+             "VMs that cannot move were suspended (%zu); they resume after `tccpctl node uncordon "
+             "%s`",
+             count_of(drain, DRAIN_SUSPENDED), drain->node);
+    }
+    if (drain->resting > count_of(drain, DRAIN_SUSPENDED)) {
         note(drain->cli,
              "VMs that do not run were not moved (%" PRIu64 "); their local disks stay on %s",
              drain->resting, drain->node);
@@ -307,8 +363,8 @@ static enum exit_code drain_answer(const struct drain *drain)
     (void)snprintf(hint, sizeof hint,
                    "ask their owners to stop them, or run `tccpctl vm stop NAME`, which only a "
                    "persistent disk survives; then run `tccpctl node drain %s` again. `tccpctl "
-                   "node uncordon %s` lets it take VMs again",
-                   drain->node, drain->node);
+                   "node uncordon %s` lets it take VMs again%s",
+                   drain->node, drain->node, policy_advice(drain));
     return report(drain->cli, EXIT_FAILED, hint, "%s is not empty: %s", drain->node, names);
 }
 

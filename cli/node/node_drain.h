@@ -8,8 +8,9 @@ enum drain_state {
     DRAIN_WAITS, /* to be moved, or until it can be */
     DRAIN_MOVES,
     DRAIN_MOVED,
-    DRAIN_ENDED, /* stopped, lost or deleted meanwhile */
-    DRAIN_LEFT,  /* it cannot be moved: `reason` */
+    DRAIN_SUSPENDED, /* it may not migrate, and resumes when the node takes VMs again */
+    DRAIN_ENDED,     /* stopped, lost or deleted meanwhile */
+    DRAIN_LEFT,      /* it cannot be moved: `reason` */
 };
 
 struct drain_vm {
@@ -17,10 +18,13 @@ struct drain_vm {
     enum drain_state state;
     uint64_t migration; /* that was begun for it; 0: none */
     unsigned failures;  /* of migrations */
+    bool may_suspend;
+    bool is_suspending; /* The drain has asked for that. */
     unsigned patience;  /* the rounds for which it may still find no place */
     uint64_t copied_size,
         copy_size; /* bytes of its disk that moves, or of a snapshot before that */
     char reason[256];
+    bool is_forbidden; /* to migrate, by its policy */
 };
 
 /* So many migrations of one VM fail before it is left where it is. */

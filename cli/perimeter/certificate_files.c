@@ -2,6 +2,8 @@
 
 #include "cli/common/files.h"
 
+#include "lib/base/text.h"
+
 enum exit_code certificate_files_load(const struct cli *cli, const char *option, size_t count_max,
                                       struct certificate_list *list)
 {
@@ -21,4 +23,20 @@ enum exit_code certificate_files_load(const struct cli *cli, const char *option,
     return list->count <= count_max ? EXIT_DONE
                                     : report_usage(cli, "--%s: %zu certificates, at most %zu",
                                                    option, list->count, count_max);
+}
+
+void certificate_write_pem(struct view der, struct writer *pem)
+{
+    enum { PEM_LINE_BYTES = 48 };
+    struct reader reader = reader_of(der);
+    char line[BASE64_SIZE(PEM_LINE_BYTES)];
+
+    writer_format(pem, "-----BEGIN CERTIFICATE-----\n");
+    while (reader.left > 0) {
+        base64_encode(
+            reader_view(&reader, reader.left < PEM_LINE_BYTES ? reader.left : PEM_LINE_BYTES),
+            line);
+        writer_format(pem, "%s\n", line);
+    }
+    writer_format(pem, "-----END CERTIFICATE-----\n");
 }

@@ -10,4 +10,6 @@
 enum exit_code certificate_files_load(const struct cli *cli, const char *option, size_t count_max,
                                       struct certificate_list *list);
 
+void certificate_write_pem(struct view der, struct writer *pem);
+
 #endif

@@ -16,7 +16,8 @@
 
 #define HINT_JOIN                                                                                  \
     "if the epoch is closed, give a complete statement as --closed FILE, which `tccpctl "          \
-    "perimeter show --closed FILE` saves; otherwise only a new epoch can be closed"
+    "perimeter show --closed FILE` saves; otherwise begin a closed epoch with `tccpctl cluster "   \
+    "rotate`"
 
 void closed_review_free(struct closed_review *review)
 {
@@ -316,7 +317,7 @@ static enum exit_code unchecked_refuse(const struct closed_review *review)
                     "earlier in this epoch, this key approved the policy %s without a check",
                     hex_digest(&digest).text),
                 "sign that manifest again, with --image, --with and another --out; if it allowed "
-                "ordinary members, only a new epoch can be closed");
+                "ordinary members, begin a closed epoch with `tccpctl cluster rotate`");
         }
     }
     return EXIT_DONE;

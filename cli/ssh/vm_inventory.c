@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/ssh/ssh_host.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@ struct listed_host {
     char name[REQUEST_NAME_LENGTH_MAX + 1];
     struct hex_digest id;
     const Tccp__VmStatus *status;
-    const struct guest_setup *setup; /* signed by its owner */
+    const struct vm_settings *settings; /* signed by its owner */
     struct ssh_host ssh;
 };
 
@@ -61,7 +62,7 @@ static enum exit_code host_visit(const struct cli *cli, struct cli_session *sess
         return report_about(cli, "open the VM", id, status, &refusal);
     }
     host.id = hex_digest(&owned.id);
-    host.setup = owned.request.guest;
+    host.settings = &owned.settings;
     (void)snprintf(host.name, sizeof host.name, "%.*s", is_host_name(owned.name) ? 63 : 16,
                    is_host_name(owned.name) ? owned.name : host.id.text);
     if (!is_host_name(owned.name)) {
@@ -192,13 +193,13 @@ static void inventory_add(const struct cli *cli, const struct listed_host *host,
 
     value_set(value_child(tccp, "hosts"), host->name, variables_of(cli, host));
     groups = value_child(tccp, "children");
-    group_join(groups, "state", host->status->state, host->name);
+    group_join(groups, "state", vm_state_word(host->status), host->name);
     if (*host->status->health) {
         group_join(groups, "health", host->status->health_stale ? "stale" : host->status->health,
                    host->name);
     }
-    for (unsigned i = 0; i < host->setup->network_count; i++) {
-        group_join(groups, "network", host->setup->networks[i], host->name);
+    for (unsigned i = 0; i < host->settings->network_count; i++) {
+        group_join(groups, "network", host->settings->networks[i], host->name);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "cli/ssh/ssh_host.h"
 #include "cli/ssh/ssh_wait.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -161,7 +162,7 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
     if (vm_has_ended(owned.status) || vm_is_in(owned.status, WIRE_VM_PAUSED)) {
         return report(cli, EXIT_FAILED,
                       vm_hint_to_run(owned.status, scoped_name_of(cli, word + user.size).text).text,
-                      "%s is %s", owned.name, owned.status->state);
+                      "%s is %s", owned.name, vm_state_word(owned.status));
     }
     status = target_fill(cli, &owned, user, target);
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "find the VM's host key", status);

@@ -65,13 +65,15 @@ static enum exit_code allow_read(const struct cli *cli, const struct backup_sett
     return firewall_read(cli, words, count ? count : 1, &options->firewall);
 }
 
-static enum exit_code networks_read(const struct cli *cli, const struct backup_settings *former,
-                                    struct guest_options *options)
+enum exit_code network_options_apply(const struct cli *cli,
+                                     char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1],
+                                     unsigned *network_count)
 {
+    unsigned count = 0;
     const char *name;
 
-    while ((name = option_value_at(cli, "network", options->network_count))) {
-        if (options->network_count == GUEST_CARD_COUNT_MAX) {
+    while ((name = option_value_at(cli, "network", count))) {
+        if (count == GUEST_CARD_COUNT_MAX) {
             return report_usage(cli, "a VM can have at most %d NICs", GUEST_CARD_COUNT_MAX);
         }
         if (strchr(name, ',')) {
@@ -80,16 +82,25 @@ static enum exit_code networks_read(const struct cli *cli, const struct backup_s
         if (typed_check(cli, "--network", TYPED_NAME, name) != EXIT_DONE) {
             return EXIT_USAGE;
         }
-        (void)snprintf(options->networks[options->network_count++], sizeof options->networks[0],
-                       "%s", name);
+        (void)snprintf(networks[count++], sizeof networks[0], "%s", name);
     }
-    if (options->network_count > 0 && option_is_set(cli, "no-network")) {
+    if (count > 0 && option_is_set(cli, "no-network")) {
         return report_usage(cli, "--network and --no-network exclude each other");
     }
-    if (options->network_count == 0 && former && !option_is_set(cli, "no-network")) {
+    if (count > 0 || option_is_set(cli, "no-network")) {
+        *network_count = count;
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code networks_read(const struct cli *cli, const struct backup_settings *former,
+                                    struct guest_options *options)
+{
+    if (former) {
         options->network_count = former->network_count;
         memcpy(options->networks, former->networks, sizeof options->networks);
     }
+    CLI_TRY(network_options_apply(cli, options->networks, &options->network_count));
     return allow_read(cli, former, options);
 }
 

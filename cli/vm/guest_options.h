@@ -21,6 +21,11 @@ void guest_options_free(struct guest_options *options);
 enum exit_code guest_options_read(const struct cli *cli, const struct backup_settings *former,
                                   struct guest_options *options);
 
+/* Replaces the list if --network or --no-network is given. */
+enum exit_code network_options_apply(const struct cli *cli,
+                                     char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1],
+                                     unsigned *network_count);
+
 /* The rules of all these words together. */
 enum exit_code firewall_read(const struct cli *cli, const char *const *words, size_t count,
                              struct firewall *ret_firewall);

@@ -3,11 +3,14 @@
 #include "cli/image/image_folder.h"
 #include "cli/vm/vm.h"
 
+#include "lib/protocol/token/token_claims.h"
+
 #include <errno.h>
 #include <stdio.h>
 
 enum {
     SIZE_LEVEL = 7, /* the command level at which all members know VmLaunch's size */
+    PAUSE_LEVEL = 7,
     /* For so long, a request that got no answer may be about to be carried out. */
     IN_FLIGHT_S = 600,
 };
@@ -33,24 +36,54 @@ enum exit_code launch_name_check(const struct cli *cli, struct cli_session *sess
     return EXIT_DONE;
 }
 
-enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session)
+static enum exit_code level_check(const struct cli *cli, struct cli_session *session,
+                                  unsigned level, const char *who_needs, const char *hint)
 {
     static const char what[] = "launch the VM";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     struct refusal refusal;
 
+    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    if (response->status->level >= level) {
+        return EXIT_DONE;
+    }
+    refusal = refusal_make(REFUSAL_LEVEL, "%s command level %u", who_needs, level);
+    return report_refusal_with(cli, what, &refusal, hint);
+}
+
+enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session)
+{
     if (!option_is_set(cli, "memory") && !option_is_set(cli, "vcpu")) {
         return EXIT_DONE;
     }
-    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
-    if (response->status->level >= SIZE_LEVEL) {
-        return EXIT_DONE;
+    return level_check(cli, session, SIZE_LEVEL, "--memory and --vcpu need",
+                       "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
+}
+
+enum exit_code launch_pause_check(const struct cli *cli, struct cli_session *session,
+                                  uint32_t max_pause_ms)
+{
+    return max_pause_ms == 0 ? EXIT_DONE
+                             : level_check(cli, session, PAUSE_LEVEL, "--max-pause needs",
+                                           "leave it out, or ask the operator to upgrade");
+}
+
+enum exit_code launch_tokens_check(const struct cli *cli, const struct health_policy *policy,
+                                   const struct image_manifest *image)
+{
+    if (policy->token_needs && !token_name_is_valid(option_value(cli, "name"))) {
+        return report_usage(
+            cli, "a VM with tokens needs a name without '@', which a SPIFFE id cannot hold");
     }
-    refusal = refusal_make(REFUSAL_LEVEL, "--memory and --vcpu need command level %d", SIZE_LEVEL);
-    return report_refusal_with(
-        cli, what, &refusal,
-        "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
+    if (health_policy_token_needs(policy, PROPERTY_RUNTIME) && image &&
+        digest_is_zero(&image->kernel_profile)) {
+        return report(cli, EXIT_FAILED,
+                      "seal the image with a kernel profile, or use --tokens startup-integrity",
+                      "the VM would get no tokens: runtime-integrity needs a kernel profile, and "
+                      "the image has none");
+    }
+    return EXIT_DONE;
 }
 
 /* "DIR/web.launch" becomes "DIR/web.0123456789abcdef.launch". */
@@ -79,9 +112,10 @@ enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *s
 
     CLI_TRY(launch_record_load(cli, path, &record));
     CLI_TRY(vms_ask_about(cli, session, hex_digest(&record.vm).text, false, &response));
-    /* Another customer's VM is not listed, whether it exists or not. */
+    /* Another customer's VM is not listed, whether it exists or not. `vm apply` need not wait
+     * for a request in flight: only one can get the name, and it compares that VM with its file. */
     is_gone =
-        record.sealed_at_s + IN_FLIGHT_S < now_s() &&
+        (cli->applied_file || record.sealed_at_s + IN_FLIGHT_S < now_s()) &&
         view_equal(bytes_view(&record.cust_sign), private_key_spki(session_identity(session)->key));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         if (view_equal(protobuf_view(response->vms->vms[i]->vm), digest_view(&record.vm))) {

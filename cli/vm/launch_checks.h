@@ -4,12 +4,24 @@
 
 #include "cli/common/session.h"
 
+#include "lib/health/health_policy.h"
+#include "lib/protocol/image/image_manifest.h"
+
 /* The caller has no VM with the name that --name gives. */
 enum exit_code launch_name_check(const struct cli *cli, struct cli_session *session);
+
+/* Earlier members would only call a ticket with this bound malformed. */
+enum exit_code launch_pause_check(const struct cli *cli, struct cli_session *session,
+                                  uint32_t max_pause_ms);
 
 /* If --memory or --vcpu is given, every member honours it: earlier ones would silently launch a VM
  * of the image's size. */
 enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session);
+
+/* If the policy allows tokens, the VM's name can be their subject, and its image can be checked.
+ * `image` is NULL for a backup, whose owner may have added the kernel profile later. */
+enum exit_code launch_tokens_check(const struct cli *cli, const struct health_policy *policy,
+                                   const struct image_manifest *image);
 
 /*
  * Makes room for a new launch record at `path` if the VM of the one that is there has been deleted.

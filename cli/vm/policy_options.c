@@ -2,6 +2,7 @@
 
 #include "cli/health/health_options.h"
 
+#include "lib/base/time_text.h"
 #include "lib/daemon/config_file.h"
 
 #include <string.h>
@@ -13,19 +14,20 @@ static const struct config_key keys[] = {
     {.name = "on-quarantine", .type = CONFIG_STRING},
     {.name = "after", .type = CONFIG_STRING},
     {.name = "may-migrate", .type = CONFIG_FLAG},
+    {.name = "max-pause", .type = CONFIG_STRING},
     {.name = "may-restart", .type = CONFIG_FLAG},
     {.name = "may-revert", .type = CONFIG_FLAG},
+    {.name = "may-suspend", .type = CONFIG_FLAG},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
     {.name = "on-unhealthy", .type = CONFIG_STRINGS},
+    {.name = "tokens", .type = CONFIG_STRINGS},
     {.name = "attest-every", .type = CONFIG_STRING},
     {.name = "cpu-share", .type = CONFIG_STRING},
     {.name = "forbid-tracing", .type = CONFIG_FLAG},
     {.name = "unknown-is-bad", .type = CONFIG_FLAG},
 };
-#define X(type, name, max) +1
-_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ + 5 /* health */ POLICY_SETTING_LIST(X),
+_Static_assert(ARRAY_SIZE(keys) == POLICY_SETTING_COUNT,
                "each setting of a policy needs a key here, and an option of vm launch");
-#undef X
 
 /* `length` characters as a text of the protocol, without spaces around it: no attribute has any. */
 static bool text_copy(char target[POLICY_TEXT_LENGTH_MAX + 1], const char *text, size_t length)
@@ -99,8 +101,7 @@ static enum status lost_lease_set(struct launch_policy *policy, const char *text
     return STATUS_OK;
 }
 
-static enum status quarantine_set(struct launch_policy *policy, const char *text,
-                                  struct refusal *ret_refusal)
+const char *on_quarantine_name(enum on_quarantine response)
 {
     static const char *const words[] = {
         [ON_QUARANTINE_FENCE] = "fence",
@@ -109,9 +110,15 @@ static enum status quarantine_set(struct launch_policy *policy, const char *text
         [ON_QUARANTINE_MIGRATE] = "migrate",
     };
 
-    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
-        if (strcasecmp(text, words[i]) == 0) {
-            policy->on_quarantine = (enum on_quarantine)i;
+    return words[response];
+}
+
+static enum status quarantine_set(struct launch_policy *policy, const char *text,
+                                  struct refusal *ret_refusal)
+{
+    for (enum on_quarantine response = 0; response <= ON_QUARANTINE_MIGRATE; response++) {
+        if (strcasecmp(text, on_quarantine_name(response)) == 0) {
+            policy->on_quarantine = response;
             return STATUS_OK;
         }
     }
@@ -131,6 +138,23 @@ static enum status after_set(struct launch_policy *policy, const char *text,
     return STATUS_OK;
 }
 
+static enum status max_pause_set(struct launch_policy *policy, const char *text,
+                                 struct refusal *ret_refusal)
+{
+    uint64_t pause_ms;
+
+    if (duration_ms_parse(view_string(text), &pause_ms) != STATUS_OK ||
+        pause_ms < POLICY_PAUSE_MS_MIN || pause_ms > POLICY_PAUSE_MS_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "takes a duration from %s to %s, such as 1500ms or 5s, not %.40s",
+                      duration_ms_show(POLICY_PAUSE_MS_MIN).text,
+                      duration_ms_show(POLICY_PAUSE_MS_MAX).text, text);
+    }
+    /* The default has one encoding, so that policies with the same meaning are equal. */
+    policy->max_pause_ms = pause_ms == POLICY_PAUSE_MS_DEFAULT ? 0 : (uint32_t)pause_ms;
+    return STATUS_OK;
+}
+
 /* The words that have a value, in a file and as options alike. */
 static const struct setter {
     const char *name, *subject; /* of the sentence that says what is wrong */
@@ -141,7 +165,9 @@ static const struct setter {
     {"on-lost-lease", "on-lost-lease", false, lost_lease_set},
     {"on-quarantine", "on-quarantine", false, quarantine_set},
     {"after", "after", false, after_set},
+    {"max-pause", "max-pause", false, max_pause_set},
     {"on-unhealthy", "on-unhealthy", true, health_rule_add},
+    {"tokens", "tokens", true, health_tokens_add},
     {"attest-every", "attest-every", false, health_period_set},
     {"cpu-share", "cpu-share", false, health_cpu_set},
 };
@@ -205,6 +231,7 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     policy->may_restart = config_flag(file, "may-restart");
     *ret_names_restart = config_has(file, "may-restart");
     policy->may_revert = config_flag(file, "may-revert");
+    policy->may_suspend = config_flag(file, "may-suspend");
     if (config_has(file, "needs-host-profile")) {
         policy->needs_host_profile = config_flag(file, "needs-host-profile");
     }
@@ -239,6 +266,7 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     policy.may_migrate |= option_is_set(cli, "may-migrate");
     policy.may_restart = restarts || (policy.may_restart && !stays_down);
     policy.may_revert |= option_is_set(cli, "may-revert");
+    policy.may_suspend |= option_is_set(cli, "may-suspend");
     if (policy.needs_host_profile || option_is_set(cli, "needs-host-profile")) {
         policy.needs_host_profile = false; /* The ticket carries the trait instead (ADR 73). */
         policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
@@ -251,7 +279,8 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     if (launch_policy_contradiction(&policy)) {
         return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(&policy));
     }
-    if (policy.health.rule_count == 0 && (policy.health.period_s || policy.health.counts_unknown)) {
+    if (policy.health.rule_count == 0 &&
+        ((policy.health.period_s && !policy.health.token_needs) || policy.health.counts_unknown)) {
         return report_usage(cli, "attest-every and unknown-is-bad need a rule of on-unhealthy; "
                                  "`tccpctl vm attest --every` watches a VM without one");
     }

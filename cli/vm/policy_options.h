@@ -6,10 +6,13 @@
  *     on-quarantine = "fence"
  *     after = "5m"
  *     may-migrate = true
+ *     max-pause = "2s"
  *     may-restart = false
  *     may-revert = false
+ *     may-suspend = true
  *     needs-host-profile = false
  *     on-unhealthy = {"runtime-integrity=suspend", "cpu-availability=notify:3"}
+ *     tokens = {"runtime-integrity"}
  *     attest-every = "1m"
  *     cpu-share = "50%"
  *     forbid-tracing = false
@@ -23,6 +26,12 @@
 #include "cli/common/cli.h"
 
 #include "lib/protocol/vm/launch_policy.h"
+
+#define X(type, name, max) +1
+enum { POLICY_SETTING_COUNT = 3 /* require, on-... */ + 6 /* health */ POLICY_SETTING_LIST(X) };
+#undef X
+
+const char *on_quarantine_name(enum on_quarantine response);
 
 /* former: stands for the file where none is given; may be NULL. *ret_names_restart: may_restart was
  * asked for or switched off, and is not left to the default. */

@@ -4,14 +4,17 @@
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
+#include "cli/common/table.h"
 #include "cli/common/wire.h"
 #include "cli/console/last_lines.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/vm_disk_text.h"
 #include "cli/health/health_text.h"
+#include "cli/migration/migration_text.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_owner.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,6 +51,7 @@ static const struct column columns[] = {
     {"SECOND KEY", "second_key", COLUMN_WIDE},
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
     {"PERSISTENT", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
+    {"VTPM", "vtpm", COLUMN_ALONE},
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
 };
@@ -83,8 +87,13 @@ static const struct answer_rule vm_rules[] = {
     {"health_response", .show = SHOW_OR_NULL},
     {"health_property", .show = SHOW_OR_NULL},
     {"actions", .show = SHOW_NEVER},
+    {"migration_progress", .show = SHOW_NEVER},
     {"mobility", .show = SHOW_NEVER},
+    {"suspension", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
+    {"policy_change", .show = SHOW_NEVER},
+    {"launch_policy", .show = SHOW_NEVER},
+    {"forgotten_policy_number", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
     {0},
 };
@@ -104,6 +113,9 @@ static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStat
                 value_add(addresses, value_string(both[family]));
             }
         }
+    }
+    if (*vm->suspension) {
+        value_set_string(object, "state", vm_state_word(vm));
     }
     value_set(object, "addresses", addresses);
     value_set(object, "networks", networks);
@@ -139,7 +151,12 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     const bool yields =
         wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_SNAPSHOT_FAILED && remark_on(vm);
 
-    if (!yields && vm_disk_remark(vm, &remark)) {
+    if (migration_progress_of(vm)) {
+        value_set(object, "migration_progress", migration_progress_value(vm->migration_progress));
+    }
+    if (migration_progress_of(vm) && !*vm->detail) {
+        value_set_string(object, "detail", migration_progress_show(vm->migration_progress).text);
+    } else if (!yields && vm_disk_remark(vm, &remark)) {
         value_set_string(object, "detail", remark.text);
     } else if (*vm->health_response ||
                (*health.text && vm_is_in(vm, WIRE_VM_RUNNING) && !remark_on(vm))) {
@@ -153,32 +170,45 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     return object;
 }
 
+static void rows_add(struct output_rows *rows, const struct name_scope *scope,
+                     const Tccp__VmsReply *vms)
+{
+    const bool has_deleted = option_is_set(rows->cli, "all");
+    struct answer_plan plan;
+
+    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
+    output_rows_narrow(rows, &plan);
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = vms->vms[i];
+
+        if ((has_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
+            name_scope_lists(scope, vm_listed_owner(vm))) {
+            OWN(value) struct value *object = vm_shown(rows->cli, &plan, vm);
+
+            name_scope_mark(rows->cli, scope, vm->name, vm_listed_owner(vm), object);
+            output_rows_add(rows, object);
+        }
+    }
+}
+
 enum exit_code vm_list(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    struct answer_plan plan;
-    struct output_rows rows;
+    OWN(admin_response) Tccp__AdminResponse *page = NULL;
+    struct output_rows rows = output_rows_begin(cli, columns);
+    OWN(table_view) struct table_view *unprinted = rows.table;
     struct name_scope scope;
-    const bool has_deleted = option_is_set(cli, "all");
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vms_ask(cli, session, &response));
+    /* A failure must not leave half a list. Only a table is printed at its end, so the other
+     * formats need all pages first. */
+    CLI_TRY(rows.table ? vms_ask_next(session, &page) : vms_ask(cli, session, &page));
     CLI_TRY(name_scope_read(cli, session, &scope));
-    rows = output_rows_begin(cli, columns);
-    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
-    output_rows_narrow(&rows, &plan);
-    for (size_t i = 0; i < response->vms->n_vms; i++) {
-        const Tccp__VmStatus *vm = response->vms->vms[i];
-
-        if ((has_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
-            name_scope_lists(&scope, vm_listed_owner(vm))) {
-            OWN(value) struct value *object = vm_shown(cli, &plan, vm);
-
-            name_scope_mark(cli, &scope, vm->name, vm_listed_owner(vm), object);
-            output_rows_add(&rows, object);
-        }
+    while (page) {
+        rows_add(&rows, &scope, page->vms);
+        CLI_TRY(vms_ask_next(session, &page));
     }
+    rows.table = TAKE(unprinted);
     return output_rows_end(&rows);
 }
 
@@ -308,6 +338,8 @@ OPTIONS(vm_start_options) = {
 /* clang-format on */
 OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
 OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_suspend_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+
 OPTIONS(vm_delete_options) = {ERASE_NOW_OPTION, IF_NEEDED_OPTION, OPTIONS_END};
 OPTIONS(vm_resize_options) = {
     {"memory", 0, "SIZE", "the memory size in whole MiB, such as 512M or 4G"},
@@ -384,23 +416,37 @@ const struct cli_command vm_commands[] = {
      vm_reboot_options, vm_reboot},
     {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
      "The VM's policy must allow migration. Its owners and operators can migrate it. Local "
-     "disks and their snapshots are copied while the guest keeps running.\n"
-     "With --wait, the command waits until the VM runs on the new node. It exits with status 1 "
+     "disks and their snapshots are copied while the guest keeps running. A guest that writes to "
+     "memory faster than the link carries it is throttled, and then paused for at most its "
+     "policy's max-pause.\n"
+     "With --wait, the command shows what remains and the rate until the VM runs on the new node. "
+     "It exits with status 1 "
      "if the VM was not moved, and with status 6 if the outcome is still open after --timeout "
      "(default: 10m after the last progress).\n"
      "Example:\n"
      "  tccpctl vm migrate web --node n2 --wait",
      vm_migrate_options, vm_migrate},
+    {"vm", "suspend", "NAME|ID", 1, 1, "save a running VM's memory to its disk",
+     "The node writes the VM's memory to its persistent boot disk, encrypted like the disk, and "
+     "ends the VM. `vm resume` continues it, and `vm stop` discards the memory. A suspended VM "
+     "takes no memory or CPUs, but its memory counts against your disk quota.\n"
+     "The VM's owners can suspend it. Operators can only if its policy has may-suspend.\n"
+     "With --wait, the command waits until the VM is suspended. If the memory cannot be saved, the "
+     "guest keeps running, and the command exits with status 1.\n"
+     "Example:\n"
+     "  tccpctl vm suspend web --wait",
+     vm_suspend_options, vm_suspend},
     {"vm", "stop", "NAME|ID", 1, 1, "stop a VM",
      "The node presses the VM's power button, and powers the VM off when the grace period is "
      "over. With --wait, the command waits until the VM has stopped.\n"
      "A persistent disk keeps its contents. A VM that was launched with --ephemeral loses "
      "everything that it has written since it started, so at a terminal the command asks for "
-     "confirmation, unless you pass --yes.",
+     "confirmation, unless you pass --yes.\n"
+     "Stopping a suspended VM discards its saved memory, and always needs confirmation or --yes.",
      vm_stop_options, vm_stop},
     {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
      "The VM starts from its persistent disk, or from its image if it is ephemeral. If the VM "
-     "is still stopping, the command first waits until it has stopped.\n"
+     "is still stopping, the command first waits until it has stopped. A suspended VM is resumed.\n"
      "The VM's owners can always start it. Operators can too, but they can start a lost VM "
      "only if its policy has may-restart.\n"
      "With --wait, the command waits until the VM runs. It exits with status 3 if the disk is "

@@ -15,6 +15,8 @@
 
 #include <string.h>
 
+enum { VM_GRACE_MAX_S = 3600 }; /* for a guest to shut down */
+
 static inline bool vm_is_in(const Tccp__VmStatus *vm, enum wire_vm_state state)
 {
     return wire_vm_state_of(vm->state) == state;
@@ -43,6 +45,8 @@ const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
 /* Sends the request for each page of the list, and joins the answers. */
 enum exit_code vms_ask_pages(const struct cli *cli, struct cli_session *session, Tccp__VmsList list,
                              Tccp__AdminResponse **ret_response);
+/* Replaces a page of all VMs by the next one, or by NULL after the last. Start with NULL. */
+enum exit_code vms_ask_next(struct cli_session *session, Tccp__AdminResponse **page);
 /* All that the caller may see. */
 enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
                        Tccp__AdminResponse **ret_response);

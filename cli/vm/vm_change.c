@@ -9,13 +9,16 @@
 #include "cli/vm/guest_options.h"
 #include "cli/vm/vm_goal.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_policy.h"
+#include "cli/vm/vm_suspend.h"
+#include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { GRACE_DEFAULT_S = 60, GRACE_MAX_S = 3600 };
+enum { GRACE_DEFAULT_S = 60 };
 
 static const char goes_on[] = "the operation continues: `tccpctl vm get` shows its progress";
 
@@ -131,11 +134,12 @@ static enum exit_code grace_read(const struct cli *cli, uint64_t *ret_grace_ms)
     if (option_is_set(cli, "force") && option_is_set(cli, "grace")) {
         return report_usage(cli, "--force and --grace exclude each other");
     }
-    exit_code = option_duration(cli, "grace", GRACE_MAX_S, &grace_s);
+    exit_code = option_duration(cli, "grace", VM_GRACE_MAX_S, &grace_s);
     *ret_grace_ms = grace_s * 1000;
     return exit_code;
 }
 
+/* A script has to pass --yes only to discard saved memory, which no release could do. */
 static enum exit_code stop_confirm(const struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -143,8 +147,15 @@ static enum exit_code stop_confirm(const struct cli *cli)
     char question[REQUEST_NAME_LENGTH_MAX + 160];
 
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
+    if (*vm->suspension) {
+        (void)snprintf(
+            question, sizeof question,
+            "Stop %s? That discards its saved memory, which to the guest is a power cut. Continue",
+            vm->name);
+        return confirm(cli, question);
+    }
     /* One that does not run has written nothing that could be lost. */
-    if (vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_LAUNCHING)) {
+    if (!can_ask(cli) || vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_LAUNCHING)) {
         return EXIT_DONE;
     }
     (void)snprintf(
@@ -164,7 +175,8 @@ static enum exit_code look_for_end(void *argument, const Tccp__VmStatus *vm, boo
 /* Stopping a lost VM with a persistent disk does change something: it no longer restarts. */
 static bool is_stopped(const Tccp__VmStatus *vm, UNUSED const void *argument)
 {
-    return vm && (vm_is_in(vm, WIRE_VM_STOPPED) || (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts));
+    return vm && !vm_is_saved(vm) &&
+           (vm_is_in(vm, WIRE_VM_STOPPED) || (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts));
 }
 
 enum exit_code vm_stop(struct cli *cli)
@@ -183,7 +195,7 @@ enum exit_code vm_stop(struct cli *cli)
     if (is_reached) {
         return unchanged_show(cli, "%s is not running", argument_at(cli, 0));
     }
-    if (asks) {
+    if (!option_is_set(cli, "yes")) {
         CLI_TRY(stop_confirm(cli));
     }
     CLI_TRY(change(cli, &goal, &wait, &subject));
@@ -203,6 +215,10 @@ static enum exit_code start_await_stop(struct cli *cli, struct cli_session *sess
 {
     struct vm_subject subject;
 
+    if (vm_is_being_saved(vm)) {
+        CLI_TRY(vm_subject_of(cli, what, vm, &subject));
+        return vm_wait_for_suspension(cli, session, &subject);
+    }
     if (!vm->stop_pending || vm_has_ended(vm)) {
         return EXIT_DONE;
     }
@@ -217,6 +233,10 @@ static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
 {
     const char *word = argument_at(cli, 0), *restore = vm->disk ? vm->disk->restore : "";
 
+    if (*vm->suspension) {
+        note(cli, "%s continues from its saved memory", word);
+        return;
+    }
     note(cli, "%s starts %s%s: `tccpctl vm get %s` shows its progress", word,
          *restore         ? "from the snapshot "
          : vm->disk_lasts ? "from its disk"
@@ -238,28 +258,26 @@ static enum exit_code started_show(struct cli *cli, struct cli_session *session,
 
 static bool is_started(const Tccp__VmStatus *vm, UNUSED const void *argument)
 {
-    return vm && !vm_has_ended(vm) && !vm_is_in(vm, WIRE_VM_PAUSED) && !vm->stop_pending;
+    return vm && !vm_has_ended(vm) && !vm_is_in(vm, WIRE_VM_PAUSED) && !vm->stop_pending &&
+           !vm_is_being_saved(vm);
 }
 
-enum exit_code vm_start(struct cli *cli)
+enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
+                               const Tccp__VmStatus *vm)
 {
-    static const char what[] = "start the VM";
-    OWN(cli_session) struct cli_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    const char *what = *vm->suspension ? "resume the VM" : "start the VM";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmStart start = TCCP__VM_START__INIT;
     const struct vm_goal goal = {what, ADMIN_REQUEST(vm_start, &start), &start.vm, is_started,
                                  NULL};
     const char *node = option_value(cli, "node");
     struct vm_subject subject;
-    const Tccp__VmStatus *vm;
 
-    CLI_TRY(cli_session_open(cli, false, &session));
     start.node = protobuf_string(node ? node : "");
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
     if (option_is_set(cli, "if-needed") && is_started(vm, NULL)) {
         return started_show(cli, session, vm);
     }
+    CLI_TRY(vm_policy_before_start(cli, session, vm));
     CLI_TRY(start_await_stop(cli, session, what, vm));
     CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
     if (!response) {
@@ -267,10 +285,22 @@ enum exit_code vm_start(struct cli *cli)
     }
     if (option_is_set(cli, "wait")) {
         CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
+        CLI_TRY(vm_policy_after_start(cli, session, vm));
     }
     CLI_TRY(done_show(cli, response->done));
     start_tell(cli, vm);
     return EXIT_DONE;
+}
+
+enum exit_code vm_start(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    const Tccp__VmStatus *vm;
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    return vm_start_listed(cli, session, vm);
 }
 
 static enum exit_code look_for_reset(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
@@ -374,6 +404,9 @@ static enum exit_code delete_confirm(const struct cli *cli)
                        vm->disk && vm->disk->n_snapshots ? ", and with its snapshots: " : "",
                        snapshot_names_of(listed_disk_at(vm, LISTED_BOOT_DISK).status).text);
     }
+    if (vm && vm->vtpm) {
+        vm_tpm_warn(cli, VTPM_DELETED);
+    }
     if (vm && vm->n_second_disks) {
         note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
     }
@@ -408,6 +441,9 @@ enum exit_code vm_delete_run(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY((option_is_set(cli, "if-needed") ? vm_look_up_if_any : vm_look_up)(
         cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (vm && vm->vtpm && !can_ask(cli)) {
+        vm_tpm_warn(cli, VTPM_DELETED);
+    }
     if (vm) {
         delete_request.keep_files = disk_deletion_keeps(cli, vm->disk);
         CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));

@@ -1,6 +1,7 @@
 #include "cli/vm/vm_hints.h"
 
 #include "cli/common/wire.h"
+#include "cli/vm/vm_suspend.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@ static const struct {
     {ASKED(ATTEST), NEED_RUNNING},
     {ASKED(MIGRATE), NEED_RUNNING},
     {ASKED(REBOOT), NEED_RUNNING},
+    {ASKED(SUSPEND), NEED_RUNNING},
     /* Whoever asks for these two wants it to run, and may have picked the wrong one. */
     {ASKED(RESUME), NEED_RUNNING},
     {ASKED(START), NEED_RUNNING},
@@ -66,6 +68,13 @@ struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
                          "time to remove the cause)",
                          word, word);
     }
+    if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
+        return hint_make("%s`tccpctl vm resume %s` resumes it, and `tccpctl vm stop %s` discards "
+                         "its saved memory",
+                         disk_prevents_start(vm) ? "once the operator has brought its files back, "
+                                                 : "",
+                         word, word);
+    }
     if (disk_prevents_start(vm)) {
         return hint_make("it cannot start yet: `tccpctl vm get %s` says what its disk needs", word);
     }
@@ -84,6 +93,9 @@ struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
 
 struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
 {
+    if (vm_is_saved(vm)) {
+        return vm_hint_to_run(vm, word);
+    }
     if (vm_is_in(vm, WIRE_VM_STOPPED) || vm_is_in(vm, WIRE_VM_DELETED)) {
         return no_hint;
     }
@@ -109,6 +121,9 @@ static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
     if (vm_has_ended(vm) && (asked == ASKED(START) || asked == ASKED(DELETE))) {
         return no_hint;
     }
+    if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
+        return vm_hint_to_run(vm, word);
+    }
     switch (need) {
     case NEED_RUNNING:
         return vm_hint_to_run(vm, word);
@@ -129,8 +144,9 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
     const struct vm_hint of_state = hint_of_state(vm, word, asked);
 
     if (cause == WIRE_CAUSE_MIGRATION_FORBIDDEN) {
-        return hint_make("only a VM that was launched with --may-migrate can move, and a policy "
-                         "cannot be changed after the launch");
+        return hint_make("an owner can allow it while the VM is stopped: `tccpctl vm policy set %s "
+                         "--may-migrate`",
+                         word);
     }
     if (cause == WIRE_CAUSE_RESTART_FORBIDDEN) {
         return hint_make("its owner can start it");

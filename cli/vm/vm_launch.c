@@ -17,6 +17,7 @@
 #include "cli/vm/guest_options.h"
 #include "cli/vm/launch_checks.h"
 #include "cli/vm/policy_options.h"
+#include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
@@ -36,6 +37,7 @@ struct vm_launch {
     struct guest_options guest;
     bool has_setup; /* False only on a perimeter of the first release. */
     struct disk_options disk;
+    bool has_vtpm;
     struct launch_policy policy;
     bool names_restart;  /* else may_restart follows the disk */
     uint32_t vcpu_count; /* these two are 0 for the image's */
@@ -109,7 +111,10 @@ static enum exit_code options_read(const struct cli *cli, const struct backup_se
     }
     CLI_TRY(
         policy_read(cli, former ? &former->policy : NULL, &launch->policy, &launch->names_restart));
+    CLI_TRY(
+        launch_tokens_check(cli, &launch->policy.health, former ? NULL : &launch->image.manifest));
     CLI_TRY(guest_options_read(cli, former, &launch->guest));
+    CLI_TRY(vm_tpm_option_read(cli, former && former->had_vtpm, &launch->has_vtpm));
     return location_read(cli, launch);
 }
 
@@ -147,6 +152,9 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
     if (is_backup) {
         CLI_TRY(former_read(cli, launch, &former));
         CLI_TRY(backup_gap_tell(cli, &launch->image, secret_view(&launch->image_key)));
+    }
+    if (is_backup && former.had_vtpm) {
+        vm_tpm_warn(cli, VTPM_NOT_IMPORTED);
     }
     CLI_TRY(options_read(cli, is_backup ? &former : NULL, launch));
     (void)snprintf(file, sizeof file, "%s%s", option_value(cli, "name"), LAUNCH_RECORD_SUFFIX);
@@ -206,6 +214,10 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
     CLI_TRY(launch_size_check(cli, launch->session));
+    CLI_TRY(launch_pause_check(cli, launch->session, launch->policy.max_pause_ms));
+    if (launch->has_vtpm) {
+        CLI_TRY(vm_tpm_launch_check(cli, launch->session, launch->disk.lasts));
+    }
     CLI_TRY(coordinator_verify(cli, launch));
     if (launch->guest.second_key &&
         view_equal(public_key_spki(launch->guest.second_key), public_key_spki(cust_sign))) {
@@ -378,6 +390,7 @@ static enum exit_code message_make(const struct cli *cli, const struct vm_launch
     message->request = protobuf_data(bytes_view(&launch->record.request));
     message->vcpu_count = launch->vcpu_count;
     message->memory_size = launch->memory_size;
+    message->vtpm = launch->has_vtpm;
     message->guest_version_max = GUEST_VERSION_LATEST;
     message->node = protobuf_string(option_value(cli, "node") ?: "");
     return launch->image.manifest.second_disk_count == 0
@@ -436,7 +449,7 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
             cli, "launch the VM", refusal,
             "a backup with data disks needs members and nodes of this release: ask the operator");
     }
-    if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
+    if (!is_for_age(refusal->code) || launch->has_vtpm || option_is_set(cli, "again")) {
         return report_refusal(cli, "launch the VM", refusal);
     }
     if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") || launch->vcpu_count ||
@@ -517,6 +530,13 @@ static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlace
     OWN(value) struct value *list = value_list();
     enum exit_code exit_code;
 
+    if (cli->applied_file) {
+        return places->node_count > 0
+                   ? EXIT_DONE
+                   : report(cli, EXIT_FAILED, "`tccpctl vm launch --dry-run` lists all reasons",
+                            "no node could run the VM%s%s", places->n_objections ? ": " : "",
+                            places->n_objections ? places->objections[0]->reason : "");
+    }
     for (size_t i = 0; i <= places->n_objections; i++) {
         const Tccp__LaunchObjection *objection = i > 0 ? places->objections[i - 1] : NULL;
         struct value *row = value_object();
@@ -599,6 +619,9 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     CLI_TRY(options_read(cli, former, &launch));
     CLI_TRY(disk_options_read(cli, disk_size, &launch.disk));
     CLI_TRY(launch_size_check(cli, session));
+    if (launch.has_vtpm) {
+        CLI_TRY(vm_tpm_launch_check(cli, session, launch.disk.lasts));
+    }
     if (launch_policy_needs_closed_hosts(&launch.policy)) {
         CLI_TRY(coordinator_verify(cli, &launch));
     }

@@ -24,6 +24,46 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "launch nothing, but show how many nodes could run the VM, and why the others could not"}
 #define KEY_FILE_OPTION                                                                            \
     {"key-file", 0, "FILE", "the image's key (default: vm.key in the image's directory)"}
+#define VM_POLICY_OPTIONS                                                                          \
+    {"policy", 0, "FILE",                                                                          \
+     "read the VM's policy from this file, whose keys are the options from --require to "          \
+     "--unknown-is-bad"},                                                                          \
+    {"require", 0, "KEY=VALUE,...",                                                                \
+     "use only nodes whose attribute KEY has one of these values, or that have the trait "         \
+     "secure-boot, hardware-tpm, memory-isolation or host-profile; repeatable"},                   \
+    {"on-lost-lease", 0, "ACTION",                                                                 \
+     "pause or stop the VM when its node loses its lease (default: pause)"},                       \
+    {"on-quarantine", 0, "ACTION",                                                                 \
+     "fence, pause, stop or migrate the VM when its node is quarantined (default: fence, "         \
+     "which acts as for a lost lease)"},                                                           \
+    {"after", 0, "DURATION",                                                                       \
+     "how long after the loss of the lease to act, up to 7d (default: 5m)"},                       \
+    {"may-migrate", 0, NULL, "allow migration to another node"},                                   \
+    {"max-pause", 0, "DURATION",                                                                   \
+     "the longest pause that a migration may plan for a busy guest, from 50ms to 1m "              \
+     "(default: 2s)"},                                                                             \
+    {"may-restart", 0, NULL,                                                                       \
+     "restart the VM when QEMU crashes or its node is lost (default with a persistent disk)"},     \
+    {"no-restart", 0, NULL, "leave a lost VM down until an owner starts it"},                      \
+    {"may-suspend", 0, NULL, "let a drain, a host shutdown or an operator suspend the VM"},        \
+    {"may-revert", 0, NULL,                                                                        \
+     "if a migration loses the new copy of the VM, allow the old copy to resume, although the "    \
+     "disk may have changed since"},                                                               \
+    {"needs-host-profile", 0, NULL,                                                                \
+     "use only closed nodes, and send nothing unless the members are closed too"},                 \
+    {"on-unhealthy", 0, "RULE",                                                                    \
+     "respond to an unhealthy verdict: PROPERTY=notify, migrate, suspend or terminate; append "    \
+     ":N to respond after N such verdicts in a row; repeatable"},                                  \
+    {"tokens", 0, "PROPERTY,...",                                                                  \
+     "let the guest get signed tokens while these properties and startup-integrity are "           \
+     "healthy; none turns tokens off"},                                                            \
+    {"attest-every", 0, "DURATION",                                                                \
+     "how often to check the properties that --on-unhealthy names (default: 1m)"},                 \
+    {"cpu-share", 0, "PERCENT",                                                                    \
+     "the share below which cpu-availability is unhealthy (default: 50)"},                         \
+    {"forbid-tracing", 0, NULL,                                                                    \
+     "treat tracers in the guest's kernel as a failure of runtime-integrity"},                     \
+    {"unknown-is-bad", 0, NULL, "let --on-unhealthy treat the verdict unknown as unhealthy"}
 #define LAUNCH_OPTIONS                                                                             \
     {"network", 0, "NETWORK", "add a NIC on this network; repeatable up to 8 times"},              \
     {"allow", 0, "RULES", "the inbound firewall rules, as for `vm allow` (default: tcp/22)"},      \
@@ -39,40 +79,10 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"disk-size", 0, "SIZE",                                                                       \
      "the size of the boot disk, such as 20G (default and minimum: the image's size)"},            \
     {"ephemeral", 0, NULL, "use no persistent disk, so that each start begins from the image"},    \
+    {"vtpm", 0, NULL, "give the VM a TPM 2.0, whose state is kept with its boot disk"},            \
     LEAVE_OUT_OPTION,                                                                              \
     {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},             \
-    {"policy", 0, "FILE",                                                                          \
-     "read the VM's policy from this file, whose keys are the options from --require to "          \
-     "--unknown-is-bad"},                                                                          \
-    {"require", 0, "KEY=VALUE,...",                                                                \
-     "use only nodes whose attribute KEY has one of these values, or that have the trait "         \
-     "secure-boot, hardware-tpm, memory-isolation or host-profile; repeatable"},                   \
-    {"on-lost-lease", 0, "ACTION",                                                                 \
-     "pause or stop the VM when its node loses its lease (default: pause)"},                       \
-    {"on-quarantine", 0, "ACTION",                                                                 \
-     "fence, pause, stop or migrate the VM when its node is quarantined (default: fence, "         \
-     "which acts as for a lost lease)"},                                                           \
-    {"after", 0, "DURATION",                                                                       \
-     "how long after the loss of the lease to act, up to 7d (default: 5m)"},                       \
-    {"may-migrate", 0, NULL, "allow migration to another node"},                                   \
-    {"may-restart", 0, NULL,                                                                       \
-     "restart the VM when QEMU crashes or its node is lost (default with a persistent disk)"},     \
-    {"no-restart", 0, NULL, "leave a lost VM down until an owner starts it"},                      \
-    {"may-revert", 0, NULL,                                                                        \
-     "if a migration loses the new copy of the VM, allow the old copy to resume, although the "    \
-     "disk may have changed since"},                                                               \
-    {"needs-host-profile", 0, NULL,                                                                \
-     "use only closed nodes, and send nothing unless the members are closed too"},                 \
-    {"on-unhealthy", 0, "RULE",                                                                    \
-     "respond to an unhealthy verdict: PROPERTY=notify, migrate, suspend or terminate; append "    \
-     ":N to respond after N such verdicts in a row; repeatable"},                                  \
-    {"attest-every", 0, "DURATION",                                                                \
-     "how often to check the properties that --on-unhealthy names (default: 1m)"},                 \
-    {"cpu-share", 0, "PERCENT",                                                                    \
-     "the share below which cpu-availability is unhealthy (default: 50)"},                         \
-    {"forbid-tracing", 0, NULL,                                                                    \
-     "treat tracers in the guest's kernel as a failure of runtime-integrity"},                     \
-    {"unknown-is-bad", 0, NULL, "let --on-unhealthy treat the verdict unknown as unhealthy"},      \
+    VM_POLICY_OPTIONS,                                                                             \
     {"location", 0, "URL",                                                                         \
      "the directory or HTTP(S) URL where nodes find the image (default: the image store, or "      \
      "else file://DIR)"},                                                                          \

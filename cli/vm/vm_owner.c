@@ -1,10 +1,13 @@
 #include "cli/vm/vm_owner.h"
 
+#include "cli/vm/policy_memory.h"
+
 #include "lib/base/protobuf.h"
 
 void owned_vm_free(struct owned_vm *owned)
 {
     launch_request_free(&owned->request);
+    policy_change_free(&owned->change);
     vm_secret_free(&owned->secret);
     bytes_free(&owned->last_words);
     admin_response_cleanup(&owned->response);
@@ -29,6 +32,31 @@ enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *
                                        refusal);
 }
 
+static enum status settings_verify(const struct cli_session *session, struct owned_vm *owned,
+                                   struct refusal *refusal)
+{
+    const Tccp__VmStatus *vm = owned->status;
+
+    TRY(policy_change_parse(protobuf_view(vm->policy_change), &owned->change, refusal));
+    TRY(policy_change_authenticate(&owned->change, &owned->request, &owned->scope.perimeter_id,
+                                   &owned->id, refusal));
+    if (!owned->accepts_outdated) {
+        TRY(policy_memory_check(session, &owned->id, &owned->change.version, refusal));
+    }
+    if (owned->change.version.number > 0) {
+        owned->settings = owned->change.settings;
+        owned->has_policy = true;
+        /* A read-only home directory must not lock the owner out. */
+        (void)policy_memory_raise(session, &owned->change);
+    } else {
+        owned->settings = vm_settings_of_request(&owned->request);
+        owned->has_policy = launch_policy_parse(protobuf_view(vm->launch_policy),
+                                                &owned->settings.policy, NULL) == STATUS_OK;
+    }
+    owned->name = owned->settings.name;
+    return STATUS_OK;
+}
+
 enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
                           struct owned_vm *owned, struct refusal *refusal)
 {
@@ -44,8 +72,9 @@ enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatu
     TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
     TRY(launch_request_parse(protobuf_view(vm->request), request, refusal));
     TRY(owned_vm_unlock(session, owned, refusal));
+    TRY(settings_verify(session, owned, refusal));
     customer = sha256(bytes_view(&request->guest->owners[0].key));
-    if (strcmp(request->name, vm->name) != 0 ||
+    if (strcmp(owned->name, vm->name) != 0 ||
         !view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
         return refuse(refusal, REFUSAL_PROOF,
                       "it was launched under another name, or by another key");

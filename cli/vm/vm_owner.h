@@ -7,12 +7,16 @@
 
 struct owned_vm {
     struct digest id;
-    const char *name;                /* as its customer signed it */
-    struct launch_request request;   /* authenticated; has a GuestSetup */
-    struct vm_secret secret;         /* .key is K_VM */
-    struct bytes last_words;         /* opened; empty where there are none */
-    struct scope scope;              /* the current one */
-    uint64_t epoch;                  /* of the request; 0: the current one */
+    const char *name;              /* as its customer signed it */
+    struct launch_request request; /* authenticated; has a GuestSetup */
+    struct policy_change change;   /* the latest, authenticated; all zeroes if there is none */
+    struct vm_settings settings;   /* Without a change, the policy is the coordinator's word. */
+    bool has_policy;               /* Members of earlier releases do not report it. */
+    bool accepts_outdated;         /* Set beforehand by a caller that replaces a missing change. */
+    struct vm_secret secret;       /* .key is K_VM */
+    struct bytes last_words;       /* opened; empty where there are none */
+    struct scope scope;            /* the current one */
+    uint64_t epoch;                /* of the request; 0: the current one */
     const struct private_key *owner; /* the caller's, as long as the session lasts */
     const Tccp__VmStatus *status;
     Tccp__AdminResponse *response; /* of vm_owner_open(): what `status` points into */
@@ -30,6 +34,12 @@ WARN_UNUSED enum status owned_vm_take(const struct cli_session *session, const T
 /* Of one that has only its id and its request, not yet authenticated. Reports nothing. */
 WARN_UNUSED enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *owned,
                                         struct refusal *refusal);
+
+/* Fetches and verifies the proof of its current run. *record: zeroes, and to be freed in either
+ * case. */
+enum exit_code owned_vm_prove(const struct cli *cli, struct cli_session *session,
+                              const struct owned_vm *owned, bool wait, struct launch_record *record,
+                              struct launch_verdict *ret_verdict);
 
 /* The folder that an image's location names; NULL where that is a server. */
 const char *location_folder(const char *location);

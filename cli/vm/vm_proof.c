@@ -5,6 +5,7 @@
 #include "cli/common/settings.h"
 #include "cli/image/image_folder.h"
 #include "cli/perimeter/perimeter.h"
+#include "cli/vm/policy_memory.h"
 #include "cli/vm/vm.h"
 #include "cli/vm/vm_owner.h"
 
@@ -19,6 +20,7 @@ static const struct column columns[] = {
     {"VM", "vm", 0},
     {"PSEUDONYM", "pseudonym", 0},
     {"GENERATION", "generation", 0},
+    {"POLICY NUMBER", "policy_number", COLUMN_ALONE},
     {"IMAGE", "image", 0},
     {"PERSISTENT", "disk_lasts", 0},
     {"HOST PROFILE", "host_profile", 0},
@@ -41,6 +43,7 @@ static struct value *verdict_value(const struct launch_record *record, const cha
     value_set_hex(object, "vm", digest_view(&report->fields.vm));
     value_set_hex(object, "pseudonym", VIEW_OF_ARRAY(report->fields.pseudonym));
     value_set_number(object, "generation", report->fields.generation);
+    value_set_number(object, "policy_number", report->fields.policy.number);
     value_set_hex(object, "image", digest_view(&report->fields.image));
     value_set_bool(object, "disk_lasts", launch_record_disk_lasts(record));
     value_set_bool(object, "host_profile", report->closed_hosts);
@@ -126,6 +129,18 @@ static enum exit_code prove(const struct cli *cli, const struct launch_record *r
 }
 
 /* --- from the coordinator --- */
+
+/* A saved proof stays true of its time, but a fresh one must name the latest policy. */
+static enum exit_code policy_check(const struct cli *cli, const struct cli_session *session,
+                                   const struct launch_verdict *verdict)
+{
+    const struct proof_fields *fields = &verdict->report.fields;
+    struct refusal refusal;
+
+    return policy_memory_check(session, &fields->vm, &fields->policy, &refusal) == STATUS_OK
+               ? EXIT_DONE
+               : report_refusal(cli, "trust the proof", &refusal);
+}
 
 enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
                           struct bytes *ret_bytes)
@@ -256,6 +271,7 @@ enum exit_code proof_accept(const struct cli *cli, struct cli_session *session,
     CLI_TRY(proof_path(cli, record_path, LAUNCH_PROOF_SUFFIX, sizeof path, path));
     CLI_TRY(record_follow_rotation(cli, session, record));
     CLI_TRY(prove(cli, record, key, proof, &verdict));
+    CLI_TRY(policy_check(cli, session, &verdict));
     CLI_TRY(file_store(cli, path, 0644, proof));
     /* From now on an older generation is no proof. */
     if (verdict.report.fields.generation > record->generation || record->later_bundle.size > 0) {
@@ -297,28 +313,37 @@ static enum status record_of_owned(const struct owned_vm *owned, struct launch_r
     return bytes_copy(bytes_view(&owned->request.manifest_bytes), &record->image_manifest);
 }
 
+enum exit_code owned_vm_prove(const struct cli *cli, struct cli_session *session,
+                              const struct owned_vm *owned, bool wait, struct launch_record *record,
+                              struct launch_verdict *ret_verdict)
+{
+    OWN(bytes) struct bytes proof = {0};
+
+    if (record_of_owned(owned, record) != STATUS_OK) {
+        return report_status(cli, "get the proof", STATUS_NO_MEMORY);
+    }
+    CLI_TRY(bundle_ask(cli, session, &record->bundle));
+    /* The statement is about the current epoch, and says nothing about a VM from before it. */
+    if (owned->epoch == 0 && guest_format_has(owned->status->guest_version, FEATURE_HOST_PROFILE)) {
+        CLI_TRY(closed_members_ask(cli, session, &record->closed_members));
+    }
+    CLI_TRY(proof_ask(cli, session, record, wait, &proof));
+    CLI_TRY(prove(cli, record, owned->secret.key, bytes_view(&proof), ret_verdict));
+    return policy_check(cli, session, ret_verdict);
+}
+
 /* For an owner who has no files. */
 static enum exit_code proof_get_by_name(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(launch_record) struct launch_record record = {.name = ""};
-    OWN(bytes) struct bytes proof = {0};
     OWN(value) struct value *object = NULL;
     struct launch_verdict verdict;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 1), &owned));
-    if (record_of_owned(&owned, &record) != STATUS_OK) {
-        return report_status(cli, "get the proof", STATUS_NO_MEMORY);
-    }
-    CLI_TRY(bundle_ask(cli, session, &record.bundle));
-    /* The statement is about the current epoch, and says nothing about a VM from before it. */
-    if (owned.epoch == 0 && guest_format_has(owned.status->guest_version, FEATURE_HOST_PROFILE)) {
-        CLI_TRY(closed_members_ask(cli, session, &record.closed_members));
-    }
-    CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));
-    CLI_TRY(prove(cli, &record, owned.secret.key, bytes_view(&proof), &verdict));
+    CLI_TRY(owned_vm_prove(cli, session, &owned, option_is_set(cli, "wait"), &record, &verdict));
     warn(cli, &record, &verdict);
     object = verdict_value(&record, NULL, &verdict);
     return output_object(cli, object, columns);

@@ -3,7 +3,9 @@
 
 #include "cli/common/progress.h"
 #include "cli/disk/vm_disk_text.h"
+#include "cli/migration/migration_text.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/protobuf.h"
@@ -24,6 +26,7 @@
 enum {
     PAUSE_MIN_MS = 20,
     PAUSE_MAX_MS = 300,
+    PAUSE_SWITCHING_MS = 5,
     PASSED_PER_PAUSE = 16,
     PAUSE_PER_ANSWER = 4,
     PATIENCE_S = 600,
@@ -36,6 +39,7 @@ struct sight {
     char state[STATE_SIZE];
     char detail[DETAIL_SIZE]; /* ": why", or "" */
     struct progress progress;
+    bool is_switching; /* a migration is about to end */
 };
 
 static const Tccp__VmStatus *vm_in(const Tccp__VmsReply *vms, const struct digest *id)
@@ -51,18 +55,33 @@ static const Tccp__VmStatus *vm_in(const Tccp__VmsReply *vms, const struct diges
 static void sight_update(const struct cli *cli, const struct vm_wait *wait,
                          const Tccp__VmStatus *vm, struct sight *sight)
 {
-    bool is_new = strcmp(sight->state, vm->state) != 0;
+    bool is_new = strcmp(sight->state, vm_state_word(vm)) != 0;
     struct disk_text remark;
     const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
 
     if (vm->stop_pending && vm->disk_condition[0] == '\0') {
         detail = "it is being stopped";
     }
-    (void)snprintf(sight->state, sizeof sight->state, "%s", vm->state);
+    (void)snprintf(sight->state, sizeof sight->state, "%s", vm_state_word(vm));
     (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *detail ? ": " : "", detail);
     if (is_new && isatty(STDERR_FILENO)) {
         progress_hide(&sight->progress);
         note(cli, "%s is %s%s", wait->subject->name, sight->state, sight->detail);
+    }
+}
+
+static void progress_show(const struct cli *cli, struct cli_session *session,
+                          const Tccp__VmStatus *vm, struct sight *sight)
+{
+    const Tccp__MigrationProgress *memory = migration_progress_of(vm);
+
+    if (memory) {
+        sight->is_switching = memory->paused;
+        progress_update_line(&sight->progress, cli, session, vm->copied_size + memory->sent_size,
+                             migration_progress_show(memory).text);
+    } else {
+        sight->is_switching = sight->is_switching && vm_is_in(vm, WIRE_VM_RESUMING);
+        progress_update(&sight->progress, cli, session, vm->copied_size, vm->copy_size);
     }
 }
 
@@ -74,10 +93,16 @@ static enum exit_code end_report(const struct cli *cli, const char *name, const 
     struct refusal refusal;
 
     if (!disk_refusal(&disk, &refusal)) {
-        return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
+        return report(cli, EXIT_FAILED,
+                      vm_is_saved(vm) ? vm_hint_to_run(vm, scoped_name_of(cli, name).text).text
+                                      : "",
+                      "%s is %s%s", name, sight->state, sight->detail);
     }
     (void)snprintf(what, sizeof what, "run %s", name);
-    return report_refusal_with(cli, what, &refusal, disk_refusal_hint(&disk, refusal.code).text);
+    return report_refusal_with(cli, what, &refusal,
+                               vm_is_saved(vm)
+                                   ? vm_hint_to_run(vm, scoped_name_of(cli, name).text).text
+                                   : disk_refusal_hint(&disk, refusal.code).text);
 }
 
 static enum exit_code look(const struct cli *cli, struct cli_session *session,
@@ -93,7 +118,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
         return report(cli, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
     }
     sight_update(cli, wait, vm, sight);
-    progress_update(&sight->progress, cli, session, vm->copied_size, vm->copy_size);
+    progress_show(cli, session, vm, sight);
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(cli, name, vm, sight);
     }
@@ -107,10 +132,12 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     return EXIT_DONE;
 }
 
-static void rest(uint64_t passed_ms, uint64_t answer_ms)
+static void rest(const struct sight *sight, uint64_t passed_ms, uint64_t answer_ms)
 {
-    uint64_t pause_ms =
-        max_u64(PAUSE_MIN_MS, max_u64(passed_ms / PASSED_PER_PAUSE, answer_ms * PAUSE_PER_ANSWER));
+    const uint64_t wanted_ms = sight->is_switching
+                                   ? PAUSE_SWITCHING_MS
+                                   : max_u64(PAUSE_MIN_MS, passed_ms / PASSED_PER_PAUSE);
+    uint64_t pause_ms = max_u64(wanted_ms, answer_ms * PAUSE_PER_ANSWER);
     struct timespec pause = {0};
 
     pause.tv_nsec = (long)(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS) * 1000 * 1000;
@@ -150,7 +177,7 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
         (void)snprintf(message, sizeof message, "%s is still %s after %u s%s", wait->subject->name,
                        sight.state, cli->timeout_s, sight.detail);
         now_ms = time_boot_ms();
-        rest(now_ms - begun_ms, now_ms - asked_ms);
+        rest(&sight, now_ms - begun_ms, now_ms - asked_ms);
     }
     progress_hide(&sight.progress);
     progress_tell_interrupt(cli, NULL);

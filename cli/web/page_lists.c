@@ -2,6 +2,7 @@
 
 #include "cli/health/health_text.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
 #include "cli/web/html.h"
 
 #include "lib/base/character.h"
@@ -290,7 +291,7 @@ static struct page_item vm_item(const struct web_snapshot *snapshot, size_t inde
     const Tccp__VmStatus *vm = snapshot->vms->vms[index];
     struct page_item item = {
         .name = vm_is_in(vm, WIRE_VM_DELETED) ? NULL : vm->name,
-        .state = vm->state,
+        .state = vm_state_word(vm),
         .is_state_good = state_tone(vm) == TONE_GOOD,
         .tone = worse(state_tone(vm), condition_tone(vm->disk_condition)),
         .keywords = {vm->customer_name, vm_address(vm), vm->health,

@@ -31,6 +31,8 @@ static inline bool ek_ends_soon(uint64_t not_after_s, uint64_t now_s)
  * template may differ in how the host is let use the key. REFUSAL_EK_MISMATCH names what differs.
  */
 WARN_UNUSED enum status ek_template_check(const struct tpm_public *ek, struct refusal *ret_refusal);
+/* The TPMT_PUBLIC of template L-1 for TPM_ALGORITHM_RSA, or else of L-2. */
+WARN_UNUSED enum status ek_template_build(uint16_t type, struct bytes *ret_template);
 
 /* All of what follows but the chain and the dates. */
 WARN_UNUSED enum status ek_certificate_profile_check(struct view certificate,

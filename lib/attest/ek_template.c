@@ -108,3 +108,29 @@ enum status ek_template_check(const struct tpm_public *ek, struct refusal *refus
     return refuse(refusal, REFUSAL_EK_MISMATCH, "no template has keys of type 0x%04x and size %u",
                   ek->type, bits_or_curve);
 }
+
+enum status ek_template_build(uint16_t type, struct bytes *ret_template)
+{
+    static const uint8_t no_modulus[2048 / 8], no_coordinate[256 / 8];
+    const struct template *template = &templates[type == TPM_ALGORITHM_RSA ? 0 : 1];
+    OWN(writer) struct writer writer = writer_new(EK_CERTIFICATE_SIZE_MAX);
+
+    writer_u16(&writer, template->type);
+    writer_u16(&writer, template->name_algorithm);
+    writer_u32(&writer, template->attributes);
+    writer_sized16(&writer, template->policy);
+    writer_u16(&writer, TPM_ALGORITHM_AES);
+    writer_u16(&writer, template->symmetric_bits);
+    writer_u16(&writer, TPM_ALGORITHM_CFB);
+    writer_u16(&writer, TPM_ALGORITHM_NULL); /* scheme */
+    writer_u16(&writer, template->bits_or_curve);
+    if (type == TPM_ALGORITHM_RSA) {
+        writer_u32(&writer, 0); /* the default exponent */
+        writer_sized16(&writer, VIEW_OF_ARRAY(no_modulus));
+    } else {
+        writer_u16(&writer, TPM_ALGORITHM_NULL); /* KDF */
+        writer_sized16(&writer, VIEW_OF_ARRAY(no_coordinate));
+        writer_sized16(&writer, VIEW_OF_ARRAY(no_coordinate));
+    }
+    return writer_take(&writer, ret_template);
+}

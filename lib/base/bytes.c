@@ -1,5 +1,6 @@
 #include "lib/base/bytes.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,9 +40,14 @@ bool view_contains(struct view view, const char *text)
 
 bool view_is_zero(struct view view)
 {
-    uint8_t any = 0;
+    uint64_t any = 0, word;
+    size_t i = 0;
 
-    for (size_t i = 0; i < view.size; i++) {
+    for (; view.size - i >= sizeof word; i += sizeof word) {
+        memcpy(&word, view.data + i, sizeof word);
+        any |= word;
+    }
+    for (; i < view.size; i++) {
         any |= view.data[i];
     }
     return any == 0;
@@ -106,26 +112,26 @@ void reader_copy(struct reader *reader, void *destination, size_t size)
     }
 }
 
-static uint64_t read_big_endian(struct reader *reader, size_t size)
+static inline uint64_t read_big_endian(struct reader *reader, size_t size)
 {
     struct view view = reader_view(reader, size);
     uint64_t value = 0;
 
-    for (size_t i = 0; i < view.size; i++) {
-        value = value << 8 | view.data[i];
+    if (view.size > 0) {
+        memcpy(&value, view.data, size);
     }
-    return value;
+    return be64toh(value) >> (64 - 8 * size);
 }
 
-static uint64_t read_little_endian(struct reader *reader, size_t size)
+static inline uint64_t read_little_endian(struct reader *reader, size_t size)
 {
     struct view view = reader_view(reader, size);
     uint64_t value = 0;
 
-    for (size_t i = view.size; i > 0; i--) {
-        value = value << 8 | view.data[i - 1];
+    if (view.size > 0) {
+        memcpy(&value, view.data, size);
     }
-    return value;
+    return le64toh(value);
 }
 
 uint8_t reader_u8(struct reader *reader)
@@ -203,7 +209,7 @@ struct writer writer_new(size_t size_max)
 
 static bool writer_reserve(struct writer *writer, size_t more)
 {
-    size_t capacity = writer->capacity ? writer->capacity : 256;
+    size_t capacity = writer->capacity ? writer->capacity : 512;
     uint8_t *data;
 
     if (writer->status == STATUS_OK && more > writer->size_max - writer->size) {
@@ -229,7 +235,10 @@ static bool writer_reserve(struct writer *writer, size_t more)
 
 void writer_view(struct writer *writer, struct view view)
 {
-    if (writer_reserve(writer, view.size) && view.size) {
+    const bool fits = writer->status == STATUS_OK && view.size <= writer->capacity - writer->size &&
+                      view.size <= writer->size_max - writer->size;
+
+    if ((fits || writer_reserve(writer, view.size)) && view.size) {
         memcpy(writer->data + writer->size, view.data, view.size);
         writer->size += view.size;
     }
@@ -237,12 +246,9 @@ void writer_view(struct writer *writer, struct view view)
 
 static void write_big_endian(struct writer *writer, uint64_t value, size_t size)
 {
-    uint8_t octets[8];
+    const uint64_t octets = htobe64(value << (64 - 8 * size));
 
-    for (size_t i = 0; i < size; i++) {
-        octets[i] = (uint8_t)(value >> (8 * (size - 1 - i)));
-    }
-    writer_view(writer, (struct view){octets, size});
+    writer_view(writer, (struct view){(const uint8_t *)&octets, size});
 }
 
 void writer_u8(struct writer *writer, uint8_t value)

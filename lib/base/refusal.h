@@ -313,6 +313,14 @@ enum refusal_cause {
       "keep your exports as evidence, and tell the ETE's key holders")                             \
     X(AUDIT_GAP, "audit-gap", UNTRUSTED, ASKER, "entries of the audit log are missing",            \
       "an operator can restore them from an export with `tccpctl audit import`")                   \
+    /* policy changes */                                                                           \
+    X(POLICY_CHANGE, "policy-change", FAILED, ASKER,                                               \
+      "the VM's policy cannot be changed in this way",                                             \
+      "launch a new VM with this policy; `tccpctl vm copy` keeps a persistent disk's contents")    \
+    X(POLICY_OUTDATED, "policy-outdated", UNTRUSTED, ASKER,                                        \
+      "the VM's latest policy change is missing",                                                  \
+      "if the coordinator was recovered, an owner stops the VM and runs `tccpctl vm policy set "   \
+      "NAME`; otherwise tell the ETE's key holders")                                               \
     /* closed hosts */                                                                             \
     X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")
 

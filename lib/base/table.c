@@ -32,8 +32,13 @@ static uint64_t key_hash(const struct table *table, const void *key)
     while (left > 0) {
         size_t size = left < sizeof word ? left : sizeof word;
 
-        word = 0;
-        memcpy(&word, at, size);
+        /* A constant size makes the copy one instruction. */
+        if (size == sizeof word) {
+            memcpy(&word, at, sizeof word);
+        } else {
+            word = 0;
+            memcpy(&word, at, size);
+        }
         hash = mix(hash ^ word) + 0x9e3779b97f4a7c15U;
         at += size;
         left -= size;
@@ -126,6 +131,15 @@ void *table_find(const struct table *table, const void *key)
     }
     at = probe(table, key, key_hash(table, key));
     return table->index[at] == INDEX_EMPTY ? NULL : table->slots[table->index[at]].record;
+}
+
+bool table_seek(const struct table *table, const void *key, size_t *ret_cursor)
+{
+    if (!table_find(table, key)) {
+        return false;
+    }
+    *ret_cursor = (size_t)table->index[probe(table, key, key_hash(table, key))] + 1;
+    return true;
 }
 
 void table_insert(struct table *table, void *record)

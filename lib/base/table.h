@@ -42,5 +42,7 @@ void *table_first(const struct table *table);
 /* The next record in order; start with *cursor = 0. Removing the record just returned is allowed;
  * inserting starts anew. */
 void *table_next(const struct table *table, size_t *cursor);
+/* Sets a cursor so that table_next() continues after that record. False if it is not there. */
+bool table_seek(const struct table *table, const void *key, size_t *ret_cursor);
 
 #endif

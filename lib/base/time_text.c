@@ -153,3 +153,33 @@ struct time_shown duration_show(uint64_t duration_s)
                    units[i].letter);
     return shown;
 }
+
+enum status duration_ms_parse(struct view text, uint64_t *ret_duration_ms)
+{
+    uint64_t duration_s;
+
+    if (text.size > 2 && text.size <= 10) {
+        struct reader reader = reader_of(text);
+        const uint64_t number = digits_read(&reader, text.size - 2);
+        const uint8_t prefix = reader_u8(&reader), unit = reader_u8(&reader);
+
+        if (reader_done(&reader) && prefix == 'm' && unit == 's') {
+            *ret_duration_ms = number;
+            return STATUS_OK;
+        }
+    }
+    TRY(duration_parse(text, &duration_s));
+    *ret_duration_ms = duration_s * 1000;
+    return STATUS_OK;
+}
+
+struct time_shown duration_ms_show(uint64_t duration_ms)
+{
+    struct time_shown shown;
+
+    if (duration_ms % 1000 == 0) {
+        return duration_show(duration_ms / 1000);
+    }
+    (void)snprintf(shown.text, sizeof shown.text, "%llums", (unsigned long long)duration_ms);
+    return shown;
+}

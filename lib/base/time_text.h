@@ -25,4 +25,8 @@ struct time_shown {
 struct time_shown time_show(uint64_t time_s);
 struct time_shown duration_show(uint64_t duration_s);
 
+/* As duration_parse() and duration_show(), with the additional unit "ms". */
+WARN_UNUSED enum status duration_ms_parse(struct view text, uint64_t *ret_duration_ms);
+struct time_shown duration_ms_show(uint64_t duration_ms);
+
 #endif

@@ -22,6 +22,7 @@ enum der_tag {
     DER_SET = 0x31,
     DER_CONTEXT_0 = 0xa0,
     DER_CONTEXT_3 = 0xa3,
+    DER_CONTEXT_4 = 0xa4,
 };
 
 /* The contents of the next element, which must have this tag. */

@@ -10,6 +10,7 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/gcm.c %D%/gcm.h \
 	%D%/ghash.c %D%/ghash.h \
 	%D%/hpke.c %D%/hpke.h %D%/hpke_kdf.c %D%/hpke_kdf.h \
+	%D%/jwt.c %D%/jwt.h \
 	%D%/kdf.c %D%/kdf.h \
 	%D%/key_shares.c %D%/key_shares.h \
 	%D%/keys.h %D%/private_key.c %D%/public_key.c %D%/key_file.c %D%/key_material.h \
@@ -18,4 +19,4 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/p256.c %D%/p256.h \
 	%D%/sign.c %D%/sign.h %D%/sign_check.c \
 	%D%/x509.h %D%/x509_profile.c %D%/x509_profile.h \
-	%D%/x509_make.c %D%/x509_check.c
+	%D%/x509_make.c %D%/x509_vtpm.h %D%/x509_check.c

@@ -117,4 +117,12 @@ WARN_UNUSED enum status certificate_check_authority(struct view der, uint64_t no
                                                     struct certificate_authority *ret_authority,
                                                     struct refusal *refusal);
 
+struct certificate_parts {
+    struct view spki, bundle; /* inside the certificate's bytes */
+    uint64_t not_before_s, not_after_s;
+};
+/* Checks only the signature: by the key `issuer_spki`, or by its own key if that is empty. */
+WARN_UNUSED enum status certificate_open(struct view der, struct view issuer_spki,
+                                         struct certificate_parts *ret_parts);
+
 #endif

@@ -343,3 +343,16 @@ enum status certificate_check_authority(struct view der, uint64_t now_s,
     memcpy(ret_authority->spki, parsed.spki.data, parsed.spki.size);
     return STATUS_OK;
 }
+
+enum status certificate_open(struct view der, struct view issuer_spki,
+                             struct certificate_parts *ret_parts)
+{
+    OWN(public_key) struct public_key *issuer = NULL;
+    struct parsed parsed;
+
+    TRY(parse(der, &parsed));
+    TRY(public_key_parse(issuer_spki.size > 0 ? issuer_spki : parsed.spki, &issuer));
+    *ret_parts = (struct certificate_parts){parsed.spki, parsed.bundle, parsed.not_before_s,
+                                            parsed.not_after_s};
+    return check_signature(&parsed, issuer, NULL);
+}

@@ -1,21 +1,30 @@
 /* Making certificates of our profile (RFC 5280). */
+#include "lib/base/text.h"
 #include "lib/crypto/sign.h"
 #include "lib/crypto/x509_profile.h"
+#include "lib/crypto/x509_vtpm.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { DERIVED_SERIAL_SIZE = 16 };
 
-static void put_name(struct writer *writer, struct view common_name)
+static void put_attribute(struct writer *writer, struct view oid, struct view value)
 {
-    size_t names = der_begin(writer, DER_SEQUENCE);
     size_t set = der_begin(writer, DER_SET);
     size_t pair = der_begin(writer, DER_SEQUENCE);
 
-    der_put(writer, DER_OID, x509_oid_common_name);
-    der_put(writer, DER_UTF8_STRING, common_name);
+    der_put(writer, DER_OID, oid);
+    der_put(writer, DER_UTF8_STRING, value);
     der_end(writer, pair);
     der_end(writer, set);
+}
+
+static void put_name(struct writer *writer, struct view common_name)
+{
+    size_t names = der_begin(writer, DER_SEQUENCE);
+
+    put_attribute(writer, x509_oid_common_name, common_name);
     der_end(writer, names);
 }
 
@@ -46,23 +55,27 @@ struct content {
     uint64_t not_before_s, not_after_s;
     bool is_authority;
     struct view identity, bundle; /* contents of those extensions; absent when empty */
+    struct view usage;            /* of a leaf; empty for digitalSignature */
+    struct view extensions;       /* further ones, encoded */
 };
 
 static void put_extensions(struct writer *writer, const struct content *content)
 {
+    const struct view leaf_usage = content->usage.size > 0 ? content->usage : x509_leaf_usage;
     size_t tagged = der_begin(writer, DER_CONTEXT_3);
     size_t list = der_begin(writer, DER_SEQUENCE);
 
     put_extension(writer, x509_oid_basic_constraints, true,
                   content->is_authority ? x509_authority_constraints : x509_leaf_constraints);
     put_extension(writer, x509_oid_key_usage, true,
-                  content->is_authority ? x509_authority_usage : x509_leaf_usage);
+                  content->is_authority ? x509_authority_usage : leaf_usage);
     if (content->identity.size > 0) {
         put_extension(writer, x509_oid_identity, true, content->identity);
     }
     if (content->bundle.size > 0) {
         put_extension(writer, x509_oid_bundle, false, content->bundle);
     }
+    writer_view(writer, content->extensions);
     der_end(writer, list);
     der_end(writer, tagged);
 }
@@ -215,4 +228,101 @@ enum status certificate_make_authority(const struct private_key *tc_sign, struct
     }
     serial_derive(&content, serial);
     return make(tc_sign, &content, ret_der);
+}
+
+/* --- virtual TPMs --- */
+
+#define DER(...) VIEW_OF_ARRAY(((const uint8_t[]){__VA_ARGS__}))
+#define TCG_ARC 0x67, 0x81, 0x05 /* 2.23.133 */
+#define OID_ALTERNATIVE_NAME DER(0x55, 0x1d, 0x11)
+#define OID_EXTENDED_USAGE DER(0x55, 0x1d, 0x25)
+#define USAGE_EK_CERTIFICATE DER(0x30, 0x07, 0x06, 0x05, TCG_ARC, 0x08, 0x01)
+#define USAGE_KEY_ENCIPHERMENT DER(0x03, 0x02, 0x05, 0x20)
+#define USAGE_KEY_AGREEMENT DER(0x03, 0x02, 0x03, 0x08)
+#define RSA_ENCRYPTION                                                                             \
+    DER(0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01, 0x05, 0x00)
+
+static enum status make_for_vtpm(const struct private_key *ca, const struct digest *vm,
+                                 struct content content, struct bytes *ret_der)
+{
+    const struct hex_digest id = hex_digest(vm);
+    char issuer[CERTIFICATE_SUBJECT_SIZE_MAX + 1];
+    uint8_t serial[DERIVED_SERIAL_SIZE];
+
+    (void)snprintf(issuer, sizeof issuer, "tccp vTPM CA %.32s", id.text);
+    content.issuer = view_string(issuer);
+    content.subject = view_string(content.is_authority ? issuer : id.text);
+    serial_derive(&content, serial);
+    content.serial = VIEW_OF_ARRAY(serial);
+    return make(ca, &content, ret_der);
+}
+
+enum status certificate_make_vtpm_ca(const struct private_key *ca, const struct digest *vm,
+                                     struct view chain, uint64_t not_before_s, uint64_t not_after_s,
+                                     struct bytes *ret_der)
+{
+    const struct content content = {.spki = private_key_spki(ca),
+                                    .not_before_s = not_before_s,
+                                    .not_after_s = not_after_s,
+                                    .is_authority = true,
+                                    .bundle = chain};
+
+    return make_for_vtpm(ca, vm, content, ret_der);
+}
+
+static enum status ek_issue(const struct private_key *ca, const struct digest *vm, struct view spki,
+                            struct view usage, struct bytes *ret_der)
+{
+    OWN(writer) struct writer tpm = writer_new(CERTIFICATE_SIZE_MAX);
+    OWN(writer) struct writer extensions = writer_new(CERTIFICATE_SIZE_MAX);
+    const size_t names = der_begin(&tpm, DER_SEQUENCE);
+    const size_t directory_name = der_begin(&tpm, DER_CONTEXT_4);
+    const size_t attributes = der_begin(&tpm, DER_SEQUENCE);
+    struct content content = {.spki = spki, .not_after_s = X509_TIME_MAX_S, .usage = usage};
+
+    /* The manufacturer that swtpm reports, the model, and no version, since nodes may differ. */
+    put_attribute(&tpm, DER(TCG_ARC, 0x02, 0x01), view_string("id:49424D00"));
+    put_attribute(&tpm, DER(TCG_ARC, 0x02, 0x02), view_string("swtpm"));
+    put_attribute(&tpm, DER(TCG_ARC, 0x02, 0x03), view_string("id:00000000"));
+    der_end(&tpm, attributes);
+    der_end(&tpm, directory_name);
+    der_end(&tpm, names);
+    TRY(tpm.status);
+    put_extension(&extensions, OID_ALTERNATIVE_NAME, false, (struct view){tpm.data, tpm.size});
+    put_extension(&extensions, OID_EXTENDED_USAGE, false, USAGE_EK_CERTIFICATE);
+    TRY(extensions.status);
+    content.extensions = (struct view){extensions.data, extensions.size};
+    return make_for_vtpm(ca, vm, content, ret_der);
+}
+
+enum status certificate_issue_rsa_ek(const struct private_key *ca, const struct digest *vm,
+                                     struct view modulus, uint32_t exponent, struct bytes *ret_der)
+{
+    OWN(writer) struct writer spki = writer_new(CERTIFICATE_SIZE_MAX);
+    const size_t whole = der_begin(&spki, DER_SEQUENCE);
+    size_t bits, key, number;
+
+    der_put(&spki, DER_SEQUENCE, RSA_ENCRYPTION);
+    bits = der_begin(&spki, DER_BIT_STRING);
+    writer_u8(&spki, 0); /* unused bits */
+    key = der_begin(&spki, DER_SEQUENCE);
+    number = der_begin(&spki, DER_INTEGER);
+    writer_u8(&spki, 0); /* the sign */
+    writer_view(&spki, modulus);
+    der_end(&spki, number);
+    der_put_number(&spki, DER_INTEGER, exponent);
+    der_end(&spki, key);
+    der_end(&spki, bits);
+    der_end(&spki, whole);
+    TRY(spki.status);
+    return ek_issue(ca, vm, (struct view){spki.data, spki.size}, USAGE_KEY_ENCIPHERMENT, ret_der);
+}
+
+enum status certificate_issue_p256_ek(const struct private_key *ca, const struct digest *vm,
+                                      struct view point, struct bytes *ret_der)
+{
+    OWN(public_key) struct public_key *key = NULL;
+
+    TRY(public_key_parse_point(point, &key));
+    return ek_issue(ca, vm, public_key_spki(key), USAGE_KEY_AGREEMENT, ret_der);
 }

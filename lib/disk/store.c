@@ -62,9 +62,72 @@ enum status store_sync(struct store *store, enum store_file file)
     return status;
 }
 
-enum status store_flush(struct store *store)
+uint64_t store_sync_begin(struct store *store, unsigned files)
+{
+    if (files != 0 && store->files.sync_begin) {
+        store->files.sync_begin(store->files.argument, files);
+    }
+    store->syncing_files |= files;
+    return store->syncs_ended + (store->syncing_files != 0);
+}
+
+uint64_t store_sync_records(struct store *store)
+{
+    return store_sync_begin(store, (store->has_unsynced_chunks ? 1U << STORE_FILE_DATA : 0) |
+                                       (store->is_unsynced ? 1U << STORE_FILE_LOG : 0));
+}
+
+enum status store_sync_end(struct store *store, uint64_t ticket, bool may_wait)
+{
+    const struct store_files *files = &store->files;
+    enum status status;
+
+    if (ticket <= store->syncs_ended) {
+        return STATUS_OK;
+    }
+    status = files->sync_end ? files->sync_end(files->argument, may_wait) : STATUS_UNSUPPORTED;
+    if (status == STATUS_BUSY) {
+        return status;
+    }
+    for (enum store_file file = 0; status != STATUS_OK && file <= STORE_FILE_LOG; file++) {
+        if (store->syncing_files & 1U << file) {
+            TRY(store_sync(store, file));
+        }
+    }
+    store->syncing_files = 0;
+    store->syncs_ended++;
+    return STATUS_OK;
+}
+
+void store_flush_begin(struct store *store)
+{
+    if (store->is_unsynced && !store->is_broken) {
+        store->flush_sync = store_sync_records(store);
+        store->flush_state = store_history_state(&store->log.history);
+        store->is_flushing = true;
+        store->is_unsynced = store->has_unsynced_chunks = false;
+    }
+}
+
+static enum status finish_flush(struct store *store, bool may_wait)
 {
     TRY(check_whole(store));
+    if (store->is_flushing) {
+        TRY(store_sync_end(store, store->flush_sync, may_wait));
+        store->durable = store->flush_state;
+        store->is_flushing = false;
+    }
+    return STATUS_OK;
+}
+
+enum status store_flush_end(struct store *store)
+{
+    return finish_flush(store, false);
+}
+
+enum status store_flush(struct store *store)
+{
+    TRY(finish_flush(store, true));
     if (store->has_unsynced_chunks) {
         TRY(store_sync(store, STORE_FILE_DATA));
         store->has_unsynced_chunks = false;

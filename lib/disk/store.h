@@ -44,6 +44,15 @@ struct store_files {
     /* May be NULL. These bytes of `data` are not needed any more, so their space may be freed. Any
      * part of them may read as zeroes afterwards. */
     void (*punch)(void *argument, uint64_t offset, size_t size);
+    /*
+     * Both may be NULL. The first begins a background sync of some files (bit `1 << file` for
+     * each). It covers the writes before this call, and later ones go on. The second returns
+     * STATUS_OK once all that were begun have ended, or else STATUS_BUSY if it must not wait. Any
+     * other result means that sync() has to do the work. If a background sync loses writes, no
+     * sync() succeeds after it began.
+     */
+    void (*sync_begin)(void *argument, unsigned files);
+    enum status (*sync_end)(void *argument, bool may_wait);
 };
 
 struct store_config {
@@ -86,6 +95,9 @@ WARN_UNUSED enum status store_read(struct store *store, uint64_t offset, void *r
                                    size_t size);
 /* Tells the files what that store_read() will ask of them. */
 void store_foresee(struct store *store, uint64_t offset, size_t size);
+/* Tells the files which leaves of the tree a read or a write of these bytes will need. Call it for
+ * all waiting requests before store_foresee(), which has to wait for the leaves. */
+void store_foresee_leaves(struct store *store, uint64_t offset, size_t size, bool is_write);
 /* After a crash it is there whole or not at all. One that fails (STATUS_FULL, STATUS_IO) costs no
  * other, and may be tried again. STATUS_DENIED: the store is not writing. */
 WARN_UNUSED enum status store_write(struct store *store, uint64_t offset, struct view data);
@@ -102,6 +114,10 @@ WARN_UNUSED enum status store_reclaim(struct store *store);
 /* May be tried again. But once a sync has failed nobody knows what the files hold:
  * store_is_broken(). */
 WARN_UNUSED enum status store_flush(struct store *store);
+/* A flush of the writes so far, during which all other calls may be made. store_flush_end() returns
+ * STATUS_BUSY while the files are at work, and then what store_flush() would. */
+void store_flush_begin(struct store *store);
+WARN_UNUSED enum status store_flush_end(struct store *store);
 /* Every call but store_state() and store_free() fails; another store may open the files. */
 bool store_is_broken(const struct store *store);
 

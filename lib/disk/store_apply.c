@@ -3,6 +3,9 @@
  * (docs/internals/disk-engine.md, "Rounds"). Until a round's head is durable its records stay in
  * the log and hide what it has changed in `data`. A step that fails changes nothing that counts,
  * and is repeated.
+ *
+ * Three things become durable in turn: the records, the blocks and pages, and the head. Writes may
+ * go on during each of these syncs, but the round does nothing until it has ended.
  */
 #include "lib/disk/store_internal.h"
 
@@ -12,16 +15,22 @@
 enum {
     BEGIN_AT_PART = 4,     /* a round begins when this part of the log's file is used, */
     BEGIN_AT_OTHERS = 2,   /* or this part of its entries or spares, which are not copied */
-    PACE = 2,              /* blocks that are moved for each that is added */
+    PACE = 4,              /* blocks that are moved for each that is added */
     SHORT_RUN_BLOCKS = 32, /* the longest run for which a short write waits */
+    LEAVES_AT_ONCE = 32,   /* that are read together */
 };
+
+static enum status put_head(struct store *store, const struct store_head *head)
+{
+    store_head_pack(&store->keys, head, store->buffer);
+    return store->files.write(store->files.argument, STORE_FILE_TREE,
+                              head->number % STORE_HEAD_PLACES * STORE_BLOCK_SIZE, store->buffer,
+                              STORE_BLOCK_SIZE);
+}
 
 enum status store_write_head(struct store *store, const struct store_head *head)
 {
-    store_head_pack(&store->keys, head, store->buffer);
-    TRY(store->files.write(store->files.argument, STORE_FILE_TREE,
-                           head->number % STORE_HEAD_PLACES * STORE_BLOCK_SIZE, store->buffer,
-                           STORE_BLOCK_SIZE));
+    TRY(put_head(store, head));
     return store_sync(store, STORE_FILE_TREE);
 }
 
@@ -75,11 +84,8 @@ static enum status begin_round(struct store *store)
     const struct store_log *log = &store->log;
     struct store_round *round = &store->round;
     size_t count = store_log_used(log).entries;
-    struct store_move *moves;
+    struct store_move *moves = calloc(count + 1, sizeof *moves);
 
-    /* A block may lose its old version only when the new one cannot be lost. */
-    TRY(store_flush(store));
-    moves = calloc(count + 1, sizeof *moves);
     if (!moves) {
         return STATUS_NO_MEMORY;
     }
@@ -88,22 +94,11 @@ static enum status begin_round(struct store *store)
         moves[i].block = version_of(store, &moves[i])->block;
     }
     qsort(moves, count, sizeof *moves, compare_moves);
-    *round = (struct store_round){.phase = count > 0 ? STORE_ROUND_BLOCKS : STORE_ROUND_PAGES,
-                                  .end = log->end,
-                                  .moves = moves};
+    *round = (struct store_round){.phase = STORE_ROUND_RECORDS, .end = log->end, .moves = moves};
     store_log_next_head(log, &round->head);
-    if (keep_latest(store, count)) {
-        round->phase = STORE_ROUND_VOUCH;
-    }
-    return STATUS_OK;
-}
-
-/* A head whose write failed may be there or not. So both stay good until it has succeeded. */
-static enum status replace_head(struct store *store, struct store_head *head)
-{
-    head->number = store->head.number + 1;
-    TRY(store_write_head(store, head));
-    store->head = *head;
+    round->covers_chunk = keep_latest(store, count);
+    /* A block may lose its old version only when the new one cannot be lost. */
+    round->sync = store_sync_records(store);
     return STATUS_OK;
 }
 
@@ -112,9 +107,22 @@ static enum status vouch(struct store *store)
 {
     struct store_head head = store->head;
 
+    head.number++;
     head.vouched = store->round.head.history.link;
-    TRY(replace_head(store, &head));
-    store->round.phase = STORE_ROUND_BLOCKS;
+    TRY(store_write_head(store, &head));
+    store->head = head;
+    return STATUS_OK;
+}
+
+/* The round's records are durable now. Still, only a flush advances store_state(). */
+static enum status accept_records(struct store *store)
+{
+    struct store_round *round = &store->round;
+
+    if (round->covers_chunk) {
+        TRY(vouch(store));
+    }
+    round->phase = round->move_count > 0 ? STORE_ROUND_BLOCKS : STORE_ROUND_PAGES;
     return STATUS_OK;
 }
 
@@ -199,11 +207,38 @@ static enum status seal_next(struct store *store)
     return STATUS_OK;
 }
 
+/* Brings the leaves of the next moves into the cache. What fails here fails the move, too. */
+static void load_leaves(struct store *store)
+{
+    struct store_round *round = &store->round;
+    uint64_t leaves[LEAVES_AT_ONCE];
+    size_t count = 0, next = round->moved;
+
+    if (!store->files.foresee || round->moved < round->loaded) {
+        return;
+    }
+    for (; next < round->move_count && count < ARRAY_SIZE(leaves); next++) {
+        const uint64_t leaf = round->moves[next].block / STORE_LEAF_SLOTS;
+
+        if (count == 0 || leaves[count - 1] != leaf) {
+            store_tree_foresee(store->tree, leaf * STORE_LEAF_SLOTS);
+            leaves[count++] = leaf;
+        }
+    }
+    round->loaded = next;
+    for (size_t i = 0; i < count; i++) {
+        struct store_seal seal;
+
+        (void)!store_tree_get(store->tree, leaves[i] * STORE_LEAF_SLOTS, &seal);
+    }
+}
+
 /* The next run of neighbours, or the next block that is in its place already. */
 static enum status move_run(struct store *store, size_t count_max)
 {
     size_t count;
 
+    load_leaves(store);
     TRY(measure_run(store, count_max, &count));
     if (count == 0) {
         return seal_next(store);
@@ -218,12 +253,20 @@ static enum status move_run(struct store *store, size_t count_max)
 static enum status settle_pages(struct store *store)
 {
     TRY(store_tree_finish(store->tree, &store->round.head.root));
-    if (store->round.has_copied) {
-        TRY(store_sync(store, STORE_FILE_DATA));
-    }
-    TRY(store_sync(store, STORE_FILE_LEAVES));
-    TRY(store_sync(store, STORE_FILE_TREE));
+    store->round.sync =
+        store_sync_begin(store, (store->round.has_copied ? 1U << STORE_FILE_DATA : 0) |
+                                    1U << STORE_FILE_LEAVES | 1U << STORE_FILE_TREE);
     store->round.phase = STORE_ROUND_HEAD;
+    return STATUS_OK;
+}
+
+/* A head that is not synced may be there or not. So both stay good until the round ends. */
+static enum status settle_head(struct store *store)
+{
+    store->round.head.number = store->head.number + 1;
+    TRY(put_head(store, &store->round.head));
+    store->round.sync = store_sync_begin(store, 1U << STORE_FILE_TREE);
+    store->round.phase = STORE_ROUND_END;
     return STATUS_OK;
 }
 
@@ -252,19 +295,18 @@ static void punch_discarded(struct store *store)
 }
 
 /* Only now are its records, and the places that their chunks have left, free. */
-static enum status end_round(struct store *store)
+static void end_round(struct store *store)
 {
-    TRY(replace_head(store, &store->round.head));
+    store->head = store->round.head;
     punch_discarded(store);
     store->log.start = store->round.end;
     store_tree_switch(store->tree);
     free(store->round.moves);
     store->round = (struct store_round){0};
-    return STATUS_OK;
 }
 
-/* One phase that syncs, or runs until about so many blocks are moved. */
-static enum status step(struct store *store, size_t blocks)
+/* One phase, or runs until about so many blocks are moved. */
+static enum status advance(struct store *store, size_t blocks)
 {
     struct store_round *round = &store->round;
     size_t goal = round->moved + blocks;
@@ -272,8 +314,8 @@ static enum status step(struct store *store, size_t blocks)
     switch (round->phase) {
     case STORE_ROUND_NONE:
         return begin_round(store);
-    case STORE_ROUND_VOUCH:
-        return vouch(store);
+    case STORE_ROUND_RECORDS:
+        return accept_records(store);
     case STORE_ROUND_BLOCKS:
         while (round->phase == STORE_ROUND_BLOCKS && round->moved < goal) {
             TRY(move_run(store,
@@ -283,9 +325,18 @@ static enum status step(struct store *store, size_t blocks)
     case STORE_ROUND_PAGES:
         return settle_pages(store);
     case STORE_ROUND_HEAD:
-        return end_round(store);
+        return settle_head(store);
+    case STORE_ROUND_END:
+        end_round(store);
+        break;
     }
     return STATUS_OK;
+}
+
+static enum status step(struct store *store, size_t blocks, bool may_wait)
+{
+    TRY(store_sync_end(store, store->round.sync, may_wait));
+    return advance(store, blocks);
 }
 
 static bool round_is_due(const struct store_log *log)
@@ -303,14 +354,14 @@ enum status store_make_room(struct store *store, struct store_rings need)
 
     ASSERT(store_log_can_hold(log, need));
     if (need.entries > 0 && round_is_due(log)) {
-        enum status status = step(store, PACE * (need.entries + 1));
+        enum status status = step(store, PACE * (need.entries + 1), false);
 
         if (store->is_broken) {
             return status;
         }
     }
     while (!store_log_has_room(log, need)) {
-        TRY(step(store, 1));
+        TRY(step(store, 1, true));
     }
     return STATUS_OK;
 }
@@ -324,7 +375,7 @@ enum status store_reclaim(struct store *store)
 {
     TRY(store_check_writing(store));
     while (store_can_reclaim(store)) {
-        TRY(step(store, STORE_WRITE_BLOCKS_MAX));
+        TRY(step(store, STORE_WRITE_BLOCKS_MAX, true));
     }
     return STATUS_OK;
 }

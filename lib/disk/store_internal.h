@@ -11,11 +11,13 @@ enum { STORE_BUFFER_BLOCKS = STORE_HEADER_BLOCKS_MAX + STORE_WRITE_BLOCKS_MAX };
 struct store_round {
     enum {
         STORE_ROUND_NONE,
-        STORE_ROUND_VOUCH,
+        STORE_ROUND_RECORDS,
         STORE_ROUND_BLOCKS,
         STORE_ROUND_PAGES,
-        STORE_ROUND_HEAD
+        STORE_ROUND_HEAD,
+        STORE_ROUND_END
     } phase;
+    uint64_t sync;          /* the ticket of the sync that has to end before that phase */
     struct store_head head; /* the next; its number and root are known in the last phase */
     struct store_rings end; /* of its records */
     struct store_move {
@@ -23,7 +25,9 @@ struct store_round {
         uint64_t place; /* STORE_NO_PLACE: the tree has not been asked yet */
     } * moves;          /* the latest version of each block, in the order of the blocks */
     size_t move_count, moved;
-    bool has_copied; /* to `data` */
+    size_t loaded;     /* the moves whose leaves have been read ahead */
+    bool covers_chunk; /* a move is copied into a chunk that its records wrote */
+    bool has_copied;   /* to `data` */
 };
 
 struct store {
@@ -39,15 +43,28 @@ struct store {
     uint64_t spent;            /* the last sequence under which anything was encrypted */
     bool has_head;             /* the files are not empty */
     bool has_begun, is_broken;
-    bool is_unsynced;         /* the log has records that are not durable */
+    bool is_unsynced;         /* the log has records that no flush has covered */
     bool has_unsynced_chunks; /* some of these have chunks in `data` */
     bool end_is_unsure;       /* a write failed there, and may have left its record all the same */
+    /* Background syncs all end together. A ticket is the value of `syncs_ended` after that. */
+    unsigned syncing_files;
+    uint64_t syncs_ended;
+    /* From store_flush_begin() until that flush has succeeded: */
+    bool is_flushing;
+    uint64_t flush_sync;
+    struct disk_state flush_state;
 };
 
 /* --- store.c --- */
 
 /* Drains first. A failure of the sync itself breaks the store. */
 WARN_UNUSED enum status store_sync(struct store *store, enum store_file file);
+/* Begins a background sync of these files, a bit for each, and returns its ticket. */
+uint64_t store_sync_begin(struct store *store, unsigned files);
+/* The same for all records so far, and their chunks. */
+uint64_t store_sync_records(struct store *store);
+/* STATUS_BUSY: it goes on, and the caller may not wait. Otherwise as store_sync(). */
+WARN_UNUSED enum status store_sync_end(struct store *store, uint64_t ticket, bool may_wait);
 /* Whether a read or write of these bytes can be tried at all. */
 WARN_UNUSED enum status store_check_request(const struct store *store, uint64_t offset,
                                             size_t size);

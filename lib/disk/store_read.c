@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+/* A longer run is read in parts, so that the first is decrypted while the drive reads the next. */
+enum { RUN_BLOCKS_MAX = 128 };
+
 enum status store_locate(struct store *store, uint64_t block, struct store_version *ret_version)
 {
     const struct store_version *recorded = store_log_find(&store->log, block);
@@ -40,7 +43,7 @@ static size_t run_end(const struct store_version *versions, size_t count, size_t
 {
     size_t end = at + 1;
 
-    while (store_seal_has_data(&versions[at].seal) && end < count &&
+    while (store_seal_has_data(&versions[at].seal) && end < count && end - at < RUN_BLOCKS_MAX &&
            lies_after(&versions[end - 1], &versions[end])) {
         end++;
     }
@@ -87,7 +90,36 @@ static enum status locate_all(struct store *store, uint64_t block, size_t count,
     return STATUS_OK;
 }
 
-/* What fails here fails the read, too. Blocks in the log are few. */
+void store_foresee_leaves(struct store *store, uint64_t offset, size_t size, bool is_write)
+{
+    const uint64_t first = offset / STORE_BLOCK_SIZE, count = size / STORE_BLOCK_SIZE;
+
+    /* A write looks up only its whole chunks. */
+    if (!store->files.foresee || store_check_request(store, offset, size) != STATUS_OK ||
+        (is_write && count < store->log.layout.chunk_blocks)) {
+        return;
+    }
+    for (uint64_t block = first; block < first + count;
+         block += STORE_LEAF_SLOTS - block % STORE_LEAF_SLOTS) {
+        store_tree_foresee(store->tree, block);
+    }
+}
+
+static void foresee_run(struct store *store, const struct store_version *first, size_t count)
+{
+    const struct store_files *files = &store->files;
+    const uint64_t in_log = first->position % store->log.size.blocks;
+
+    if (first->position == STORE_NO_POSITION) {
+        files->foresee(files->argument, STORE_FILE_DATA, first->seal.place * STORE_BLOCK_SIZE,
+                       count * STORE_BLOCK_SIZE);
+    } else if (in_log + count <= store->log.size.blocks) {
+        files->foresee(files->argument, STORE_FILE_LOG, in_log * STORE_BLOCK_SIZE,
+                       count * STORE_BLOCK_SIZE);
+    }
+}
+
+/* What fails here fails the read, too. */
 void store_foresee(struct store *store, uint64_t offset, size_t size)
 {
     struct store_version versions[STORE_WRITE_BLOCKS_MAX];
@@ -100,10 +132,8 @@ void store_foresee(struct store *store, uint64_t offset, size_t size)
     }
     for (size_t at = 0, end; at < count; at = end) {
         end = run_end(versions, count, at);
-        if (store_seal_has_data(&versions[at].seal) && versions[at].position == STORE_NO_POSITION) {
-            store->files.foresee(store->files.argument, STORE_FILE_DATA,
-                                 versions[at].seal.place * STORE_BLOCK_SIZE,
-                                 (end - at) * STORE_BLOCK_SIZE);
+        if (store_seal_has_data(&versions[at].seal)) {
+            foresee_run(store, &versions[at], end - at);
         }
     }
 }

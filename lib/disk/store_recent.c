@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Writes of one block bring an eighth of the entries before a round, and fewer during it. */
+/* Short writes bring under a quarter of the entries before a round, and far fewer during it. */
 static uint64_t ring_blocks(const struct store_log *log)
 {
-    return log->size.entries / 6;
+    return log->size.entries / 3;
 }
 
 static uint8_t *block_of(const struct store_recent *recent, const struct store_log *log,

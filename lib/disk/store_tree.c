@@ -7,7 +7,7 @@ enum {
     SLOTS = STORE_PAGE_SLOTS,
     LEVELS = 5, /* leaves are level 0 */
     TOP = LEVELS - 1,
-    CACHE_SETS = 251, /* a prime, so that strides spread */
+    CACHE_SETS = 1021, /* a prime, so that strides spread */
     CACHE_WAYS = 4,
 };
 _Static_assert(UINT64_C(1) * STORE_LEAF_SLOTS * SLOTS * SLOTS * SLOTS * SLOTS >= STORE_BLOCK_COUNT,
@@ -21,6 +21,7 @@ struct page_name {
 struct cached_page {
     struct page_name name;
     struct digest digest;
+    uint64_t replaced_by; /* the update that has written its successor, or UINT64_MAX */
     uint8_t bytes[STORE_BLOCK_SIZE];
 };
 
@@ -36,6 +37,10 @@ struct store_tree {
     struct store_reference root, next_root;
     const struct store_files *files;
     struct cached_page *cache[CACHE_SETS][CACHE_WAYS]; /* the latest of a set first */
+    uint64_t update;                                   /* counts the switches */
+    /* The leaf of the last seal that was asked for, until a page is read or written; else NULL. */
+    const uint8_t *last_leaf;
+    uint64_t last_leaf_index;
 };
 
 static const uint8_t empty_page[STORE_BLOCK_SIZE];
@@ -106,31 +111,65 @@ static bool is_named(const struct cached_page *page, struct page_name name)
     return page && page->name.level == name.level && page->name.index == name.index;
 }
 
-/* The front of the page's set, to which this moves the page, or else the one to be given up. */
-static struct cached_page **cache_slot(struct store_tree *tree, struct page_name name)
+static struct cached_page **cache_set(struct store_tree *tree, struct page_name name)
 {
-    struct cached_page **set = tree->cache[(name.index * LEVELS + name.level) % CACHE_SETS];
-    struct cached_page *page;
-    size_t way = 0;
+    return tree->cache[(name.index * LEVELS + name.level) % CACHE_SETS];
+}
 
-    while (way < CACHE_WAYS - 1 && !is_named(set[way], name)) {
-        way++;
-    }
-    for (page = set[way]; way > 0; way--) {
+static void bring_to_front(struct cached_page **set, size_t way)
+{
+    struct cached_page *page = set[way];
+
+    for (; way > 0; way--) {
         set[way] = set[way - 1];
     }
     set[0] = page;
-    return set;
+}
+
+/* NULL: the page has to be read. */
+static const uint8_t *cache_find(struct store_tree *tree, struct page_name name,
+                                 const struct digest *digest)
+{
+    struct cached_page **set = cache_set(tree, name);
+
+    for (size_t way = 0; way < CACHE_WAYS; way++) {
+        if (is_named(set[way], name) && digest_equal(&set[way]->digest, digest)) {
+            bring_to_front(set, way);
+            return set[0]->bytes;
+        }
+    }
+    return digest_is_zero(digest) ? empty_page : NULL;
+}
+
+/* Readers need a page's old version until the switch. After that it is the first to be given up. */
+static void cache_retire(struct store_tree *tree, struct page_name name)
+{
+    struct cached_page **set = cache_set(tree, name);
+
+    for (size_t way = 0; way < CACHE_WAYS; way++) {
+        if (is_named(set[way], name) && set[way]->replaced_by == UINT64_MAX) {
+            set[way]->replaced_by = tree->update;
+        }
+    }
 }
 
 /* Without memory for it, the page is read again next time. */
-static void cache_keep(struct cached_page **slot, struct page_name name,
-                       const struct digest *digest, const uint8_t *bytes)
+static void cache_keep(struct store_tree *tree, struct page_name name, const struct digest *digest,
+                       const uint8_t *bytes)
 {
-    if (*slot || (*slot = malloc(sizeof **slot))) {
-        (*slot)->name = name;
-        (*slot)->digest = *digest;
-        memcpy((*slot)->bytes, bytes, STORE_BLOCK_SIZE);
+    struct cached_page **set = cache_set(tree, name);
+    size_t way = 0;
+
+    while (way < CACHE_WAYS - 1 && set[way] && set[way]->replaced_by >= tree->update) {
+        way++;
+    }
+    tree->last_leaf = NULL;
+    if (set[way] || (set[way] = malloc(sizeof **set))) {
+        bring_to_front(set, way);
+        set[0]->name = name;
+        set[0]->digest = *digest;
+        set[0]->replaced_by = UINT64_MAX;
+        memcpy(set[0]->bytes, bytes, STORE_BLOCK_SIZE);
     }
 }
 
@@ -138,18 +177,13 @@ static void cache_keep(struct cached_page **slot, struct page_name name,
 static enum status page_load(struct store_tree *tree, struct page_name name,
                              const struct store_reference *reference, const uint8_t **ret_page)
 {
-    struct cached_page **slot;
     struct digest digest;
 
-    if (digest_is_zero(&reference->digest)) {
-        *ret_page = empty_page;
+    *ret_page = cache_find(tree, name, &reference->digest);
+    if (*ret_page) {
         return STATUS_OK;
     }
-    slot = cache_slot(tree, name);
-    if (is_named(*slot, name) && digest_equal(&(*slot)->digest, &reference->digest)) {
-        *ret_page = (*slot)->bytes;
-        return STATUS_OK;
-    }
+    tree->last_leaf = NULL;
     TRY(tree->files->read(tree->files->argument, page_file(name),
                           page_offset(name, reference->second_place), tree->incoming,
                           STORE_BLOCK_SIZE));
@@ -157,22 +191,50 @@ static enum status page_load(struct store_tree *tree, struct page_name name,
     if (!digest_equal(&digest, &reference->digest)) {
         return STATUS_UNTRUSTED;
     }
-    cache_keep(slot, name, &digest, tree->incoming);
+    cache_keep(tree, name, &digest, tree->incoming);
     *ret_page = tree->incoming;
     return STATUS_OK;
 }
 
+static enum status leaf_find(struct store_tree *tree, uint64_t block,
+                             struct store_reference *ret_reference)
+{
+    *ret_reference = tree->root;
+    for (unsigned level = TOP; level > 0; level--) {
+        const uint8_t *page;
+
+        TRY(page_load(tree, page_above(block, level), ret_reference, &page));
+        *ret_reference = store_page_reference(page, page_above(block, level - 1).index % SLOTS);
+    }
+    return STATUS_OK;
+}
+
+void store_tree_foresee(struct store_tree *tree, uint64_t block)
+{
+    const struct page_name name = page_above(block, 0);
+    struct store_reference reference;
+
+    if (leaf_find(tree, block, &reference) == STATUS_OK &&
+        !cache_find(tree, name, &reference.digest)) {
+        tree->files->foresee(tree->files->argument, STORE_FILE_LEAVES,
+                             page_offset(name, reference.second_place), STORE_BLOCK_SIZE);
+    }
+}
+
 enum status store_tree_get(struct store_tree *tree, uint64_t block, struct store_seal *ret_seal)
 {
-    struct store_reference reference = tree->root;
-    const uint8_t *page;
+    const struct page_name name = page_above(block, 0);
 
-    for (unsigned level = TOP; level > 0; level--) {
-        TRY(page_load(tree, page_above(block, level), &reference, &page));
-        reference = store_page_reference(page, page_above(block, level - 1).index % SLOTS);
+    if (!tree->last_leaf || tree->last_leaf_index != name.index) {
+        struct store_reference reference;
+        const uint8_t *page;
+
+        TRY(leaf_find(tree, block, &reference));
+        TRY(page_load(tree, name, &reference, &page));
+        tree->last_leaf = page;
+        tree->last_leaf_index = name.index;
     }
-    TRY(page_load(tree, page_above(block, 0), &reference, &page));
-    *ret_seal = store_page_seal(page, block % STORE_LEAF_SLOTS);
+    *ret_seal = store_page_seal(tree->last_leaf, block % STORE_LEAF_SLOTS);
     return ret_seal->place < STORE_PLACE_COUNT ? STATUS_OK : STATUS_UNTRUSTED;
 }
 
@@ -233,7 +295,8 @@ static enum status path_leave(struct store_tree *tree, unsigned level)
 
     TRY(tree->files->write(tree->files->argument, page_file(name),
                            page_offset(name, reference.second_place), page, STORE_BLOCK_SIZE));
-    cache_keep(cache_slot(tree, name), name, &reference.digest, page);
+    cache_retire(tree, name);
+    cache_keep(tree, name, &reference.digest, page);
     if (level == TOP) {
         tree->next_root = reference;
     } else {
@@ -246,7 +309,7 @@ static enum status path_leave(struct store_tree *tree, unsigned level)
     return STATUS_OK;
 }
 
-enum status store_tree_set(struct store_tree *tree, uint64_t block, const struct store_seal *seal)
+static enum status path_move(struct store_tree *tree, uint64_t block)
 {
     for (unsigned level = 0; level < LEVELS; level++) {
         if (tree->path[level].is_open &&
@@ -260,6 +323,14 @@ enum status store_tree_set(struct store_tree *tree, uint64_t block, const struct
         if (!tree->path[level].is_open) {
             TRY(path_enter(tree, page_above(block, level)));
         }
+    }
+    return STATUS_OK;
+}
+
+enum status store_tree_set(struct store_tree *tree, uint64_t block, const struct store_seal *seal)
+{
+    if (!tree->path[0].is_open || tree->path[0].index != page_above(block, 0).index) {
+        TRY(path_move(tree, block));
     }
     store_page_set_seal(tree->path_pages[0], block % STORE_LEAF_SLOTS, seal);
     return STATUS_OK;
@@ -281,4 +352,6 @@ void store_tree_switch(struct store_tree *tree)
     ASSERT(!tree->path[TOP].is_open);
     tree->root = tree->next_root;
     tree->next_leaf = 0;
+    tree->last_leaf = NULL;
+    tree->update++;
 }

@@ -20,6 +20,8 @@ void store_tree_free(struct store_tree *tree);
 /* Under the root in force. STATUS_UNTRUSTED, of all these: a page is not what was written. */
 WARN_UNUSED enum status store_tree_get(struct store_tree *tree, uint64_t block,
                                        struct store_seal *ret_seal);
+/* Tells the files, which must have `foresee`, if that call will have to read the block's leaf. */
+void store_tree_foresee(struct store_tree *tree, uint64_t block);
 /* The lowest block that has a seal; 0 if none has. */
 WARN_UNUSED enum status store_tree_first(struct store_tree *tree, uint64_t *ret_block);
 

@@ -18,7 +18,8 @@ const char *health_response_name(enum health_response response)
 bool health_policy_is_empty(const struct health_policy *policy)
 {
     return !policy->rule_count && !policy->period_s && !policy->cpu_percent &&
-           !policy->forbids_tracing && !policy->counts_unknown && !policy->host_traits;
+           !policy->forbids_tracing && !policy->counts_unknown && !policy->host_traits &&
+           !policy->token_needs;
 }
 
 static const char *rule_fault(const struct health_rule *rule, bool may_migrate)
@@ -45,6 +46,10 @@ const char *health_policy_fault(const struct health_policy *policy, bool may_mig
         policy->cpu_percent > 100 || policy->host_traits > TRAITS_ALL) {
         return "a number about its health is too large";
     }
+    if (policy->token_needs >> PROPERTY_COUNT ||
+        (policy->token_needs && !health_policy_token_needs(policy, PROPERTY_STARTUP))) {
+        return "tokens must depend on startup-integrity, and only on known properties";
+    }
     for (unsigned i = 0; i < policy->rule_count && !fault; i++) {
         fault = rule_fault(&policy->rules[i], may_migrate);
     }
@@ -60,15 +65,28 @@ unsigned health_policy_version(const struct health_policy *policy)
 
         version = needed > version ? needed : version;
     }
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        if (health_policy_token_needs(policy, property) &&
+            health_property_version(property) > version) {
+            version = health_property_version(property);
+        }
+    }
     return version;
+}
+
+bool health_policy_token_needs(const struct health_policy *policy, enum health_property property)
+{
+    return policy->token_needs >> property & 1;
 }
 
 uint32_t health_policy_period_s(const struct health_policy *policy, enum health_property property)
 {
-    if (health_policy_response(policy, property, UINT32_MAX) == HEALTH_IGNORE) {
-        return 0;
+    const uint32_t period_s = policy->period_s ? policy->period_s : HEALTH_PERIOD_DEFAULT_S;
+
+    if (health_policy_token_needs(policy, property)) {
+        return period_s < HEALTH_TOKEN_PERIOD_MAX_S ? period_s : HEALTH_TOKEN_PERIOD_MAX_S;
     }
-    return policy->period_s ? policy->period_s : HEALTH_PERIOD_DEFAULT_S;
+    return health_policy_response(policy, property, UINT32_MAX) == HEALTH_IGNORE ? 0 : period_s;
 }
 
 enum health_response health_policy_response(const struct health_policy *policy,

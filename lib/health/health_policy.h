@@ -14,6 +14,7 @@ enum {
     HEALTH_GRACE_MAX_S = 24 * 3600, /* of `vm resume --for` */
     HEALTH_PERIOD_MAX_S = 24 * 3600,
     HEALTH_PERIOD_DEFAULT_S = 60,
+    HEALTH_TOKEN_PERIOD_MAX_S = 300, /* for the properties that tokens depend on */
     HEALTH_CPU_PERCENT_DEFAULT = 50,
 };
 
@@ -43,6 +44,9 @@ struct health_policy {
     bool forbids_tracing;
     bool counts_unknown;  /* as a bad verdict, for the rules */
     uint32_t host_traits; /* that its node has to have */
+    /* A bit for each property that must be healthy for the guest to get a token. It always includes
+     * startup-integrity. 0: the guest gets no tokens. */
+    uint32_t token_needs;
 };
 
 bool health_policy_is_empty(const struct health_policy *policy);
@@ -50,7 +54,8 @@ bool health_policy_is_empty(const struct health_policy *policy);
 const char *health_policy_fault(const struct health_policy *policy, bool may_migrate);
 /* The health version that its node needs; 0 where it is empty. */
 unsigned health_policy_version(const struct health_policy *policy);
-/* 0: no rule is about the property. */
+bool health_policy_token_needs(const struct health_policy *policy, enum health_property property);
+/* 0: neither a rule nor a token depends on the property. */
 uint32_t health_policy_period_s(const struct health_policy *policy, enum health_property property);
 /* The strictest one that so many bad verdicts in a row call for. */
 enum health_response health_policy_response(const struct health_policy *policy,

@@ -16,6 +16,7 @@ enum node_file_kind {
     NODE_FILE_PROGRAM,     /* beside the agent */
     NODE_FILE_QEMU,        /* in PREFIX/bin */
     NODE_FILE_QEMU_MODULE, /* in PREFIX/lib; some builds of QEMU have none */
+    NODE_FILE_SWTPM,       /* in /usr/bin */
     NODE_FILE_FIRMWARE,    /* in PREFIX/share */
 };
 

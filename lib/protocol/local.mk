@@ -1,5 +1,12 @@
 # SANS-IO: both sides of every protocol, step by step.
 noinst_LIBRARIES += lib/protocol/libprotocol.a
+nodist_lib_protocol_libprotocol_a_SOURCES = lib/protocol/cloudinit/token_script.c
+CLEANFILES += lib/protocol/cloudinit/token_script.c
+
+lib/protocol/cloudinit/token_script.c: lib/protocol/cloudinit/tccp-token
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && { echo 'const char token_script[] ='; \
+		sed 's/[\\"]/\\&/g; s/.*/"&\\n"/' $<; echo ';'; } >$@.new && mv $@.new $@
+
 lib_protocol_libprotocol_a_SOURCES = \
 	%D%/audit/audit_entry.c %D%/audit/audit_entry.h \
 	%D%/audit/audit_head.c %D%/audit/audit_head.h \
@@ -22,6 +29,8 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/disk_state.h \
 	%D%/registration/evidence_transfer.c %D%/registration/evidence_transfer.h \
 	%D%/registration/volume_keys.c %D%/registration/volume_keys.h \
+	%D%/token/token_claims.c %D%/token/token_claims.h \
+	%D%/token/token_line.c %D%/token/token_line.h \
 	%D%/vm/guest_machine.c %D%/vm/guest_machine.h \
 	%D%/vm/guest_machine_digest.c \
 	%D%/net/guest_card.c %D%/net/guest_card.h \
@@ -52,7 +61,9 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/launch_proof.c %D%/vm/launch_proof.h \
 	%D%/vm/launch_request.c %D%/vm/launch_request.h \
 	%D%/vm/launched.c %D%/vm/launched.h \
+	%D%/vm/policy_change.c %D%/vm/policy_change.h \
 	%D%/wire/message.h \
+	%D%/migration/migration_failure.h \
 	%D%/migration/migration_hello.c %D%/migration/migration_hello.h \
 	%D%/migration/migration_report.c %D%/migration/migration_report.h \
 	%D%/migration/migration_session.c %D%/migration/migration_session.h \
@@ -69,4 +80,5 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/ticket.c %D%/vm/ticket.h \
 	%D%/vm/vm_box.c %D%/vm/vm_box.h \
 	%D%/vm/vm_keys.c %D%/vm/vm_keys.h \
-	%D%/vm/vm_secret.c %D%/vm/vm_secret.h
+	%D%/vm/vm_secret.c %D%/vm/vm_secret.h \
+	%D%/vm/vtpm.c %D%/vm/vtpm.h

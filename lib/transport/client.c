@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <uv.h>
 
@@ -359,10 +360,8 @@ enum status client_open(const struct client_config *config, struct client **ret_
     if (config->tls) {
         (void)tls_context_hold(config->tls);
     }
-    client->backoff = (struct backoff){
-        .base_ms = config->backoff_base_ms ? config->backoff_base_ms : BACKOFF_BASE_DEFAULT_MS,
-        .max_ms = config->backoff_max_ms ? config->backoff_max_ms : BACKOFF_MAX_DEFAULT_MS,
-    };
+    client->backoff.base_ms = config->backoff_base_ms ?: BACKOFF_BASE_DEFAULT_MS;
+    client_set_spread(client, 0, 0);
     client->next = random_u32() % config->address_count;
     timer_start(client->timer, 0);
     *ret_client = client;
@@ -420,10 +419,27 @@ void client_confirm(struct client *client)
     client->has_served = true;
 }
 
+static unsigned start_over_ms(const struct client *client)
+{
+    return (unsigned)MIN((uint64_t)client->spread_ms * CLIENT_START_OVER_SPREADS, UINT_MAX);
+}
+
+void client_start_over(struct client *client, uint64_t until_ms)
+{
+    const uint64_t now_ms = time_boot_ms(), left_ms = until_ms - MIN(until_ms, now_ms);
+
+    ASSERT(!client->connection);
+    client->failures_in_turn = 0;
+    timer_start(client->timer, MIN(start_over_ms(client), left_ms) * random_u32() >> 32);
+}
+
 void client_set_spread(struct client *client, unsigned spread_ms, uint64_t until_ms)
 {
+    const unsigned most_ms = client->config.backoff_max_ms ?: BACKOFF_MAX_DEFAULT_MS;
+
     client->spread_ms = spread_ms;
     client->spread_until_ms = until_ms;
+    client->backoff.max_ms = until_ms == 0 ? MAX(most_ms, start_over_ms(client)) : most_ms;
 }
 
 void client_pause(struct client *client)

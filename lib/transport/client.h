@@ -80,6 +80,14 @@ void client_confirm(struct client *client);
  * the default: none.
  */
 void client_set_spread(struct client *client, unsigned spread_ms, uint64_t until_ms);
+/*
+ * For on_failure, when all clients have lost what let them resume cheaply. The next attempt waits
+ * for a random part of CLIENT_START_OVER_SPREADS spreads, but not beyond until_ms. The backoff of a
+ * client whose spread has no deadline grows to the same length. Otherwise the handshakes of those
+ * who were turned away would leave the members no time to serve anybody.
+ */
+enum { CLIENT_START_OVER_SPREADS = 5 };
+void client_start_over(struct client *client, uint64_t until_ms);
 /* Makes no new connection, and goes on where it was. One that is open stays. Idempotent. */
 void client_pause(struct client *client);
 void client_resume(struct client *client);

@@ -5,6 +5,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+
+enum { NBD_BUFFER_SIZE = 2 << 20 }; /* bytes in each direction; the kernel doubles it */
 
 /* The socket, which the clients of one tccp-disk share. */
 struct line {
@@ -143,6 +146,17 @@ void disk_client_ask(struct disk_client *client, enum disk_request_kind kind,
     ask(client, (struct disk_request){.kind = kind}, NULL, on_answer, argument);
 }
 
+enum status disk_socket_pair(int ret_ends[2])
+{
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ret_ends) != 0) {
+        return STATUS_IO;
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        (void)setsockopt(ret_ends[i], SOL_SOCKET, SO_SNDBUF, &(int){NBD_BUFFER_SIZE}, sizeof(int));
+    }
+    return STATUS_OK;
+}
+
 void disk_client_setup(struct disk_client *client, const struct disk_setup *setup,
                        disk_on_answer on_answer, void *argument)
 {
@@ -158,6 +172,13 @@ void disk_client_setup(struct disk_client *client, const struct disk_setup *setu
     memcpy(fds, setup->files, sizeof setup->files);
     fds[DISK_SETUP_FD_NBD] = setup->nbd_fd;
     ask(client, request, fds, on_answer, argument);
+}
+
+void disk_client_start_tpm(struct disk_client *client, struct view secret, disk_on_answer on_answer,
+                           void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_TPM, .key = secret}, NULL, on_answer,
+        argument);
 }
 
 void disk_client_run(struct disk_client *client, const struct disk_state *state, uint64_t size,
@@ -192,6 +213,12 @@ void disk_client_receive(struct disk_client *client, int fd, struct view key,
 {
     ask(client, (struct disk_request){.kind = DISK_REQUEST_RECEIVE, .key = key}, &fd, on_answer,
         argument);
+}
+
+void disk_client_memory(struct disk_client *client, const struct disk_request *request, int fd,
+                        disk_on_answer on_answer, void *argument)
+{
+    ask(client, *request, &fd, on_answer, argument);
 }
 
 void disk_client_forget(struct disk_client *client, const void *argument)

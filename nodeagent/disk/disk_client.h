@@ -60,6 +60,10 @@ void disk_client_close(struct disk_client *client);
 void disk_client_ask(struct disk_client *client, enum disk_request_kind kind,
                      disk_on_answer on_answer, void *argument);
 
+/* The stream socket between QEMU and tccp-disk. Its buffers hold several large requests if
+ * net.core.wmem_max allows it, so that the two programs work at the same time. */
+WARN_UNUSED enum status disk_socket_pair(int ret_ends[2]);
+
 struct disk_setup {
     struct view key;             /* vm_disk_key() */
     int files[STORE_FILE_COUNT]; /* stay the caller's */
@@ -72,6 +76,11 @@ struct disk_setup {
 /* Once, first. Answers with the state that it has opened. QEMU may read, and not write. */
 void disk_client_setup(struct disk_client *client, const struct disk_setup *setup,
                        disk_on_answer on_answer, void *argument);
+
+/* Once after the setup of the boot disk of a VM with a vTPM: hands tccp-tpm its secret and its
+ * state. QEMU waits for that before it answers on QMP. */
+void disk_client_start_tpm(struct disk_client *client, struct view secret, disk_on_answer on_answer,
+                           void *argument);
 
 /*
  * Before each `cont` under a grant, with what the coordinator has committed; QEMU may write after
@@ -109,6 +118,19 @@ void disk_client_send(struct disk_client *client, int fd, struct view key, disk_
                       void *argument);
 void disk_client_receive(struct disk_client *client, int fd, struct view key,
                          disk_on_answer on_answer, void *argument);
+
+/*
+ * The DISK_REQUEST_MEMORY_ requests, for the boot disk. `fd` stays the caller's.
+ * - RESERVE follows the setup. Its number is the size of the largest memory that the disk may hold.
+ * - SAVE stores what comes from the socket `fd`, up to its end.
+ * - WATCH answers with that transfer as its copy, which is DISK_COPY_ARRIVED at the end.
+ * - SEAL then gives the memory its label, and makes it durable.
+ * - FIND answers STATUS_NOT_FOUND unless the disk holds memory with the label.
+ * - LOAD does the same, and then sends the memory to `fd`. Both work only before the first run.
+ * A run gives up any transfer, and erases the memory.
+ */
+void disk_client_memory(struct disk_client *client, const struct disk_request *request, int fd,
+                        disk_on_answer on_answer, void *argument);
 
 /* No answer to this client with this argument comes any more. */
 void disk_client_forget(struct disk_client *client, const void *argument);

@@ -68,15 +68,25 @@ unsigned disk_request_fd_count(enum disk_request_kind kind)
     if (kind == DISK_REQUEST_SETUP) {
         return DISK_SETUP_FD_COUNT;
     }
+    if (kind == DISK_REQUEST_MEMORY_SAVE || kind == DISK_REQUEST_MEMORY_LOAD) {
+        return 1;
+    }
     if (kind == DISK_REQUEST_COPY || kind == DISK_REQUEST_ADD) {
         return STORE_FILE_COUNT;
     }
     return kind == DISK_REQUEST_SEND || kind == DISK_REQUEST_RECEIVE ? 1 : 0;
 }
 
+bool disk_request_has_label(enum disk_request_kind kind)
+{
+    return kind == DISK_REQUEST_MEMORY_SEAL || kind == DISK_REQUEST_MEMORY_FIND ||
+           kind == DISK_REQUEST_MEMORY_LOAD;
+}
+
 static bool kind_has_key(enum disk_request_kind kind)
 {
-    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_SEND || kind == DISK_REQUEST_RECEIVE;
+    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_SEND ||
+           kind == DISK_REQUEST_RECEIVE || kind == DISK_REQUEST_TPM;
 }
 
 static bool kind_has_state(enum disk_request_kind kind)
@@ -91,7 +101,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const bool is_of_second = first_byte & KIND_OF_SECOND;
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_CUT_ALL ||
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_MEMORY_LOAD ||
         kind == (is_of_second ? DISK_REQUEST_LIST : DISK_REQUEST_DROP)) {
         return STATUS_MALFORMED;
     }
@@ -109,6 +119,13 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     }
     if (request.kind == DISK_REQUEST_ADD) {
         request.number = reader_u64(&reader);
+    }
+    if (request.kind == DISK_REQUEST_MEMORY_RESERVE) {
+        request.number = reader_u64(&reader);
+        reader_require(&reader, disk_size_is_good(request.number));
+    }
+    if (disk_request_has_label(request.kind)) {
+        request.label = id_read(&reader);
     }
     if (kind_has_key(request.kind)) {
         request.key = reader_view(&reader, DISK_KEY_SIZE);
@@ -148,8 +165,11 @@ enum status disk_request_encode(const struct disk_request *request, struct secre
     if (request->kind == DISK_REQUEST_SETUP) {
         writer_u8(&writer, request->is_incoming);
     }
-    if (request->kind == DISK_REQUEST_ADD) {
+    if (request->kind == DISK_REQUEST_ADD || request->kind == DISK_REQUEST_MEMORY_RESERVE) {
         writer_u64(&writer, request->number);
+    }
+    if (disk_request_has_label(request->kind)) {
+        writer_view(&writer, digest_view(&request->label));
     }
     TRY(writer_take(&writer, &head));
     /* A writer would leave copies of the key behind as it grows. */

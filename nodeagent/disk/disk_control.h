@@ -37,9 +37,17 @@ enum disk_request_kind {
     DISK_REQUEST_LIST, /* never about a second disk */
     DISK_REQUEST_DROP, /* always */
     DISK_REQUEST_CUT_ALL,
+    DISK_REQUEST_TPM,
+    DISK_REQUEST_MEMORY_RESERVE,
+    DISK_REQUEST_MEMORY_SAVE,
+    DISK_REQUEST_MEMORY_WATCH,
+    DISK_REQUEST_MEMORY_SEAL,
+    DISK_REQUEST_MEMORY_FIND,
+    DISK_REQUEST_MEMORY_LOAD,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);
+bool disk_request_has_label(enum disk_request_kind kind);
 
 struct disk_request {
     enum disk_request_kind kind;
@@ -48,8 +56,9 @@ struct disk_request {
     uint64_t size;           /* SETUP, RUN */
     struct disk_state state; /* SETUP, RUN */
     bool is_incoming;        /* SETUP: nothing is remembered, and `state` is zeroes */
-    struct view key;         /* SETUP, SEND, RECEIVE: DISK_KEY_SIZE bytes */
-    uint64_t number;         /* ADD */
+    struct view key;         /* SETUP, SEND, RECEIVE, TPM: DISK_KEY_SIZE bytes */
+    uint64_t number;         /* ADD, MEMORY_RESERVE */
+    struct digest label;     /* MEMORY_SEAL, MEMORY_FIND, MEMORY_LOAD; never zeroes */
 };
 
 enum disk_copy_state {

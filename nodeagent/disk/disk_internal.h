@@ -66,8 +66,9 @@ struct attached_disk {
 
     /* States for the coordinator; zeroes mean that there is none. */
     struct disk_state opened, noted, told;
-    struct disk_state last;  /* closed, after QEMU's end */
-    struct disk_state found; /* in files that were refused */
+    struct disk_state last;     /* closed, after QEMU's end */
+    struct disk_state found;    /* in files that were refused */
+    struct disk_state released; /* of a data disk, when the VM's memory was last saved */
 
     uint64_t size;      /* as the guest sees it; 0: QEMU has not said so */
     bool is_waited_for; /* QEMU has paused the guest at an I/O error of this disk */
@@ -87,6 +88,7 @@ struct disk_set {
     struct secret box_key; /* opens the keys of data disks */
     struct bytes request;  /* the signed launch request, for the file `keys` */
     struct scope scope;
+    struct secret vtpm_secret; /* until tccp-disk has it */
 
     struct second_disk_orders wanted; /* from the coordinator's last command */
     uint64_t order_generation;        /* of that VM_ACTION_DISK; 0: none has come */

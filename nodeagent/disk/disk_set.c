@@ -5,6 +5,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm/vm_keys.h"
+#include "lib/protocol/vm/vtpm.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/disk/disk_internal.h"
 
@@ -204,6 +205,10 @@ enum status disk_set_order(struct disk_set *set, const struct launch_order *orde
     }
     set->boot.order = *ordered;
     TRY(vm_disk_key(key, &set->record->vm, &set->boot.key));
+    if (order->guest->vtpm_secret.size > 0) {
+        TRY(vtpm_secret_open(bytes_view(&order->guest->vtpm_secret), &set->record->vm,
+                             &identity.scope, identity.tk_kem, &set->vtpm_secret));
+    }
     return data_disks_order(set, &order->guest->second_disks, refusal);
 }
 
@@ -277,9 +282,7 @@ enum status disk_set_up(struct attached_disk *disk, struct image_set *files,
     struct disk_setup setup;
     int pair[2];
 
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
-        return STATUS_IO;
-    }
+    TRY(disk_socket_pair(pair));
     setup = (struct disk_setup){
         .key = secret_view(&disk->key),
         .nbd_fd = pair[0],
@@ -288,6 +291,12 @@ enum status disk_set_up(struct attached_disk *disk, struct image_set *files,
     };
     memcpy(setup.files, files->store, sizeof setup.files);
     disk_client_setup(disk->store, &setup, on_answer, disk);
+    if (disk->order.memory_size > 0) {
+        const struct disk_request reserve = {.kind = DISK_REQUEST_MEMORY_RESERVE,
+                                             .number = disk->order.memory_size};
+
+        disk_client_memory(disk->store, &reserve, -1, NULL, NULL);
+    }
     (void)close(pair[0]);
     secret_free(&disk->key);
     files->overlay = pair[1];
@@ -299,7 +308,7 @@ bool disk_set_is_stored(const struct disk_set *set)
     return !set || (set->boot.phase == DISK_STORED && data_disks_have_reached(set, DISK_STORED));
 }
 
-static void on_opened(void *argument, const struct disk_answer *answer)
+static void on_stored(void *argument, const struct disk_answer *answer)
 {
     struct attached_disk *disk = argument;
 
@@ -311,8 +320,22 @@ static void on_opened(void *argument, const struct disk_answer *answer)
         return;
     }
     disk->phase = DISK_STORED;
-    disk->opened = answer->state;
     disk_set_emit(disk->set, DISK_EVENT_STORED);
+}
+
+static void on_opened(void *argument, const struct disk_answer *answer)
+{
+    struct attached_disk *disk = argument;
+    OWN(secret) struct secret vtpm_secret = TAKE(disk->set->vtpm_secret);
+
+    if (answer->status == STATUS_OK && disk->set->record->state == RECORD_ATTACHING) {
+        disk->opened = answer->state;
+        if (vtpm_secret.size > 0) {
+            disk_client_start_tpm(disk->store, secret_view(&vtpm_secret), on_stored, disk);
+            return;
+        }
+    }
+    on_stored(disk, answer);
 }
 
 enum status disk_set_open(struct disk_set *set, struct image_set *boot_files)
@@ -492,6 +515,7 @@ bool disk_set_close(struct disk_set *set)
         disk_empty(disk);
     }
     secret_free(&set->box_key);
+    secret_free(&set->vtpm_secret);
     bytes_free(&set->request);
     return false;
 }
@@ -508,6 +532,7 @@ void disk_set_free(struct disk_set *set)
     }
     disk_empty(&set->boot);
     secret_free(&set->box_key);
+    secret_free(&set->vtpm_secret);
     bytes_free(&set->request);
     free(set);
 }

@@ -76,6 +76,7 @@ static void read_platform(struct resources *resources)
     resources->guest_version = launcher_client_guest_version();
     resources->cpu_level =
         (enum cpu_level)min_u64(number_said(AGENT_CPU_LEVEL_ENVIRONMENT), CPU_LEVEL_COUNT - 1);
+    resources->has_vtpm = number_said(AGENT_VTPM_ENVIRONMENT) != 0;
     resources->firmwares =
         1U << FIRMWARE_BIOS |
         (unsigned)(number_said(AGENT_FIRMWARES_ENVIRONMENT) & ((1U << FIRMWARE_COUNT) - 1));

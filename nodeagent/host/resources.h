@@ -14,7 +14,8 @@ struct resources {
     char cpu_model[64];       /* with family, model and stepping; "": not known */
     unsigned guest_version;   /* the highest that both agent and launcher run */
     enum cpu_level cpu_level; /* the highest */
-    unsigned firmwares;       /* bit n: it has the enum guest_firmware n */
+    bool has_vtpm;
+    unsigned firmwares; /* bit n: it has the enum guest_firmware n */
     unsigned network_count;
     char networks[AGENT_NETWORKS_MAX][NAME_LENGTH_MAX + 1];
 };

@@ -109,6 +109,11 @@ static void add_setup(struct qemu_command *command, const struct launcher_reques
 {
     add_option(command, "-chardev", "socket,id=console,fd=%d", QEMU_FD_CONSOLE);
     add_file(command, "boot-data", QEMU_FD_BOOT_DATA, false);
+    if (start->machine.has_token_port) {
+        add_option(command, "-chardev", "socket,id=token,fd=%d", QEMU_FD_TOKEN);
+        add_option(command, "-device", TOKEN_BUS_DEVICE);
+        add_option(command, "-device", TOKEN_PORT_DEVICE);
+    }
     if (board->flash_code) {
         add_file(command, "flash-code", QEMU_FD_FLASH_CODE, false);
     }
@@ -148,6 +153,11 @@ enum status qemu_command_build(const char *program, enum accelerator accelerator
     if (guest_format_has(machine->version, FEATURE_DISPLAY)) {
         add_option(&command, "-device", "%s", board.display);
         add_option(&command, "-uuid", "%s", guest_machine_uuid(&start->vm).text);
+    }
+    if (machine->has_tpm) {
+        add_option(&command, "-chardev", "socket,id=tpm,fd=%d", QEMU_FD_TPM);
+        add_option(&command, "-tpmdev", "emulator,id=tpm,chardev=tpm");
+        add_option(&command, "-device", GUEST_TPM_DEVICE);
     }
     if (machine->has_kernel) {
         add_option(&command, "-kernel", "/proc/self/fd/%d", QEMU_FD_KERNEL);

@@ -17,12 +17,14 @@ enum {
     QEMU_FD_KERNEL,  /* present where the machine has a kernel */
     QEMU_FD_INITRD,
     QEMU_FD_CONSOLE,         /* this and all below: of guest version 2 */
+    QEMU_FD_TOKEN,           /* present where it has a token port */
     QEMU_FD_FLASH_CODE = 11, /* present where it has UEFI */
     QEMU_FD_FLASH_VARIABLES, /* a file; where its disk lasts, a socket to its tccp-disk */
     QEMU_FD_BOOT_DATA,
+    QEMU_FD_TPM = 15,        /* swtpm's control channel, where it has a vTPM */
     QEMU_FD_CARD_FIRST = 16, /* a tap for each card */
     QEMU_FD_END = QEMU_FD_CARD_FIRST + GUEST_CARD_COUNT_MAX,
-    QEMU_ARGUMENTS_MAX = 128,
+    QEMU_ARGUMENTS_MAX = 160,
 };
 
 enum accelerator { ACCELERATOR_TCG, ACCELERATOR_KVM };

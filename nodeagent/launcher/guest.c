@@ -30,7 +30,7 @@ enum {
     CONSOLE_BUFFER_SIZE = 16 * 1024 * 1024,
 };
 
-static enum status stream_pair(int *ret_ours, int *ret_theirs)
+enum status guest_stream_pair(int *ret_ours, int *ret_theirs)
 {
     int ends[2];
 
@@ -96,8 +96,8 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
     };
     int *inherited = descriptors->inherited;
 
-    TRY(stream_pair(&guest->qmp_fd, &inherited[QEMU_FD_QMP]));
-    TRY(stream_pair(&guest->witness_fd, &inherited[QEMU_FD_WITNESS]));
+    TRY(guest_stream_pair(&guest->qmp_fd, &inherited[QEMU_FD_QMP]));
+    TRY(guest_stream_pair(&guest->witness_fd, &inherited[QEMU_FD_WITNESS]));
     if (write(guest->witness_fd, WITNESS_HELLO, strlen(WITNESS_HELLO)) !=
         (ssize_t)strlen(WITNESS_HELLO)) {
         return STATUS_IO;
@@ -107,13 +107,19 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
     TRY(secrets_folder_new(settings->agent_uid, sandbox.gid, &guest->secrets_fd));
     inherited[QEMU_FD_SECRETS] = guest->secrets_fd;
     if (guest_machine_has_setup(&request->machine)) {
-        TRY(stream_pair(&guest->console_fd, &inherited[QEMU_FD_CONSOLE]));
+        TRY(guest_stream_pair(&guest->console_fd, &inherited[QEMU_FD_CONSOLE]));
         channel_widen(inherited[QEMU_FD_CONSOLE], CONSOLE_BUFFER_SIZE);
         TRY(guest_notes_new(VM_NOTES_SIZE, &guest->notes_fd));
     }
+    if (request->machine.has_token_port) {
+        TRY(guest_stream_pair(&guest->token_fd, &inherited[QEMU_FD_TOKEN]));
+    }
     if (request->has_disk && sandbox.board.flash_variables) {
         guest->variables = TAKE(sandbox.board.flash_variables);
-        TRY(stream_pair(&guest->variables_fd, &inherited[QEMU_FD_FLASH_VARIABLES]));
+        TRY(guest_stream_pair(&guest->variables_fd, &inherited[QEMU_FD_FLASH_VARIABLES]));
+    }
+    if (request->machine.has_tpm) {
+        TRY(guest_stream_pair(&guest->tpm_fd, &inherited[QEMU_FD_TPM]));
     }
     TRY(qemu_command_build(settings->qemu, settings->accelerator, request, &command));
     return sandbox_start(&sandbox, &command, descriptors, &guest->process);
@@ -137,8 +143,9 @@ enum status guest_start(const struct guest_settings *settings,
         return STATUS_NO_MEMORY;
     }
     guest->process = (struct qemu_process){.pidfd = -1, .output = -1};
-    guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = -1;
+    guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = guest->token_fd = -1;
     guest->console_fd = guest->notes_fd = guest->disk_fd = guest->variables_fd = -1;
+    guest->tpm_fd = guest->tpm_state_fd = -1;
     guest->uid_slot = uid_slot;
     guest->hides_messages = settings->hides_messages;
     guest->memory_mib = request->machine.memory_mib;
@@ -150,8 +157,10 @@ enum status guest_start(const struct guest_settings *settings,
     fd_close(&descriptors.inherited[QEMU_FD_WITNESS]);
     fd_close(&descriptors.inherited[QEMU_FD_MEMORY]);
     fd_close(&descriptors.inherited[QEMU_FD_CONSOLE]);
+    fd_close(&descriptors.inherited[QEMU_FD_TOKEN]);
     fd_close(&descriptors.inherited[QEMU_FD_FLASH_VARIABLES]);
     fd_close(&descriptors.inherited[QEMU_FD_BOOT_DATA]);
+    fd_close(&descriptors.inherited[QEMU_FD_TPM]);
     TRY(status);
     *ret_guest = TAKE(guest);
     return STATUS_OK;
@@ -170,9 +179,12 @@ void guest_free(struct guest *guest)
     fd_close(&guest->secrets_fd);
     fd_close(&guest->console_fd);
     fd_close(&guest->notes_fd);
+    fd_close(&guest->token_fd);
     fd_close(&guest->disk_fd);
     fd_close(&guest->variables_fd);
     fd_close(&guest->witness_fd);
+    fd_close(&guest->tpm_fd);
+    fd_close(&guest->tpm_state_fd);
     free(guest);
 }
 
@@ -282,6 +294,7 @@ bool guest_collect(struct guest *guest, char *ret_detail)
     }
     guest_read_output(guest);
     guest->last_line[guest->last_line_size] = '\0';
+    line = guest->lost_tpm ? "its vTPM has ended" : line;
     (void)snprintf(ret_detail, EXIT_DETAIL_SIZE, "%s %d%s%.200s",
                    info.si_code == CLD_EXITED ? "exit status" : "signal", info.si_status,
                    *line ? ": " : "", line);

@@ -17,12 +17,14 @@ struct guest {
     int secrets_fd;           /* see VM_FD_SECRETS */
     int memory_fd;            /* can only read */
     int console_fd, notes_fd; /* see VM_FD_CONSOLE and VM_FD_NOTES; -1 in guest version 1 */
+    int token_fd;             /* see LAUNCHER_TOKEN_PORT; -1 where it has none */
     int disk_fd;              /* see VM_FD_DISK; -1 where it has none */
     const char *variables;    /* of UEFI, if its tccp-disk keeps them: the template's name */
     int variables_fd;         /* the socket for them, until tccp-disk has it */
+    int tpm_fd, tpm_state_fd; /* each the SANDBOX_FD_TPM of a helper, until that has it */
     int witness_fd;           /* -1 once QEMU closed it */
     struct guest_witness witness;
-    bool was_killed;
+    bool was_killed, lost_tpm;
     bool owes_state;                  /* its fence acted, and nobody was told yet */
     char last_line[EXIT_DETAIL_SIZE]; /* of QEMU's output */
     size_t last_line_size;
@@ -31,9 +33,9 @@ struct guest {
 
 /* What every guest of this launcher has in common. */
 struct guest_settings {
-    const char *qemu;                           /* absolute path */
-    const char *disk_program, *monitor_program; /* tccp-disk and tccp-monitor, likewise */
-    const char *log_level;                      /* its name, for tccp-disk */
+    const char *qemu;                                         /* absolute path */
+    const char *disk_program, *monitor_program, *tpm_program; /* likewise */
+    const char *log_level;                                    /* its name, for tccp-disk */
     enum accelerator accelerator;
     enum cpu_level cpu_level; /* the highest */
     uint64_t fence_ms; /* from SIGSTOP at a deadline to SIGKILL, where the VM's policy says stop */
@@ -54,6 +56,7 @@ WARN_UNUSED enum status guest_start(const struct guest_settings *settings,
 void guest_free(struct guest *guest);
 DEFINE_OWN_POINTER(guest, guest_free)
 
+WARN_UNUSED enum status guest_stream_pair(int *ret_ours, int *ret_theirs);
 void guest_signal_process(const struct qemu_process *process, enum fence_signal signal);
 void guest_signal(struct guest *guest, enum fence_signal signal);
 /* A signal that the fence demands by itself: carried out first, told and logged afterwards. */

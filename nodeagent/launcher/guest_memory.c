@@ -41,7 +41,7 @@ enum status secrets_folder_new(uid_t writer, gid_t reader, int *ret_fd)
     (void)snprintf(uid, sizeof uid, "%u", (unsigned)writer);
     (void)snprintf(gid, sizeof gid, "%u", (unsigned)reader);
     /* The group's bit in the mode hands the group on to the files. */
-    if (fsconfig(context, FSCONFIG_SET_STRING, "size", "64k", 0) == 0 &&
+    if (fsconfig(context, FSCONFIG_SET_STRING, "size", "1m", 0) == 0 &&
         fsconfig(context, FSCONFIG_SET_STRING, "nr_inodes", "16", 0) == 0 &&
         fsconfig(context, FSCONFIG_SET_STRING, "mode", "2710", 0) == 0 &&
         fsconfig(context, FSCONFIG_SET_STRING, "uid", uid, 0) == 0 &&

@@ -4,6 +4,7 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "nodeagent/launcher/channel.h"
+#include "nodeagent/launcher/guest_memory.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,6 +19,7 @@ static const struct {
 } kinds[] = {
     [HELPER_DISK] = {"tccp-disk", "disk-ended", DISK_UID_OFFSET},
     [HELPER_MONITOR] = {"tccp-monitor", "monitor-ended", MONITOR_UID_OFFSET},
+    [HELPER_TPM] = {"tccp-tpm", "vtpm-ended", TPM_UID_OFFSET},
 };
 
 static enum status spawn(struct helper_process *helper, const struct guest_settings *settings,
@@ -26,9 +28,10 @@ static enum status spawn(struct helper_process *helper, const struct guest_setti
     const bool is_disk = helper->kind == HELPER_DISK;
     const char *variables = is_disk ? guest->variables : NULL;
     const struct hex_short vm = hex_short(digest_view(&guest->fence.record.vm));
-    /* tccp-monitor has no log: its arguments end behind the VM. */
+    const struct hex_digest id = hex_digest(&guest->fence.record.vm);
+    /* Only tccp-disk has arguments behind the VM. */
     const char *const arguments[] = {program,
-                                     vm.text,
+                                     helper->kind == HELPER_TPM ? id.text : vm.text,
                                      is_disk ? "--log-level" : NULL,
                                      settings->log_level,
                                      variables ? "--uefi" : NULL,
@@ -36,17 +39,23 @@ static enum status spawn(struct helper_process *helper, const struct guest_setti
     const uid_t uid = settings->uid_first + kinds[helper->kind].uid_offset + helper->uid_slot;
     const struct sandbox sandbox = {.uid = uid,
                                     .gid = (gid_t)uid,
-                                    .lacks_proc = !is_disk,
+                                    .lacks_proc = helper->kind == HELPER_MONITOR,
                                     .qemu = settings->qemu,
                                     .board.flash_variables = variables};
+    OWN(fd) int tpm_fd = fd_take(is_disk ? &guest->tpm_state_fd : &guest->tpm_fd);
+    OWN(fd) int directory = -1;
     struct qemu_descriptors descriptors;
     enum status status;
 
     memset(descriptors.inherited, -1, sizeof descriptors.inherited);
     descriptors.inherited[SANDBOX_FD_CONTROL] = socket;
     descriptors.inherited[SANDBOX_FD_PROGRAM] = program_fd;
+    descriptors.inherited[SANDBOX_FD_TPM] = tpm_fd;
     if (is_disk) {
         descriptors.inherited[SANDBOX_FD_VARIABLES] = guest->variables_fd;
+    } else if (helper->kind == HELPER_TPM) {
+        TRY(secrets_folder_new(uid, sandbox.gid, &directory));
+        descriptors.inherited[SANDBOX_FD_TPM_DIRECTORY] = directory;
     } else {
         descriptors.inherited[SANDBOX_FD_MEMORY] = guest->memory_fd;
     }
@@ -62,7 +71,9 @@ enum status helper_process_start(const struct guest_settings *settings, struct g
                                  enum helper_kind kind, struct helper_process **ret_helper,
                                  int *ret_socket, struct refusal *ret_refusal)
 {
-    const char *program = kind == HELPER_DISK ? settings->disk_program : settings->monitor_program;
+    const char *program = kind == HELPER_DISK  ? settings->disk_program
+                          : kind == HELPER_TPM ? settings->tpm_program
+                                               : settings->monitor_program;
     OWN(helper_process) struct helper_process *helper = malloc(sizeof *helper);
     OWN(fd) int program_fd = -1;
     int ends[2];
@@ -78,7 +89,7 @@ enum status helper_process_start(const struct guest_settings *settings, struct g
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%s is not installed: %s: %s",
                       kinds[kind].name, program, strerror(errno));
     }
-    TRY(channel_pair(ends));
+    TRY(kind == HELPER_TPM ? guest_stream_pair(&ends[0], &ends[1]) : channel_pair(ends));
     *ret_socket = ends[0];
     status = spawn(helper, settings, guest, program, program_fd, ends[1]);
     (void)close(ends[1]);
@@ -103,7 +114,7 @@ void helper_process_orphan(struct helper_process *helper, uint64_t now_ms)
     helper->fence = &helper->last_fence;
     (void)fence_destroy(helper->fence);
     helper->own.kill_at_ms = now_ms + DISK_GRACE_MS;
-    if (helper->kind == HELPER_MONITOR) {
+    if (helper->kind != HELPER_DISK) {
         guest_signal_process(&helper->process, FENCE_KILL);
     }
 }
@@ -129,7 +140,7 @@ bool helper_process_collect(struct helper_process *helper)
         return false;
     }
     is_expected = info.si_status == 0 ||
-                  (helper->kind == HELPER_MONITOR && helper->fence->state == GUEST_KILLED);
+                  (helper->kind != HELPER_DISK && helper->fence->state == GUEST_KILLED);
     log_event(is_expected ? LOG_INFO : LOG_WARNING, kinds[helper->kind].end_event, "vm=%s %s=%d",
               hex_short(digest_view(&helper->fence->record.vm)).text,
               info.si_code == CLD_EXITED ? "status" : "signal", info.si_status);

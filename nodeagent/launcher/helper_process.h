@@ -1,13 +1,14 @@
 /*
  * A program that the launcher runs beside one VM's QEMU, in a sandbox and under a user of its own,
- * and that talks to the agent over a socket: tccp-disk and tccp-monitor.
+ * with a socket to the agent (tccp-disk, tccp-monitor) or to tccp-disk (tccp-tpm).
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_HELPER_PROCESS_H
 #define TCCP_NODEAGENT_LAUNCHER_HELPER_PROCESS_H
 
 #include "nodeagent/launcher/guest.h"
 
-enum { DISK_UID_OFFSET = 1024, MONITOR_UID_OFFSET = 3072 }; /* from the user of its VM's QEMU */
+/* From the user of its VM's QEMU. */
+enum { DISK_UID_OFFSET = 1024, TPM_UID_OFFSET = 2048, MONITOR_UID_OFFSET = 3072 };
 
 enum helper_kind {
     /* Runs only while its VM's grant lasts, for after that another node may have the files. It
@@ -15,6 +16,8 @@ enum helper_kind {
     HELPER_DISK,
     /* Can read its guest's memory. It is killed when QEMU has ended. */
     HELPER_MONITOR,
+    /* Needs no fence, for it reaches only QEMU and tccp-disk. It and QEMU end together. */
+    HELPER_TPM,
 };
 
 struct helper_process {

@@ -83,11 +83,17 @@ static uint64_t child_tick(struct launcher *launcher, struct child *child, uint6
  * owners' doing, and they would stay down. Returns when it has to be called again. */
 static uint64_t shutdown_tick(struct launcher *launcher, uint64_t now)
 {
-    const uint64_t agent_until = launcher->stopping_since_ms + CHILD_PATIENCE_MS;
     const bool presses = launcher->agent.pidfd < 0 && now >= launcher->button_at_ms;
+    uint64_t agent_until;
 
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
-        if (guest->fence.state != GUEST_RUNNING || guest->console_fd < 0) {
+        if (guest->fence.state == GUEST_SETTLING && launcher->agent.pidfd >= 0 &&
+            now + launcher->settings->shutdown_ms / 2 < launcher->latest_end_ms) {
+            /* The agent is saving this guest's memory. The others' time begins afterwards. */
+            launcher->stopping_since_ms = now;
+            launcher->end_at_ms = min_u64(now + launcher->settings->shutdown_ms + CHILD_PATIENCE_MS,
+                                          launcher->latest_end_ms);
+        } else if (guest->fence.state != GUEST_RUNNING || guest->console_fd < 0) {
             if (!guest->was_killed) {
                 guest_signal(guest, fence_destroy(&guest->fence));
             }
@@ -106,6 +112,7 @@ static uint64_t shutdown_tick(struct launcher *launcher, uint64_t now)
     if (launcher->agent.pidfd < 0) {
         return min_u64(launcher->end_at_ms, launcher->button_at_ms);
     }
+    agent_until = launcher->stopping_since_ms + CHILD_PATIENCE_MS;
     if (now < agent_until) {
         return min_u64(launcher->end_at_ms, agent_until);
     }
@@ -165,14 +172,14 @@ static void on_signal(struct launcher *launcher)
         child_replace(&launcher->agent);
         child_replace(&launcher->port);
     } else if (launcher->is_stopping) {
-        launcher->end_at_ms = 0;
+        launcher->end_at_ms = launcher->latest_end_ms = 0;
     } else {
         log_event(LOG_NOTICE, "stopping", "signal=%u", info.ssi_signo);
         launcher->is_stopping = true;
         launcher->stopping_since_ms = launcher_now_ms();
         launcher->end_at_ms = launcher->stopping_since_ms + launcher->settings->shutdown_ms;
-        (void)epoll_ctl(launcher->epoll_fd, EPOLL_CTL_DEL, launcher->agent.channel, NULL);
-        child_replace(&launcher->agent);
+        launcher->latest_end_ms = launcher->stopping_since_ms + SHUTDOWN_MAX_MS;
+        child_dismiss(&launcher->agent);
     }
 }
 
@@ -302,7 +309,8 @@ enum status launcher_run(const struct launcher_settings *settings,
     TRY(launcher_open(launcher));
     tick(launcher);
     while (!launcher->is_stopping ||
-           ((launcher->guests || launcher->helpers) && launcher_now_ms() < launcher->end_at_ms)) {
+           ((launcher->guests || launcher->helpers || launcher->agent.pidfd >= 0) &&
+            launcher_now_ms() < launcher->end_at_ms)) {
         struct epoll_event event;
         /* One at a time: handling one may end what the next would be about. */
         int count = epoll_wait(launcher->epoll_fd, &event, 1, -1);

@@ -13,7 +13,8 @@ enum {
     GUESTS_MAX = 1024,
     REMEMBERED_MAX = 4096, /* VMs that ended here, whose generations are remembered */
     CHILD_PATIENCE_MS = 5000,
-    SHUTDOWN_BUTTON_MS = 2000, /* a guest that boots misses its button: it is pressed so often */
+    SHUTDOWN_BUTTON_MS = 2000,    /* a guest that boots misses its button: it is pressed so often */
+    SHUTDOWN_MAX_MS = 600 * 1000, /* for suspending some guests and shutting the others down */
 };
 
 struct launcher_settings {

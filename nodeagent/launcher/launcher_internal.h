@@ -22,7 +22,7 @@ struct launcher {
     struct channel_message message;
     /* From the first SIGTERM on. */
     bool is_stopping;
-    uint64_t stopping_since_ms, end_at_ms;
+    uint64_t stopping_since_ms, end_at_ms, latest_end_ms;
     uint64_t button_at_ms; /* 0: not pressed yet */
 };
 

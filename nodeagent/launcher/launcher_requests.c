@@ -43,7 +43,7 @@ static void tell(struct launcher *launcher, const struct launcher_notice *notice
     OWN(bytes) struct bytes message = {0};
     enum status status = launcher_notice_encode(notice, &message);
 
-    if (launcher->agent.channel < 0 || launcher->is_stopping) {
+    if (launcher->agent.channel < 0) {
         return;
     }
     if (status == STATUS_OK) {
@@ -182,6 +182,13 @@ void launcher_collect_helper(struct launcher *launcher, int fd)
     }
     helper = *at;
     if (helper && helper_process_collect(helper)) {
+        struct guest *guest = guest_find(launcher, &helper->fence->record.vm);
+
+        /* Nothing could bring its PCRs back, and it could neither migrate nor be suspended. */
+        if (helper->kind == HELPER_TPM && guest && helper->fence == &guest->fence) {
+            guest->lost_tpm = true;
+            guest_signal_process(&guest->process, FENCE_KILL);
+        }
         *at = helper->next;
         launcher->slot_users[helper->uid_slot]--;
         helper_process_free(helper);
@@ -241,8 +248,17 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
     TRY(launcher_watch(launcher, guest->process.pidfd));
     TRY(launcher_watch(launcher, guest->process.output));
     TRY(launcher_watch(launcher, guest->witness_fd));
+    if (request->machine.has_tpm) {
+        TRY(helper_add(launcher, guest, HELPER_TPM, &guest->tpm_state_fd, refusal));
+    }
     if (request->has_disk) {
-        TRY(helper_add(launcher, guest, HELPER_DISK, &guest->disk_fd, refusal));
+        const enum status status =
+            helper_add(launcher, guest, HELPER_DISK, &guest->disk_fd, refusal);
+
+        if (status != STATUS_OK && request->machine.has_tpm) {
+            helper_process_orphan(launcher->helpers, launcher_now_ms());
+        }
+        TRY(status);
     }
     launcher->slot_users[slot]++;
     launcher->guest_count++;
@@ -353,6 +369,10 @@ static enum status do_health(struct launcher *launcher, const struct launcher_re
     if (!guest) {
         return refuse(&answer->refusal, REFUSAL_NOT_FOUND, "no such VM here");
     }
+    if (request->kind == LAUNCHER_TOKEN_PORT) {
+        *ret_fd = fcntl(guest->token_fd, F_DUPFD_CLOEXEC, 0);
+        return *ret_fd >= 0 ? STATUS_OK : STATUS_IO;
+    }
     if (request->kind == LAUNCHER_MONITOR) {
         return monitor_replace(launcher, guest, ret_fd, &answer->refusal);
     }
@@ -453,6 +473,7 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
         return do_prolong(launcher, request, refusal);
     case LAUNCHER_INSPECT:
     case LAUNCHER_MONITOR:
+    case LAUNCHER_TOKEN_PORT:
         return do_health(launcher, request, answer, ret_fd);
     case LAUNCHER_SWITCHES:
         if (request->index >= launcher->settings->switch_fd_count) {
@@ -504,7 +525,9 @@ void launcher_read_request(struct launcher *launcher)
             log_event(LOG_WARNING, "agent-misbehaved", "status=\"%s\"", status_text(status));
         }
         (void)epoll_ctl(launcher->epoll_fd, EPOLL_CTL_DEL, launcher->agent.channel, NULL);
-        child_kill(&launcher->agent);
+        if (!launcher->is_stopping) {
+            child_kill(&launcher->agent);
+        }
     }
     channel_message_close_fds(&launcher->message);
 }

@@ -61,6 +61,8 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     request->is_incoming = flags & START_FLAG_INCOMING;
     request->has_disk = flags & START_FLAG_DISK;
     machine->has_kernel = flags & START_FLAG_KERNEL;
+    machine->has_token_port = flags & START_FLAG_TOKEN_PORT;
+    machine->has_tpm = flags & START_FLAG_TPM;
     machine->version = GUEST_VERSION_FIRST;
     if (flags & START_FLAG_SETUP) {
         parse_setup(reader, machine);
@@ -72,6 +74,7 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     }
     reader_require(reader, !(flags & ~START_FLAGS_ALL));
     reader_require(reader, !request->has_disk || (flags & START_FLAG_SETUP));
+    reader_require(reader, !machine->has_tpm || request->has_disk);
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
     reader_require(reader, guest_machine_is_served(machine));
     reader_require(reader, machine->has_kernel || machine->command_line.size == 0);
@@ -87,7 +90,7 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     uint8_t kind = reader_u8(&reader);
 
     reader_require(&reader, message.size <= LAUNCHER_MESSAGE_SIZE_MAX);
-    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_KEEP_DISK);
+    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_TOKEN_PORT);
     request.tag = reader_u32(&reader);
     if (reader.bad) {
         return STATUS_MALFORMED;
@@ -112,6 +115,7 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     case LAUNCHER_DESTROY:
     case LAUNCHER_INSPECT:
     case LAUNCHER_MONITOR:
+    case LAUNCHER_TOKEN_PORT:
     case LAUNCHER_KEEP_DISK:
         request.vm = read_digest(&reader);
         break;

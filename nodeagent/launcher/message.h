@@ -59,6 +59,8 @@ enum launcher_request_kind {
     /* Of health version 3. The tccp-disk of a frozen VM follows the present lease; QEMU stays
      * stopped until a newer grant. */
     LAUNCHER_KEEP_DISK,
+    /* Only for a VM with a token port. Answered with the agent's end of its socket. */
+    LAUNCHER_TOKEN_PORT,
 };
 
 /* A START's flags, in its message. */
@@ -68,7 +70,9 @@ enum {
     START_FLAG_SETUP = 4,
     START_FLAG_DISK = 8,
     START_FLAG_VERSION = 16, /* a guest version above 2 follows the setup */
-    START_FLAGS_ALL = 31
+    START_FLAG_TOKEN_PORT = 32,
+    START_FLAG_TPM = 64,
+    START_FLAGS_ALL = 127
 };
 
 struct launcher_request {

@@ -44,6 +44,9 @@ WARN_UNUSED enum status sandbox_start(const struct sandbox *sandbox,
  * tccp-disk: QEMU's socket for UEFI variables, whose template is QEMU_FD_FLASH_VARIABLES. For
  * tccp-monitor: the guest's memory. */
 enum { SANDBOX_FD_CONTROL = 3, SANDBOX_FD_PROGRAM, SANDBOX_FD_VARIABLES, SANDBOX_FD_MEMORY };
+/* For tccp-tpm, QEMU's socket and an empty directory in memory. The other end of its control socket
+ * is the SANDBOX_FD_TPM of tccp-disk. */
+enum { SANDBOX_FD_TPM = SANDBOX_FD_MEMORY + 1, SANDBOX_FD_TPM_DIRECTORY };
 
 /* The same for a helper, whose program may lie anywhere. It has no `output`, but writes to the
  * launcher's log. */

@@ -61,6 +61,7 @@ static const struct config_key keys[] = {
     {.name = "port-helper", .type = CONFIG_STRING},
     {.name = "disk-helper", .type = CONFIG_STRING},
     {.name = "monitor-helper", .type = CONFIG_STRING},
+    {.name = "tpm-helper", .type = CONFIG_STRING},
     {.name = "log-level", .type = CONFIG_STRING, .default_string = "notice"},
 };
 
@@ -189,7 +190,8 @@ static enum status helpers_read(struct launcher_config *settings, char *ret_erro
 {
     settings->disk_program = calloc(1, PATH_MAX);
     settings->monitor_program = calloc(1, PATH_MAX);
-    if (!settings->disk_program || !settings->monitor_program) {
+    settings->launcher.guests.tpm_program = settings->tpm_program = calloc(1, PATH_MAX);
+    if (!settings->disk_program || !settings->monitor_program || !settings->tpm_program) {
         return config_error(settings->file, "disk-helper", ret_error, "out of memory");
     }
     settings->launcher.guests.disk_program = settings->disk_program;
@@ -197,6 +199,7 @@ static enum status helpers_read(struct launcher_config *settings, char *ret_erro
     settings->launcher.guests.log_level = config_string(settings->file, "log-level");
     TRY(helper_find(settings->file, "monitor-helper", "tccp-monitor", settings->monitor_program,
                     ret_error));
+    TRY(helper_find(settings->file, "tpm-helper", "tccp-tpm", settings->tpm_program, ret_error));
     return helper_find(settings->file, "disk-helper", "tccp-disk", settings->disk_program,
                        ret_error);
 }
@@ -284,5 +287,6 @@ void launcher_config_free(struct launcher_config *settings)
     free(settings->port_texts);
     free(settings->disk_program);
     free(settings->monitor_program);
+    free(settings->tpm_program);
     *settings = (struct launcher_config){0};
 }

@@ -10,7 +10,7 @@
 struct launcher_config {
     struct config_file *file;      /* what the strings below point into */
     struct port_texts *port_texts; /* and the arguments of tccp-port that are not in the file */
-    char *disk_program, *monitor_program;
+    char *disk_program, *monitor_program, *tpm_program;
     struct digest perimeter_id;
     enum log_level log_level;
     enum accelerator_choice accelerator;

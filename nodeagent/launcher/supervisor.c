@@ -92,6 +92,9 @@ static bool say_resources(const struct child_settings *settings)
            say_number(AGENT_HEALTH_ENVIRONMENT, AGENT_HEALTH_VERSION) &&
            say_number(AGENT_CPU_LEVEL_ENVIRONMENT, guests->cpu_level) &&
            say_number(AGENT_FIRMWARES_ENVIRONMENT, firmware_installed(guests->qemu)) &&
+           say_number(AGENT_VTPM_ENVIRONMENT, guests->tpm_program &&
+                                                  access(guests->tpm_program, F_OK) == 0 &&
+                                                  access(GUEST_TPM_PROGRAM, F_OK) == 0) &&
            say(AGENT_NETWORKS_ENVIRONMENT, settings->networks);
 }
 
@@ -218,6 +221,11 @@ static void child_signal(const struct child *child, int number)
 void child_replace(struct child *child)
 {
     child_signal(child, SIGTERM);
+}
+
+void child_dismiss(struct child *child)
+{
+    child_signal(child, SIGINT);
 }
 
 void child_kill(struct child *child)

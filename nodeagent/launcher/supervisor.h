@@ -56,6 +56,8 @@ void child_log_failure(const struct child *child, const char *step);
 bool child_collect(struct child *child, uint64_t now_ms);
 /* SIGTERM: another one follows, with the program and the configuration that lie there then. */
 void child_replace(struct child *child);
+/* SIGINT: the launcher ends, so the agent suspends the VMs that allow it, and exits. */
+void child_dismiss(struct child *child);
 /* SIGKILL to one that broke the protocol or does not read. */
 void child_kill(struct child *child);
 /* SIGTERM, some patience, SIGKILL. For the launcher's own end. */

@@ -1,5 +1,6 @@
 #include "nodeagent/migration/migration.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/secret.h"
 #include "lib/base/text.h"
@@ -10,10 +11,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -45,6 +50,9 @@ enum {
     COMMAND_TIMEOUT_MS = 10000,
     HANG_UP_GRACE_MS = 2000, /* of a destination whose other side is gone: what came may suffice */
     DOWNTIME_LIMIT_MS = 1,   /* so that we stop the guest, not QEMU */
+    PROGRESS_INTERVAL_MS = 500,
+    COUNTED_PAGE_SIZE = 4096,
+    UNSENT_SIZE_MAX = 128 * 1024,
 };
 #define BANDWIDTH_MAX INT64_C(10000000000) /* bytes a second: no limit */
 
@@ -57,7 +65,8 @@ struct migration {
     struct qmp_script *script; /* the one that runs */
     void (*on_finished)(void *argument, const struct migration_result *result);
     void *argument;
-    bool is_finished;
+    bool is_finished, reported_pause;
+    uint64_t report_at_ms;
     uint64_t hung_up_ms; /* when a destination saw that the other side hung up; 0: has not */
 };
 
@@ -117,9 +126,31 @@ void migration_forget_key(int secrets_fd)
 
 /* --- inputs --- */
 
+/* The pause is reported at once, because a client that waits then watches more closely. */
+static void progress_report(struct migration *migration, uint64_t now_ms)
+{
+    const struct migration_steps *steps = &migration->steps;
+
+    if (steps->side != SIDE_SOURCE || steps->convergence.sample.pass == 0 || steps->is_stopped ||
+        (now_ms < migration->report_at_ms && steps->is_settled == migration->reported_pause)) {
+        return;
+    }
+    migration->report_at_ms = now_ms + PROGRESS_INTERVAL_MS;
+    migration->reported_pause = steps->is_settled;
+    migration->request.on_progress(migration->argument, &steps->convergence, steps->is_settled);
+}
+
 static void take(struct migration *migration, const struct migration_input *input)
 {
-    migration_do(migration, migration_steps_take(&migration->steps, input, time_boot_ms()));
+    const uint64_t now_ms = time_boot_ms();
+    const bool had_given_up = migration->steps.has_given_up;
+    const enum migration_action action = migration_steps_take(&migration->steps, input, now_ms);
+
+    if (migration->steps.has_given_up && !had_given_up) {
+        migration->request.on_giving_up(migration->argument, migration->steps.reason);
+    }
+    progress_report(migration, now_ms);
+    migration_do(migration, action);
 }
 
 static void take_result(struct migration *migration, enum status status, const char *error)
@@ -154,17 +185,33 @@ static void launcher_done(void *argument, const struct launcher_reply *reply)
                                                 : status_text(reply->status));
 }
 
-/* How long what is left would take, by what QEMU measured of its own speed. */
-static uint64_t left_ms(const struct qmp_value *value)
+/* A guest may have taken QEMU over, so its numbers are bounded before anything computes with them.
+ */
+static uint64_t counter_read(const struct qmp_value *value, const char *path, uint64_t max)
 {
-    double left, megabits;
+    int64_t number;
 
-    if (!qmp_value_real(value, "ram.remaining", &left) ||
-        !qmp_value_real(value, "ram.mbps", &megabits) || !(left >= 0) || !(megabits > 0)) {
-        return UINT64_MAX;
-    }
-    left = left * 8 / 1000 / megabits;
-    return left < 1e12 ? (uint64_t)left : UINT64_MAX;
+    return qmp_value_number(value, path, &number) && number > 0 ? min_u64((uint64_t)number, max)
+                                                                : 0;
+}
+
+static struct transfer_sample sample_read(const struct qmp_value *value, int socket_fd)
+{
+    const uint64_t page_count_max = TRANSFER_SIZE_MAX / COUNTED_PAGE_SIZE / 2;
+    const uint64_t page_count = counter_read(value, "ram.normal", page_count_max) +
+                                counter_read(value, "ram.duplicate", page_count_max);
+    int queued = 0;
+
+    (void)ioctl(socket_fd, SIOCOUTQ, &queued);
+    return (struct transfer_sample){
+        .pass = (unsigned)counter_read(value, "ram.dirty-sync-count", UINT32_MAX),
+        .throttle_percent = (unsigned)counter_read(value, "cpu-throttle-percentage", 100),
+        .memory_size = counter_read(value, "ram.total", TRANSFER_SIZE_MAX),
+        .remaining_size = counter_read(value, "ram.remaining", TRANSFER_SIZE_MAX),
+        .copied_size = page_count * COUNTED_PAGE_SIZE,
+        .sent_size = counter_read(value, "ram.transferred", TRANSFER_SIZE_MAX),
+        .queued_size = (uint64_t)queued,
+    };
 }
 
 static void status_done(void *argument, const struct qmp_reply *reply)
@@ -172,7 +219,6 @@ static void status_done(void *argument, const struct qmp_reply *reply)
     struct migration *migration = argument;
     const char *name = qmp_value_string(reply->value, "status");
     struct migration_input input = {.kind = MIGRATION_STATUS, .is_answer = true};
-    int64_t passes = 0;
 
     if (reply->status != STATUS_OK) {
         take_result(migration, reply->status, reply->error);
@@ -180,10 +226,7 @@ static void status_done(void *argument, const struct qmp_reply *reply)
     }
     /* Before any migration QEMU answers with an empty object. */
     input.state = name ? migration_state_of_name(name) : MIGRATION_STATE_NONE;
-    if (qmp_value_number(reply->value, "ram.dirty-sync-count", &passes) && passes > 0) {
-        input.passes = passes < 1000000 ? (unsigned)passes : 1000000;
-        input.left_ms = left_ms(reply->value);
-    }
+    input.sample = sample_read(reply->value, migration->socket_fd);
     input.reason = qmp_value_string(reply->value, "error-desc");
     take(migration, &input);
 }
@@ -216,6 +259,30 @@ static void on_timer(void *argument)
 
 /* --- actions --- */
 
+/* QEMU has no command that sets the throttle. With these parameters, its next step goes straight to
+ * our value and stays there. */
+static void throttle_add(struct qmp_arguments *arguments, const struct migration *migration)
+{
+    const unsigned percent = migration->steps.convergence.limits.throttle_percent;
+
+    qmp_arguments_number(arguments, "cpu-throttle-initial", percent);
+    qmp_arguments_number(arguments, "cpu-throttle-increment", percent);
+    qmp_arguments_number(arguments, "max-cpu-throttle", percent);
+}
+
+static void throttle_raise(struct migration *migration)
+{
+    const struct convergence_limits *limits = &migration->steps.convergence.limits;
+    struct qmp_arguments *arguments = qmp_arguments_new();
+
+    log_event(LOG_NOTICE, "migration-throttles", "vm=%s percent=%u allowed_pause_ms=%u",
+              hex_short(digest_view(&migration->request.vm_id)).text, limits->throttle_percent,
+              limits->pause_ms);
+    throttle_add(arguments, migration);
+    qmp_execute(migration->qmp, "migrate-set-parameters", arguments, -1, COMMAND_TIMEOUT_MS,
+                command_done, migration);
+}
+
 static struct qmp_script *script_prepare(const struct migration *migration)
 {
     const bool is_source = migration->request.side == SIDE_SOURCE;
@@ -240,6 +307,7 @@ static struct qmp_script *script_prepare(const struct migration *migration)
     if (is_source) {
         qmp_arguments_number(arguments, "max-bandwidth", BANDWIDTH_MAX);
         qmp_arguments_number(arguments, "downtime-limit", DOWNTIME_LIMIT_MS);
+        throttle_add(arguments, migration);
     }
     qmp_script_add(script, "migrate-set-parameters", arguments);
 
@@ -249,6 +317,8 @@ static struct qmp_script *script_prepare(const struct migration *migration)
     qmp_arguments_capability(arguments, "capabilities", "return-path", true);
     if (is_source) {
         qmp_arguments_capability(arguments, "capabilities", "pause-before-switchover", true);
+        qmp_arguments_capability(arguments, "capabilities", "auto-converge",
+                                 !migration->request.stops_first);
     } else {
         /* The source may get the disk back: it is not opened for writing before `cont`. */
         qmp_arguments_capability(arguments, "capabilities", "late-block-activate", true);
@@ -360,6 +430,9 @@ static void migration_do(struct migration *migration, enum migration_action acti
         qmp_execute(migration->qmp, "query-migrate", NULL, -1, ASK_TIMEOUT_MS, status_done,
                     migration);
         break;
+    case MIGRATION_THROTTLE:
+        throttle_raise(migration);
+        break;
     case MIGRATION_STOP:
         run_command(migration, "stop", NULL, NULL);
         break;
@@ -400,11 +473,20 @@ void migration_on_event(struct migration *migration, const char *name, const str
     const char *state = qmp_value_string(data, "status");
     struct migration_input input = {.kind = MIGRATION_STATUS};
 
-    if (migration->is_finished || strcmp(name, "MIGRATION") != 0 || !state) {
+    if (migration->is_finished) {
         return;
     }
-    input.state = migration_state_of_name(state);
-    take(migration, &input);
+    if (strcmp(name, "MIGRATION") == 0 && state) {
+        input.state = migration_state_of_name(state);
+        take(migration, &input);
+    } else if (strcmp(name, "MIGRATION_PASS") == 0) {
+        input.kind = MIGRATION_NEW_PASS;
+        take(migration, &input);
+    } else if (strcmp(name, "STOP") == 0) {
+        log_event(LOG_INFO, "migration-pauses", "vm=%s pass=%u",
+                  hex_short(digest_view(&migration->request.vm_id)).text,
+                  migration->steps.convergence.sample.pass);
+    }
 }
 
 void migration_on_gone(struct migration *migration)
@@ -453,9 +535,14 @@ enum status migration_start(struct uv_loop_s *loop, const struct migration_reque
     migration->qmp = vm_qmp(request->vm);
     migration->on_finished = on_finished;
     migration->argument = argument;
+    if (!request->stops_first) {
+        /* Otherwise megabytes could wait in the socket, and lengthen the pause on a slow link. */
+        (void)setsockopt(socket_fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){UNSENT_SIZE_MAX},
+                         sizeof(int));
+    }
     migration->socket_fd = fd_take(&socket_fd);
     migration_do(migration, migration_steps_start(&migration->steps, request->side,
-                                                  !vm_tracks_memory(request->vm),
+                                                  request->stops_first, request->max_pause_ms,
                                                   request->lifetime_ms, time_boot_ms()));
     *ret_migration = migration;
     return STATUS_OK;

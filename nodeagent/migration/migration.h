@@ -27,6 +27,12 @@ struct migration_request {
     int secrets_fd;  /* the VM's VM_FD_SECRETS; must stay open until the end */
     struct view key; /* MIGRATION_KEY_SIZE bytes: migration_channel_key() */
     uint64_t lifetime_ms;
+    /* The rest is for a source. migration_steps_start() explains the first two. */
+    bool stops_first;
+    uint32_t max_pause_ms;
+    /* These get the argument of on_finished, and must not free the migration. */
+    void (*on_progress)(void *argument, const struct convergence *progress, bool is_paused);
+    void (*on_giving_up)(void *argument, const char *reason); /* on_finished follows */
 };
 
 struct migration_result {

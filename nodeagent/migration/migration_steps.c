@@ -1,5 +1,9 @@
 #include "nodeagent/migration/migration_steps.h"
 
+#include "lib/base/arithmetic.h"
+#include "lib/base/time_text.h"
+#include "lib/protocol/migration/migration_failure.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -8,6 +12,7 @@ enum phase {
     PHASE_PREPARE,
     PHASE_BEGIN,     /* migrate, or listen */
     PHASE_PRECOPY,   /* source: until it is time to stop the guest */
+    PHASE_THROTTLE,  /* source */
     PHASE_STOP,      /* source */
     PHASE_SETTLE,    /* source */
     PHASE_SWITCH,    /* source: until QEMU waits before its switchover */
@@ -28,7 +33,7 @@ static const char *const action_names[] = {
     [MIGRATION_SETTLE] = "settle",     [MIGRATION_CONTINUE] = "continue",
     [MIGRATION_CANCEL] = "cancel",     [MIGRATION_CLEAN_UP] = "clean-up",
     [MIGRATION_FREEZE] = "freeze",     [MIGRATION_DESTROY] = "destroy",
-    [MIGRATION_FINISHED] = "finished",
+    [MIGRATION_FINISHED] = "finished", [MIGRATION_THROTTLE] = "throttle",
 };
 
 const char *migration_action_name(enum migration_action action)
@@ -80,6 +85,8 @@ static enum migration_action phase_action(const struct migration_steps *steps)
         return MIGRATION_PREPARE;
     case PHASE_BEGIN:
         return steps->side == SIDE_SOURCE ? MIGRATION_MIGRATE : MIGRATION_LISTEN;
+    case PHASE_THROTTLE:
+        return MIGRATION_THROTTLE;
     case PHASE_STOP:
         return MIGRATION_STOP;
     case PHASE_SETTLE:
@@ -157,6 +164,8 @@ static enum migration_action advance(struct migration_steps *steps, uint64_t now
             return enter(steps, PHASE_LOAD, now_ms);
         }
         return enter(steps, steps->is_settled ? PHASE_SWITCH : PHASE_PRECOPY, now_ms);
+    case PHASE_THROTTLE:
+        return enter(steps, PHASE_PRECOPY, now_ms);
     case PHASE_STOP:
         return enter(steps, PHASE_SETTLE, now_ms);
     case PHASE_SETTLE:
@@ -164,6 +173,7 @@ static enum migration_action advance(struct migration_steps *steps, uint64_t now
         if (!steps->is_started) {
             return steps->is_failing ? fail(steps, now_ms) : begin(steps, now_ms);
         }
+        steps->pause_until_ms = now_ms + steps->convergence.max_pause_ms + MIGRATION_OVERRUN_MS;
         return enter(steps, steps->is_failing ? PHASE_CANCEL : PHASE_SWITCH, now_ms);
     case PHASE_CONTINUE:
         return enter(steps, PHASE_LOAD, now_ms);
@@ -220,6 +230,7 @@ static enum migration_action stumble(struct migration_steps *steps, const char *
         return advance(steps, now_ms);
     case PHASE_PREPARE:
     case PHASE_BEGIN:
+    case PHASE_THROTTLE:
     case PHASE_CONTINUE:
         return fail(steps, now_ms);
     case PHASE_PRECOPY:
@@ -232,15 +243,48 @@ static enum migration_action stumble(struct migration_steps *steps, const char *
     return MIGRATION_NOTHING;
 }
 
-/* While the guest runs it costs nothing to wait: it is stopped when what is left takes a moment,
- * or, when half of the time is over, what is left fits well into the rest. */
-static bool is_time_to_stop(const struct migration_steps *steps, uint64_t now_ms)
+static void give_up(struct migration_steps *steps, const char *reason, uint64_t now_ms)
 {
-    if (steps->passes >= 2 && steps->left_ms <= MIGRATION_DOWNTIME_MS) {
-        return true;
+    note(steps, reason, NULL);
+    steps->has_given_up = steps->is_stopped = true;
+    steps->deadline_ms = min_u64(steps->deadline_ms, now_ms + MIGRATION_ABORT_WAIT_MS);
+}
+
+static void give_up_on_guest(struct migration_steps *steps, uint64_t now_ms)
+{
+    const struct convergence *convergence = &steps->convergence;
+    char reason[MIGRATION_REASON_SIZE];
+
+    (void)snprintf(reason, sizeof reason,
+                   MIGRATION_TOO_BUSY
+                   " for a link of %.0f Mbit/s: throttled by %u%%, it needs a pause "
+                   "of %s, but max-pause is %s",
+                   (double)convergence->bytes_per_s * 8 / 1e6, convergence->sample.throttle_percent,
+                   duration_ms_show(convergence->needed_pause_ms).text,
+                   duration_ms_show(convergence->max_pause_ms).text);
+    give_up(steps, reason, now_ms);
+}
+
+static enum migration_action follow_verdict(struct migration_steps *steps, uint64_t now_ms)
+{
+    const enum convergence_verdict verdict = steps->verdict;
+
+    steps->verdict = CONVERGENCE_COPY;
+    switch (verdict) {
+    case CONVERGENCE_THROTTLE:
+        return enter(steps, PHASE_THROTTLE, now_ms);
+    case CONVERGENCE_PAUSE:
+        return enter(steps, PHASE_STOP, now_ms);
+    case CONVERGENCE_TOO_BUSY:
+        give_up_on_guest(steps, now_ms);
+        break;
+    case CONVERGENCE_STALLED:
+        give_up(steps, MIGRATION_LINK_SLOW " has stopped carrying data", now_ms);
+        break;
+    case CONVERGENCE_COPY:
+        break;
     }
-    return steps->passes >= 2 && now_ms >= steps->precopy_until_ms && now_ms < steps->deadline_ms &&
-           steps->left_ms <= (steps->deadline_ms - now_ms) / 2;
+    return MIGRATION_NOTHING;
 }
 
 /* No action is under way: what the state and the clock ask for. */
@@ -274,11 +318,15 @@ static enum migration_action look(struct migration_steps *steps, uint64_t now_ms
         /* The guest was so quiet that QEMU stopped it first. */
         return enter(steps, PHASE_SETTLE, now_ms);
     }
-    if (steps->phase == PHASE_PRECOPY && is_time_to_stop(steps, now_ms)) {
-        return enter(steps, PHASE_STOP, now_ms);
+    if (steps->phase == PHASE_PRECOPY && steps->verdict != CONVERGENCE_COPY) {
+        return follow_verdict(steps, now_ms);
     }
     if (steps->phase == PHASE_SWITCH && steps->state == MIGRATION_STATE_PRE_SWITCHOVER) {
-        return enter(steps, PHASE_CONTINUE, now_ms);
+        return steps->has_given_up ? fail(steps, now_ms) : enter(steps, PHASE_CONTINUE, now_ms);
+    }
+    if (steps->phase == PHASE_SWITCH && now_ms >= steps->pause_until_ms) {
+        give_up(steps, MIGRATION_LINK_SLOW " slowed down, and the pause exceeded max-pause",
+                now_ms);
     }
     if (steps->phase == PHASE_CANCELLED &&
         (state_is_final(steps->state) || now_ms >= steps->give_up_ms)) {
@@ -295,20 +343,22 @@ static enum migration_action look(struct migration_steps *steps, uint64_t now_ms
 }
 
 enum migration_action migration_steps_start(struct migration_steps *steps, enum migration_side side,
-                                            bool stops_first, uint64_t lifetime_ms, uint64_t now_ms)
+                                            bool stops_first, uint32_t max_pause_ms,
+                                            uint64_t lifetime_ms, uint64_t now_ms)
 {
     *steps = (struct migration_steps){
         .side = side,
         .stops_first = stops_first && side == SIDE_SOURCE,
         .deadline_ms = now_ms + lifetime_ms,
-        .precopy_until_ms = now_ms + lifetime_ms / 2,
+        .pause_until_ms = UINT64_MAX,
         .give_up_ms = UINT64_MAX,
-        .left_ms = UINT64_MAX,
     };
+    convergence_start(&steps->convergence, max_pause_ms, now_ms);
     return enter(steps, PHASE_PREPARE, now_ms);
 }
 
-static void take_status(struct migration_steps *steps, const struct migration_input *input)
+static void take_status(struct migration_steps *steps, const struct migration_input *input,
+                        uint64_t now_ms)
 {
     /* The end is the end: an event that was overtaken by an answer changes nothing. */
     if (state_is_final(steps->state)) {
@@ -324,9 +374,10 @@ static void take_status(struct migration_steps *steps, const struct migration_in
         /* It never began. */
         steps->state = MIGRATION_STATE_CANCELLED;
     }
-    if (input->passes) {
-        steps->passes = input->passes;
-        steps->left_ms = input->left_ms;
+    if (input->sample.pass && steps->phase == PHASE_PRECOPY && !steps->has_given_up) {
+        steps->verdict = convergence_decide(&steps->convergence, &input->sample, now_ms);
+    } else if (input->sample.pass) {
+        convergence_measure(&steps->convergence, &input->sample, now_ms);
     }
     if (input->state == MIGRATION_STATE_FAILED && input->reason) {
         note(steps, "QEMU", input->reason);
@@ -361,7 +412,7 @@ enum migration_action migration_steps_take(struct migration_steps *steps,
         }
         break;
     case MIGRATION_STATUS:
-        take_status(steps, input);
+        take_status(steps, input, now_ms);
         if (action == MIGRATION_ASK && input->is_answer) {
             steps->action = MIGRATION_NOTHING;
             steps->ask_at_ms = now_ms + MIGRATION_ASK_INTERVAL_MS;
@@ -372,6 +423,12 @@ enum migration_action migration_steps_take(struct migration_steps *steps,
         /* Acted upon where it waits; an action that is under way comes to its end first. */
         steps->is_stopped = true;
         steps->deadline_ms = now_ms < steps->deadline_ms ? now_ms : steps->deadline_ms;
+        break;
+    case MIGRATION_NEW_PASS:
+        /* Whatever the guest writes from now until it is stopped lengthens its pause. */
+        if (steps->phase == PHASE_PRECOPY) {
+            steps->ask_at_ms = now_ms;
+        }
         break;
     case MIGRATION_TIME:
         break;

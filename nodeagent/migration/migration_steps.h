@@ -3,8 +3,8 @@
  * inputs and a clock go in, the next action comes out. nodeagent/migration/migration.c carries the
  * actions out.
  *
- *     source        prepare - migrate - (ask)* - stop - settle - (ask)* - continue - (ask)* -
- *                   clean up - freeze - finished
+ *     source        prepare - migrate - (ask | throttle)* - stop - settle - (ask)* - continue -
+ *                   (ask)* - clean up - freeze - finished
  *     the same, of a guest that is stopped first
  *                   prepare - stop - settle - migrate - (ask)* - continue - (ask)* - clean up -
  *                   freeze - finished
@@ -16,6 +16,7 @@
  *   QEMU has no reason to resume it by itself when the migration fails;
  * - a source that was not settled runs on as if nothing had been; one that was ends frozen,
  *   whether the migration completed or not; which of both it says;
+ * - the throttle is part of QEMU's migration, so it ends with it, however that ends;
  * - a destination ends loaded and frozen, or destroyed;
  * - it comes to an end by the deadline and a grace, even if QEMU does not answer any more.
  */
@@ -24,13 +25,15 @@
 
 #include "lib/base/status.h"
 #include "lib/protocol/migration/migration_ticket.h"
+#include "nodeagent/migration/convergence.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
 enum {
     MIGRATION_ASK_INTERVAL_MS = 50,
-    MIGRATION_DOWNTIME_MS = 300, /* what is left to send takes no longer: time to stop the guest */
+    MIGRATION_OVERRUN_MS = 1000,    /* by which the last pass may exceed the bound on the pause */
+    MIGRATION_ABORT_WAIT_MS = 1000, /* see has_given_up */
     MIGRATION_CANCEL_GRACE_MS = 10000, /* how long QEMU may take to give up */
     MIGRATION_REASON_SIZE = 256,
 };
@@ -41,8 +44,9 @@ enum migration_action {
     MIGRATION_LISTEN,  /* QEMU: migrate-incoming */
     MIGRATION_MIGRATE, /* QEMU: migrate */
     MIGRATION_ASK,     /* QEMU: query-migrate; its answer is MIGRATION_STATUS, not MIGRATION_DONE */
-    MIGRATION_STOP,    /* QEMU: stop */
-    MIGRATION_SETTLE,  /* launcher */
+    MIGRATION_THROTTLE, /* QEMU: migrate-set-parameters, from convergence.limits */
+    MIGRATION_STOP,     /* QEMU: stop */
+    MIGRATION_SETTLE,   /* launcher */
     MIGRATION_CONTINUE, /* QEMU: migrate-continue */
     MIGRATION_CANCEL,   /* QEMU: migrate_cancel */
     MIGRATION_CLEAN_UP, /* QEMU: away with credentials and socket */
@@ -67,6 +71,7 @@ enum migration_input_kind {
     MIGRATION_DONE,      /* the action that was under way succeeded */
     MIGRATION_FAILED_IT, /* it failed, or its time ran out */
     MIGRATION_STATUS,    /* QEMU said how the migration stands: an answer, or an event */
+    MIGRATION_NEW_PASS,  /* QEMU has begun another pass over the memory */
     MIGRATION_TIME,      /* nothing but the clock */
     MIGRATION_STOP_IT,   /* the agent or the coordinator wants it ended */
     MIGRATION_GONE,      /* QEMU has ended */
@@ -74,11 +79,10 @@ enum migration_input_kind {
 
 struct migration_input {
     enum migration_input_kind kind;
-    bool is_answer;             /* STATUS: to MIGRATION_ASK */
-    enum migration_state state; /* STATUS */
-    unsigned passes;            /* STATUS: over the guest's memory, begun; 0: not said */
-    uint64_t left_ms;           /* STATUS: what is left to send would take so long */
-    const char *reason;         /* FAILED_IT, STOP_IT, STATUS: for people; NULL: none */
+    bool is_answer;                /* STATUS: to MIGRATION_ASK */
+    enum migration_state state;    /* STATUS */
+    struct transfer_sample sample; /* STATUS */
+    const char *reason;            /* FAILED_IT, STOP_IT, STATUS: for people; NULL: none */
 };
 
 enum migration_outcome {
@@ -92,10 +96,14 @@ struct migration_steps {
     enum migration_side side;
     unsigned phase;               /* private */
     enum migration_action action; /* under way; MIGRATION_NOTHING: none */
-    uint64_t deadline_ms, precopy_until_ms, ask_at_ms, give_up_ms;
+    uint64_t deadline_ms, pause_until_ms, ask_at_ms, give_up_ms;
     enum migration_state state; /* the last one that QEMU said */
-    unsigned passes;
-    uint64_t left_ms;
+    struct convergence convergence;
+    enum convergence_verdict verdict; /* that has yet to be acted on */
+    /* The source has given up, and `reason` says why. It waits a moment for the coordinator to
+     * abort the migration. If it hung up at once, the destination's broken connection could be
+     * recorded as the reason. */
+    bool has_given_up;
     bool stops_first, is_settled, is_failing, is_started, is_stopped;
     /* At MIGRATION_FINISHED: */
     enum migration_outcome outcome;
@@ -107,12 +115,14 @@ struct migration_steps {
  * stops_first (source): the guest is stopped before its memory is read. Needed where writes to
  * memory are not tracked reliably (docs/adr/0037).
  *
- * lifetime_ms: what the ticket says. When half of it is over, the guest is stopped however much it
- * still changes its memory, if what is left can be sent in time. Returns the first action.
+ * max_pause_ms: the owner's bound, which cannot be kept for a guest that is stopped first.
+ *
+ * lifetime_ms: what the ticket says. Returns the first action.
  */
 WARN_UNUSED enum migration_action migration_steps_start(struct migration_steps *steps,
                                                         enum migration_side side, bool stops_first,
-                                                        uint64_t lifetime_ms, uint64_t now_ms);
+                                                        uint32_t max_pause_ms, uint64_t lifetime_ms,
+                                                        uint64_t now_ms);
 /*
  * The next action. While one is under way, only MIGRATION_DONE, MIGRATION_FAILED_IT, the answer to
  * MIGRATION_ASK or MIGRATION_GONE end it; other inputs are taken in and answered with

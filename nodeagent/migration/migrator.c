@@ -1,11 +1,13 @@
 #include "nodeagent/migration/migrator.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/protocol/migration/migration_report.h"
 #include "lib/protocol/migration/migration_session.h"
+#include "lib/protocol/vm/launch_policy.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/disk/disk_move.h"
 #include "nodeagent/migration/migration.h"
@@ -34,8 +36,9 @@ struct vm_move {
     struct disk_state disk;
     struct second_disk_states second_disks;
     unsigned releases_asked;
-    bool is_complete;                    /* this side is frozen, with all of the state */
-    bool is_over;                        /* nothing more is done for it */
+    uint32_t max_pause_ms; /* 0: the leader is of a release that knows neither this nor progress */
+    bool is_complete;      /* this side is frozen, with all of the state */
+    bool is_over;          /* nothing more is done for it */
     char failure[MIGRATION_REASON_SIZE]; /* why nothing comes of it; "" */
 };
 
@@ -320,6 +323,38 @@ static void on_finished(void *argument, const struct migration_result *result)
     }
 }
 
+static void on_progress(void *argument, const struct convergence *progress, bool is_paused)
+{
+    const struct migrator *migrator = argument;
+    const struct vm_move *move = migrator->move;
+    Tccp__MigrationProgress message = TCCP__MIGRATION_PROGRESS__INIT;
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    if (move->max_pause_ms == 0) {
+        return;
+    }
+    message.migration = move->ticket.migration;
+    message.memory_size = progress->sample.memory_size;
+    message.sent_size = progress->sample.sent_size;
+    message.remaining_size = progress->sample.remaining_size;
+    message.bytes_per_s = progress->bytes_per_s;
+    message.pass = progress->sample.pass;
+    message.throttle_percent = progress->sample.throttle_percent;
+    message.allowed_pause_ms = progress->limits.pause_ms;
+    message.paused = is_paused;
+    report.event = TCCP__VM_EVENT__VM_EVENT_MIGRATING;
+    report.progress = &message;
+    uplink_report(migrator->config.uplink, &migrator->record->vm, move->ticket.generation, &report);
+}
+
+static void on_giving_up(void *argument, const char *reason)
+{
+    const struct migrator *migrator = argument;
+
+    migrator->config.report_failure(migrator->config.argument, migrator->move->ticket.generation,
+                                    reason);
+}
+
 static enum status transfer_start(struct migrator *migrator)
 {
     struct vm_move *move = migrator->move;
@@ -333,6 +368,10 @@ static enum status transfer_start(struct migrator *migrator)
         .key = secret_view(&move->memory_key),
         .secrets_fd = vm_of(migrator).secrets_fd,
         .lifetime_ms = move->until_ms > now_ms ? move->until_ms - now_ms : 0,
+        .stops_first = !vm_tracks_memory(migrator->config.qemu->handle),
+        .max_pause_ms = move->max_pause_ms ? move->max_pause_ms : POLICY_PAUSE_MS_MAX,
+        .on_progress = on_progress,
+        .on_giving_up = on_giving_up,
     };
 
     return migration_start(migrator->config.loop, &request, on_finished, migrator,
@@ -568,8 +607,10 @@ static void ticket_repeat(struct migrator *migrator, const struct migration_tick
         return;
     }
     move->until_ms = time_boot_ms() + ticket->lifetime_ms;
-    /* A disk takes as long as it takes: the coordinator sees whether there is progress. */
-    if (move->disk_move && migrator->record->state == RECORD_INCOMING) {
+    /* A transfer takes as long as it takes: the coordinator sees whether there is progress. The
+     * launcher of the first release cannot wait longer. */
+    if ((move->disk_move || move->migration) && migrator->record->state == RECORD_INCOMING &&
+        guest_format_has(launcher_client_guest_version(), FEATURE_SETUP)) {
         emit(migrator, MIGRATOR_PROLONG, "");
     }
     if (move->migration) {
@@ -642,15 +683,16 @@ void migrator_on_ticket(struct migrator *migrator, struct view payload, uint64_t
 
 /* --- where the destination waits --- */
 
-void migrator_on_ready(struct migrator *migrator, const char *address,
+void migrator_on_ready(struct migrator *migrator, const Tccp__MigrationReady *ready,
                        const struct registrant_identity *identity)
 {
     struct vm_move *move = migrator->move;
     const struct migration_link_config config = link_config(migrator, identity);
 
+    move->max_pause_ms = (uint32_t)min_u64(ready->max_pause_ms, POLICY_PAUSE_MS_MAX);
     if (move->side == SIDE_SOURCE && !move->is_over && !move->link && !move->is_complete &&
         migrator->record->state == RECORD_RUNNING &&
-        migration_link_dial(&config, address, &move->link) != STATUS_OK) {
+        migration_link_dial(&config, ready->address, &move->link) != STATUS_OK) {
         move_fail(migrator, "the destination's address cannot be used");
     }
 }

@@ -28,7 +28,8 @@ enum migrator_event {
     /* At the source. */
     MIGRATOR_FROZEN, /* QEMU has given up its disks, and needs their keys before it runs again */
     /* At the destination. */
-    MIGRATOR_PROLONG, /* disks are still arriving: QEMU needs more time from the launcher */
+    MIGRATOR_PROLONG, /* disks or memory are still arriving: QEMU needs more time from the launcher
+                       */
     MIGRATOR_FAILED,  /* the VM has to end here, and be reported as not moved; `detail` says why */
     MIGRATOR_ABORTED, /* the VM has to end here, without a report */
     /* At either end. */
@@ -76,7 +77,7 @@ bool migrator_is_active(const struct migrator *migrator);
 void migrator_on_ticket(struct migrator *migrator, struct view payload, uint64_t migration,
                         const struct registrant_identity *identity,
                         const struct public_key *tc_sign);
-void migrator_on_ready(struct migrator *migrator, const char *address,
+void migrator_on_ready(struct migrator *migrator, const Tccp__MigrationReady *ready,
                        const struct registrant_identity *identity);
 void migrator_on_decision(struct migrator *migrator, struct view payload,
                           const struct registrant_identity *identity,

@@ -117,8 +117,9 @@ static enum status take_answer(struct launcher_client *client, const struct laun
     if (!call.callback) {
         return STATUS_OK;
     }
-    if (message->fd_count == 1 && (call.kind == LAUNCHER_INSPECT || call.kind == LAUNCHER_MONITOR ||
-                                   call.kind == LAUNCHER_SWITCHES)) {
+    if (message->fd_count == 1 &&
+        (call.kind == LAUNCHER_INSPECT || call.kind == LAUNCHER_MONITOR ||
+         call.kind == LAUNCHER_SWITCHES || call.kind == LAUNCHER_TOKEN_PORT)) {
         reply.fds[0] = fd_take(&message->fds[0]);
     } else if (message->fd_count != 0 && !fds_take(message, reply.fds)) {
         on_failed(&call, STATUS_MALFORMED);

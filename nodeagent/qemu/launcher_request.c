@@ -45,6 +45,8 @@ enum status launcher_request_encode(const struct launcher_request *request,
                   (uint8_t)((request->is_incoming ? START_FLAG_INCOMING : 0) |
                             (request->has_disk ? START_FLAG_DISK : 0) |
                             (machine->has_kernel ? START_FLAG_KERNEL : 0) |
+                            (machine->has_tpm ? START_FLAG_TPM : 0) |
+                            (machine->has_token_port ? START_FLAG_TOKEN_PORT : 0) |
                             (guest_machine_has_setup(machine) ? START_FLAG_SETUP : 0) |
                             (machine->version > GUEST_VERSION_SETUP ? START_FLAG_VERSION : 0)));
         writer_sized16(&writer, machine->command_line);
@@ -57,6 +59,7 @@ enum status launcher_request_encode(const struct launcher_request *request,
     case LAUNCHER_DESTROY:
     case LAUNCHER_INSPECT:
     case LAUNCHER_MONITOR:
+    case LAUNCHER_TOKEN_PORT:
     case LAUNCHER_KEEP_DISK:
         writer_view(&writer, digest_view(&request->vm));
         break;

@@ -271,7 +271,6 @@ static void on_failure(struct client *client, void *argument, enum status reason
 {
     struct registrant *registrant = argument;
 
-    (void)client;
     connection_over(registrant);
     log_event(LOG_WARNING, "coordinator-connection-lost", "reason=\"%s\" detail=\"%s\"",
               status_text(reason), detail);
@@ -281,7 +280,12 @@ static void on_failure(struct client *client, void *argument, enum status reason
         registrant_forget_registration(registrant, "its certificate has expired");
     } else if (registrant->own.id != 0 &&
                registrant->trust.endorsement.epoch > registrant->own.scope.epoch) {
+        const struct lease lease = registrant->own.lease;
+
         registrant_forget_registration(registrant, "the coordinator has a new seed");
+        if (!is_final) {
+            client_start_over(client, renewal_register_by_ms(lease.deadline_ms, lease.length_ms));
+        }
     }
     if (registrant->config.callbacks.on_failure) {
         registrant->config.callbacks.on_failure(registrant->config.argument, reason, detail,

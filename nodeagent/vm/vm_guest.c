@@ -25,10 +25,13 @@ struct guest_machine entry_machine(const struct vm_entry *entry,
                                    const struct image_manifest *manifest)
 {
     const struct entry_guest *guest = entry->guest;
+    struct guest_machine machine =
+        guest ? guest_machine_with_setup(manifest, guest->version, guest->cards, guest->card_count)
+              : guest_machine_of(manifest);
 
-    return guest
-               ? guest_machine_with_setup(manifest, guest->version, guest->cards, guest->card_count)
-               : guest_machine_of(manifest);
+    machine.has_tpm = guest && guest->has_tpm;
+    machine.has_token_port = entry->tokens.is_enabled;
+    return machine;
 }
 
 /* --- boot data --- */
@@ -60,7 +63,9 @@ static enum status volume_make(struct vm_entry *entry, struct view box, struct v
                                           .key = key,
                                           .cards = guest->cards,
                                           .card_count = guest->card_count,
-                                          .version = guest->version};
+                                          .networks_number = guest->networks_number,
+                                          .version = guest->version,
+                                          .has_token_port = entry->tokens.is_enabled};
     OWN(bytes) struct bytes plaintext = {0};
     enum status status;
 
@@ -191,6 +196,9 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     struct entry_guest *guest = entry->guest;
 
     guest->version = ordered->version;
+    guest->policy = ordered->change.version;
+    guest->networks_number = ordered->change.networks_number;
+    guest->has_tpm = ordered->vtpm_secret.size > 0;
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
     guest->disk_size = setup->disk_size;
@@ -219,6 +227,7 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
 
         entry->health = health_checker_new(entry->vms->health, &vm, order, key);
     }
+    entry_tokens_open(entry);
     return cards_take(entry, order->guest, refusal);
 }
 
@@ -239,9 +248,15 @@ enum status entry_guest_started(struct vm_entry *entry, int console_fd, int note
     }
     guest = guest_of(entry);
     descriptors_close(guest);
+    entry_tokens_open(entry);
     notes = mmap(NULL, sizeof *guest->notes, PROT_READ | PROT_WRITE, MAP_SHARED, notes_fd, 0);
     if (notes != MAP_FAILED) {
         guest->notes = notes;
+        if (guest->is_ordered) {
+            guest->notes->policy = guest->policy;
+        } else {
+            guest->policy = guest->notes->policy;
+        }
         status = console_open(entry->vms->consoles, &entry->record.vm, console_fd,
                               guest->notes->console, &guest->console);
     }
@@ -258,6 +273,7 @@ void entry_guest_ending(struct vm_entry *entry)
     if (!guest) {
         return;
     }
+    entry_tokens_close(entry);
     port_cards_free(TAKE(guest->port));
     descriptors_close(guest);
     console_keys_drop(guest);

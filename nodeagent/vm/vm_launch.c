@@ -6,6 +6,7 @@
 #include "lib/base/text.h"
 #include "nodeagent/host/host_memory.h"
 #include "nodeagent/migration/migration.h"
+#include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
@@ -40,6 +41,7 @@ static void keys_drop(struct vm_entry *entry)
 static void monitor_drop(struct vm_entry *entry)
 {
     migrator_drop(entry->migrator);
+    entry_suspend_close(entry);
     entry_power_close(entry);
     health_checker_free(TAKE(entry->health));
     vm_close(TAKE(entry->qemu.handle));
@@ -224,6 +226,9 @@ static void on_run(void *argument, enum status status, const char *error)
     }
     entry->record.granted_generation = entry->record.applying_generation;
     entry->needs_keys = false;
+    if (entry->guest && entry->guest->notes) {
+        entry->guest->notes->needs_keys = false;
+    }
     if (!entry->keeps_keys) {
         keys_drop(entry);
     }
@@ -269,6 +274,7 @@ void entry_keyed(struct vm_entry *entry)
 }
 
 static void monitor_open(struct vm_entry *entry, enum qmp_start start);
+static void on_abandoned(void *argument, enum status status, const char *error);
 
 static void on_granted(void *argument, const struct launcher_reply *reply)
 {
@@ -288,6 +294,11 @@ static void on_granted(void *argument, const struct launcher_reply *reply)
         return;
     }
     entry->record.generation = max_u64(entry->record.generation, entry->record.applying_generation);
+    /* This had to wait for the grant, because the launcher may have stopped QEMU. */
+    if (TAKE(entry->has_stream) && entry->qemu.is_ready) {
+        entry->qemu.is_ready = false;
+        vm_abandon_migration(entry->qemu.handle, on_abandoned, entry);
+    }
     entry_run(entry);
     if (!entry->qemu.handle) {
         monitor_open(entry, QMP_RESUMED);
@@ -330,6 +341,8 @@ static void on_attached(void *argument, enum status status, const char *error)
         entry_end(entry, RECORD_FAILED, "the disk cannot be attached: %s", error);
     } else if (entry->record.migration != 0) {
         migrator_expect(entry->migrator);
+    } else if (entry_resumes(entry)) {
+        entry_load_memory(entry);
     } else if (record_move(&entry->record, RECORD_ATTACHED) && entry->grant.size > 0) {
         entry_apply_grant(entry);
     }
@@ -465,6 +478,7 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
     if (descriptors_take(entry, fds) != STATUS_OK) {
         log_entry(entry, LOG_WARNING, "console-not-open", "");
     }
+    entry->needs_keys |= entry->guest && entry->guest->notes && entry->guest->notes->needs_keys;
     migration_forget_key(entry->secrets_fd);
     disk_set_adopt(entry->disks);
     log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));
@@ -530,7 +544,7 @@ void entry_try_start(struct vm_entry *entry)
         .vm = entry->record.vm,
         .generation = entry->record.generation,
         .prepare_ms = prepare_ms(entry),
-        .is_incoming = entry->record.migration != 0,
+        .is_incoming = entry->record.migration != 0 || entry_resumes(entry),
         .has_disk = entry->disks != NULL,
         .machine = machine,
     };

@@ -1,5 +1,6 @@
 /* Connects a VM's entry with the parts that do not see it: what they may ask, and what the VM does
  * at their events. */
+#include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
 /* --- disks --- */
@@ -13,6 +14,7 @@ static void on_disk_event(void *argument, enum disk_event event, const char *det
         entry_try_start(entry);
         return;
     case DISK_EVENT_STORED:
+        entry_find_memory(entry);
         vms_tell_opened(entry);
         entry_try_attach(entry);
         return;

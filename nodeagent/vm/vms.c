@@ -6,6 +6,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/vm/run_grant.h"
 #include "nodeagent/host/host_memory.h"
+#include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <dirent.h>
@@ -81,6 +82,9 @@ static void take_grant(struct vms *vms, struct view payload,
         log_vm_refusal("grant-refused", &expectation.vm, status, &refusal);
         return;
     }
+    if (entry && grant.generation > entry->grant_generation) {
+        entry_suspend_abort(entry, "it has a newer grant");
+    }
     answer = record_take_grant(entry ? &entry->record : NULL, grant.generation);
     if (answer == GRANT_REPORT) {
         report_missing(vms, entry, &grant);
@@ -135,6 +139,11 @@ static void guest_do(struct vms *vms, const struct digest *vm, const Tccp__VmCom
     }
 }
 
+static void suspend_do(struct vm_entry *entry, const Tccp__VmCommand *command)
+{
+    entry_suspend(entry, command->generation);
+}
+
 static void pause_do(struct vms *vms, const struct digest *vm, uint64_t generation)
 {
     struct vm_entry *entry = table_find(&vms->table, vm);
@@ -147,6 +156,7 @@ static void pause_do(struct vms *vms, const struct digest *vm, uint64_t generati
         return;
     case PAUSE_FIRST_STAY:
         migrator_stop(entry->migrator, "it is to be paused");
+        entry_suspend_abort(entry, "it is to be paused");
         return;
     case PAUSE_END:
         entry->record.generation = generation;
@@ -180,6 +190,9 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
         break;
     case TCCP__VM_ACTION__VM_ACTION_REBOOT:
         guest_do(vms, vm, command, entry_reboot);
+        break;
+    case TCCP__VM_ACTION__VM_ACTION_SUSPEND:
+        guest_do(vms, vm, command, suspend_do);
         break;
     case TCCP__VM_ACTION__VM_ACTION_ALLOW:
         guest_do(vms, vm, command, entry_allow);
@@ -262,6 +275,7 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vms_take_ready},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},
     {TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, take_health_order},
+    {TCCP__NODE_MESSAGE_KIND__TOKEN_REPLY, vms_take_token},
 };
 
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
@@ -280,7 +294,8 @@ bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payloa
         if (takers[i].kind != kind) {
             continue;
         }
-        if (vms && uplink_identity(&vms->uplink, &identity) == STATUS_OK &&
+        if (vms && !vms->is_shutting_down &&
+            uplink_identity(&vms->uplink, &identity) == STATUS_OK &&
             public_key_parse(identity.tc_sign, &tc_sign) == STATUS_OK) {
             takers[i].take(vms, payload, &identity, tc_sign);
         }
@@ -353,7 +368,8 @@ void vms_registered(struct vms *vms)
         if (entry->record.state == RECORD_OVER) {
             /* Otherwise the inventory would have a guest that shut down count as lost, and it
              * would be restarted. */
-            if (entry->record.outcome == RECORD_ENDED && entry->record.was_shut_down) {
+            if (entry->record.outcome == RECORD_ENDED &&
+                (entry->record.was_shut_down || entry->saved_generation != 0)) {
                 vms_report(vms, &entry->record.vm, entry->record.generation, RECORD_ENDED,
                            entry->record.detail);
             }
@@ -363,6 +379,7 @@ void vms_registered(struct vms *vms)
         } else {
             entry->is_adopted = true;
             migrator_stop(entry->migrator, "its registration was lost");
+            entry_suspend_abort(entry, "its node has registered again");
         }
     }
     if (vms->port && migration_port_set_identity(vms->port, identity.certificate,
@@ -429,6 +446,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     tell_lease(vms, identity.registration_id, renewed_ms);
     while ((entry = table_next(&vms->table, &cursor))) {
         entry_try_again(entry);
+        entry_suspend_report_failure(entry);
     }
     disk_service_checkpoint(vms->disks, is_new_connection);
     if (is_new_connection) {
@@ -437,6 +455,30 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     }
     /* After that: whatever ended without a connection has been told once. */
     forget_old_ends(vms);
+}
+
+void vms_shut_down(struct vms *vms)
+{
+    struct vm_entry *entry;
+    size_t cursor = 0;
+
+    vms->is_shutting_down = true;
+    while ((entry = table_next(&vms->table, &cursor))) {
+        entry_suspend_for_shutdown(entry);
+    }
+}
+
+bool vms_delay_shutdown(const struct vms *vms)
+{
+    const struct vm_entry *entry;
+    size_t cursor = 0;
+
+    while (vms->is_shutting_down && (entry = table_next(&vms->table, &cursor))) {
+        if (entry_is_suspending(entry)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void vms_storage_changed(struct vms *vms)

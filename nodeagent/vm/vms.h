@@ -68,6 +68,11 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection);
 void vms_storage_changed(struct vms *vms);
 /* As on_vm_message. With vms NULL, what is about VMs is overlooked. */
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload);
+/* The host shuts down: begins to suspend the VMs whose policy allows it, and accepts no more
+ * commands. */
+void vms_shut_down(struct vms *vms);
+/* Whether one of those suspensions is still under way. */
+bool vms_delay_shutdown(const struct vms *vms);
 /* The VMs go on without this agent. No callback runs afterwards; NULL is fine. */
 void vms_close(struct vms *vms);
 

@@ -18,6 +18,7 @@
 #include "nodeagent/console/console.h"
 #include "nodeagent/disk/disk_set.h"
 #include "nodeagent/health/health_checker.h"
+#include "nodeagent/health/token_port.h"
 #include "nodeagent/image/file_search.h"
 #include "nodeagent/image/image_jobs.h"
 #include "nodeagent/migration/migrator.h"
@@ -44,6 +45,8 @@ struct vms {
     uint64_t ended_count; /* VMs, since the agent started */
     bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
+    /* The host shuts down. The VMs that this ends are not reported, or they would stay down. */
+    bool is_shutting_down;
 };
 
 /* What one agent leaves the next of a guest, in the launcher's VM_FD_NOTES. A later release may add
@@ -52,6 +55,8 @@ struct guest_notes {
     uint64_t reboot_begun, reboot_done; /* numbers of the coordinator */
     uint64_t panicked_at_s;
     uint64_t panic_words_size;
+    struct policy_version policy; /* under which it was started */
+    uint64_t needs_keys;          /* A suspension or a resume has left QEMU's disks inactive. */
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
@@ -60,7 +65,9 @@ _Static_assert(sizeof(struct guest_notes) == VM_NOTES_SIZE, "the notes fill thei
 /* What a VM of guest version 2 has besides. */
 struct entry_guest {
     /* Of its order. */
-    bool is_ordered;
+    bool has_tpm, is_ordered;
+    struct policy_version policy;
+    uint64_t networks_number;
     unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;
@@ -89,6 +96,12 @@ struct entry_guest {
     bool is_stopping;
 };
 
+struct entry_tokens {
+    bool is_enabled;        /* by the policy in its order */
+    struct vm_entry *entry; /* set once the launcher has been asked for the socket */
+    struct token_port *port;
+};
+
 struct vm_entry {
     struct vm_record record; /* key: its vm */
     struct vms *vms;
@@ -99,10 +112,11 @@ struct vm_entry {
     struct image_manifest manifest;
     uint64_t start_generation;
 
-    /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate kept, since QEMU
-     * wants them again when the guest goes on after a migration, at either end. */
+    /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate or be suspended
+     * kept, since QEMU wants them again when the guest goes on after a migration, at either end. */
     struct secret image_key, overlay_key;
     bool keeps_keys;
+    bool has_stream; /* QEMU may still be sending its memory for a save that was given up. */
     bool needs_keys; /* QEMU gave the disk away, or has not taken it over yet */
 
     /* On its way up; closed when QEMU has its disk. */
@@ -129,7 +143,10 @@ struct vm_entry {
     struct entry_guest *guest; /* NULL: of guest version 1 */
     struct disk_set *disks;    /* NULL: what it writes ends with it */
     struct migrator *migrator;
+    struct suspender *suspender;   /* NULL: it cannot be suspended, or has ended */
+    uint64_t saved_generation;     /* at its end, the label of the memory on its disk; 0: none */
     struct health_checker *health; /* NULL: it cannot be measured */
+    struct entry_tokens tokens;
 
     /* For the coordinator; `has_launched` once an order with the key came. */
     struct launched launched;
@@ -246,6 +263,14 @@ bool entry_is_rebooting(const struct vm_entry *entry);
 /* Its disk set, which is made if it has none. */
 struct disk_set *entry_disks(struct vm_entry *entry);
 struct migrator *entry_migrator_new(struct vm_entry *entry);
+
+/* --- vm_tokens.c --- */
+
+/* Opens the token port once both the order and QEMU are there, which come in either sequence. */
+void entry_tokens_open(struct vm_entry *entry);
+void entry_tokens_close(struct vm_entry *entry);
+void vms_take_token(struct vms *vms, struct view payload,
+                    const struct registrant_identity *identity, const struct public_key *tc_sign);
 
 /* --- vm_pause.c --- */
 

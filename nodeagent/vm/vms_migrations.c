@@ -38,7 +38,7 @@ void vms_take_ready(struct vms *vms, struct view payload,
     }
     while ((entry = table_next(&vms->table, &cursor))) {
         if (migrator_has_ticket(entry->migrator, ready->migration)) {
-            migrator_on_ready(entry->migrator, ready->address, identity);
+            migrator_on_ready(entry->migrator, ready, identity);
             break;
         }
     }

@@ -6,24 +6,46 @@
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/launch_proof.h"
 #include "lib/protocol/vm/vm_keys.h"
+#include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
 #include <string.h>
 
+static struct policy_version policy_version_of(const struct launch_order *order)
+{
+    return order->guest ? order->guest->change.version : (struct policy_version){0};
+}
+
+/* A policy changes only while its VM is stopped, so a recovery has forgotten this copy's change, or
+ * the leader lies. The copy must not prove a policy under which it was not started. */
+static bool has_other_policy(const struct vm_entry *entry, const struct launch_order *order)
+{
+    const struct policy_version ordered = policy_version_of(order);
+
+    return entry->guest && !digest_equal(&entry->guest->policy.digest, &ordered.digest);
+}
+
 /* What `Launched` will say. Its measurement is true: nothing else than the manifest's blobs is
  * started under this VM's id, which binds the manifest. */
 static void note_order(struct vm_entry *entry, const struct launch_order *order,
-                       const struct vm_secret *secret, const struct registrant_identity *identity)
+                       const struct vm_secret *secret, const struct launch_policy *policy,
+                       const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;
-    const struct guest_machine machine =
+    struct guest_machine machine =
         order->guest ? guest_machine_with_setup(&order->manifest, order->guest->version,
                                                 order->guest->cards, order->guest->card_count)
                      : guest_machine_of(&order->manifest);
-    struct proof_fields fields = {
-        .vm = header->vm, .generation = header->generation, .image = header->image};
+    struct proof_fields fields = {.vm = header->vm,
+                                  .generation = header->generation,
+                                  .image = header->image,
+                                  .policy = policy_version_of(order)};
 
+    machine.has_tpm = order->guest && order->guest->vtpm_secret.size > 0;
+    machine.has_token_port =
+        policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
+    entry->tokens.is_enabled = machine.has_token_port;
     memcpy(fields.nonce, secret->nonce.data, sizeof fields.nonce);
     memcpy(fields.pseudonym, header->pseudonym, sizeof fields.pseudonym);
     entry->launched = (struct launched){
@@ -52,7 +74,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
 static enum status take_keys(struct vm_entry *entry, const struct launch_order *order,
                              const struct vm_secret *secret, const struct launch_policy *policy)
 {
-    entry->keeps_keys = policy->may_migrate && entry_can_move(entry);
+    entry->keeps_keys = (policy->may_migrate && entry_can_move(entry)) || entry->suspender;
     if (entry->image_key.size > 0) {
         return STATUS_OK; /* They never change. */
     }
@@ -104,7 +126,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     }
     entry = entry_new(vms, &record);
     memcpy(entry->location, order->image_location, sizeof entry->location);
-    note_order(entry, order, secret, identity);
+    note_order(entry, order, secret, policy, identity);
     status = disks_order(entry, order, secret->key, &refusal);
     if (status != STATUS_OK) {
         entry_fail(entry, "its disk", status, &refusal);
@@ -112,6 +134,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     }
     entry->overlay_mode = overlay_mode_of(entry, header, policy);
     entry->needs_keys = header->purpose == ORDER_MIGRATE;
+    entry_suspend_ordered(entry, order, policy);
     status = take_keys(entry, order, secret, policy);
     if (status == STATUS_OK && order->guest) {
         status = entry_guest_ordered(entry, order, secret->key, &refusal);
@@ -133,7 +156,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     struct refusal refusal = {0};
     enum status status;
 
-    note_order(entry, order, secret, identity);
+    note_order(entry, order, secret, policy, identity);
     status = order->guest ? entry_guest_ordered(entry, order, secret->key, &refusal) : STATUS_OK;
     if (status == STATUS_OK) {
         status = disks_order(entry, order, secret->key, &refusal);
@@ -150,7 +173,11 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
         (void)record_move(&entry->record, RECORD_DECIDED);
         entry->is_adopted = true;
     }
-    if (((policy->may_migrate && entry_can_move(entry)) || entry->needs_keys) &&
+    entry_suspend_ordered(entry, order, policy);
+    if (entry->record.state == RECORD_ENDING) {
+        return;
+    }
+    if (((policy->may_migrate && entry_can_move(entry)) || entry->suspender || entry->needs_keys) &&
         take_keys(entry, order, secret, policy) == STATUS_OK) {
         entry_keyed(entry);
     }
@@ -178,6 +205,12 @@ static void open_order(struct vms *vms, struct vm_entry *entry, const struct lau
         }
     } else if (begins) {
         begin(vms, entry, order, &secret, &policy, identity);
+    } else if (has_other_policy(entry, order)) {
+        entry->record.registration = order->header.registration;
+        entry->record.generation = order->header.generation;
+        entry_end(entry, RECORD_ENDED,
+                  "it ran under another policy change than the coordinator has: see `tccpctl vm "
+                  "policy set --help`");
     } else {
         take_order_again(entry, order, &secret, &policy, identity);
     }

@@ -2,6 +2,7 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "nodeagent/host/resources.h"
+#include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <stdlib.h>
@@ -15,6 +16,10 @@ static void send_event(struct vms *vms, const struct digest *vm, uint64_t genera
     Tccp__VmReport message = TCCP__VM_REPORT__INIT;
     struct disk_states_room disks;
 
+    message.saved_generation = entry ? entry->saved_generation : 0;
+    if (vms->is_shutting_down && message.saved_generation == 0) {
+        return;
+    }
     message.event = event;
     message.detail = protobuf_string(detail);
     if (entry && entry->guest) {
@@ -48,7 +53,8 @@ void vms_tell_paused(struct vm_entry *entry)
 
 void vms_tell_opened(struct vm_entry *entry)
 {
-    if (entry->disks && disk_set_awaits_commit(entry->disks) && entry->record.migration == 0 &&
+    if (entry->disks && disk_set_awaits_commit(entry->disks) && !entry_awaits_memory(entry) &&
+        entry->record.migration == 0 &&
         (entry->record.state == RECORD_ATTACHING || entry->record.state == RECORD_PREPARED)) {
         send_event(entry->vms, &entry->record.vm, entry->record.generation,
                    TCCP__VM_EVENT__VM_EVENT_DISK_OPENED, "");
@@ -183,6 +189,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     host.guest_version = resources.guest_version;
     host.health_version = launcher_client_health_version();
     host.cpu_level = resources.cpu_level;
+    host.vtpm = resources.has_vtpm;
     host.firmwares = resources.firmwares;
     for (; vms->cards && host.n_networks < resources.network_count; host.n_networks++) {
         networks[host.n_networks] = resources.networks[host.n_networks];

@@ -52,8 +52,10 @@ struct admin {
     const struct staged_verdicts *staged_verdicts;
     struct evidence_tap *evidence_tap;
     struct console_relay *console_relay;
+    struct token_issuer *tokens;
     struct vm_orders *vm_orders;
     struct backups *backups;
+    struct admin_slices *slices;
 
     /* Passes an authorized call to its handler (admin_requests.h). tcd/server does that, because it
      * handles the requests that found or recover a cluster itself. */

@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/daemon/daemon.h"
 #include "tcd/admin/admin_list.h"
+#include "tcd/reconcile/token/token_issuer.h"
 #include "tcd/state/activity.h"
 
 #include <uv.h>
@@ -26,6 +27,7 @@ void admin_metrics_get(struct admin_call *call)
         measures.values[MEASURE_RESIDENT_BYTES] = resident_size;
     }
     node_server_measure(admin->node_server, &measures);
+    token_issuer_measure(admin->tokens, &measures);
     measures_to_message(&measures, &message);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_METRICS;
     response.metrics = &message.reply;

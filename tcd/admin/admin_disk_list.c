@@ -4,23 +4,14 @@
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/index.h"
 
 enum { DISKS_REPLY_COUNT_MAX = 256 }; /* in one answer: each has 10 KiB at most */
 
 /* Leaves the cursor behind the disk that was shown last. False: there is none. */
 static bool list_go_on(const struct registry *registry, struct view after, size_t *cursor)
 {
-    const struct disk *disk;
-
-    if (after.size == 0) {
-        return true;
-    }
-    while ((disk = registry_second_disk_next(registry, cursor))) {
-        if (view_equal(digest_view(&disk->id), after)) {
-            return true;
-        }
-    }
-    return false;
+    return after.size == 0 || registry_second_disk_seek(registry, after, cursor);
 }
 
 static void add_disks(const struct admin_call *call, size_t cursor, struct disk_item *items,

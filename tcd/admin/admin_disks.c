@@ -85,6 +85,14 @@ static bool storage_is_reached(struct disk_survey *survey, const char *name)
 
 static bool is_reached(struct disk_survey *survey, const struct disk *disk)
 {
+    const struct node *owner = disk->vm && !disk_is_local(disk)
+                                   ? registry_node(registry_of(survey), disk->vm->owner.node)
+                                   : NULL;
+
+    /* This nearly always spares the search among all nodes. */
+    if (can_use(owner, STORAGE_SHARED) && strcmp(owner->host.storage, disk->storage) == 0) {
+        return true;
+    }
     return disk_is_local(disk)
                ? can_use(registry_node(registry_of(survey), disk->node), STORAGE_LOCAL)
                : storage_is_reached(survey, disk->storage);

@@ -215,10 +215,25 @@ static enum status words_check(const struct registry *registry, const char *name
                       "--after of more than 24h needs command level %u, and the perimeter is at %u",
                       level, registry_level(registry));
     }
+    if (policy->may_suspend && registry_level(registry) < LEVEL_SUSPEND) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "--may-suspend needs command level %d, and the perimeter is at %u",
+                      LEVEL_SUSPEND, registry_level(registry));
+    }
+    if (policy->max_pause_ms && registry_level(registry) < LEVEL_MAX_PAUSE) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "--max-pause needs command level %d, and the perimeter is at %u",
+                      LEVEL_MAX_PAUSE, registry_level(registry));
+    }
     if (!health_policy_is_empty(&policy->health) && registry_level(registry) < LEVEL_HEALTH) {
         return refuse(ret_refusal, REFUSAL_LEVEL,
                       "a policy on health needs command level %d, and the perimeter is at %u",
                       LEVEL_HEALTH, registry_level(registry));
+    }
+    if (policy->health.token_needs && registry_level(registry) < LEVEL_DISPLAY) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "--tokens needs command level %d, and the perimeter is at %u", LEVEL_DISPLAY,
+                      registry_level(registry));
     }
     for (unsigned i = 0; i < policy->health.rule_count; i++) {
         TRY(admin_health_check_level(registry, policy->health.rules[i].property, ret_refusal));
@@ -274,6 +289,23 @@ static enum status size_choose(const struct launch *launch, struct command *comm
     }
     command->launch_authorized.vcpu_count = vcpu_count;
     command->launch_authorized.memory_size = memory_size;
+    return STATUS_OK;
+}
+
+static enum status vtpm_choose(const struct admin_call *call, struct guest_traits *traits,
+                               struct refusal *ret_refusal)
+{
+    const Tccp__VmLaunch *asked = call->request->vm_launch;
+
+    if (asked->vtpm && registry_level(admin_registry(call->session->admin)) < LEVEL_VTPM) {
+        return refuse(ret_refusal, REFUSAL_LEVEL, "a vTPM needs command level %d", LEVEL_VTPM);
+    }
+    if (asked->vtpm &&
+        (!traits->disk_lasts || !guest_format_has(asked->guest_version_max, FEATURE_VTPM))) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "a vTPM needs a persistent disk and VM format %d", FEATURE_VTPM);
+    }
+    traits->vtpm = asked->vtpm;
     return STATUS_OK;
 }
 
@@ -337,6 +369,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
     TRY(size_choose(launch, command, ret_refusal));
+    TRY(vtpm_choose(call, &command->launch_authorized.guest.traits, ret_refusal));
     TRY(admin_launch_disks(call, &launch->request.manifest, command, ret_refusal));
     if (is_check(call)) {
         return launch_show_places(launch, ret_refusal);

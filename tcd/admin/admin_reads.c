@@ -6,8 +6,10 @@
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_members.h"
 #include "tcd/admin/admin_networks.h"
+#include "tcd/admin/admin_slices.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/core/index.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/levels.h"
@@ -84,20 +86,31 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
     admin_health_count(vm, reply);
 }
 
-static void count_vms(const struct admin_session *session, const struct registry *registry,
-                      Tccp__StatusReply *reply)
+/* The VMs are counted in slices, so a large perimeter's numbers are not of one revision. */
+struct vm_tally {
+    Tccp__StatusReply reply;
+    struct digest last; /* the VM that was counted last; zero at first */
+};
+
+/* Returns false while there are more. */
+static bool count_vms(const struct admin_session *session, struct vm_tally *tally)
 {
+    enum { SLICE_VM_COUNT = 4096 };
+    const struct registry *registry = admin_registry(session->admin);
     struct disk_survey survey = {.session = session};
+    Tccp__StatusReply *reply = &tally->reply;
     const struct vm *vm;
     size_t cursor = 0;
 
-    while (session->caller != CALLER_CUSTOMER &&
-           vm_orders_unknown_next(session->admin->vm_orders, &cursor)) {
-        reply->vms_unknown++;
+    /* The count also starts over if that VM has just been purged. */
+    if (!registry_vm_seek(registry, digest_view(&tally->last), &cursor)) {
+        tccp__status_reply__init(reply);
     }
-    admin_second_disks_count(&survey, reply);
-    cursor = 0;
-    while ((vm = registry_vm_next(registry, &cursor))) {
+    for (size_t count = 0; (vm = registry_vm_next(registry, &cursor)); count++) {
+        if (count == SLICE_VM_COUNT) {
+            return false;
+        }
+        tally->last = vm->id;
         if (!admin_may_see(session, vm)) {
             continue;
         }
@@ -127,6 +140,13 @@ static void count_vms(const struct admin_session *session, const struct registry
             break;
         }
     }
+    cursor = 0;
+    while (session->caller != CALLER_CUSTOMER &&
+           vm_orders_unknown_next(session->admin->vm_orders, &cursor)) {
+        reply->vms_unknown++;
+    }
+    admin_second_disks_count(&survey, reply);
+    return true;
 }
 
 /* A member without a leader may have applied less than its own file says, or nothing. */
@@ -152,7 +172,7 @@ static void own_state_fill(const struct admin *admin, Tccp__OwnState *own, Tccp_
     reply->own = own;
 }
 
-void admin_status(struct admin_call *call)
+static void status_answer(struct admin_call *call, const struct vm_tally *tally)
 {
     const struct admin *admin = call->session->admin;
     const struct registry *registry = admin_registry(admin);
@@ -160,7 +180,7 @@ void admin_status(struct admin_call *call)
     const struct in_force *in_force = consensus_documents(admin->consensus);
     struct digest digest = registry_digest(registry), root = merkle_root(registry_audit(registry));
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
-    Tccp__StatusReply reply = TCCP__STATUS_REPLY__INIT;
+    Tccp__StatusReply reply = tally->reply;
     struct replica_statistics statistics = {0};
     Tccp__MembersReply members = TCCP__MEMBERS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
@@ -201,7 +221,6 @@ void admin_status(struct admin_call *call)
     reply.version = protobuf_string(PACKAGE_VERSION);
     reply.now_s = time_wall_s();
     count_nodes(admin, &reply);
-    count_vms(call->session, registry, &reply);
     if (call->session->caller != CALLER_CUSTOMER) {
         count_low_disks(admin, &reply);
         admin_networks_look(registry, &troubles, &reply);
@@ -210,6 +229,22 @@ void admin_status(struct admin_call *call)
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_STATUS;
     response.status = &reply;
     admin_answer(call, &response);
+}
+
+static bool status_slice(struct admin_call *call, void *tally)
+{
+    if (!count_vms(call->session, tally)) {
+        return false;
+    }
+    status_answer(call, tally);
+    return true;
+}
+
+void admin_status(struct admin_call *call)
+{
+    struct vm_tally tally = {.reply = TCCP__STATUS_REPLY__INIT};
+
+    admin_slices_run(call, status_slice, &tally, sizeof tally);
 }
 
 /* Any member answers, also without a majority. But a follower hears of a commit only with the next

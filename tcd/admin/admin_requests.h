@@ -73,10 +73,12 @@ enum admin_when {
     X(VM_MIGRATE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_migrate)                                  \
     X(VM_START, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_start)                                      \
     X(VM_REBOOT, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_reboot)                                    \
+    X(VM_SUSPEND, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_suspend)                                  \
     /* Who reaches a guest is its owners' business alone. */                                       \
     X(VM_ALLOW, CUSTOMER, AT_ONCE, admin_vm_allow)                                                 \
     /* An operator who could accept a disk, or restore one, could turn it back. */                 \
     X(VM_DISK_ACCEPT, CUSTOMER, AT_ONCE, admin_vm_disk_accept)                                     \
+    X(VM_POLICY_SET, CUSTOMER, AT_ONCE, admin_vm_policy_set)                                       \
     X(VM_RESIZE, CUSTOMER, AT_ONCE, admin_vm_resize)                                               \
     X(VM_DISK_RESIZE, CUSTOMER, AT_ONCE, admin_vm_disk_resize)                                     \
     X(VM_DISK_ADD, CUSTOMER, AT_ONCE, admin_vm_disk_add)                                           \
@@ -98,6 +100,7 @@ enum admin_when {
     X(VM_PROFILE_SET, CUSTOMER, AT_ONCE, admin_vm_profile_set)                                     \
     X(VM_RESUME, CUSTOMER, AT_ONCE, admin_vm_resume)                                               \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
+    X(VM_TPM_CA_GET, CUSTOMER, CONFIRMED, admin_vm_tpm_ca_get)                                     \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \
     /* A backup is encrypted, and the record of a fetch only silences a warning. */                \

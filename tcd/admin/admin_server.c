@@ -306,6 +306,7 @@ static void on_frame(struct api_session *api, struct view frame)
     if ((request->id || request->kind_case == TCCP__ADMIN_REQUEST__KIND_BACKUP_FETCHED) &&
         caller != CALLER_OPERATOR && caller != CALLER_LOCAL && session->admin->audit &&
         audit_budget_check(&session->admin->audit->budget, &session->key_id, time_wall_s(),
+                           request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_STOP,
                            &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;

@@ -7,7 +7,9 @@
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/rotation.h"
+#include "tcd/core/index.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/vm_orders.h"
 
@@ -31,6 +33,15 @@ static void fill_card(struct card_item *item, const struct vm_card *card)
     item->message.address6 = item->addresses[FAMILY_IP6].text;
 }
 
+/* Released clients know no state for it, and treat a suspended VM rightly as a stopped one. */
+static const char *suspension_word(const struct vm *vm)
+{
+    if (suspension_is_saved(vm)) {
+        return vm->state == VM_STOPPED ? "saved" : "loading";
+    }
+    return vm->suspension.phase == SUSPENSION_REQUESTED ? "saving" : "";
+}
+
 /* cards: room for those of the VM. */
 static void fill_guest(const struct admin_call *call, struct disk_survey *survey,
                        Tccp__VmStatus *item, const struct vm *vm, void **cards)
@@ -40,11 +51,16 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;
+    item->policy_number = vm->policy_number;
+    item->forgotten_policy_number = vm->forgotten_policy_number;
     item->epoch = registry_vm_epoch(admin_registry(session->admin), vm);
     item->cards = (Tccp__CardStatus **)cards;
     for (; item->n_cards < guest->card_count; item->n_cards++) {
         fill_card(cards[item->n_cards], &guest->cards[item->n_cards]);
     }
+    item->suspension = protobuf_string(suspension_word(vm));
+    item->may_suspend = vm->policy.may_suspend && suspension_is_supported(vm);
+    item->vtpm = guest->traits.vtpm;
     item->allow = guest->allow;
     item->allow_pending = condition.is_allow_pending;
     item->reboot_pending = guest->reboot_requested;
@@ -59,6 +75,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     }
     if (call->request->vms_list->whole && session->caller == CALLER_CUSTOMER) {
         item->request = protobuf_data(bytes_view(&vm->request));
+        item->policy_change = protobuf_data(bytes_view(&vm->policy_change));
         item->last_words = protobuf_data(condition.last_words);
     }
 }
@@ -86,6 +103,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->changed_at_s = vm->changed_at_s;
     item->detail = protobuf_string(observed.detail);
     item->migration = vm->migration;
+    item->migration_progress = vm_orders_migration_progress(session->admin->vm_orders, vm);
     item->last_migration = vm->last_migration;
     item->last_migration_done = vm->last_migration_done;
     item->stop_pending = vm->stop_requested;
@@ -119,12 +137,13 @@ static void fill_actions(Tccp__VmStatus *item, const struct vm *vm, struct actio
 
 /* In one answer: far below what a message may be long. */
 enum {
-    VMS_REPLY_COUNT_MAX = 4096,
-    VMS_REPLY_CARD_COUNT_MAX = 8192,
+    VMS_REPLY_COUNT_MAX = 512, /* so that it stays in the CPU's cache */
+    VMS_REPLY_CARD_COUNT_MAX = 2048,
     VMS_REPLY_DISK_COUNT_MAX = 32,  /* that are described: a first one costs a look at all nodes */
     VMS_REPLY_NAMED_COUNT_MAX = 32, /* VMs that a word finds, which come with their actions */
     VMS_REPLY_SECOND_DISK_COUNT_MAX = 1024,
     VMS_REPLY_SIZE_MAX = 3 * 1024 * 1024,
+    VMS_REPLY_TRIED_COUNT_MAX = 65536, /* nodes that are tried as destinations */
     VMS_UNKNOWN_COUNT_MAX = 1024,
 };
 
@@ -134,6 +153,10 @@ bool admin_word_means(const char *word, const char *name, const struct digest *i
 
     if (*word == '\0' || strcmp(name, word) == 0) {
         return true;
+    }
+    /* This runs for every VM, and the first digit rules out most. */
+    if (*word != "0123456789abcdef"[id->bytes[0] >> 4]) {
+        return false;
     }
     hex_encode(digest_view(id), text);
     return strncmp(text, word, strlen(word)) == 0;
@@ -188,17 +211,7 @@ static void add_unknown(const struct admin_session *session, const char *word,
 /* Leaves the cursor behind the VM that was shown last. False: there is none. */
 static bool list_go_on(const struct registry *registry, struct view after, size_t *cursor)
 {
-    const struct vm *vm;
-
-    if (after.size == 0) {
-        return true;
-    }
-    while ((vm = registry_vm_next(registry, cursor))) {
-        if (view_equal(digest_view(&vm->id), after)) {
-            return true;
-        }
-    }
-    return false;
+    return after.size == 0 || registry_vm_seek(registry, after, cursor);
 }
 
 /* No less than it takes in the answer: its long fields, and the most that the others can be. */
@@ -214,9 +227,9 @@ static size_t size_of(const Tccp__VmStatus *item)
     };
     size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
                   strlen(item->allow) + strlen(item->network_problem) +
-                  strlen(item->boot_condition) + item->request.len + item->last_words.len +
-                  strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
-                  item->n_actions * ACTION_SIZE_MAX;
+                  strlen(item->boot_condition) + item->request.len + item->policy_change.len +
+                  item->launch_policy.len + item->last_words.len + strlen(item->disk_problem) +
+                  item->n_second_disks * DISK_NAME_SIZE_MAX + item->n_actions * ACTION_SIZE_MAX;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
@@ -231,6 +244,7 @@ struct vm_parts {
     struct admin_list cards, second_disks;
     struct disk_item disks[VMS_REPLY_DISK_COUNT_MAX];
     struct action_items actions[VMS_REPLY_NAMED_COUNT_MAX];
+    struct bytes policies[VMS_REPLY_NAMED_COUNT_MAX];
     size_t card_count, second_count, disk_count;
 };
 
@@ -238,6 +252,9 @@ static void vm_parts_free(struct vm_parts *parts)
 {
     admin_list_free(&parts->cards);
     admin_list_free(&parts->second_disks);
+    for (size_t i = 0; i < ARRAY_SIZE(parts->policies); i++) {
+        bytes_free(&parts->policies[i]);
+    }
 }
 DEFINE_OWN_VALUE(vm_parts, vm_parts_free)
 
@@ -269,7 +286,8 @@ static void fill_disks(struct disk_survey *survey, const struct vm *vm, bool des
     }
 }
 
-static Tccp__Mobility mobility_of(const struct registry *registry, const struct vm *vm)
+static Tccp__Mobility mobility_of(const struct registry *registry, const struct vm *vm,
+                                  size_t *tried_count)
 {
     const struct node *source = registry_node(registry, vm->owner.node), *node;
     struct placement_demand demand;
@@ -284,6 +302,7 @@ static Tccp__Mobility mobility_of(const struct registry *registry, const struct 
     /* Any node will do, whereas placement_pick() would look at all nodes for each VM. */
     demand = placement_demand_of(vm, source);
     while ((node = registry_node_next(registry, &cursor))) {
+        ++*tried_count;
         if (node != source && placement_objection(registry, node, &demand) == OBJECTION_NONE) {
             return TCCP__MOBILITY__MOBILITY_MOVABLE;
         }
@@ -300,7 +319,7 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
     const size_t count_max = *word ? VMS_REPLY_NAMED_COUNT_MAX : VMS_REPLY_COUNT_MAX;
     struct disk_survey survey = {.session = call->session};
     const struct vm *vm;
-    size_t size = 0;
+    size_t size = 0, tried_count = 0;
 
     while ((vm = registry_vm_next(registry, &cursor))) {
         Tccp__VmStatus *item = &items[reply->n_vms];
@@ -308,19 +327,24 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         if (!is_asked_for(call, vm)) {
             continue;
         }
-        if (reply->n_vms == count_max || size > VMS_REPLY_SIZE_MAX || !has_room(parts, vm)) {
+        if (reply->n_vms == count_max || size > VMS_REPLY_SIZE_MAX ||
+            tried_count > VMS_REPLY_TRIED_COUNT_MAX || !has_room(parts, vm)) {
             reply->has_more = true;
             return;
         }
         fill_vm(call->session, item, vm);
         if (call->request->vms_list->with_mobility && call->session->caller != CALLER_CUSTOMER) {
-            item->mobility = mobility_of(registry, vm);
+            item->mobility = mobility_of(registry, vm, &tried_count);
         }
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);
         }
         if (vm_has_setup(vm)) {
             fill_guest(call, &survey, item, vm, parts->cards.pointers + parts->card_count);
+        }
+        if (item->request.len > 0 && vm->policy_number == 0 &&
+            launch_policy_build(&vm->policy, &parts->policies[reply->n_vms]) == STATUS_OK) {
+            item->launch_policy = protobuf_data(bytes_view(&parts->policies[reply->n_vms]));
         }
         if (vm_disk_lasts(vm)) {
             fill_disks(&survey, vm, *word != '\0', parts, item);

@@ -160,6 +160,20 @@ void admin_vm_reboot(struct admin_call *call)
     }
 }
 
+void admin_vm_suspend(struct admin_call *call)
+{
+    const Tccp__VmSuspend *request = call->request->vm_suspend;
+    const struct vm *vm = admin_has_level(call, LEVEL_SUSPEND, "suspensions")
+                              ? admin_find_vm(call, request->vm)
+                              : NULL;
+    struct command command = {.kind = COMMAND_VM_SUSPEND_REQUESTED,
+                              .vm = {.resumes_by_itself = request->resumes_by_itself}};
+
+    if (vm) {
+        admin_change_vm(call, vm, &command);
+    }
+}
+
 void admin_vm_allow(struct admin_call *call)
 {
     const Tccp__VmAllow *request = call->request->vm_allow;
@@ -506,5 +520,33 @@ void admin_vm_proof_get(struct admin_call *call)
     message.proof = protobuf_data(bytes_view(&proof));
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_PROOF;
     response.vm_proof = &message;
+    admin_answer(call, &response);
+}
+
+void admin_vm_tpm_ca_get(struct admin_call *call)
+{
+    const struct vm *vm = admin_find_vm(call, call->request->vm_tpm_ca_get->vm);
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__VmTpmCa message = TCCP__VM_TPM_CA__INIT;
+    OWN(bytes) struct bytes certificate = {0};
+    enum status status;
+
+    if (!vm) {
+        return;
+    }
+    if (!vm->guest.traits.vtpm || vm->state == VM_DELETED) {
+        const struct refusal refusal = refusal_make(REFUSAL_NOT_FOUND, "the VM has no vTPM");
+
+        admin_refuse(call, &refusal);
+        return;
+    }
+    status = vm_orders_vtpm_ca(call->session->admin->vm_orders, vm, &certificate);
+    if (status != STATUS_OK) {
+        admin_fail(call, status);
+        return;
+    }
+    message.certificate = protobuf_data(bytes_view(&certificate));
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_TPM_CA;
+    response.vm_tpm_ca = &message;
     admin_answer(call, &response);
 }

@@ -37,7 +37,8 @@ void launch_version_choose(const struct registry *registry, uint32_t client_max,
         return;
     }
     plain = placement_demand_of_launch(launch);
-    if (launch_policy_needs_closed_hosts(plain.policy) ||
+    if (guest->traits.vtpm || launch_policy_needs_closed_hosts(plain.policy) ||
+        plain.policy->health.token_needs || plain.policy->may_suspend ||
         fits_version(registry, &plain, wanted, GUEST_VERSION_DISPLAY)) {
         guest->traits.version = GUEST_VERSION_DISPLAY;
     }

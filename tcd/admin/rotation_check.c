@@ -2,6 +2,7 @@
 
 #include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
+#include "lib/protocol/registration/renewal.h"
 #include "lib/transport/timer.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/keys/former_seeds.h"
@@ -22,6 +23,8 @@ enum status rotation_check_state(const struct admin *admin, const struct manifes
     const struct registry *registry = admin_registry(admin);
     const struct perimeter *perimeter = registry_perimeter(registry);
     const struct node *outdated = rotation_outdated_node(registry);
+    const struct in_force *in_force = consensus_in_force(admin->consensus);
+    const unsigned lease_s = renewal_rotation_lease_s(next->node_count);
 
     if (consensus_leader(admin->consensus) == 0 ||
         perimeter->epoch != authority_scope(admin->keyring->authority)->epoch) {
@@ -43,6 +46,12 @@ enum status rotation_check_state(const struct admin *admin, const struct manifes
     if (perimeter->former_seeds.size >= FORMER_SEEDS_SIZE_MAX) {
         return refuse(ret_refusal, REFUSAL_LIMIT, "a perimeter can have %d rotations",
                       ROTATION_COUNT_MAX);
+    }
+    if (in_force && in_force->bundle->manifest->lease_s < lease_s) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "%zu nodes cannot all register again within their lease: first apply a "
+                      "manifest of this epoch with `lease = %us` or more, and restart the agents",
+                      next->node_count, lease_s);
     }
     if (outdated) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,

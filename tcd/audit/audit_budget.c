@@ -43,12 +43,13 @@ void audit_budget_spend(struct audit_budget *budget, const struct digest *user, 
 }
 
 enum status audit_budget_check(const struct audit_budget *budget, const struct digest *user,
-                               uint64_t time_s, struct refusal *ret_refusal)
+                               uint64_t time_s, bool stops_vm, struct refusal *ret_refusal)
 {
     const struct spending *spending =
         budget->day == time_s / DAY_S ? table_find(&budget->users, user) : NULL;
 
-    if (spending && spending->size >> 20 >= AUDIT_DAILY_MIB_MAX) {
+    if (spending &&
+        spending->size >> 20 >= AUDIT_DAILY_MIB_MAX + (stops_vm ? AUDIT_RESERVE_MIB : 0U)) {
         return refuse(ret_refusal, REFUSAL_LIMIT,
                       "your requests have added %d MiB to the audit log today; you can make "
                       "changes again after 00:00 UTC",

@@ -9,7 +9,7 @@
 #include "lib/base/sha256.h"
 #include "lib/base/table.h"
 
-enum { AUDIT_DAILY_MIB_MAX = 32 };
+enum { AUDIT_DAILY_MIB_MAX = 32, AUDIT_RESERVE_MIB = 4 };
 
 /* Zeroes are an unused budget. */
 struct audit_budget {
@@ -20,9 +20,10 @@ void audit_budget_free(struct audit_budget *budget);
 
 void audit_budget_spend(struct audit_budget *budget, const struct digest *user, size_t size,
                         uint64_t time_s);
-/* REFUSAL_LIMIT once the user has spent the day's budget. */
+/* REFUSAL_LIMIT once the user has spent the day's budget. Requests that stop a VM have a reserve
+ * beyond it, so that a runaway script does not keep an owner from doing that. */
 WARN_UNUSED enum status audit_budget_check(const struct audit_budget *budget,
                                            const struct digest *user, uint64_t time_s,
-                                           struct refusal *ret_refusal);
+                                           bool stops_vm, struct refusal *ret_refusal);
 
 #endif

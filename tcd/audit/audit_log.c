@@ -72,6 +72,14 @@ void audit_log_tick(struct audit_log *log)
     halt_on_failure(log, audit_store_flush(log->store));
 }
 
+enum status audit_log_flush(struct audit_log *log)
+{
+    const enum status status = audit_store_flush(log->store);
+
+    halt_on_failure(log, status);
+    return status;
+}
+
 enum status audit_log_sync(struct audit_log *log)
 {
     const enum status status = audit_store_sync(log->store);

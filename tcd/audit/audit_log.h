@@ -38,6 +38,8 @@ void audit_log_applied(struct audit_log *log, const struct command *command,
                        const struct outcome *outcome);
 void audit_log_restored(struct audit_log *log);
 void audit_log_tick(struct audit_log *log);
+/* Writes the buffered entries. STATUS_FULL. */
+WARN_UNUSED enum status audit_log_flush(struct audit_log *log);
 /* Makes the entries durable. STATUS_FULL. */
 WARN_UNUSED enum status audit_log_sync(struct audit_log *log);
 

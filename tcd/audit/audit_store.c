@@ -150,6 +150,11 @@ enum status audit_store_flush(struct audit_store *store)
 enum status audit_store_sync(struct audit_store *store)
 {
     TRY(audit_store_flush(store));
+    return audit_store_sync_flushed(store);
+}
+
+enum status audit_store_sync_flushed(const struct audit_store *store)
+{
     return fdatasync(store->entries.fd) == 0 && fdatasync(store->tree.fd) == 0 ? STATUS_OK
                                                                                : STATUS_IO;
 }
@@ -232,9 +237,13 @@ enum status audit_store_append(struct audit_store *store, struct view entry,
     audit_frontier_append(&store->frontier, 0, leaf_hash,
                           &(struct audit_visitor){buffer_node, &store->tree.buffer});
     if (store->entries.buffer.size + store->tree.buffer.size >= FLUSH_SIZE) {
+        const uint64_t start = store->entries.offset;
+
         TRY(audit_store_flush(store));
-        /* Starting the writeback now keeps audit_store_sync() short. That reports any error. */
-        (void)sync_file_range(store->entries.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+        /* Starting the writeback now keeps audit_store_sync() short. That reports any error.
+         * Entries are rarely read again, so those that are on the disk leave the page cache. */
+        (void)posix_fadvise(store->entries.fd, (off_t)(start - MIN(start, BUFFER_SIZE_MAX)), 0,
+                            POSIX_FADV_DONTNEED);
         (void)sync_file_range(store->tree.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     }
     return STATUS_OK;

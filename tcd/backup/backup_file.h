@@ -3,8 +3,8 @@
 #define TCCP_TCD_BACKUP_FILE_H
 
 #include "lib/perimeter/cluster_backup.h"
-#include "tcd/backup/state_stream.h"
 #include "tcd/keys/authority.h"
+#include "tcd/state/state_stream.h"
 
 struct backup_input {
     const struct authority *authority;

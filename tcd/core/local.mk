@@ -19,10 +19,13 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/cluster/documents.c %D%/cluster/documents.h \
 	%D%/codec/fields.c %D%/codec/fields.h \
 	%D%/vm/guests.c %D%/vm/guests.h \
+	%D%/vm/policy_changes.c %D%/vm/policy_changes.h \
+	%D%/vm/suspension.c %D%/vm/suspension.h \
 	%D%/health/health.c %D%/health/health.h \
 	%D%/codec/layout.c %D%/codec/layout.h %D%/codec/layout_rows.h \
 	%D%/cluster/leases.c \
 	%D%/codec/level.c %D%/codec/level.h \
+	%D%/index.c %D%/index.h \
 	%D%/limits.h \
 	%D%/cluster/manifest.c %D%/cluster/manifest.h \
 	%D%/cluster/members.c %D%/cluster/members.h \

@@ -45,21 +45,6 @@ static enum refusal_code check_source(struct registry *registry, const struct vm
     return REFUSAL_NONE;
 }
 
-static enum refusal_code check_disks_at_rest(struct registry *registry, const struct vm *vm)
-{
-    for (unsigned i = 0; i < vm->disk_count; i++) {
-        const struct disk *disk = vm->disks[i];
-
-        if (snapshot_wanted(disk)) {
-            return snapshot_refuse_meanwhile(registry, disk);
-        }
-        if (disk_is_being_attached(disk)) {
-            return second_disk_refuse_meanwhile(registry, disk);
-        }
-    }
-    return REFUSAL_NONE;
-}
-
 /* A VM that flees its node does not wait for what its disks have begun. */
 static void interrupt_disks(struct registry *registry, struct vm *vm)
 {
@@ -84,7 +69,7 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its policy forbids migration");
     }
     if (!digest_is_zero(&command->actor)) {
-        TRY_VERDICT(check_disks_at_rest(registry, vm));
+        TRY_VERDICT(disks_check_at_rest(registry, vm));
     }
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");

@@ -342,6 +342,7 @@ enum vm_action_kind {
     ACTION_REBOOT,
     ACTION_MIGRATE,
     ACTION_DELETE,
+    ACTION_SUSPEND,
     ACTION_KIND_COUNT
 };
 const char *vm_action_name(enum vm_action_kind kind); /* "start", "stop", ... */
@@ -353,6 +354,28 @@ struct vm_action {
     uint64_t time_s;
     struct digest actor; /* key id; zero: no user asked for it */
     char user[CORE_NAME_LENGTH_MAX + 1];
+};
+
+/* The state stores the numbers of these two enums. */
+enum suspension_phase {
+    SUSPENSION_NONE,
+    SUSPENSION_REQUESTED, /* Its node is to save its memory. */
+    SUSPENSION_SAVED,     /* Its boot disk holds its memory, which the next start must load. */
+    SUSPENSION_DISCARDED, /* The next start must boot, whatever the disk holds. */
+};
+enum suspension_wake {
+    WAKE_ON_REQUEST,
+    WAKE_WHEN_PLACED,    /* It resumes as soon as a node takes it. */
+    WAKE_AFTER_SHUTDOWN, /* The same, but its own node has to register again first. */
+};
+
+/* See suspension.h. */
+struct vm_suspension {
+    enum suspension_phase phase;
+    enum suspension_wake wake;
+    uint64_t size;         /* bytes of memory that count as disk space */
+    uint64_t largest_size; /* The boot disk's files may extend this far beyond the disk. */
+    uint64_t former_start; /* until a start's grant, the start_generation of the last run */
 };
 
 struct vm_place {
@@ -373,6 +396,9 @@ struct vm {
     struct bytes request; /* as received; the ticket in it is sealed */
     uint64_t epoch;       /* of that request; 0: the current one */
     struct launch_policy policy;
+    struct bytes policy_change;        /* an owner's latest, as received; see policy_changes.h */
+    uint64_t policy_number;            /* of that change; 0: the VM is as it was launched */
+    uint64_t forgotten_policy_number;  /* a higher one from its disk's label, or 0 */
     uint8_t pseudonym[PSEUDONYM_SIZE]; /* of the owner, in what the customer sees */
     uint64_t ticket_expiry_s;
     uint32_t vcpu_count;
@@ -407,6 +433,7 @@ struct vm {
     unsigned disk_count;
     struct disk *disks[DISK_SLOT_COUNT];
     struct vm_health health;
+    struct vm_suspension suspension;
     unsigned action_count;
     struct vm_action *actions; /* the last one of each kind, the oldest first */
 };

@@ -18,6 +18,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
+#include "tcd/core/index.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/operations.h"
 #include "tcd/core/rests.h"
@@ -26,6 +27,8 @@
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/policy_changes.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -110,6 +113,7 @@ struct registry *registry_new(void)
     registry->next_node = 1;
     registry->next_registration = 1;
     registry->next_migration = 1;
+    registry->index = index_new();
     TABLE_INIT(&registry->members, struct member, raft_id);
     TABLE_INIT(&registry->users, struct user, name);
     TABLE_INIT(&registry->users_by_key, struct user, key_id);
@@ -178,6 +182,7 @@ void registry_free(struct registry *registry)
     if (!registry) {
         return;
     }
+    index_free(registry->index);
     table_free(&registry->users_by_key);
     table_free(&registry->nodes_by_ek);
     table_free(&registry->nodes_by_name);
@@ -282,8 +287,12 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_LOCATED] = recovery_locate,
     [COMMAND_VM_REBOOT_REQUESTED] = guest_request_reboot,
     [COMMAND_VM_REBOOTED] = guest_rebooted,
+    [COMMAND_VM_SUSPEND_REQUESTED] = suspension_request,
+    [COMMAND_VM_SUSPEND_FAILED] = suspension_fail,
+    [COMMAND_VM_MEMORY_FOUND] = suspension_find,
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_RESIZED] = guest_resize,
+    [COMMAND_POLICY_CHANGED] = vm_change_policy,
     [COMMAND_COPY_DESTROYED] = vm_copy_destroyed,
     [COMMAND_TOMBSTONES_PURGED] = tombstones_purge,
     [COMMAND_MIGRATION_AUTHORIZED] = migration_authorize,

@@ -44,6 +44,7 @@ struct registry {
     struct table disks; /* of both kinds, by id */
     struct table accounts, vm_names, second_disks_by_name;
     uint64_t request_excess_size, last_words_size, disk_snapshot_count;
+    struct registry_index *index;
 
     /* Of a snapshot that is being restored: the set whose data are to come. */
     struct {

@@ -1,9 +1,11 @@
 #include "tcd/keys/authority.h"
 
 #include "lib/appliance/volume.h"
+#include "lib/crypto/jwt.h"
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
 #include "lib/perimeter/seed_shares.h"
+#include "lib/protocol/vm/vtpm.h"
 #include "lib/protocol/wire/sealing.h"
 #include "tcd/keys/seed_store.h"
 
@@ -71,6 +73,15 @@ enum status authority_state_key(const struct authority *authority, struct view a
 
     canonical_field(&purpose, ak_name);
     return material_derive(authority, &purpose, KEYING_MATERIAL_SIZE, ret_key);
+}
+
+enum status authority_vtpm_secret(const struct authority *authority, const struct digest *vm,
+                                  struct secret *ret_secret)
+{
+    struct canonical purpose = canonical_begin("tccp-vtpm-secret", &authority->scope);
+
+    canonical_digest(&purpose, vm);
+    return material_derive(authority, &purpose, VTPM_SECRET_SIZE, ret_secret);
 }
 
 /* Every way to an authority ends here. */
@@ -205,6 +216,12 @@ enum status authority_sign(const struct authority *authority, struct view canoni
         return STATUS_DENIED;
     }
     return sign_message(authority->tc_sign, canonical, ret_signature);
+}
+
+enum status authority_sign_token(const struct authority *authority, struct view claims,
+                                 struct bytes *ret_token)
+{
+    return jwt_sign(authority->tc_sign, claims, ret_token);
 }
 
 enum status authority_issue_certificate(const struct authority *authority,

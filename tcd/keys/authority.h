@@ -99,6 +99,10 @@ WARN_UNUSED enum status authority_require_keys(const struct authority *authority
  */
 WARN_UNUSED enum status authority_sign(const struct authority *authority, struct view canonical,
                                        struct bytes *ret_signature);
+/* Signs a guest's token under tc_sign, as jwt_sign() does. The signed bytes begin with "eyJ", a
+ * canonical input with a zero byte and a certificate with 0x30, so none passes for another. */
+WARN_UNUSED enum status authority_sign_token(const struct authority *authority, struct view claims,
+                                             struct bytes *ret_token);
 /* Issues a certificate; content's scope is the authority's, whatever it says. See
  * certificate_issue() for the rest. */
 WARN_UNUSED enum status authority_issue_certificate(const struct authority *authority,
@@ -117,6 +121,9 @@ WARN_UNUSED enum status authority_volume_key(const struct authority *authority,
 /* The key for the MACs on the state of the closed member whose TPM has this AK. */
 WARN_UNUSED enum status authority_state_key(const struct authority *authority, struct view ak_name,
                                             struct secret *ret_key);
+/* The secret of the vTPM of a VM that was launched in this epoch (lib/protocol/vm/vtpm.h). */
+WARN_UNUSED enum status authority_vtpm_secret(const struct authority *authority,
+                                              const struct digest *vm, struct secret *ret_secret);
 
 /* Seals the seed to a member's tk_kem (a point). Only for a member that was appraised, or for the
  * endorsed tc_kem of a later epoch. aad names the occasion. entropy: fresh, HPKE_ENTROPY_SIZE

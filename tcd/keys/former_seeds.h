@@ -5,8 +5,8 @@
  *     u64 epoch | the seed, sealed to the current tc_kem
  *
  * Invariants:
- * - An earlier seed only opens things: tickets, closed nodes' volumes and a handed-over state. It
- *   never signs, and no signature by it is accepted from a node, a member or a user.
+ * - An earlier seed only opens things: tickets, vTPMs, closed nodes' volumes and a handed-over
+ * state. It never signs, and no signature by it is accepted from a node, a member or a user.
  * - A rotation drops no seed, because nobody knows which volumes still need it.
  */
 #ifndef TCCP_TCD_FORMER_SEEDS_H

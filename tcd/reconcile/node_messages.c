@@ -1,5 +1,11 @@
 /* Where each message of a node about its VMs goes. */
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/token/token_issuer.h"
+#include "tcd/reconcile/vm_orders_internal.h"
+
+static void token_request(struct vm_orders *orders, const struct node *node, struct view message)
+{
+    token_issuer_request(orders->config.tokens, node->registration.id, message);
+}
 
 static const struct {
     Tccp__NodeMessageKind kind;
@@ -14,6 +20,7 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT, vm_orders_health_measurement},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, vm_orders_migration_report},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vm_orders_migration_ready},
+    {TCCP__NODE_MESSAGE_KIND__TOKEN_REQUEST, token_request},
 };
 
 static bool on_message(void *orders, const struct node *node, Tccp__NodeMessageKind kind,

@@ -9,6 +9,8 @@
 #include "lib/transport/timer.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/health/health.h"
+#include "tcd/core/index.h"
+#include "tcd/core/vm/suspension.h"
 
 #include "proto/node.pb-c.h"
 
@@ -23,12 +25,16 @@ enum {
     PROVE_AGAIN_MS = 5000,
     RESTART_PATIENCE_MS = 5000, /* with the others, for one whose commit is not heard of */
     RESTART_AGAIN_MS = 10000,
+    RESTART_TRY_COUNT_MAX = 16,           /* after one commit; each try may look at all nodes */
     RESTART_REST_MS = 60000,              /* between two new starts of one VM, at first ... */
     RESTART_REST_MAX_MS = 60 * 60 * 1000, /* ... and at last */
     FENCE_MARGIN_MS = 10000, /* what the launcher takes from SIGSTOP to SIGKILL, and more */
     COMMAND_MESSAGE_SIZE_MAX =
         DISK_SLOT_COUNT * (1024 + DISK_ORIGIN_SIZE_MAX) + FIREWALL_TEXT_LENGTH_MAX, /* bytes */
 };
+
+static uint64_t visit(void *argument, const struct digest *id);
+static void resend_grant(void *argument, const struct vm *vm);
 
 enum status vm_orders_new(const struct vm_orders_config *config, struct vm_orders **ret_orders)
 {
@@ -40,8 +46,11 @@ enum status vm_orders_new(const struct vm_orders_config *config, struct vm_order
     orders->config = *config;
     TABLE_INIT(&orders->table, struct order_state, vm);
     TABLE_INIT(&orders->disks, struct disk_news, disk);
-    TABLE_INIT(&orders->obligations, struct obligation, registration);
     TABLE_INIT(&orders->unknown, struct unknown_vm, copy);
+    schedule_init(&orders->schedule,
+                  &(struct schedule_callbacks){visit, resend_grant, config->now_ms, orders});
+    agenda_init(&orders->notes);
+    agenda_init(&orders->restarts);
     vm_hosts_init(orders);
     vm_search_init(orders);
     *ret_orders = orders;
@@ -53,10 +62,12 @@ static void state_free(struct order_state *state, enum status status)
 {
     bytes_free(&state->measurement);
     bytes_free(&state->leaf);
+    free(state->inclusion);
     bytes_free(&state->guest.last_words);
     free(state->guest.disks);
     vm_health_free(state->health, status);
     free(state->sightings);
+    free(state->transfer);
     free(state);
 }
 
@@ -69,22 +80,14 @@ static void clear(struct vm_orders *orders, enum status status)
         state_free(table_remove(&orders->table, &state->vm), status);
     }
     vm_disks_clear(orders);
-}
-
-static void obligations_clear(struct vm_orders *orders)
-{
-    struct obligation *obligation;
-
-    while ((obligation = table_first(&orders->obligations))) {
-        free(table_remove(&orders->obligations, &obligation->registration));
-    }
+    agenda_clear(&orders->restarts);
+    schedule_clear(&orders->schedule);
 }
 
 void vm_orders_free(struct vm_orders *orders)
 {
     if (orders) {
         clear(orders, STATUS_BUSY);
-        obligations_clear(orders);
         vm_unknown_clear(orders);
         table_free(&orders->unknown);
         vm_hosts_clear(orders, STATUS_BUSY);
@@ -94,7 +97,6 @@ void vm_orders_free(struct vm_orders *orders)
         table_free(&orders->disks);
         table_free(&orders->hosts);
         table_free(&orders->shown);
-        table_free(&orders->obligations);
         free(orders);
     }
 }
@@ -120,6 +122,7 @@ struct order_state *vm_orders_state(struct vm_orders *orders, const struct diges
         state->vm = *vm;
         table_insert(&orders->table, state);
     }
+    schedule_visit(&orders->schedule, vm, orders->now_ms);
     return state;
 }
 
@@ -193,7 +196,9 @@ static void proposal_applied(void *argument, enum status status, const struct ou
         log_event(LOG_NOTICE, "vm-restarted", "vm=%s generation=%llu detail=\"%s\"",
                   hex_short(digest_view(&vm->id)).text, (unsigned long long)vm->generation,
                   vm->detail);
-        restart_rest(proposal.orders, state);
+        if (!suspension_is_saved(vm)) {
+            restart_rest(proposal.orders, state);
+        }
         vm_orders_release(proposal.orders, &proposal.vm, ORDER_LAUNCH);
         restart_next(proposal.orders);
     } else if (proposal.kind == COMMAND_VM_READOPTED ||
@@ -270,26 +275,40 @@ static void send_grant(struct vm_orders *orders, const struct vm *vm, const stru
     }
 }
 
+static bool may_run_on(const struct vm *vm, const struct node *node)
+{
+    return node && node->standing == NODE_GOOD && node->registration.live &&
+           vm->owner.registration == node->registration.id && !health_holds(vm) &&
+           !(vm->stop_requested && pending_stop_grace_ms(vm, node) == 0);
+}
+
+/* The state may have changed since the node reconnected, so everything is checked here. */
+static void resend_grant(void *argument, const struct vm *vm)
+{
+    struct vm_orders *orders = argument;
+    const struct node *node = registry_node(vm_orders_registry(orders), vm->owner.node);
+
+    if (may_run_on(vm, node) && vm->granted_generation == vm->generation &&
+        (vm->state == VM_RUNNING || vm->state == VM_RESUMING) &&
+        node_link_reaches(&orders->config.nodes, node->registration.id)) {
+        vm_migrations_tell(orders, vm);
+        send_grant(orders, vm, node);
+    }
+}
+
 void vm_orders_resumed(struct vm_orders *orders, const struct node *node)
 {
-    const struct registry *registry = vm_orders_registry(orders);
     const struct vm *vm;
     size_t cursor = 0;
 
-    if (node->standing != NODE_GOOD) {
-        return;
-    }
-    while ((vm = registry_vm_next(registry, &cursor))) {
-        if (vm->owner.node != node->id || vm->owner.registration != node->registration.id ||
-            health_holds(vm) || (vm->stop_requested && pending_stop_grace_ms(vm, node) == 0)) {
+    while ((vm = registry_node_vm_next(vm_orders_registry(orders), node->id, &cursor))) {
+        if (!may_run_on(vm, node) || vm_has_ended(vm)) {
             continue;
         }
         if (vm->state == VM_LAUNCHING) {
             vm_orders_state(orders, &vm->id)->released_generation = 0;
-        } else if (vm->granted_generation == vm->generation &&
-                   (vm->state == VM_RUNNING || vm->state == VM_RESUMING)) {
-            vm_migrations_tell(orders, vm);
-            send_grant(orders, vm, node);
+        } else {
+            schedule_resend(&orders->schedule, vm);
         }
     }
 }
@@ -408,11 +427,15 @@ static void restart(struct vm_orders *orders, struct order_state *state, const s
 {
     struct restart *restart;
 
-    if (orders->now_ms < state->restart_at_ms ||
-        !node_link_reaches(&orders->config.nodes, node->registration.id) ||
-        (orders->restarted_ms != 0 &&
-         orders->now_ms - orders->restarted_ms < RESTART_PATIENCE_MS) ||
-        !vm_orders_is_due(orders, &state->proposed_ms, RESTART_AGAIN_MS)) {
+    if ((orders->now_ms < state->restart_at_ms && !suspension_is_saved(vm)) ||
+        !node_link_reaches(&orders->config.nodes, node->registration.id)) {
+        return;
+    }
+    if (orders->restarted_ms != 0 && orders->now_ms - orders->restarted_ms < RESTART_PATIENCE_MS) {
+        agenda_add(&orders->restarts, &vm->id, orders->now_ms);
+        return;
+    }
+    if (!vm_orders_is_due(orders, &state->proposed_ms, RESTART_AGAIN_MS)) {
         return;
     }
     restart = malloc(sizeof *restart);
@@ -478,6 +501,9 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
     case PENDING_STOP:
         vm_guests_stop(orders, vm, node);
         break;
+    case PENDING_SUSPEND:
+        vm_guests_suspend(orders, vm, node);
+        break;
     case PENDING_DESTROY:
         if (vm_orders_is_due(orders, &state->told_ms, REPEAT_MS)) {
             vm_orders_command(orders, &vm->id, vm->generation, node,
@@ -528,32 +554,23 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
     }
 }
 
-/* Of VMs that are deleted, and of which no files are left to erase. */
-static void forget_deleted(struct vm_orders *orders)
-{
-    const struct registry *registry = vm_orders_registry(orders);
-    struct order_state *state;
-    size_t cursor = 0;
-
-    while ((state = table_next(&orders->table, &cursor))) {
-        const struct vm *vm = registry_vm(registry, &state->vm);
-
-        if (!vm || vm_disks_is_gone(&vm->disk)) {
-            state_free(table_remove(&orders->table, &state->vm), STATUS_REFUSED);
-        }
-    }
-}
-
 /* Is there anything about this VM that the node at this place has yet to hear, or to be heard of?
  */
-static bool is_unfinished(const struct vm_orders *orders, const struct vm *vm,
-                          const struct pending *pending, size_t count)
+static bool is_unfinished(const struct vm_orders *orders, const struct vm *vm)
 {
+    const struct registry *registry = vm_orders_registry(orders);
     const struct order_state *state = table_find(&orders->table, &vm->id);
+    struct pending pending[PENDING_COUNT_MAX];
+    size_t count;
 
     if (vm->state == VM_MIGRATING || (vm->state == VM_RESUMING && vm->last_migration != 0)) {
         return true;
     }
+    /* The answer does not depend on the search: a running VM is either evacuated or paused. */
+    if (vm->peer.node == 0 && pending_seeks_place(registry, vm)) {
+        return vm->state == VM_RUNNING;
+    }
+    count = pending_of_vm(registry, vm, pending);
     for (size_t i = 0; i < count; i++) {
         if (pending[i].kind == PENDING_STOP || pending[i].kind == PENDING_WITHDRAW ||
             pending[i].kind == PENDING_EVACUATE || pending[i].kind == PENDING_DESTROY ||
@@ -565,37 +582,21 @@ static bool is_unfinished(const struct vm_orders *orders, const struct vm *vm,
     return false;
 }
 
-static void note_obligation(struct vm_orders *orders, const struct vm_place *place)
-{
-    const struct node *node = registry_node(vm_orders_registry(orders), place->node);
-    struct obligation *obligation;
-
-    if (!node || node->standing == NODE_GOOD || !node->registration.live ||
-        node->registration.id != place->registration ||
-        table_find(&orders->obligations, &node->registration.id)) {
-        return;
-    }
-    obligation = calloc(1, sizeof *obligation);
-    ASSERT(obligation);
-    obligation->registration = node->registration.id;
-    table_insert(&orders->obligations, obligation);
-}
-
-static void look_at(struct vm_orders *orders, const struct vm *vm)
+/* Returns when the VM is due again. */
+static uint64_t look_at(struct vm_orders *orders, const struct vm *vm)
 {
     struct pending pending[PENDING_COUNT_MAX];
     size_t count = pending_of_vm(vm_orders_registry(orders), vm, pending);
+    bool is_busy = count > 0;
+    uint64_t health_due_ms;
 
-    if (is_unfinished(orders, vm, pending, count)) {
-        note_obligation(orders, &vm->owner);
-        note_obligation(orders, &vm->peer);
-    }
     for (size_t i = 0; i < count; i++) {
         carry_out(orders, &pending[i]);
     }
-    vm_guests_look(orders, vm);
-    vm_health_look(orders, vm);
-    vm_search_look(orders, vm);
+    is_busy |= vm_guests_look(orders, vm);
+    health_due_ms = vm_health_look(orders, vm);
+    is_busy |= vm_search_look(orders, vm);
+    return is_busy ? orders->now_ms : health_due_ms;
 }
 
 void vm_orders_look(struct vm_orders *orders, const struct digest *vm_id)
@@ -604,43 +605,41 @@ void vm_orders_look(struct vm_orders *orders, const struct digest *vm_id)
 
     orders->now_ms = orders->config.now_ms();
     if (vm && consensus_leads(orders->config.consensus)) {
-        look_at(orders, vm);
+        schedule_visit(&orders->schedule, &vm->id, look_at(orders, vm));
     }
 }
 
 static void restart_next(struct vm_orders *orders)
 {
-    const struct registry *registry = vm_orders_registry(orders);
-    size_t cursor = 0;
-    const struct vm *vm;
+    const struct agenda_pass pass = agenda_begin(&orders->restarts, AGENDA_NEVER);
+    struct digest id;
 
-    while (orders->restarted_ms == 0 && (vm = registry_vm_next(registry, &cursor))) {
-        if (vm->state == VM_LOST && pending_is_to_restart(registry, vm)) {
-            look_at(orders, vm);
-        }
+    for (unsigned i = 0; i < RESTART_TRY_COUNT_MAX && orders->restarted_ms == 0 &&
+                         agenda_pop(&orders->restarts, pass, &id);
+         i++) {
+        vm_orders_look(orders, &id);
     }
+}
+
+static uint64_t visit(void *argument, const struct digest *id)
+{
+    struct vm_orders *orders = argument;
+    const struct vm *vm = registry_vm(vm_orders_registry(orders), id);
+    const uint64_t due_ms = vm ? look_at(orders, vm) : AGENDA_NEVER;
+    struct order_state *state;
+
+    if ((!vm || vm_disks_is_gone(&vm->disk)) && (state = table_remove(&orders->table, id))) {
+        state_free(state, STATUS_REFUSED);
+    }
+    vm_disks_look(orders, id);
+    return due_ms;
 }
 
 void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms)
 {
-    enum { SEARCH_COUNT_MAX = 64 }; /* The others' turn comes at the next ticks. */
-    const struct registry *registry = vm_orders_registry(orders);
-    size_t cursor = 0, seekers = 0, first = orders->first_seeker;
-    const struct vm *vm;
-
     orders->now_ms = now_ms;
-    obligations_clear(orders);
     vm_search_tick(orders);
-    while ((vm = registry_vm_next(registry, &cursor))) {
-        if (pending_seeks_place(registry, vm) &&
-            (seekers++ < first || seekers > first + SEARCH_COUNT_MAX)) {
-            note_obligation(orders, &vm->owner);
-        } else {
-            look_at(orders, vm);
-        }
-    }
-    orders->first_seeker = seekers > first + SEARCH_COUNT_MAX ? first + SEARCH_COUNT_MAX : 0;
-    forget_deleted(orders);
+    schedule_tick(&orders->schedule, vm_orders_registry(orders), now_ms);
     vm_disks_tick(orders);
     vm_hosts_tick(orders);
     image_search_tick(orders);
@@ -648,7 +647,21 @@ void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms)
 
 bool vm_orders_obliges(const struct vm_orders *orders, uint64_t registration)
 {
-    return table_find(&orders->obligations, &registration) != NULL;
+    const struct registry *registry = vm_orders_registry(orders);
+    const struct node *node = registry_node_by_registration(registry, registration);
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    if (!node || node->standing == NODE_GOOD || !node->registration.live) {
+        return false;
+    }
+    while ((vm = registry_node_vm_next(registry, node->id, &cursor))) {
+        if ((vm->owner.registration == registration || vm->peer.registration == registration) &&
+            is_unfinished(orders, vm)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void vm_orders_prove(struct vm_orders *orders, const struct vm *vm)

@@ -26,6 +26,7 @@ struct vm_orders_config {
     const struct keyring *keyring;     /* signs, and opens tickets */
     struct node_link nodes;            /* sends */
     const struct leases *leases;
+    struct token_issuer *tokens; /* receives the token requests among the messages of nodes */
     struct store_logins store_logins;
     uint64_t (*now_ms)(void); /* time_boot_ms() */
 };
@@ -56,13 +57,17 @@ typedef void (*ticket_tried)(void *argument, enum status status);
 void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
                           void *argument);
 
+/* The CA certificate of the VM's vTPM, vouched for by the current tc_sign. */
+WARN_UNUSED enum status vm_orders_vtpm_ca(const struct vm_orders *orders, const struct vm *vm,
+                                          struct bytes *ret_der);
+
 /* The node goes on with its registration on a new connection: orders and grants that were on their
  * way over the old one may be lost, and are sent again. What a grant gives is the same however
  * often it comes. */
 void vm_orders_resumed(struct vm_orders *orders, const struct node *node);
 
 /* Is a node that is quarantined or revoked still to be told something about its VMs, by their
- * policies? Its connection is kept so long. As of the last tick. */
+ * policies? Its connection is kept so long. */
 bool vm_orders_obliges(const struct vm_orders *orders, uint64_t registration);
 
 /* From a node, over the connection of this live registration. */
@@ -106,6 +111,11 @@ struct copy_progress {
 };
 struct copy_progress vm_orders_copy_progress(const struct vm_orders *orders,
                                              const struct disk *disk);
+
+/* Of the VM's open migration, or else of its last one. NULL if the source has not told this leader.
+ * It is valid until the event loop continues. */
+Tccp__MigrationProgress *vm_orders_migration_progress(const struct vm_orders *orders,
+                                                      const struct vm *vm);
 
 /* Is the state about to learn what a node runs? Then `done` is called at the next tick, or with a
  * failure when the leadership ends before. */

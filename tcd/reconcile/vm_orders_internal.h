@@ -14,6 +14,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/vm/pending.h"
+#include "tcd/reconcile/schedule.h"
 #include "tcd/reconcile/vm_orders.h"
 
 #include "proto/node.pb-c.h"
@@ -40,7 +41,7 @@ struct guest_news {
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
     unsigned disk_count;
     struct disk_sighting *disks; /* the first, then the second ones that its node holds */
-    struct told_number told_allow, told_reboot, told_stop, told_disks;
+    struct told_number told_allow, told_reboot, told_stop, told_suspend, told_disks;
     uint64_t rebooted_ms; /* when that was proposed last */
 };
 
@@ -48,6 +49,12 @@ struct copy_news {
     uint64_t generation, number; /* that it is about; number 0: a migration */
     struct copy_progress progress;
     uint64_t heard_ms, advanced_ms; /* when its node spoke last, and when of more than before */
+};
+
+/* The last progress that the source of a migration has reported. */
+struct memory_transfer {
+    Tccp__MigrationProgress progress;
+    uint64_t advanced_ms; /* when it had last sent more than before */
 };
 
 struct export_news {
@@ -62,8 +69,7 @@ struct export_news {
 /* What this leader knows of a disk beside the state. */
 struct disk_news {
     struct digest disk;    /* key */
-    struct disk_note note; /* that the state has yet to take; all zeroes: none */
-    uint64_t noted_ms;     /* when that was proposed last */
+    struct disk_note note; /* the last one that its node sent */
     /* By the node's id: for each leftover, and at last for the disk itself. */
     struct erasure_news {
         struct told_number told, decided;
@@ -79,15 +85,17 @@ struct order_state {
     struct digest vm;             /* key */
     struct digest order;          /* H(order) that was sent last */
     uint8_t nonce[VM_NONCE_SIZE]; /* n_U, for the customer's report */
+    struct policy_version policy; /* that the order carried */
     bool needs_closed_hosts;      /* by the ticket's own policy */
     uint64_t released_generation; /* of the last order that was sent in this leadership */
     uint64_t sent_ms, proposed_ms, told_ms, told_peer_ms;
     uint64_t generation, generation_since_ms; /* when this leader saw the VM at it first */
     uint64_t migration;                       /* the open one that the rest of this line is about */
     uint64_t migration_since_ms, ready_since_ms, failed_ms, reported_ms[SIDE_COUNT];
-    bool is_ready;              /* its destination waits for the source */
-    uint64_t paused_generation; /* at which its node said that it is frozen */
-    uint64_t fence_since_ms;    /* when this leader first saw that its owner has no lease */
+    bool is_ready;                    /* its destination waits for the source */
+    struct memory_transfer *transfer; /* NULL until a source reports progress */
+    uint64_t paused_generation;       /* at which its node said that it is frozen */
+    uint64_t fence_since_ms;          /* when this leader first saw that its owner has no lease */
     uint64_t fence_registration;
     uint64_t restart_at_ms; /* no earlier is it started anew by itself once more */
     struct backoff restart_backoff;
@@ -98,27 +106,23 @@ struct order_state {
     struct launched launched;
     struct bytes measurement, leaf;
     struct launch_report report;
-    struct merkle_proof inclusion;
+    struct merkle_proof *inclusion; /* It is larger than all the rest, and most VMs have none. */
     bool has_proof;
     struct guest_news guest;
     struct health_news *health; /* NULL until it is first looked at */
 };
 
-/* A registration of a bad node that is still to hear of its VMs. */
-struct obligation {
-    uint64_t registration; /* key */
-};
-
 struct vm_orders {
     struct vm_orders_config config;
     struct table table;
-    struct table disks;       /* of struct disk_news */
-    struct table obligations; /* as of the last tick */
-    struct table unknown;     /* of struct unknown_vm */
-    uint64_t now_ms;          /* of the last tick */
-    size_t first_seeker;      /* of another place, whose turn it is at the next one */
-    uint64_t restarted_ms;    /* a new start was proposed then, and has not been decided; 0: none */
-    struct table hosts;       /* what nodes reported, until the state has it; vm_hosts.c */
+    struct table disks; /* of struct disk_news */
+    struct schedule schedule;
+    struct agenda notes;    /* disks with a checkpoint that the state does not have yet */
+    struct agenda restarts; /* VMs that wait until another one's restart is decided */
+    struct table unknown;   /* of struct unknown_vm */
+    uint64_t now_ms;        /* of the last tick */
+    uint64_t restarted_ms;  /* a new start was proposed then, and has not been decided; 0: none */
+    struct table hosts;     /* what nodes reported, until the state has it; vm_hosts.c */
     size_t host_proposal_count; /* HostReported commands that are not decided yet */
     struct host_waiter *host_waiters;
     struct image_search *image_searches;
@@ -135,7 +139,8 @@ static inline const struct registry *vm_orders_registry(const struct vm_orders *
     return consensus_registry(orders->config.consensus);
 }
 
-/* What is known of this VM; made where there was nothing. */
+/* What is known of this VM; made where there was nothing. Since the caller may change it, a visit
+ * to the VM is scheduled. */
 struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm);
 /* refusal may be NULL. */
 void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
@@ -189,7 +194,8 @@ void vm_search_sighted(struct vm_orders *orders, const struct vm *vm, const stru
                        const Tccp__VmCopy *copy);
 /* Once a tick, and then for each VM. */
 void vm_search_tick(struct vm_orders *orders);
-void vm_search_look(struct vm_orders *orders, const struct vm *vm);
+/* Returns true while copies that nodes have shown are still to be dealt with. */
+bool vm_search_look(struct vm_orders *orders, const struct vm *vm);
 void vm_search_clear(struct vm_orders *orders);
 /* The copy of a sought VM that this node has shown, or NULL. */
 struct sighting *vm_search_sighting(const struct vm_orders *orders, const struct digest *vm,
@@ -217,10 +223,12 @@ void vm_hosts_clear(struct vm_orders *orders, enum status status);
 
 /* --- vm_guests.c --- */
 
-/* Tells its node of a reboot, a firewall, a disk or its size that is still to come. */
-void vm_guests_look(struct vm_orders *orders, const struct vm *vm);
+/* Tells its node of a reboot, a firewall, a disk or its size that is still to come. Returns true
+ * while there is any. */
+bool vm_guests_look(struct vm_orders *orders, const struct vm *vm);
 /* PENDING_STOP. */
 void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+void vm_guests_suspend(struct vm_orders *orders, const struct vm *vm, const struct node *node);
 
 /* --- vm_disks.c --- */
 
@@ -256,8 +264,10 @@ void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
 void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node);
 /* What ENDED or FAILED says of the disks, into its VM_STOPPED. */
 void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
-/* Has the files of detached disks erased, has heirs inherit disks, and proposes the notes that the
- * state does not have yet. */
+/* Has an heir inherit the disk, has its files erased if it is detached, and forgets it once it is
+ * gone. */
+void vm_disks_look(struct vm_orders *orders, const struct digest *id);
+/* Proposes the notes that the state does not have yet. */
 void vm_disks_tick(struct vm_orders *orders);
 
 /* --- vm_labels.c --- */
@@ -297,8 +307,9 @@ void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const s
 
 /* --- vm_health.c --- */
 
-/* Begins a look that is due, and repeats or gives up one that is open. */
-void vm_health_look(struct vm_orders *orders, const struct vm *vm);
+/* Begins a look that is due, and repeats or gives up one that is open. Returns when it has to be
+ * called again, or AGENDA_NEVER. */
+uint64_t vm_health_look(struct vm_orders *orders, const struct vm *vm);
 /* Who waits hears the status. news may be NULL. */
 void vm_health_free(struct health_news *news, enum status status);
 
@@ -328,6 +339,9 @@ void vm_migrations_evacuate(struct vm_orders *orders, struct order_state *state,
                             const struct vm *vm, const struct node *destination);
 /* Both nodes hear how the last migration was decided, as long as the owner has not resumed. */
 void vm_migrations_tell(const struct vm_orders *orders, const struct vm *vm);
+/* VM_EVENT_MIGRATING. progress may be NULL. */
+void vm_migrations_progressed(struct vm_orders *orders, const struct node *node,
+                              const struct vm *vm, const Tccp__MigrationProgress *progress);
 /* A side says that nothing comes of it. */
 void vm_migrations_failed(struct vm_orders *orders, const struct node *node, const struct vm *vm,
                           const char *detail);

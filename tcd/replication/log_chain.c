@@ -74,7 +74,7 @@ void log_chain_trim(struct log_chain *chain, uint64_t index)
     }
 }
 
-static struct digest snapshot_digest(const struct raft_snapshot *snapshot)
+struct digest log_chain_snapshot_digest(const struct raft_snapshot *snapshot)
 {
     const uint64_t position[] = {htobe64(snapshot->index), htobe64(snapshot->term),
                                  htobe64(snapshot->configuration_index),
@@ -97,11 +97,9 @@ static struct digest snapshot_digest(const struct raft_snapshot *snapshot)
     return sha256_final(&hash);
 }
 
-struct digest log_chain_snapshot_mac(const struct log_chain *chain,
-                                     const struct raft_snapshot *snapshot,
+struct digest log_chain_snapshot_mac(const struct log_chain *chain, struct digest content,
                                      const struct snapshot_trailer *trailer)
 {
-    const struct digest content = snapshot_digest(snapshot);
     const struct view pieces[] = {view_string("TCCPSNAP"), digest_view(&trailer->link),
                                   digest_view(&trailer->run), digest_view(&content)};
 
@@ -125,7 +123,7 @@ enum status log_chain_open_snapshot(const struct log_chain *chain, struct raft_s
 
     ASSERT(snapshot->n_bufs == 1);
     TRY(trailer_cut(&snapshot->bufs[0], ret_trailer, sizeof *ret_trailer));
-    mac = log_chain_snapshot_mac(chain, snapshot, ret_trailer);
+    mac = log_chain_snapshot_mac(chain, log_chain_snapshot_digest(snapshot), ret_trailer);
     return secret_equal(digest_view(&mac), digest_view(&ret_trailer->mac)) ? STATUS_OK
                                                                            : STATUS_UNTRUSTED;
 }

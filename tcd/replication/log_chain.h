@@ -49,9 +49,10 @@ WARN_UNUSED enum status log_chain_add(struct log_chain *chain, const struct raft
 /* Forgets the links before `index`. */
 void log_chain_trim(struct log_chain *chain, uint64_t index);
 
-/* Covers the snapshot's position, members and content, and the trailer's link and run. */
-struct digest log_chain_snapshot_mac(const struct log_chain *chain,
-                                     const struct raft_snapshot *snapshot,
+/* Covers the snapshot's position, members and content. */
+struct digest log_chain_snapshot_digest(const struct raft_snapshot *snapshot);
+/* Covers that digest, and the trailer's link and run. */
+struct digest log_chain_snapshot_mac(const struct log_chain *chain, struct digest content,
                                      const struct snapshot_trailer *trailer);
 /* Verifies a snapshot from the disk, and cuts its trailer off. Otherwise STATUS_UNTRUSTED. */
 WARN_UNUSED enum status log_chain_open_snapshot(const struct log_chain *chain,

@@ -491,6 +491,7 @@ static enum status raft_set_up(struct replica *replica, char *ret_error)
     replica_watch_promises(replica);
     replica_watch_files(replica);
     replica_watch_snapshots(replica);
+    replica_watch_writer(replica);
     replica_watch_elections(replica);
     replica->fsm = replica_fsm(replica);
     replica->raft.data = replica;
@@ -711,6 +712,7 @@ void replica_close(struct replica *replica, void (*on_closed)(void *argument), v
     uv_close((uv_handle_t *)&replica->guard, on_handle_closed);
     replica_follow_log(replica);
     raft_close(&replica->raft, on_raft_closed);
+    replica_writer_close(replica);
     replica_drop_promises(replica);
     replica_drop_held_vote(replica);
     proposals_finish(&replica->waiting, STATUS_CLOSED);

@@ -37,6 +37,10 @@ struct replica_snapshot {
     const struct view *parts;
     void *owner;
     void (*release)(void *owner); /* on the loop, once the parts are on disk or have failed */
+    /* A state that takes long to serialize has these two instead of parts. wait() runs on a thread,
+     * and its failure is fatal. cancel() runs on the loop, and makes wait() return soon. */
+    enum status (*wait)(void *owner, struct view *ret_state);
+    void (*cancel)(void *owner);
 };
 
 /* What the log drives. */
@@ -50,7 +54,7 @@ struct replica_machine {
      * STATUS_BUSY, closing is a mistake.
      */
     void (*apply)(void *context, struct view command, void *proposer_slot);
-    /* The whole state as bytes. Runs on the loop: at most 10 ms. */
+    /* The whole state as it is now. This runs on the loop, so it has to be quick. */
     enum status (*snapshot)(void *context, struct replica_snapshot *ret_snapshot);
     /* Replaces the state. */
     enum status (*restore)(void *context, struct view snapshot);
@@ -59,6 +63,9 @@ struct replica_machine {
     /* May the command be proposed? Anything but STATUS_OK is what replica_propose() returns. NULL:
      * every one may. What it finds out it may leave in the slot, for apply(). */
     enum status (*check)(void *context, struct view command, void *proposer_slot);
+    /* Makes the effects of applied commands durable. It runs on a thread after snapshot(), before
+     * the log is shortened, and a failure is fatal. May be NULL. */
+    enum status (*sync)(void *context);
 };
 
 /* Whose certificate is it? Called for the peer of every connection, after the TLS context's verify

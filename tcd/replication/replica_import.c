@@ -71,8 +71,8 @@ static enum status snapshot_anchor(const struct replica_authentication *owner,
     entropy_fill(anchor.link.bytes, SHA256_SIZE);
     entropy_fill(anchor.run.bytes, SHA256_SIZE);
     *ret_trailer = (struct snapshot_trailer){.link = anchor.link, .run = anchor.run};
-    ret_trailer->mac =
-        log_chain_snapshot_mac(&(struct log_chain){.key = owner->key}, snapshot, ret_trailer);
+    ret_trailer->mac = log_chain_snapshot_mac(&(struct log_chain){.key = owner->key},
+                                              log_chain_snapshot_digest(snapshot), ret_trailer);
     return owner->on_anchor(owner->argument, &anchor, true);
 }
 

@@ -74,6 +74,12 @@ struct replica_macs {
     struct linked_append *appends;  /* under way */
 };
 
+struct replica_writer {
+    struct worker *worker;                               /* NULL before the first snapshot */
+    struct snapshot_job *job;                            /* NULL unless a snapshot is being taken */
+    __typeof__(((struct raft_io *)0)->snapshot_put) put; /* of the next lower layer */
+};
+
 struct replica {
     struct replica_config config;
     struct raft_transport *transport;
@@ -111,8 +117,8 @@ struct replica {
     struct postponed postponed;
     bool has_sent; /* since the transport was flushed */
 
-    struct replica_snapshot snapshot; /* that libraft is writing; release NULL: none */
-    uint64_t log_bytes, log_entries;  /* since the last snapshot */
+    struct replica_writer writer;
+    uint64_t log_bytes, log_entries; /* since the last snapshot */
     uint64_t entries_proposed, commands_proposed, snapshots_taken, snapshots_restored;
     uint64_t batch_began_us;
     struct histogram commits, syncs;
@@ -174,6 +180,20 @@ void replica_snapshot_header(uint64_t revision, const struct digest *digest, siz
                              uint8_t *at);
 /* replica_machine.c: for raft_init(); applies the entry that was postponed, if there is one. */
 struct raft_fsm replica_fsm(struct replica *replica);
+
+/* replica_writer.c */
+void replica_watch_writer(struct replica *replica);
+WARN_UNUSED enum status replica_writer_begin(struct replica *replica);
+void replica_writer_end(struct replica *replica);
+/* Call it after raft_close(). */
+void replica_writer_close(struct replica *replica);
+struct snapshot_checksum {
+    struct digest digest; /* for the MAC, if the log is authenticated */
+    uint64_t size, sum;   /* for the witness, if it is not */
+};
+/* This costs nothing for the member's own snapshot. */
+struct snapshot_checksum replica_snapshot_checksum(const struct replica *replica,
+                                                   const struct raft_snapshot *snapshot);
 void replica_apply_postponed(struct replica *replica);
 /* replica_configurations.c: passes a received message on to libraft. */
 void replica_deliver(struct replica *replica, struct raft_message *message);

@@ -122,56 +122,6 @@ void replica_snapshot_header(uint64_t revision, const struct digest *digest, siz
     (void)number_write(at, state_size, 8);
 }
 
-static void snapshot_header_write(const struct replica *replica, size_t state_size, uint8_t *at)
-{
-    const struct replica_machine *machine = &replica->config.machine;
-    struct digest digest;
-    uint64_t revision;
-
-    machine->position(machine->context, &revision, &digest);
-    replica_snapshot_header(revision, &digest, state_size, at);
-}
-
-/* The header, the parts, the zeros. libraft writes on a thread and gives them back to
- * fsm_snapshot_finalize(). */
-static struct raft_buffer *snapshot_buffers(const struct replica *replica, unsigned *ret_count)
-{
-    const struct replica_snapshot *snapshot = &replica->snapshot;
-    struct raft_buffer *buffers = raft_calloc(snapshot->part_count + 2, sizeof *buffers);
-    uint8_t *header = raft_malloc(REPLICA_SNAPSHOT_HEADER_SIZE + ENTRY_ALIGNMENT);
-    size_t count = 0, size = 0, rest;
-
-    if (!buffers || !header) {
-        raft_free(buffers);
-        raft_free(header);
-        return NULL;
-    }
-    memset(header + REPLICA_SNAPSHOT_HEADER_SIZE, 0, ENTRY_ALIGNMENT);
-    buffers[count++] = (struct raft_buffer){header, REPLICA_SNAPSHOT_HEADER_SIZE};
-    for (size_t i = 0; i < snapshot->part_count; i++) {
-        /* libraft reads only, but has no const. */
-        buffers[count++] = (struct raft_buffer){(void *)(uintptr_t)snapshot->parts[i].data,
-                                                snapshot->parts[i].size};
-        size += snapshot->parts[i].size;
-    }
-    snapshot_header_write(replica, size, header);
-    rest = (REPLICA_SNAPSHOT_HEADER_SIZE + size) % ENTRY_ALIGNMENT;
-    if (rest) {
-        buffers[count++] =
-            (struct raft_buffer){header + REPLICA_SNAPSHOT_HEADER_SIZE, ENTRY_ALIGNMENT - rest};
-    }
-    *ret_count = (unsigned)count;
-    return buffers;
-}
-
-static void snapshot_release(struct replica *replica)
-{
-    if (replica->snapshot.release) {
-        replica->snapshot.release(replica->snapshot.owner);
-        replica->snapshot = (struct replica_snapshot){0};
-    }
-}
-
 static void trailing_set(struct replica *replica)
 {
     uint64_t average = replica->log_entries ? replica->log_bytes / replica->log_entries + 1 : 1;
@@ -186,7 +136,6 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *ret_buffers[],
                         unsigned *ret_count)
 {
     struct replica *replica = fsm->data;
-    const struct replica_machine *machine = &replica->config.machine;
     enum status status;
 
     replica_apply_postponed(replica);
@@ -194,14 +143,10 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *ret_buffers[],
     raft_set_snapshot_threshold(&replica->raft, UINT_MAX);
     trailing_set(replica);
     replica->log_bytes = replica->log_entries = 0;
-    ASSERT(!replica->snapshot.release); /* One at a time. */
-    status = machine->snapshot(machine->context, &replica->snapshot);
-    if (status == STATUS_OK) {
-        *ret_buffers = snapshot_buffers(replica, ret_count);
-        status = *ret_buffers ? STATUS_OK : STATUS_NO_MEMORY;
-    }
+    *ret_buffers = NULL;
+    *ret_count = 0;
+    status = replica_writer_begin(replica);
     if (status != STATUS_OK) {
-        snapshot_release(replica);
         log_event(LOG_ERROR, "snapshot-failed", "status=\"%s\"", status_text(status));
         return RAFT_NOMEM;
     }
@@ -212,13 +157,9 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *ret_buffers[],
 static int fsm_snapshot_finalize(struct raft_fsm *fsm, struct raft_buffer *buffers[],
                                  unsigned *count)
 {
-    if (*buffers) {
-        raft_free((*buffers)[0].base);
-        raft_free(*buffers);
-    }
     *buffers = NULL;
     *count = 0;
-    snapshot_release(fsm->data);
+    replica_writer_end(fsm->data);
     return 0;
 }
 

@@ -200,7 +200,8 @@ static int put_linked(struct raft_io *io, unsigned trailing, struct raft_io_snap
         .snapshot = *snapshot,
         .trailer = {.link = log_chain_link(&macs->chain, snapshot->index), .run = macs->anchor.run},
     };
-    put->trailer.mac = log_chain_snapshot_mac(&macs->chain, snapshot, &put->trailer);
+    put->trailer.mac = log_chain_snapshot_mac(
+        &macs->chain, replica_snapshot_checksum(replica, snapshot).digest, &put->trailer);
     memcpy(put->buffers, snapshot->bufs, snapshot->n_bufs * sizeof *put->buffers);
     put->buffers[put->snapshot.n_bufs++] = (struct raft_buffer){&put->trailer, sizeof put->trailer};
     put->snapshot.bufs = put->buffers;

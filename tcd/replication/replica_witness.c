@@ -74,20 +74,16 @@ static int truncate_watch(struct raft_io *io, raft_index index)
     return replica->inner.truncate(io, index);
 }
 
-static void snapshot_note(struct witness *witness, const struct raft_snapshot *snapshot)
+static void snapshot_note(struct witness *witness, const struct raft_snapshot *snapshot,
+                          struct snapshot_checksum checksum)
 {
-    struct content_sum sum = {0};
-
-    for (unsigned i = 0; i < snapshot->n_bufs; i++) {
-        content_sum_add(&sum, (struct view){snapshot->bufs[i].base, snapshot->bufs[i].len});
-    }
     for (unsigned i = WITNESS_SNAPSHOTS - 1; i > 0; i--) {
         witness->snapshots[i] = witness->snapshots[i - 1];
     }
     witness->snapshots[0] = (struct witness_snapshot){.term = snapshot->term,
                                                       .index = snapshot->index,
-                                                      .size = sum.size,
-                                                      .sum = content_sum_end(&sum)};
+                                                      .size = checksum.size,
+                                                      .sum = checksum.sum};
 }
 
 static int snapshot_put_watch(struct raft_io *io, unsigned trailing,
@@ -98,7 +94,7 @@ static int snapshot_put_watch(struct raft_io *io, unsigned trailing,
 
     /* An authenticated snapshot has a MAC instead of a sum. */
     if (!replica_is_authenticated(replica)) {
-        snapshot_note(&replica->witness, snapshot);
+        snapshot_note(&replica->witness, snapshot, replica_snapshot_checksum(replica, snapshot));
     }
     if (trailing == 0) {
         last_index_lower(replica, snapshot->index); /* It takes the place of the whole log. */

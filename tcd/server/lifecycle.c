@@ -6,6 +6,7 @@
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
 #include "lib/transport/timer.h"
+#include "tcd/admin/admin_slices.h"
 #include "tcd/backup/backups.h"
 #include "tcd/keys/custody.h"
 #include "tcd/members/ek_ends.h"
@@ -17,6 +18,7 @@
 #include "tcd/nodes/node_server.h"
 #include "tcd/nodes/refusals.h"
 #include "tcd/nodes/staged_verdicts.h"
+#include "tcd/reconcile/token/token_issuer.h"
 #include "tcd/reconcile/vm_orders.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/chores.h"
@@ -310,7 +312,14 @@ static enum status before_snapshot(void *argument)
 {
     struct tcd *tcd = argument;
 
-    return audit_log_sync(&tcd->audit);
+    return audit_log_flush(&tcd->audit);
+}
+
+static enum status sync_before_snapshot(void *argument)
+{
+    const struct tcd *tcd = argument;
+
+    return audit_store_sync_flushed(tcd->audit.store);
 }
 
 static void on_restored(void *argument)
@@ -638,10 +647,12 @@ static enum status make_state(struct tcd *tcd)
     struct machine_callbacks callbacks = {
         .on_applied = on_applied,
         .before_snapshot = before_snapshot,
+        .sync = sync_before_snapshot,
         .on_restored = on_restored,
         .on_in_force = on_in_force,
         .on_fatal = on_machine_fatal,
         .argument = tcd,
+        .memory_is_locked = tcd->memory_is_locked,
     };
     const struct reference_sets_config references = {
         .worker = tcd->verifiers,
@@ -713,6 +724,8 @@ static enum status make_node_parts(struct tcd *tcd)
         .nodes = node_server_link(tcd->node_server),
     };
     TRY(console_routes_open(&tcd->console_routes, &tcd->console_relay));
+    tcd->tokens =
+        token_issuer_new(&tcd->consensus, &tcd->keyring, node_server_link(tcd->node_server));
     TRY(vm_orders_new(
         &(struct vm_orders_config){
             .consensus = &tcd->consensus,
@@ -720,6 +733,7 @@ static enum status make_node_parts(struct tcd *tcd)
             .nodes = node_server_link(tcd->node_server),
             .leases = tcd->leases,
             .store_logins = store_logins_of(&tcd->config),
+            .tokens = tcd->tokens,
             .now_ms = time_boot_ms,
         },
         &tcd->vm_orders));
@@ -751,6 +765,7 @@ static struct admin admin_of(struct tcd *tcd)
         .evidence_tap = tcd->evidence_tap,
         .console_relay = tcd->console_relay,
         .vm_orders = tcd->vm_orders,
+        .tokens = tcd->tokens,
         .backups = tcd->backups,
         .dispatch = api_server_dispatch,
         .own_status = describe_to_users,
@@ -770,6 +785,7 @@ static enum status make_parts(struct tcd *tcd, struct refusal *ret_refusal)
         .started_boot_ms = tcd->started_boot_ms,
     };
     tcd->admin = admin_of(tcd);
+    TRY(admin_slices_new(tcd->loop, &tcd->admin.slices));
     TRY(timer_new(tcd->loop, on_tick, tcd, &tcd->ticker));
     return api_server_new(tcd, &tcd->api_server, ret_refusal);
 }
@@ -786,6 +802,7 @@ enum status lifecycle_start(struct tcd *tcd, struct refusal *ret_refusal)
 static void finish(struct tcd *tcd)
 {
     /* The workers' last jobs may speak of sessions, and sessions of the quoter. */
+    admin_slices_free(TAKE(tcd->admin.slices));
     worker_close(tcd->verifiers);
     backups_close(tcd->backups);
     daemon_end_within(TPM_PATIENCE_S);
@@ -800,6 +817,7 @@ static void finish(struct tcd *tcd)
     rotation_free(&tcd->rotation);
     membership_free(tcd->membership);
     vm_orders_free(tcd->vm_orders);
+    token_issuer_free(tcd->tokens);
     activity_free(tcd->activity);
     leases_free(tcd->leases);
     refusals_free(tcd->refusals);

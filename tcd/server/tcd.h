@@ -91,6 +91,7 @@ struct tcd {
     struct leases *leases;
     struct refusals *refusals;
     struct evidence_tap *evidence_tap;
+    struct token_issuer *tokens;
     struct vm_orders *vm_orders;
     struct console_routes console_routes;
     struct console_relay *console_relay;

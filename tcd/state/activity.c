@@ -150,7 +150,7 @@ void activity_applied(struct activity *activity, const struct registry *registry
         if (audit_entry_parse(outcome->leaves[i], &entry) != STATUS_OK) {
             continue; /* Monitoring must never stop a member. */
         }
-        kind = event_command_of(&entry);
+        kind = event_command_of(&entry, command->kind);
         if (counts) {
             count_entry(activity, registry, kind, &entry, now_ms);
         }

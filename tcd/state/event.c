@@ -43,7 +43,11 @@ static const struct {
     [COMMAND_VM_REBOOT_REQUESTED] = {"rebooting", NORMAL},
     [COMMAND_VM_REBOOTED] = {"rebooted", NORMAL},
     [COMMAND_VM_ALLOWED] = {"firewall changed", NORMAL},
+    [COMMAND_POLICY_CHANGED] = {"policy changed", NORMAL},
     [COMMAND_VM_RESIZED] = {"resized", NORMAL},
+    [COMMAND_VM_SUSPEND_REQUESTED] = {"suspending", NORMAL},
+    [COMMAND_VM_SUSPEND_FAILED] = {"the suspension failed", WARNING},
+    [COMMAND_VM_MEMORY_FOUND] = {"resuming from the memory that was found on its disk", NORMAL},
     [COMMAND_MIGRATION_AUTHORIZED] = {"migrating", NORMAL},
     [COMMAND_MIGRATION_DONE] = {"migrated", NORMAL},
     [COMMAND_MIGRATION_ABORTED] = {"migration aborted", WARNING},
@@ -73,10 +77,13 @@ static const char *const named_fields[] = {"version", "level",  "role",  "cordon
 static const char *const bare_fields[] = {"snapshot", "property", "verdict", "response", "reason",
                                           "cause",    "detail",   "text",    NULL};
 
-enum command_kind event_command_of(const struct audit_entry *entry)
+enum command_kind event_command_of(const struct audit_entry *entry, enum command_kind cause)
 {
     enum command_kind kind = 0;
 
+    if (view_equal(entry->kind, view_string(command_kind_name(cause)))) {
+        return cause;
+    }
     while (kind < COMMAND_KIND_COUNT &&
            !view_equal(entry->kind, view_string(command_kind_name(kind)))) {
         kind++;
@@ -121,12 +128,16 @@ static void text_add(struct cluster_event *event, const char *separator, struct 
     memcpy(event->text + used, more.data, size);
 }
 
-static bool is_among(struct view name, const char *const *names)
+/* The place of a field's name in the list. This runs for each field of each entry on each member,
+ * so it looks at the first letter before it measures a name. */
+static const char *const *find_name(struct view name, const char *const *names)
 {
-    while (*names && !view_equal(name, view_string(*names))) {
-        names++;
+    for (; name.size > 0 && *names; names++) {
+        if ((uint8_t) * *names == name.data[0] && view_equal(name, view_string(*names))) {
+            return names;
+        }
     }
-    return *names != NULL;
+    return NULL;
 }
 
 static void text_make(struct cluster_event *event, const char *phrase,
@@ -141,13 +152,13 @@ static void text_make(struct cluster_event *event, const char *phrase,
         *at = ' ';
     }
     while (audit_fields_next(&fields, &name, &value)) {
-        if (value.size > 0 && is_among(name, named_fields)) {
+        if (value.size > 0 && find_name(name, named_fields)) {
             text_add(event, separator,
                      view_equal(name, view_string("version")) ? view_string("manifest version")
                                                               : name);
             text_add(event, " ", value);
             separator = ", ";
-        } else if (value.size > 0 && is_among(name, bare_fields)) {
+        } else if (value.size > 0 && find_name(name, bare_fields)) {
             text_add(event, separator, value);
             separator = ", ";
         }
@@ -189,18 +200,26 @@ static void subject_set_disk(struct cluster_event *event, const struct disk *dis
 static void subject_set_other(struct cluster_event *event, const struct registry *registry,
                               const struct audit_entry *entry)
 {
-    static const char *const types[] = {"vm", "disk", "node", "member", "user", "network"};
-    const struct digest customer = audit_entry_digest(entry, "customer");
+    /* Of those that the entry has, the first in this list is the subject. */
+    static const char *const types[] = {"vm", "disk", "node", "member", "user", "network", NULL};
+    const char *const *best = NULL;
+    struct reader fields = reader_of(entry->fields);
+    struct view name, value;
+    struct digest customer;
 
-    for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
-        const struct view name = audit_entry_text(entry, types[i]);
+    while (audit_fields_next(&fields, &name, &value)) {
+        const char *const *type = find_name(name, types);
 
-        if (name.size > 0) {
-            event->subject_type = types[i];
-            event->subject = name_of(name);
-            return;
+        if (type && value.size > 0 && (!best || type < best)) {
+            best = type;
+            event->subject_type = *type;
+            event->subject = name_of(value);
         }
     }
+    if (best) {
+        return;
+    }
+    customer = audit_entry_digest(entry, "customer");
     if (!digest_is_zero(&customer)) {
         event->subject_type = "user";
         event->subject = user_name(registry, &customer);

@@ -26,8 +26,9 @@ struct cluster_event {
     char text[EVENT_TEXT_SIZE];
 };
 
-/* COMMAND_KIND_COUNT if no command has the name of the entry's kind. */
-enum command_kind event_command_of(const struct audit_entry *entry);
+/* The command that has the name of the entry's kind, or COMMAND_KIND_COUNT. That is usually
+ * `cause`, the command that made the entry. */
+enum command_kind event_command_of(const struct audit_entry *entry, enum command_kind cause);
 
 /* Internal steps, such as sending a grant, are not events. */
 bool event_is_routine(enum command_kind kind);

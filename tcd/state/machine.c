@@ -1,6 +1,7 @@
 #include "tcd/state/machine.h"
 
 #include "lib/base/log.h"
+#include "tcd/state/machine_snapshot.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -173,36 +174,23 @@ static void apply(void *context, struct view bytes, void *proposer_slot)
     machine->outcome = NULL;
 }
 
-static void snapshot_release(void *owner)
-{
-    struct snapshot *snapshot = owner;
-
-    snapshot_free(snapshot);
-    free(snapshot);
-}
-
 static enum status snapshot(void *context, struct replica_snapshot *ret_snapshot)
 {
     const struct machine *machine = context;
-    struct snapshot *made;
-    enum status status;
 
     if (machine->callbacks.before_snapshot) {
         TRY(machine->callbacks.before_snapshot(machine->callbacks.argument));
     }
-    made = calloc(1, sizeof *made);
-    status = made ? registry_snapshot_parts(machine->registry, made) : STATUS_NO_MEMORY;
-    if (status != STATUS_OK) {
-        free(made);
-        return status;
-    }
-    *ret_snapshot = (struct replica_snapshot){
-        .part_count = made->part_count,
-        .parts = made->parts,
-        .owner = made,
-        .release = snapshot_release,
-    };
-    return STATUS_OK;
+    return machine_snapshot_take(machine->registry, machine->callbacks.memory_is_locked,
+                                 ret_snapshot);
+}
+
+static enum status effects_sync(void *context)
+{
+    const struct machine *machine = context;
+
+    return machine->callbacks.sync ? machine->callbacks.sync(machine->callbacks.argument)
+                                   : STATUS_OK;
 }
 
 static enum status restore(void *context, struct view bytes)
@@ -254,5 +242,6 @@ struct replica_machine machine_interface(struct machine *machine)
         .restore = restore,
         .position = position,
         .check = check,
+        .sync = effects_sync,
     };
 }

@@ -12,13 +12,16 @@
 
 struct machine;
 
-/* All are called on the loop's thread. */
+/* All but sync() are called on the loop's thread. */
 struct machine_callbacks {
     /* After each command, whoever proposed it. The outcome lasts for the call. */
     void (*on_applied)(void *argument, const struct command *command,
                        const struct outcome *outcome);
     /* Raft is about to drop the commands applied so far. A failure prevents that. May be NULL. */
     enum status (*before_snapshot)(void *argument);
+    /* Makes durable what before_snapshot() wrote. It runs on another thread, and a failure is
+     * fatal. May be NULL. */
+    enum status (*sync)(void *argument);
     /* The whole state was replaced by a snapshot. */
     void (*on_restored)(void *argument);
     /* The perimeter's documents changed, and were verified. */
@@ -26,6 +29,7 @@ struct machine_callbacks {
     /* This member must not go on: `reason` is a stable name for the log. */
     void (*on_fatal)(void *argument, const char *reason, const char *detail);
     void *argument;
+    bool memory_is_locked; /* Then the process that serializes a snapshot locks its memory too. */
 };
 
 WARN_UNUSED enum status machine_new(const struct digest *perimeter_id,

@@ -26,6 +26,23 @@ setup_file() {
     vm_stop web
 }
 
+@test "a VM has a vTPM there, which keeps its state through a stop" {
+    # TPM2_ReadClock tells how often the TPM was started. Its manufacture was the first time.
+    cat >user-data <<'END'
+#!/bin/sh
+exec 3<>/dev/tpmrm0
+echo 80010000000a00000181 | xxd -r -p >&3
+echo "tpm: starts $(dd bs=64 count=1 <&3 2>/dev/null | xxd -p -c 64 | cut -c 53-60)"
+END
+    closed_launch safe --vtpm --user-data user-data
+    closed_eventually closed_guest_shows safe 'tpm: starts 00000002'
+    vm_stop safe
+    carol vm start safe --wait --timeout "${closed_patience_s}s"
+    closed_eventually closed_guest_shows safe 'tpm: starts 00000003'
+    vm_stop safe
+    [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
+}
+
 @test "the operator finds neither the guest's words in the log nor a file system on the drive" {
     run -0 tccpctl host log n1
     [[ $output == *volume-mounted* ]]

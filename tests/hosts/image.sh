@@ -72,9 +72,9 @@ host_files()
     host_need objcopy sbsign mformat cpio busybox openssl virt-fw-vars && mkdir -p "$files" || return 1
     (
         flock 9
-        [ -s "$files/modules/${host_nfs_modules[-1]}.ko" ] ||
+        [ -s "$files/modules/sch_tbf.ko" ] ||
             "$host_source/../guest/fetch-kernel" "$files" "${host_modules[@]}" "${host_kvm_modules[@]}" \
-                "${host_nfs_modules[@]}" || exit 1
+                "${host_nfs_modules[@]}" sch_tbf || exit 1
         # Debian's test key: the snakeoil variables have it as PK, KEK and db. Its passphrase is public.
         [ -s "$files/snakeoil.pem" ] || {
             host_step openssl rsa -in "$ovmf.key" -passin pass:snakeoil -out "$files/snakeoil.key" &&

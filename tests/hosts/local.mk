@@ -10,6 +10,8 @@ LONG_TESTS += %D%/whole_boot.bats
 # With --all it boots nine machines, and others may want the processor.
 tests/hosts/whole_boot.log: TEST_LIMIT_S = 1200
 TESTS += %D%/nfs.bats
+LONG_TESTS += %D%/busy_migration.bats
+tests/hosts/busy_migration.log: TEST_LIMIT_S = 1200
 
 check_PROGRAMS += %D%/intruder/intruder
 tests_hosts_intruder_intruder_SOURCES = %D%/intruder/attempts.c %D%/intruder/attempts.h %D%/intruder/main.c

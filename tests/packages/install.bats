@@ -52,11 +52,12 @@ install_all() {
     install_all
     inside 'for program in tcd nodeagent tccp-launcher tccpctl tccp-web; do $program --version; done'
     [ "$(inside 'ls /usr/share/man/man8/tcd.*')" = /usr/share/man/man8/tcd.8.gz ]
+    inside 'runuser -u tccp-placement -- tccp-placement --help'
     inside 'id tccp-web; id -Gn tccp | grep -w tss'
     refute grep -E 'start|enable ' "$root/run/asked"
     [ -z "$(find "$root/etc/systemd" -name tcd.service -o -name nodeagent.service -o -name 'tccp-*')" ]
     is_empty "$root/etc/tccp"
-    inside 'for unit in tcd nodeagent tccp-launcher tccp-web; do
+    inside 'for unit in tcd nodeagent tccp-launcher tccp-web tccp-placement; do
         grep ^ConditionPathExists=/etc/tccp/ /lib/systemd/system/$unit.service
     done'
 }

@@ -21,7 +21,8 @@ enum {
     AREAS = 3,
     AREA_BLOCKS = 4,
     BLOCKS = AREAS * AREA_BLOCKS,
-    VERSIONS_MAX = 2 * STEPS + 1,
+    WRITES_IN_FLUSH_MAX = 3,
+    VERSIONS_MAX = WRITES_IN_FLUSH_MAX * STEPS + 1,
     KEPT_MAX = 32,
     PREFIX_SIZE = 16, /* bytes that all plaintexts share */
 };
@@ -46,6 +47,7 @@ struct counts {
     uint64_t mixed, mixed_taken, failed_reads, nonces;
     uint64_t placed, copied; /* blocks that came to `data` at once, and from the log */
     uint64_t discards, reclaims, punched;
+    uint64_t overtaken_syncs, overtaken_flushes;
     uint64_t first_writes, moves; /* writes with whole chunks, all new or all written before */
 };
 
@@ -362,9 +364,11 @@ static void switch_off(struct world *world, struct store_folder folder)
 {
     store_free(TAKE(world->store));
     world->counts->punched += world->folder.blocks_punched;
+    world->counts->overtaken_syncs += world->folder.overtaken_syncs;
     store_folder_free(&world->folder);
     world->folder = folder;
     world->folder.chance = below(world, UINT64_MAX);
+    world->folder.syncs_in_background = world->seed % 5 != 0;
     world->folder.watch = watch;
     world->folder.watch_argument = world;
 }
@@ -510,6 +514,30 @@ static void guest_reads(struct world *world)
     }
 }
 
+/* The guest writes on, and the power may fail, while the flush is under way. */
+static void guest_flushes_in_background(struct world *world)
+{
+    const size_t covered = world->current;
+    enum status status;
+
+    store_flush_begin(world->store);
+    for (uint64_t left = below(world, WRITES_IN_FLUSH_MAX + 1); left > 0; left--) {
+        guest_writes(world);
+    }
+    do {
+        status = store_flush_end(world->store);
+    } while (status == STATUS_BUSY);
+    if (went_well(world, status)) {
+        world->flushed = covered;
+        world->counts->overtaken_flushes += world->current != covered;
+        cut_a_copy(world);
+    } else if (!store_is_broken(world->store)) {
+        mend_folder(&world->folder);
+        expect(world, store_flush(world->store) == STATUS_OK);
+        note_flush(world);
+    }
+}
+
 static void run_guest(struct world *world)
 {
     uint64_t choice = below(world, 20);
@@ -520,6 +548,8 @@ static void run_guest(struct world *world)
         guest_writes(world);
     } else if (choice < 15) {
         guest_reads(world);
+    } else if (choice < 16 && world->folder.syncs_in_background) {
+        guest_flushes_in_background(world);
     } else if (choice < 17) {
         if (went_well(world, store_flush(world->store))) {
             note_flush(world);
@@ -825,8 +855,9 @@ TEST(what_was_flushed_is_there_and_what_is_there_was_written)
     assert_true(counts.begun > counts.runs && counts.rounds > counts.runs);
     assert_true(counts.failed_writes > 0 && counts.put_back > 0 && counts.nonces > 0);
     assert_true(counts.first_writes > counts.runs && counts.moves > counts.rounds);
-    assert_true(counts.copied > counts.rounds);
+    assert_true(counts.copied > counts.rounds && counts.overtaken_syncs > counts.runs);
     assert_true(counts.discards > counts.runs && counts.reclaims > 0 && counts.punched > 0);
+    assert_true(counts.overtaken_flushes > 0);
     assert_true(counts.older > 0 && counts.newer > 0 && counts.changed > 0);
     assert_true(counts.mixed_taken > 0 && counts.failed_reads > 0);
 }

@@ -246,7 +246,13 @@ bool client_command(struct world *world, struct replica *replica, const struct m
         ret_command->number = message->number;
     }
     if (request->kind == COMMAND_LAUNCH_AUTHORIZED) {
-        return launch_request(replica, request, ret_command);
+        const bool is_made = launch_request(replica, request, ret_command);
+
+        if (is_made && world->broken.suspends &&
+            ret_command->launch_authorized.guest.traits.disk_lasts) {
+            ret_command->launch_authorized.guest.traits.version = FEATURE_SUSPEND;
+        }
+        return is_made;
     }
     if (request->kind == COMMAND_MANIFEST_APPLIED) {
         bytes_free(&document);

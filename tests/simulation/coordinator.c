@@ -25,7 +25,8 @@ static void note_leases(struct world *world, struct replica *replica, const stru
             continue;
         }
         if ((command->kind == COMMAND_NODE_REGISTERED && outcome->id == node->registration.id) ||
-            (command->kind == COMMAND_RENEWAL_BATCH && outcome->items[0] == REFUSAL_NONE &&
+            (command->kind == COMMAND_RENEWAL_BATCH && outcome->item_count > 0 &&
+             outcome->items[0] == REFUSAL_NONE &&
              command->renewal_batch.items[0].registration == node->registration.id)) {
             replica->renewed_at_ms[host] = world_now(world);
         }
@@ -48,6 +49,9 @@ static void apply_entry(struct world *world, struct replica *replica,
         ASSERT(command_decode(entry_read_command(commands), &command) == STATUS_OK);
         registry_apply(replica->registry, command, &outcome);
         oracle_applied(world, replica, command, &outcome);
+        if (replica->index == 0) {
+            indexes_check(world, replica->registry);
+        }
         if (ours) {
             replica->flight_outcomes[i] = outcome;
             if (outcome.item_count > 0) {

@@ -34,6 +34,7 @@ static void run(struct world *world, unsigned index, unsigned vm)
     copy->transferred = false;
     copy->migration = 0;
     oracle_copy_runs(world, index, vm);
+    memory_runs(world, copy, vm);
 }
 
 static void destroy(struct world *world, unsigned index, unsigned vm)
@@ -170,6 +171,11 @@ static void report_vm(struct world *world, unsigned index, unsigned vm)
         memcpy(message.parts, copy->last, sizeof message.parts);
         message.part = copy->refused_part;
         message.found = copy->found;
+        message.saved_generation = copy->saved_generation;
+    } else if (copy->state == COPY_FROZEN && copy->unsaved_generation != 0 &&
+               copy->unsaved_generation == copy->grant_generation) {
+        message.kind = MESSAGE_NOT_SAVED;
+        message.generation = copy->unsaved_generation;
     } else if (copy->state == COPY_FROZEN && copy->stores[0].is_opened) {
         message.kind = MESSAGE_OPENED;
         name_stores(copy, &message);
@@ -294,6 +300,10 @@ void host_disturb(struct world *world, unsigned index)
     switch (world_draw(world, 6)) {
     case 0: /* power failure: nothing is left but the TPM */
         for (unsigned i = 0; i < VM_MAX; i++) {
+            /* It may also be a shutdown, of which the coordinator hears nothing. */
+            if (world->broken.suspends && world_draw(world, 2) == 0) {
+                memory_save(world, index, i);
+            }
             disk_lose_power(world, index, i);
             host->copies[i] = (struct copy){0};
         }
@@ -364,6 +374,7 @@ static void receive_lasting_order(struct world *world, struct copy *copy,
                               .seen = message->generation,
                               .started = message->start_generation};
         disk_open(world, message);
+        memory_load(world, message);
     } else if (copy->state == COPY_ABSENT && copy->lost_generation != message->generation) {
         copy->lost_generation = message->generation;
         copy->cause = STOP_LOST;
@@ -624,6 +635,8 @@ void host_receive(struct world *world, const struct message *message)
         receive_disks(world, copy, message);
     } else if (message->kind == MESSAGE_LOOK) {
         receive_look(world, copy, message);
+    } else if (message->kind == MESSAGE_SUSPEND) {
+        memory_save(world, message->to, message->vm);
     } else if (message->kind == MESSAGE_PAUSE) {
         receive_pause(world, message->to, copy, message);
     } else {

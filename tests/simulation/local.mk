@@ -1,19 +1,22 @@
 # tests/simulation: 1,000 seeds with ./check --all, 400 of them with five members; otherwise a twentieth of each.
-# By hand: cluster_3 REPLICAS FIRST LAST [--disaster|--rotation] [-v].
+# By hand: cluster_3 REPLICAS FIRST LAST [--disaster|--rotation|--suspension] [-v].
 # A seed that fails is appended to tests/simulation/seeds.
 SIMULATION_SOURCES = \
 	%D%/client.c \
 	%D%/coordinator.c \
 	%D%/disaster.c \
 	%D%/rotation.c \
+	%D%/suspension.c \
 	%D%/disks.c \
 	%D%/folders.c \
 	%D%/health.c \
 	%D%/host.c \
+	%D%/indexes.c \
 	%D%/main.c \
 	%D%/network.c \
 	%D%/oracle.c \
 	%D%/owner.c \
+	%D%/policies.c \
 	%D%/proposals.c \
 	%D%/simulate.c \
 	%D%/world.h
@@ -22,7 +25,7 @@ check_PROGRAMS += $(SIMULATION)
 TESTS += $(SIMULATION)
 
 # The simulation runs libraft's fixture without a replica, so it links libraft without our wrappers.
-SIMULATION_LDADD = tests/support/libcorefixture.a tcd/libreplica.a $(LINK_CORE) \
+SIMULATION_LDADD = tests/support/libcorefixture.a tcd/libtcd.a tcd/libreplica.a $(LINK_CORE) \
 	$(RAFT_LIBS:-Wl,--wrap%=) $(LIBUV_LIBS)
 tests_simulation_cluster_3_SOURCES = $(SIMULATION_SOURCES)
 tests_simulation_cluster_3_CPPFLAGS = $(AM_CPPFLAGS) $(RAFT_CFLAGS) -DCHECK_REPLICAS=3 -DCHECK_FIRST=1 -DCHECK_LAST=600

@@ -1,5 +1,5 @@
 /*
- * usage: cluster REPLICAS FIRST LAST [--break RULE | --disaster] [-v]
+ * usage: cluster REPLICAS FIRST LAST [--break RULE | --disaster | --suspension] [-v]
  *
  * With -v it says what is committed and what happens to copies.
  *
@@ -62,6 +62,7 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
 static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
 {
     uint64_t disk_steps = 0, subscriptions = 0, verdicts = 0, holds = 0, releases = 0;
+    uint64_t policy_changes = 0;
     unsigned failures = 0;
 
     for (uint64_t seed = first; seed <= last; seed++) {
@@ -69,6 +70,7 @@ static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool ver
             keep(replicas, seed);
             failures++;
         }
+        policy_changes += world.oracle.policy_changes;
         disk_steps += world.oracle.disk_steps;
         subscriptions += world.oracle.subscriptions;
         verdicts += world.oracle.verdicts;
@@ -79,6 +81,7 @@ static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool ver
     printf("# %llu subscriptions, %llu verdicts, %llu VMs held, %llu let go by their owner\n",
            (unsigned long long)subscriptions, (unsigned long long)verdicts,
            (unsigned long long)holds, (unsigned long long)releases);
+    printf("# %llu policy changes\n", (unsigned long long)policy_changes);
     return failures == 0;
 }
 
@@ -110,6 +113,19 @@ static bool run_rotations(unsigned replicas, uint64_t first, uint64_t last, bool
     printf("# %llu readoptions after a rotation in place, %llu after a handover\n",
            (unsigned long long)carried_over[0], (unsigned long long)carried_over[1]);
     return good && (first == last || (carried_over[0] > 0 && carried_over[1] > 0));
+}
+
+static bool run_suspensions(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
+{
+    uint64_t resumes = 0;
+    bool good = true;
+
+    for (uint64_t seed = first; seed <= last; seed++) {
+        good &= passes(replicas, seed, (struct broken){.suspends = true}, verbose);
+        resumes += world.oracle.resumes;
+    }
+    printf("# %llu resumes from saved memory\n", (unsigned long long)resumes);
+    return good && (resumes > 0 || first == last);
 }
 
 static bool run_kept(unsigned replicas)
@@ -151,6 +167,8 @@ static bool set_broken(struct broken *broken, const char *rule)
         broken->executes_again = true;
     } else if (strcmp(rule, "mark") == 0) {
         broken->early_mark = true;
+    } else if (strcmp(rule, "label") == 0) {
+        broken->suspends = broken->no_label = true;
     } else if (strcmp(rule, "look") == 0) {
         broken->no_first_look = true;
     } else if (strcmp(rule, "search") == 0) {
@@ -212,14 +230,15 @@ int main(int argc, char **argv)
         }
         printf("1..1\n");
         say(1,
-            (argc >= 5 && strcmp(argv[4], "--disaster") == 0   ? run_disasters
-             : argc >= 5 && strcmp(argv[4], "--rotation") == 0 ? run_rotations
-                                                               : run_range)(
+            (argc >= 5 && strcmp(argv[4], "--disaster") == 0     ? run_disasters
+             : argc >= 5 && strcmp(argv[4], "--rotation") == 0   ? run_rotations
+             : argc >= 5 && strcmp(argv[4], "--suspension") == 0 ? run_suspensions
+                                                                 : run_range)(
                 replicas, strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10), verbose),
             "no_seed_violates_an_invariant");
         return 0;
     }
-    printf("1..%d\n", runs_all() ? 13 : 11);
+    printf("1..%d\n", runs_all() ? 15 : 12);
     say(1, run_kept(replicas), "seeds_that_failed_before_hold");
     say(2, run_range(replicas, CHECK_FIRST, last_seed(), false), "no_seed_violates_an_invariant");
     say(3, finds(replicas, "a", 400), "a_launcher_without_generations_is_found");
@@ -233,9 +252,12 @@ int main(int argc, char **argv)
         "no_recovery_from_a_backup_violates_an_invariant");
     say(11, run_rotations(replicas, CHECK_FIRST, (CHECK_FIRST + last_seed()) / 2, false),
         "no_rotation_violates_an_invariant");
+    say(12, run_suspensions(replicas, CHECK_FIRST, (3 * CHECK_FIRST + last_seed()) / 4, false),
+        "no_suspension_violates_an_invariant");
     if (runs_all()) {
-        say(12, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
-        say(13, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
+        say(13, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
+        say(14, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
+        say(15, finds(replicas, "label", 400), "memory_that_is_resumed_twice_is_found");
     }
     return 0;
 }

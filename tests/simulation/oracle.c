@@ -217,6 +217,8 @@ static void follow(struct world *world, const struct command *command,
         oracle->readoptions += command->kind == COMMAND_VM_READOPTED;
         check_release(world, command, command->rests.registration);
         check_generation(world, vm, outcome, true);
+        policy_follow_release(world, vm, host_of_registration(oracle, command->rests.registration),
+                              false);
         break;
     case COMMAND_KEY_REISSUED:
         check_release(world, command, command->rests.registration);
@@ -229,6 +231,8 @@ static void follow(struct world *world, const struct command *command,
         check_departure(world, host, vm);
         check_release(world, command, command->rests.peer_registration);
         check_generation(world, vm, outcome, true);
+        policy_follow_release(world, vm,
+                              host_of_registration(oracle, command->rests.peer_registration), true);
         break;
     case COMMAND_MIGRATION_DONE:
     case COMMAND_MIGRATION_ABORTED:
@@ -252,6 +256,8 @@ static void follow(struct world *world, const struct command *command,
         oracle->ended_generation[vm] = outcome->generation;
         check_generation(world, vm, outcome, true);
         break;
+    case COMMAND_VM_SUSPEND_FAILED:
+    case COMMAND_VM_MEMORY_FOUND:
     case COMMAND_VM_DELETED:
     case COMMAND_SNAPSHOT_RESTORED:
     case COMMAND_RESTORE_CANCELLED:
@@ -263,6 +269,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_STOP_REQUESTED:
     case COMMAND_VM_REBOOT_REQUESTED:
     case COMMAND_VM_REBOOTED:
+    case COMMAND_VM_SUSPEND_REQUESTED:
     case COMMAND_VM_ALLOWED:
     case COMMAND_VM_RESIZED:
     case COMMAND_COPY_DESTROYED:
@@ -286,6 +293,10 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_HEALTH_RESUMED:
     case COMMAND_HEALTH_PROFILED:
         check_generation(world, vm, outcome, false);
+        break;
+    case COMMAND_POLICY_CHANGED:
+        check_generation(world, vm, outcome, false);
+        policy_follow_change(world, vm, &command->policy_changed);
         break;
     case COMMAND_RECOVERED:
         memset(oracle->lease_live, 0, sizeof oracle->lease_live);

@@ -6,6 +6,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
@@ -113,11 +114,21 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
     if (vm->state != VM_DELETED && world_chance(world, vm->state == VM_STOPPED ? 2 : 12)) {
         owner_minds_second_disks(world, replica, vm);
     }
+    if (vm->state != VM_DELETED && world_chance(world, vm->state == VM_STOPPED ? 4 : 100)) {
+        struct command change = policy_change_draw(world, vm);
+
+        owner_proposes(world, replica, vm, &change);
+    }
     if (vm->state == VM_RUNNING && world_chance(world, vm_data_disk_count(vm) > 0 ? 50 : 100)) {
         command = about(disk, world_draw(world, 2) == 0 ? COMMAND_DISK_RESIZED
                                                         : COMMAND_VM_STOP_REQUESTED);
         command.vm.disk_size = disk->size + DISK_SECTOR_SIZE;
         owner_proposes(world, replica, vm, &command);
+    }
+    if (world->broken.suspends && vm->state == VM_RUNNING && world_chance(world, 15)) {
+        owner_proposes(world, replica, vm,
+                       &(struct command){.kind = COMMAND_VM_SUSPEND_REQUESTED,
+                                         .vm.resumes_by_itself = world_draw(world, 2)});
     }
     if ((vm->state != VM_STOPPED && vm->state != VM_LOST) ||
         (!world->calm && world_draw(world, OWNER_RESTS_SCANS) != 0)) {
@@ -129,7 +140,8 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
     }
     node = placement_pick(replica->registry, &demand, 0);
     if ((disk = owner_accepts(world, replica, vm, node != NULL))) {
-        command = about(disk, COMMAND_DISK_ACCEPTED);
+        command = about(disk, suspension_is_saved(vm) ? COMMAND_VM_STOP_REQUESTED
+                                                      : COMMAND_DISK_ACCEPTED);
         command.vm.found = disk->found;
     } else if (node && !world_chance(world, 10)) {
         command.kind = COMMAND_RESTART_AUTHORIZED;
@@ -186,7 +198,8 @@ void owner_prepare(struct world *world, struct replica *replica)
 
         if (node && node->registration.live && node->host.guest_version == 0) {
             command.host_reported = (struct host_resources){
-                .guest_version = world->broken.rotates ? FEATURE_EPOCH : FEATURE_SETUP,
+                .guest_version =
+                    policy_host_is_old(world, host) ? FEATURE_SETUP : FEATURE_POLICY_CHANGE,
                 .second_disks = true,
                 .disk_backups = true,
                 .health_version = HEALTH_VERSION_FIRST};

@@ -7,6 +7,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
@@ -51,6 +52,8 @@ static void tell_about(struct world *world, const struct replica *replica, enum 
         message.generation = vm->generation;
         message.migration = vm->migration;
         message.start_generation = vm->start_generation;
+        message.saved_generation = suspension_generation(vm);
+        message.must_resume = suspension_is_saved(vm);
         message.peer = world_host_number(
             replica->registry, vm->owner.node == node->id ? vm->peer.node : vm->owner.node);
     }
@@ -187,6 +190,8 @@ static void receive_report(struct world *world, struct replica *replica,
         command.vm.seconds = second_states_of(message);
     } else if (message->kind == MESSAGE_NOT_ATTACHED) {
         command.kind = COMMAND_ATTACH_FAILED;
+    } else if (message->kind == MESSAGE_NOT_SAVED) {
+        command.kind = COMMAND_VM_SUSPEND_FAILED;
     } else if (message->kind == MESSAGE_ERASED) {
         command.kind = COMMAND_DISK_ERASED;
     } else if (message->kind >= MESSAGE_TAKEN && message->kind <= MESSAGE_TIDIED) {
@@ -208,7 +213,10 @@ static void receive_report(struct world *world, struct replica *replica,
             vm->granted_generation == vm->generation) {
             tell(world, replica, MESSAGE_GRANT, vm, node);
         }
-        command.kind = COMMAND_VM_STOPPED;
+        command.kind = suspension_may_be_found(vm, message->saved_generation)
+                           ? COMMAND_VM_MEMORY_FOUND
+                           : COMMAND_VM_STOPPED;
+        command.vm.saved_generation = message->saved_generation;
         command.vm.cause = message->cause;
         command.vm.seconds = second_states_of(message);
         command.vm.found = disk_state_of(message->found);
@@ -462,6 +470,9 @@ static void do_pending(struct world *world, struct replica *replica, const struc
     case PENDING_WITHDRAW:
         command.kind = COMMAND_GRANT_WITHDRAWN;
         replica_propose(replica, &command, NULL);
+        break;
+    case PENDING_SUSPEND:
+        tell(world, replica, MESSAGE_SUSPEND, vm, pending->node);
         break;
     case PENDING_PAUSE:
         if (replica->paused_generation[world_vm_number(&vm->id)] != vm->generation) {

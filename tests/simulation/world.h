@@ -54,6 +54,8 @@ struct broken {
     bool loses_members;  /* This breaks no rule: all members are lost once (disaster.c). */
     bool no_search;      /* After that, the leader does not wait for the hosts. */
     bool rotates;        /* This breaks no rule either (rotation.c). */
+    bool suspends;       /* Nor does this (suspension.c). */
+    bool no_label;       /* Saved memory is loaded whatever its label is. */
 };
 
 enum message_kind {
@@ -69,6 +71,7 @@ enum message_kind {
     MESSAGE_DESTROY,
     MESSAGE_STOP,
     MESSAGE_PAUSE,
+    MESSAGE_SUSPEND,
     MESSAGE_ERASE,
     MESSAGE_SNAPSHOT,
     MESSAGE_TIDY,
@@ -85,6 +88,7 @@ enum message_kind {
     MESSAGE_PAUSED, /* frozen, as asked at that generation */
     MESSAGE_OPENED, /* its disks, or the second one that is being attached */
     MESSAGE_NOT_ATTACHED,
+    MESSAGE_NOT_SAVED,
     MESSAGE_ERASED,
     MESSAGE_TAKEN,
     MESSAGE_NOT_TAKEN,
@@ -111,7 +115,14 @@ struct part {
     uint32_t ready[SNAPSHOT_NAME_COUNT], restore; /* numbers of snapshots */
 };
 
+struct memory_image {
+    uint64_t generation; /* its label; 0: there is none */
+    uint64_t run;        /* the VM's entry in run_counts when it was saved */
+    uint32_t chains[PART_MAX];
+};
+
 struct files {
+    struct memory_image memory;
     uint32_t mark; /* the writer that began last */
     uint32_t sequence, flushed;
     uint32_t chains[WRITE_MAX + 1]; /* after each write */
@@ -169,7 +180,8 @@ struct message {
     struct boot_counters boot;
     enum refusal_code verdict;
     uint64_t id;
-    uint64_t start_generation;
+    uint64_t start_generation, saved_generation;
+    bool must_resume;
     uint64_t revision; /* of the state that it was made of */
     struct part parts[PART_MAX];
     unsigned part; /* that it is about, or that was found so: */
@@ -193,11 +205,14 @@ struct copy {
     bool frozen_by_migration, transferred;
     uint64_t lost_generation; /* it died; to be reported */
     enum stop_cause cause;
-    uint64_t started; /* no order to start at this generation, or an earlier one, is new */
+    uint64_t started;    /* no order to start at this generation, or an earlier one, is new */
+    uint64_t loaded_run; /* of the memory that it is to resume from; 0: none */
+    uint64_t unsaved_generation; /* at which a save has failed */
     struct store stores[PART_MAX];
     uint64_t revision; /* of the last word on which disks it has */
     /* To be reported with its end. */
     struct part last[PART_MAX];
+    uint64_t saved_generation;
     unsigned refused_part;
     struct stamp found;
 };
@@ -281,6 +296,11 @@ struct health_account {
     uint64_t held_generation; /* at which that began */
 };
 
+struct policy_account {
+    uint64_t number, released_generation;
+    bool is_pinned;
+};
+
 /* What must hold; see oracle.c. */
 struct oracle {
     struct digest history[HISTORY_MAX], roots[HISTORY_MAX];
@@ -305,11 +325,13 @@ struct oracle {
     uint64_t snapshots, restores, moves, spares;
     uint64_t attachments, plugs; /* of second disks; of those, to VMs that ran */
     uint64_t disk_steps;         /* commands about a VM whose disk lasts, accepted or refused */
-    uint64_t withdrawals, evacuations;
+    uint64_t withdrawals, evacuations, resumes;
     uint64_t located;             /* VMs that were found after a recovery */
     uint64_t launched_in[VM_MAX]; /* the epoch */
     uint64_t carried_over;        /* readoptions of VMs from an earlier epoch */
     struct health_account health[VM_MAX];
+    struct policy_account policies[VM_MAX];
+    uint64_t policy_changes;
     uint64_t subscriptions, verdicts, holds, releases_of_held;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
 };
@@ -336,7 +358,8 @@ struct world {
     struct folder folders[DISK_MAX][HOST_COUNT + 1]; /* the last one is the shared one */
     bool is_turned_back[DISK_MAX];                   /* and not opened since */
     uint32_t write_count;
-    uint64_t keys; /* numbers of trusted keys and nonces given so far */
+    uint64_t run_counts[VM_MAX]; /* how often a copy has begun to run */
+    uint64_t keys;               /* numbers of trusted keys and nonces given so far */
     unsigned vm_count;
     bool trace; /* say what is committed and what happens to copies */
     bool calm;  /* no more faults, nothing lost, no new requests */
@@ -415,6 +438,12 @@ void disks_flush(struct world *world, unsigned host, unsigned vm, bool closes,
 void disk_lose_power(struct world *world, unsigned host, unsigned vm);
 /* Whoever holds the files of a disk that is not in use puts an older state back. */
 void disk_turn_back(struct world *world, unsigned disk);
+
+/* suspension.c */
+void memory_save(struct world *world, unsigned host, unsigned vm);
+/* After disk_open(). It ends a copy that has not found what the order expects. */
+void memory_load(struct world *world, const struct message *order);
+void memory_runs(struct world *world, struct copy *copy, unsigned vm);
 
 /* owner.c */
 void owner_prepare(struct world *world, struct replica *replica);
@@ -500,5 +529,14 @@ bool oracle_is_settled(const struct world *world);
  */
 bool world_run(struct world *world, uint64_t seed, unsigned replica_count, struct broken broken,
                bool trace);
+
+/* policies.c */
+bool policy_host_is_old(const struct world *world, unsigned host);
+struct command policy_change_draw(struct world *world, const struct vm *vm);
+void policy_follow_change(struct world *world, unsigned vm, const struct new_policy *change);
+void policy_follow_release(struct world *world, unsigned vm, unsigned host, bool is_migration);
+
+/* indexes.c */
+void indexes_check(struct world *world, const struct registry *registry);
 
 #endif

@@ -53,7 +53,7 @@ installation_make()
     getent passwd tccp >/dev/null || useradd --system --user-group --home-dir /var/lib/tccp tccp
     install "$TOP_BUILDDIR/tcd/tcd" "$TOP_BUILDDIR/nodeagent/nodeagent" "$TOP_BUILDDIR/cli/tccpctl" \
         "$TOP_BUILDDIR/nodeagent/launcher/tccp-launcher" "$TOP_BUILDDIR/nodeagent/launcher/tccp-disk" \
-        "$TOP_BUILDDIR/nodeagent/launcher/tccp-monitor" /usr/sbin
+        "$TOP_BUILDDIR/nodeagent/launcher/tccp-monitor" "$TOP_BUILDDIR/nodeagent/launcher/tccp-tpm" /usr/sbin
 }
 
 # machine_make NAME: its network, its folders, its TPM.

@@ -416,6 +416,6 @@ shows_restore() {
 
 @test "deleting it leaves nothing in the shared folder" {
     customer vm stop db --force --wait
-    customer vm delete db --yes
+    customer vm delete db --yes --erase-now
     eventually 30 n1 n2 -- is_empty shared
 }

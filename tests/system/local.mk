@@ -8,10 +8,17 @@ TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
 # Manifests and revocations, and their effect on members and disks.
 TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
+# VMs that are described in files.
+TESTS += %D%/apply.bats
+LONG_TESTS += %D%/apply_faults.bats %D%/apply_playbook.bats
+# Verdicts as traits in OpenStack Placement.
+LONG_TESTS += %D%/openstack.bats
 # Customers against operators and each other.
 TESTS += %D%/audit.bats
 LONG_TESTS += %D%/audit_faults.bats %D%/audit_upgrade.bats
 TESTS += %D%/owners.bats %D%/certificates.bats
+TESTS += %D%/vm_policy.bats
+LONG_TESTS += %D%/vm_policy_life.bats
 # An endorsement that expires, and the procedures of docs/operate/emergencies.md.
 TESTS += %D%/expiry.bats
 LONG_TESTS += %D%/emergencies.bats
@@ -45,6 +52,7 @@ SYSTEM_VM = \
 	tests/system/test_vm_launch \
 	tests/system/test_vm_machine \
 	tests/system/test_vm_migration \
+	tests/system/test_vm_migration_busy \
 	tests/system/test_vm_platform \
 	tests/system/test_vm_power
 check_PROGRAMS += $(SYSTEM_VM)
@@ -56,6 +64,7 @@ tests_system_test_vm_fence_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LIN
 tests_system_test_vm_launch_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_machine_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_migration_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_test_vm_migration_busy_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_platform_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
@@ -74,6 +83,16 @@ tests_system_test_disk_copy_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_disk_seconds_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_disk_variables_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
+
+# Virtual TPMs: their state without QEMU, and guests that use them.
+VTPM_WORLD = tests/support/tpm/vtpm_world.c tests/support/tpm/vtpm_world.h
+check_PROGRAMS += tests/system/test_vtpm
+TESTS += tests/system/test_vtpm
+tests_system_test_vtpm_SOURCES = %D%/test_vtpm.c $(VTPM_WORLD)
+tests_system_test_vtpm_LDADD = $(LINK_DISK_WORLD)
+LONG_TESTS += %D%/vtpm.bats %D%/vtpm_debian.bats %D%/vtpm_faults.bats
+tests/system/vtpm_debian.log: TEST_LIMIT_S = 5400
+tests/system/vtpm_faults.log: TEST_LIMIT_S = 10800
 
 # The agent's VMs under a real launcher; the test plays the coordinator.
 check_PROGRAMS += tests/system/test_agent_second_disks
@@ -133,6 +152,8 @@ LONG_TESTS += %D%/disks.bats
 TESTS += %D%/storage_marks.bats
 # Export, import and copy.
 TESTS += %D%/backups.bats %D%/discard.bats
+# Suspension to disk.
+TESTS += %D%/suspend.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Reports on real guests whose kernels are changed, and the responses.
@@ -198,16 +219,22 @@ check_PROGRAMS += tests/support/tools/recorder_watch
 LONG_TESTS += %D%/expiry_vms.bats \
 	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
+# Guest tokens in real services. quickstart.bats has the short form.
+LONG_TESTS += %D%/tokens.bats
 # Upgrades from the releases before the last.
 LONG_TESTS += %D%/test_upgrade_older.sh
 # ./quickstart in a Debian 13 root.
 LONG_TESTS += %D%/test_debian_13.sh
 # ./check samples these faults with tpm.bats, migration.bats and test_vm_migration_faults.
 LONG_TESTS += %D%/member_tpm.bats %D%/migration_faults.bats
+# Each party is killed at each step of a suspension, a resume and a migration.
+LONG_TESTS += %D%/suspend_faults.bats
 TESTS += $(LONG_TESTS)
+tests/system/suspend_faults.log: TEST_LIMIT_S = 5400
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/second_disks.log: TEST_LIMIT_S = 5400
+tests/system/tokens.log: TEST_LIMIT_S = 5400
 tests/system/health.log: TEST_LIMIT_S = 5400
 tests/system/health_honest.log: TEST_LIMIT_S = 5400
 # Automake would take the name of a program's log for a rule of ours.

@@ -13,7 +13,7 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     perimeter_lease=60s
     perimeter_accelerator=tcg
-    perimeter_networks='"lan=br0", "office=br1"'
+    perimeter_networks='"lan=br0", "office=br1", "dmz=br2"'
     perimeter_vm_memory_mib=2048
     perimeter_vm_uid=764000
 }
@@ -23,8 +23,10 @@ setup_file() {
     [ "$(id -u)" = 0 ] && [ "${TCCP_CHECK_LEVEL:-}" = all ] || return 0
     ip link add br0 up type bridge
     ip link add br1 up type bridge
+    ip link add br2 up type bridge
     ip address add 10.9.0.1/24 dev br0
     ip address add 10.9.1.1/24 dev br1
+    ip address add 10.9.2.1/24 dev br2
     perimeter_begin
     perimeter_make 1 1
     perimeter_launcher n1
@@ -103,6 +105,17 @@ page() {
     [[ $(in_guest cat /etc/debian_version) == 13.* ]]
 }
 
+@test "cloud-init installs tccp-token beside the owner's own files, and only root gets a token" {
+    printf '#cloud-config\nbootcmd: ["true"]\nwrite_files: [{path: /etc/mine}]\n' >user-data
+    seal tokens debian-12
+    launch --network lan --ssh-key id_ed25519.pub --user-data user-data --tokens runtime-integrity
+    customer token keys >jwks.json
+    eventually "$BOOT_S" n1 -- in_guest test -e /etc/mine -a -e /dev/virtio-ports/tccp.token
+    in_guest sudo tccp-token my-service >token
+    [ "$(tr -d '\n' <token | jose jws ver -i - -k jwks.json -O - | jq -r .aud)" = my-service ]
+    run -5 in_guest tccp-token my-service
+}
+
 @test "a disk that only UEFI starts boots without its owner naming a firmware" {
     seal uefi uefi-only --cpu x86-64-v2
     launch_and_log_in
@@ -127,4 +140,15 @@ page() {
     [ "$(page)" = "Served from a logical volume" ]
     customer vm stop installed --grace 20m --yes --wait --timeout 25m
     customer vm log installed | grep -q 'reboot: Power down'
+}
+
+@test "after a change of networks, cloud-init configures the new NIC" {
+    perimeter_step perimeter_ctl network add dmz --range 10.9.2.10-10.9.2.20/24
+    seal moved debian-12 --no-kernel-profile
+    launch_and_log_in
+    customer vm stop moved --grace 10m --wait --timeout 15m
+    customer vm policy set moved --network dmz
+    customer vm start moved --wait
+    eventually "$BOOT_S" n1 -- in_guest true
+    [[ $(in_guest ip -4 address) == *10.9.2.10/24* ]]
 }

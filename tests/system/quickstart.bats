@@ -63,6 +63,7 @@ status_is() {
         grep -A 1 "^ok The VM booted on n1. Its web server at http://" <<<"$output" | grep -q "Hello from demo"
         grep -q "status page is at http://127.0.0.1:7450/" <<<"$output"
         grep -q "^ok The customer checked the proof offline" <<<"$output"
+        grep -A 1 "^ok The service accepted the VM's token" <<<"$output" | grep -q "Welcome, demo"
         grep -q "^ok The VM moved from n1 to n2" <<<"$output"
         grep -q "^ok The VM moved from n2 to n1" <<<"$output"
         grep -q "^ok An image that was changed after the customer signed it did not start" <<<"$output"

@@ -150,6 +150,20 @@ disk_digests() {
     [ "$(perimeter_json .epoch vm get twin)" = 4 ]
 }
 
+@test "VMs of the first epoch and of this one are rescued from their files" {
+    local vm directory
+    local -A images=([db]=image [twin]=twin)
+
+    for vm in db twin; do
+        customer vm stop $vm --force --yes --wait
+        directory=$(find . -path "*$(vm_id $vm)/keys" -printf '%h\n' -quit | grep .)
+        perimeter_tool vm rescue "$directory" --perimeter "$(<id)" --identity carol.key --image "${images[$vm]}" \
+            --out rescued-$vm
+        customer vm import rescued-$vm --name rescued-$vm --wait --timeout 90s
+        customer vm stop rescued-$vm --force --yes --wait
+    done
+}
+
 @test "a backup brings the earlier seeds back, and members join the new epoch" {
     perimeter_ctl cluster backup saved
     wipe tc1 tc2 tc3

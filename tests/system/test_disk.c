@@ -3,6 +3,7 @@
 #include "tests/support/disk/disk_world.h"
 
 #include "lib/protocol/disk/disk_layout.h"
+#include "nodeagent/helpers/disk/disk_files.h"
 #include "nodeagent/helpers/disk/disk_layer.h"
 
 #include <errno.h>
@@ -277,6 +278,41 @@ TEST(a_full_folder_costs_only_the_writes_that_meet_it)
     }
 }
 
+/* A flush with a read right behind it runs in the background. Returns the flush's error. */
+static int flush_beside_a_read(struct test_store *store)
+{
+    uint8_t heads[2][NBD_HEAD_SIZE], reply[16], data[BLOCK];
+    int error = -1;
+
+    nbd_head_make(NBD_FLUSH, 0, 0, heads[0]);
+    nbd_head_make(NBD_READ, AT, BLOCK, heads[1]);
+    if (send(store->nbd_fd, heads, sizeof heads, MSG_NOSIGNAL) != sizeof heads) {
+        return -1;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(heads); i++) {
+        if (recv(store->nbd_fd, reply, sizeof reply, MSG_WAITALL) != sizeof reply) {
+            return -1;
+        }
+        if (memcmp(reply + 8, heads[0] + 8, 8) == 0) {
+            error = reply[7];
+        } else if (reply[7] == 0 && recv(store->nbd_fd, data, BLOCK, MSG_WAITALL) != BLOCK) {
+            return -1;
+        }
+    }
+    return error;
+}
+
+TEST(a_flush_in_the_background_is_answered_without_further_requests)
+{
+    struct test_store *store = begin(*state);
+
+    /* These take several rounds. */
+    for (unsigned i = 0; i < 100; i++) {
+        assert_int_equal(fill(store, AT, i % 2 ? MIB : BLOCK, 1), 0);
+        assert_int_equal(flush_beside_a_read(store), 0);
+    }
+}
+
 /* As under a quota, the folder seems to have room. Without that much, the write fails itself. */
 TEST(a_write_that_fails_behind_its_answer_is_kept_and_holds_up_the_flush)
 {
@@ -294,6 +330,7 @@ TEST(a_write_that_fails_behind_its_answer_is_kept_and_holds_up_the_flush)
     error = fill(store, AT, MIB, 1);
     if (error == 0) {
         assert_int_equal(test_store_ask(store, NBD_FLUSH, 0, NULL, 0), ENOSPC);
+        assert_int_equal(flush_beside_a_read(store), ENOSPC);
         assert_status(test_store_release(store), STATUS_FULL);
         assert_block(store, AT, 1);
     }
@@ -498,14 +535,18 @@ static void places_write_until_the_end(struct test_store *store, struct places *
 
     while (error == 0) {
         const unsigned place = (unsigned)rand_r(seed) % PLACE_COUNT;
-        const uint32_t fua = rand_r(seed) % 8 == 0 ? NBD_FUA : 0;
+        const bool flushes = rand_r(seed) % 8 == 0;
+        const uint32_t fua = flushes && rand_r(seed) % 2 ? NBD_FUA : 0;
 
         places->sent[place] = ++places->last;
         for (size_t i = 0; i < ARRAY_SIZE(data); i++) {
             data[i] = places->last;
         }
         error = test_store_ask(store, NBD_WRITE | fua, AT + place * PLACE_STEP, data, PLACE_SIZE);
-        if (error == 0 && fua) {
+        if (error == 0 && flushes && !fua) {
+            error = flush_beside_a_read(store);
+        }
+        if (error == 0 && flushes) {
             memcpy(places->flushed, places->sent, sizeof places->flushed);
         }
     }
@@ -574,7 +615,7 @@ static void image_mount(struct fixture *fixture)
 }
 
 /* The file system stops without writing its journal, and recovers when it is mounted again. */
-static void image_cut_off(struct fixture *fixture)
+static void image_shut_down(const struct fixture *fixture)
 {
     const unsigned long shut_down = _IOR('X', 125, uint32_t); /* the same for ext4 and XFS */
     const uint32_t without_flush = 2;
@@ -585,6 +626,11 @@ static void image_cut_off(struct fixture *fixture)
                 own.st_dev != parent.st_dev);
     assert_int_equal(ioctl(fd, shut_down, &without_flush), 0);
     (void)close(fd);
+}
+
+static void image_cut_off(struct fixture *fixture)
+{
+    image_shut_down(fixture);
     assert_int_equal(umount(fixture->folder), 0);
     fixture->is_mounted = false;
     image_mount(fixture);
@@ -600,6 +646,35 @@ static void cuts_check(struct fixture *fixture, const char *make_file_system)
         shell_in_folder(fixture, "rm -f 0.* && touch 0.data 0.leaves 0.tree 0.log && sync -f .");
         kills_check(fixture, 6 + disk, image_cut_off);
     }
+}
+
+LONG_TEST(no_sync_succeeds_after_one_in_the_background_has_failed)
+{
+    struct fixture *fixture = *state;
+    const int healthy = disk_folder_open(fixture->folder, STORE_FILE_LOG);
+    int fds[STORE_FILE_COUNT];
+    struct disk_files files;
+    struct store_files calls;
+
+    mounts_make_private();
+    shell_in_folder(fixture, "truncate -s 64M image && mkfs.ext4 -q image");
+    image_mount(fixture);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        fds[i] = disk_folder_open(fixture->folder, (enum store_file)i);
+    }
+    calls = disk_files_take(&files, fds);
+    disk_files_overlap(&files);
+    image_shut_down(fixture);
+    calls.sync_begin(calls.argument, 1U << STORE_FILE_LOG);
+    assert_status(calls.sync_end(calls.argument, true), STATUS_IO);
+
+    /* A healthy file stands in for one whose loss the kernel has already reported. */
+    assert_int_equal(dup2(healthy, fds[STORE_FILE_LOG]), fds[STORE_FILE_LOG]);
+    assert_status(calls.sync(calls.argument, STORE_FILE_LOG), STATUS_IO);
+    calls.sync_begin(calls.argument, 1U << STORE_FILE_LOG);
+    assert_status(calls.sync_end(calls.argument, true), STATUS_IO);
+    disk_files_close(&files);
+    (void)close(healthy);
 }
 
 LONG_TEST(what_was_flushed_is_there_when_ext4_is_cut_off_after_the_kill)

@@ -57,10 +57,11 @@ enum status audit_entry_parse(struct view bytes, struct audit_entry *ret_entry)
 struct view audit_entry_text(const struct audit_entry *entry, const char *name)
 {
     struct reader fields = reader_of(entry->fields);
+    const struct view wanted = view_string(name);
     struct view found, value;
 
     while (audit_fields_next(&fields, &found, &value)) {
-        if (view_equal(found, view_string(name))) {
+        if (view_equal(found, wanted)) {
             return value;
         }
     }
@@ -88,9 +89,10 @@ struct digest audit_entry_digest(const struct audit_entry *entry, const char *na
     char text[HEX_SIZE(SHA256_SIZE)] = "";
     struct digest digest;
 
-    if (value.size == sizeof text - 1) {
-        memcpy(text, value.data, value.size);
+    if (value.size != sizeof text - 1) {
+        return (struct digest){{0}};
     }
+    memcpy(text, value.data, value.size);
     return hex_decode(text, digest.bytes, SHA256_SIZE) == STATUS_OK ? digest : (struct digest){{0}};
 }
 

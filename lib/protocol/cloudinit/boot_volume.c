@@ -5,6 +5,7 @@
 #include "lib/protocol/cloudinit/ssh_key.h"
 #include "lib/protocol/vm/guest_platform.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +14,9 @@ enum {
     SOURCE_TABLE_FIRST = 100,      /* plus the NIC's number; also the priority of its rule */
     FALLBACK_METRIC_FIRST = 30000, /* likewise; above what network managers give their routes */
 };
+
+/* The build makes this from the file tccp-token. */
+extern const char token_script[];
 
 /* The file that is being written, in its place on the volume. */
 struct file {
@@ -61,8 +65,12 @@ static enum status write_meta_data(struct file *file, const struct boot_volume_c
 {
     const struct boot_data *data = &content->data;
 
-    add_format(file, "instance-id: \"tccp-%s\"\nlocal-hostname: \"%.*s\"\n",
-               hex_short(digest_view(&content->vm)).text, (int)data->host_name.size,
+    add_format(file, "instance-id: \"tccp-%s", hex_short(digest_view(&content->vm)).text);
+    /* cloud-init configures the network only for an instance that it has not seen before. */
+    if (content->networks_number > 0) {
+        add_format(file, "-%" PRIu64, content->networks_number);
+    }
+    add_format(file, "\"\nlocal-hostname: \"%.*s\"\n", (int)data->host_name.size,
                (const char *)data->host_name.data);
     if (data->ssh_keys.size > 0 && guest_format_has(content->version, FEATURE_TINY_CLOUD_KEYS)) {
         /* cloud-init reads the entries that are lists, and tiny-cloud those with `openssh-key`. */
@@ -261,11 +269,26 @@ static void add_source_routes(struct file *file, const struct guest_card *cards,
                ip_address_show(&address->own.address).text, table, table);
 }
 
+static enum status write_token_script(struct file *file,
+                                      UNUSED const struct boot_volume_content *content)
+{
+    add(file, view_string(token_script));
+    return STATUS_OK;
+}
+
+static void add_token_installer(struct file *file)
+{
+    add_format(file, "    cat >/usr/local/bin/tccp-token <<'END'\n");
+    add_lines(file, "    ", view_string(token_script), "\n");
+    add_format(file, "    END\n    chmod 755 /usr/local/bin/tccp-token\n");
+}
+
 /* The script is a part of its own, because a `bootcmd` in the user data would replace ours. */
 static enum status write_vendor_data(struct file *file, const struct boot_volume_content *content)
 {
     const bool is_archive =
-        guest_format_has(content->version, FEATURE_ROUTES) && has_secondary(content);
+        content->has_token_port ||
+        (guest_format_has(content->version, FEATURE_ROUTES) && has_secondary(content));
     const char *indent = is_archive ? "    " : "";
     OWN(secret) struct secret private_key = {0};
     struct ssh_public_key public_key;
@@ -278,6 +301,9 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
         for (unsigned i = 0; i < content->card_count; i++) {
             add_source_routes(file, content->cards, i, false);
             add_source_routes(file, content->cards, i, true);
+        }
+        if (content->has_token_port) {
+            add_token_installer(file);
         }
         add_format(file, "- type: text/cloud-config\n  content: |\n");
     }
@@ -294,22 +320,25 @@ enum status boot_volume_make(const struct boot_volume_content *content, uint8_t 
         const char *name;
         enum status (*write)(struct file *file, const struct boot_volume_content *content);
     } kinds[] = {
-        {"meta-data", write_meta_data},
-        {"network-config", write_network_config},
-        {"user-data", write_user_data},
+        {"meta-data", write_meta_data},     {"network-config", write_network_config},
+        {"tccp-token", write_token_script}, {"user-data", write_user_data},
         {"vendor-data", write_vendor_data},
     };
     struct iso_file files[ARRAY_SIZE(kinds)];
-    size_t sector = ISO_FIRST_FILE_SECTOR;
+    size_t sector = ISO_FIRST_FILE_SECTOR, count = 0;
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         uint8_t *begin = volume + sector * ISO_SECTOR_SIZE;
         struct file file = {begin, volume + BOOT_VOLUME_SIZE};
 
+        if (kinds[i].write == write_token_script && !content->has_token_port) {
+            continue;
+        }
         TRY(kinds[i].write(&file, content));
-        files[i] = (struct iso_file){kinds[i].name, (uint32_t)sector, (uint32_t)(file.at - begin)};
-        sector += (files[i].size + ISO_SECTOR_SIZE - 1) / ISO_SECTOR_SIZE;
+        files[count] =
+            (struct iso_file){kinds[i].name, (uint32_t)sector, (uint32_t)(file.at - begin)};
+        sector += (files[count++].size + ISO_SECTOR_SIZE - 1) / ISO_SECTOR_SIZE;
     }
-    iso_describe(volume, BOOT_VOLUME_SIZE / ISO_SECTOR_SIZE, "CIDATA", files, ARRAY_SIZE(files));
+    iso_describe(volume, BOOT_VOLUME_SIZE / ISO_SECTOR_SIZE, "CIDATA", files, count);
     return STATUS_OK;
 }

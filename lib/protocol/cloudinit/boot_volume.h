@@ -5,6 +5,7 @@
  *
  *     meta-data       the VM's id, its host name, the SSH keys
  *     network-config  each card by its MAC: the coordinator's addresses, or DHCP
+ *     tccp-token      only for a VM with a token port: the script, which vendor-data installs
  *     user-data       the owner's bytes, as they are
  *     vendor-data     the SSH host key; from version 3 on, the routes of further NICs
  */
@@ -24,6 +25,8 @@ struct boot_volume_content {
     const struct guest_card *cards;
     unsigned card_count;
     unsigned version; /* the guest version; 0 means 2 */
+    bool has_token_port;
+    uint64_t networks_number; /* of the policy change that last altered its NICs, or 0 */
 };
 
 /* Into BOOT_VOLUME_SIZE bytes of zeroes; no copy of anything secret is left elsewhere. */

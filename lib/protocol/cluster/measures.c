@@ -28,6 +28,10 @@ static const struct measure_info measure_infos[] = {
         RESULTS("launches_total", "done", "failed", "Launches and starts that reached a node."),
     [MEASURE_MIGRATIONS_DONE] = RESULTS("migrations_total", "done", "aborted", "Migrations."),
     [MEASURE_SNAPSHOTS_DONE] = RESULTS("snapshots_total", "done", "failed", "Snapshots of disks."),
+    [MEASURE_TOKENS_ISSUED] =
+        RESULTS("tokens_total", "issued", "refused", "Tokens that guests asked for."),
+    [MEASURE_TOKEN_BARRIERS] =
+        PLAIN("token_barriers_total", "Read barriers that batches of tokens waited for."),
     [MEASURE_VMS_LOST] = PLAIN("vms_lost_total", "VMs that crashed or were lost with their node."),
     [MEASURE_COMMANDS] = PLAIN("raft_commands_total", "Commands that the member proposed."),
     [MEASURE_LOG_LINES_DROPPED] =

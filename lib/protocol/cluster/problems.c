@@ -397,7 +397,8 @@ static void look_at_guests(const struct finder *finder)
     if (status->vms_unknown) {
         tell(finder, PROBLEM_VMS_UNKNOWN, "",
              "`tccpctl vm list` names them; only the coordinator that launched them can resume "
-             "them. If it is gone for good, ask their owners before `tccpctl vm delete NAME`",
+             "them. If it is gone for good, let their owners use `tccpctl vm rescue` before "
+             "`tccpctl vm delete NAME`",
              "nodes hold frozen VMs that this coordinator does not know (%u)", status->vms_unknown);
     }
 }

@@ -2,7 +2,7 @@
 
 #include "lib/base/fields.h"
 
-enum { FORMAT = 1 };
+enum { FORMAT = 1, FORMAT_WITH_VTPM = 2 };
 
 enum status backup_settings_seal(const struct backup_settings *settings, struct view image_key,
                                  const struct digest *image, const uint8_t nonce[AEAD_NONCE_SIZE],
@@ -13,7 +13,7 @@ enum status backup_settings_seal(const struct backup_settings *settings, struct 
     OWN(secret) struct secret key = {0};
 
     TRY(launch_policy_build(&settings->policy, &policy));
-    writer_u8(&writer, FORMAT);
+    writer_u8(&writer, settings->had_vtpm ? FORMAT_WITH_VTPM : FORMAT);
     writer_sized16(&writer, bytes_view(&policy));
     writer_sized16(&writer, view_string(firewall_show(&settings->firewall).text));
     writer_u8(&writer, (uint8_t)settings->network_count);
@@ -28,12 +28,13 @@ enum status backup_settings_seal(const struct backup_settings *settings, struct 
 enum status backup_settings_parse(struct view bytes, struct backup_settings *ret_settings)
 {
     struct reader reader = reader_of(bytes);
-    struct backup_settings settings = {.network_count = 0};
+    const uint8_t format = reader_u8(&reader);
+    struct backup_settings settings = {.had_vtpm = format == FORMAT_WITH_VTPM};
     char allow[FIREWALL_TEXT_LENGTH_MAX + 1];
     struct refusal refusal;
     struct view policy;
 
-    reader_require(&reader, reader_u8(&reader) == FORMAT);
+    reader_require(&reader, format == FORMAT || settings.had_vtpm);
     policy = reader_sized16(&reader, POLICY_SIZE_MAX);
     reader_text16(&reader, allow, sizeof allow);
     settings.network_count = reader_u8(&reader);

@@ -4,6 +4,8 @@
  *
  *     format (u8) = 1 | LaunchPolicy | firewall | count (u8) | networks    each behind its size
  * (u16)
+ *
+ * Format 2 is the same, for a VM that had a vTPM.
  */
 #ifndef TCCP_PROTOCOL_BACKUP_SETTINGS_H
 #define TCCP_PROTOCOL_BACKUP_SETTINGS_H
@@ -16,6 +18,7 @@ enum { BACKUP_SETTINGS_SIZE_MAX = 16 * 1024 }; /* bytes, of the box */
 struct backup_settings {
     struct launch_policy policy;
     struct firewall firewall;
+    bool had_vtpm;
     unsigned network_count;
     char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1];
 };

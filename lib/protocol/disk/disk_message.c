@@ -38,6 +38,9 @@ Tccp__DiskOrder *disk_order_to_message(const struct disk_order *order,
     room->message.snapshots = room->snapshots;
     room->message.n_snapshots = order->snapshot_count;
     room->message.restore = order->restore;
+    room->message.saved_generation = order->saved_generation;
+    room->message.must_resume = order->must_resume;
+    room->message.memory_size = order->memory_size;
     return &room->message;
 }
 
@@ -64,6 +67,9 @@ bool disk_order_of_message(const Tccp__DiskOrder *message, struct disk_order *re
         return false;
     }
     order.size = message->size;
+    order.saved_generation = message->saved_generation;
+    order.must_resume = message->must_resume;
+    order.memory_size = message->memory_size;
     memcpy(order.storage, message->storage, strlen(message->storage) + 1);
     *ret_order = order;
     return true;

@@ -55,6 +55,10 @@ struct disk_order {
         snapshots[DISK_SNAPSHOT_COUNT_MAX]; /* numbers of those that are ready: rising, not 0 */
     uint64_t
         restore; /* one of them: its files take the disk's place before it is opened; 0: none */
+    /* These are zero except for the boot disk of a VM that can be suspended. */
+    uint64_t saved_generation; /* Memory that was saved under this grant may be resumed. */
+    bool must_resume;          /* The start fails unless the disk holds that memory. */
+    uint64_t memory_size;      /* bytes of the largest memory that it may hold, or has ever held */
 };
 
 static inline bool disk_order_has_snapshot(const struct disk_order *order, uint64_t number)

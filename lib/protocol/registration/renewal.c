@@ -19,6 +19,16 @@ uint64_t renewal_return_by_ms(uint64_t lease_until_ms, uint64_t lease_ms)
     return lease_until_ms - lease_ms / 3;
 }
 
+uint64_t renewal_register_by_ms(uint64_t lease_until_ms, uint64_t lease_ms)
+{
+    return lease_until_ms - lease_ms / 8;
+}
+
+unsigned renewal_rotation_lease_s(size_t node_count)
+{
+    return (unsigned)(node_count * 18 / 1000);
+}
+
 enum status renewal_challenge(const struct renewal_binding *binding,
                               const struct evidence_demand *demand, struct bytes *ret_challenge)
 {

@@ -26,6 +26,11 @@ struct renewal_binding {
 unsigned renewal_return_spread_ms(size_t node_count);
 /* But while a third of its lease is left: when that is. In the same time as lease_until_ms. */
 uint64_t renewal_return_by_ms(uint64_t lease_until_ms, uint64_t lease_ms);
+/* After a rotation all nodes must register again, which costs far more than a return. They use
+ * their old lease for that, except for its last eighth. */
+uint64_t renewal_register_by_ms(uint64_t lease_until_ms, uint64_t lease_ms);
+/* The shortest lease that leaves so many nodes time for it. */
+unsigned renewal_rotation_lease_s(size_t node_count);
 
 /* The coordinator asks. */
 WARN_UNUSED enum status renewal_challenge(const struct renewal_binding *binding,

@@ -19,8 +19,13 @@ enum guest_feature {
     FEATURE_TINY_CLOUD_KEYS = GUEST_VERSION_DISPLAY, /* SSH keys that tiny-cloud reads too */
     FEATURE_ROUTES = GUEST_VERSION_DISPLAY,          /* routes for each of its networks */
     FEATURE_HOST_PROFILE = GUEST_VERSION_DISPLAY,    /* a proof that can show closed hosts */
+    FEATURE_SUSPEND = GUEST_VERSION_DISPLAY,         /* memory that can be saved to its boot disk */
+    FEATURE_TOKENS = GUEST_VERSION_DISPLAY,          /* a token port, if its policy asks for one */
+    FEATURE_VTPM = GUEST_VERSION_DISPLAY,            /* a TPM, if its launch asks for one */
     /* Nodes that know this format also run VMs of any format from before a rotation. */
     FEATURE_EPOCH = GUEST_VERSION_DISPLAY,
+    /* They also verify an owner's policy change, for VMs of format 2 as well. */
+    FEATURE_POLICY_CHANGE = GUEST_VERSION_DISPLAY,
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

@@ -46,7 +46,7 @@ static const struct guest_device q35_devices[] = {
 };
 
 /* Boot loaders that are set up for a graphical terminal do not boot without one. QEMU has no
- * display backend, so nobody can attach to it. Slot 0x3 is still free on both boards. */
+ * display backend, so nobody can attach to it. */
 #define DISPLAY_ROM "vgabios-stdvga.bin"
 #define DISPLAY "VGA,addr=0x2,vgamem_mb=4,romfile=" DISPLAY_ROM
 
@@ -122,6 +122,7 @@ static bool setup_is_served(const struct guest_machine *machine)
 bool guest_machine_is_served(const struct guest_machine *machine)
 {
     return guest_size_is_served(machine->vcpus, machine->memory_mib * IMAGE_MEMORY_UNIT) &&
+           (!machine->has_token_port || guest_format_has(machine->version, FEATURE_TOKENS)) &&
            (guest_machine_has_setup(machine)
                 ? setup_is_served(machine)
                 : machine->card_count == 0 && guest_platform_is_first(&machine->platform));

@@ -24,6 +24,9 @@ static inline bool guest_size_is_served(uint32_t vcpu_count, uint64_t memory_siz
            memory_size <= GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
 }
 
+#define GUEST_TPM_DEVICE "tpm-crb,tpmdev=tpm"
+#define GUEST_TPM_PROGRAM "/usr/bin/swtpm"
+
 /* Two options of QEMU. */
 struct guest_device {
     const char *option, *value; /* what the guest sees */
@@ -47,6 +50,10 @@ struct guest_board {
 /* Of guest version 1. */
 extern const struct guest_board guest_board;
 
+/* The two devices of a token port. Its backend is called "token". */
+#define TOKEN_BUS_DEVICE "virtio-serial-pci,max_ports=2,addr=0x3"
+#define TOKEN_PORT_DEVICE "virtserialport,chardev=token,nr=1,name=tccp.token"
+
 struct machine_card {
     uint8_t mac[MAC_SIZE];
     uint16_t mtu; /* 0: the guest is told none */
@@ -59,6 +66,8 @@ struct guest_machine {
     struct view command_line; /* of the kernel; empty where there is none */
     unsigned version;         /* without FEATURE_SETUP, it has nothing below */
     struct guest_platform platform;
+    bool has_tpm;
+    bool has_token_port;
     unsigned card_count;
     struct machine_card cards[GUEST_CARD_COUNT_MAX];
 };

@@ -76,5 +76,11 @@ struct digest guest_machine_configuration(const struct guest_machine *machine,
         canonical_number(&canonical, machine->version);
         canonical_field(&canonical, view_string(board.display));
     }
+    if (machine->has_token_port) {
+        canonical_field(&canonical, view_string(TOKEN_BUS_DEVICE " " TOKEN_PORT_DEVICE));
+    }
+    if (machine->has_tpm) {
+        canonical_field(&canonical, view_string(GUEST_TPM_DEVICE));
+    }
     return canonical_hash(&canonical);
 }

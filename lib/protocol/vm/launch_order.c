@@ -123,6 +123,8 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.allow_number = order->allow_number;
     guest->message.guest_version = guest_version_to_field(order->version);
     guest->message.epoch = order->epoch;
+    guest->message.policy_change = protobuf_data(order->policy_change);
+    guest->message.vtpm_secret = protobuf_data(order->vtpm_secret);
     guest->message.vcpu_count = order->vcpu_count;
     guest->message.memory_size = order->memory_size;
     if (order->disk) {
@@ -171,8 +173,33 @@ void launch_order_free(struct launch_order *order)
     bytes_free(&order->manifest_bytes);
     if (order->guest) {
         launch_request_free(&order->guest->request);
+        policy_change_free(&order->guest->change);
+        bytes_free(&order->guest->vtpm_secret);
         free(TAKE(order->guest));
     }
+}
+
+static enum status read_cards(const Tccp__GuestOrder *message, struct ordered_guest *guest,
+                              struct refusal *refusal)
+{
+    const struct vm_settings settings = guest->change.version.number > 0
+                                            ? guest->change.settings
+                                            : vm_settings_of_request(&guest->request);
+
+    if (message->n_cards != settings.network_count) {
+        return refuse(refusal, REFUSAL_ORDER, "the NICs are not those of the request");
+    }
+    for (; guest->card_count < settings.network_count; guest->card_count++) {
+        struct guest_card *card = &guest->cards[guest->card_count];
+
+        if (guest_card_parse(protobuf_view(message->cards[guest->card_count]), card) != STATUS_OK) {
+            return refuse(refusal, REFUSAL_MALFORMED, "launch order: a NIC");
+        }
+        if (strcmp(card->network, settings.networks[guest->card_count]) != 0) {
+            return refuse(refusal, REFUSAL_ORDER, "the NICs are not those of the request");
+        }
+    }
+    return STATUS_OK;
 }
 
 static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_guest *guest,
@@ -182,19 +209,11 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
 
     TRY(launch_request_parse(protobuf_view(message->request), &guest->request, refusal));
     setup = guest->request.guest;
-    if (!setup || message->n_cards != setup->network_count) {
+    if (!setup) {
         return refuse(refusal, REFUSAL_ORDER, "the NICs are not those of the request");
     }
-    for (; guest->card_count < setup->network_count; guest->card_count++) {
-        struct guest_card *card = &guest->cards[guest->card_count];
-
-        if (guest_card_parse(protobuf_view(message->cards[guest->card_count]), card) != STATUS_OK) {
-            return refuse(refusal, REFUSAL_MALFORMED, "launch order: a NIC");
-        }
-        if (strcmp(card->network, setup->networks[guest->card_count]) != 0) {
-            return refuse(refusal, REFUSAL_ORDER, "the NICs are not those of the request");
-        }
-    }
+    TRY(policy_change_parse(protobuf_view(message->policy_change), &guest->change, refusal));
+    TRY(read_cards(message, guest, refusal));
     if ((message->disk != NULL) != setup->disk_lasts) {
         return refuse(refusal, REFUSAL_ORDER, "the disk is not that of the request");
     }
@@ -210,6 +229,12 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
     if (guest->version > GUEST_VERSION_LATEST ||
         message->guest_version != guest_version_to_field(guest->version)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch order: the VM format");
+    }
+    if (message->vtpm_secret.len > 0) {
+        if (!message->disk || !guest_format_has(guest->version, FEATURE_VTPM)) {
+            return refuse(refusal, REFUSAL_MALFORMED, "launch order: the vTPM");
+        }
+        TRY(bytes_copy(protobuf_view(message->vtpm_secret), &guest->vtpm_secret));
     }
     guest->allow_number = message->allow_number;
     guest->epoch = message->epoch;
@@ -310,8 +335,13 @@ enum status launch_order_open(const struct launch_order *order, const struct sco
 
         TRY(launch_request_authenticate(&order->guest->request, &of_launch, &order->header.vm,
                                         secret.nonce, refusal));
+        TRY(policy_change_authenticate(&order->guest->change, &order->guest->request,
+                                       &scope->perimeter_id, &order->header.vm, refusal));
     }
     TRY(launch_policy_parse(secret.body, ret_policy, refusal));
+    if (order->guest && order->guest->change.version.number > 0) {
+        *ret_policy = order->guest->change.settings.policy;
+    }
     *ret_secret = TAKE(secret);
     return STATUS_OK;
 }

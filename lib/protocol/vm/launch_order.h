@@ -12,7 +12,7 @@
 #define TCCP_PROTOCOL_LAUNCH_ORDER_H
 
 #include "lib/protocol/disk/second_disk_order.h"
-#include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/policy_change.h"
 
 enum {
     ORDER_ID_SIZE = 16,
@@ -50,6 +50,8 @@ struct guest_order {
     struct second_disk_orders second_disks; /* only with `disk` */
     unsigned version;                       /* the guest version; 0 means 2 */
     uint64_t epoch;                         /* of the request; 0: the order's */
+    struct view vtpm_secret;                /* of vtpm_secret_seal(); empty: it has no vTPM */
+    struct view policy_change;              /* an owner's latest, signed; empty: there is none */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
@@ -63,6 +65,8 @@ struct ordered_guest {
     uint64_t allow_number;
     struct disk_order disk;                 /* where the request says that it lasts */
     struct second_disk_orders second_disks; /* only then; their boxes say whose they are */
+    struct bytes vtpm_secret;               /* for vtpm_secret_open() */
+    struct policy_change change;            /* believed together with the request */
 };
 
 struct order_content {
@@ -113,7 +117,8 @@ WARN_UNUSED enum status launch_order_check(struct view bytes,
  * Opens the sealed part. generation_seen: the highest that this node (its launcher) saw for the VM,
  * 0 for none; an order of a lower one is refused (GENERATION). ORDER when it does not open. The
  * policy's bytes are the secret's body. The customer's request, where the order has one, is
- * authenticated (launch_request_authenticate()).
+ * authenticated (launch_request_authenticate()). So is an owner's change, whose policy then
+ * replaces the sealed one.
  */
 WARN_UNUSED enum status launch_order_open(const struct launch_order *order,
                                           const struct scope *scope, uint64_t generation_seen,

@@ -58,6 +58,7 @@ static Tccp__HealthPolicy *write_health(const struct health_policy *health,
     room->policy.forbids_tracing = health->forbids_tracing;
     room->policy.counts_unknown = health->counts_unknown;
     room->policy.host_traits = health->host_traits;
+    room->policy.token_needs = health->token_needs;
     return health_policy_is_empty(health) ? NULL : &room->policy;
 }
 
@@ -78,6 +79,7 @@ static bool read_health(const Tccp__HealthPolicy *message, struct health_policy 
     health->forbids_tracing = message->forbids_tracing;
     health->counts_unknown = message->counts_unknown;
     health->host_traits = message->host_traits;
+    health->token_needs = message->token_needs;
     return !health_policy_is_empty(health);
 }
 

@@ -8,6 +8,7 @@
 #include "lib/base/sha256.h"
 #include "lib/base/typed.h"
 #include "lib/health/health_policy.h"
+#include "lib/protocol/vm/guest_format.h"
 #include "lib/protocol/vm/lost_lease.h"
 
 enum {
@@ -15,6 +16,9 @@ enum {
     POLICY_RULE_COUNT_MAX = 8,
     POLICY_VALUE_COUNT_MAX = 8,
     POLICY_TEXT_LENGTH_MAX = 63,
+    POLICY_PAUSE_MS_MIN = 50,
+    POLICY_PAUSE_MS_DEFAULT = 2000,
+    POLICY_PAUSE_MS_MAX = 60000,
 };
 #define POLICY_AFTER_MS_MAX (UINT64_C(1000) * AFTER_MAX_S)
 /* Unless the customer says otherwise. */
@@ -42,8 +46,10 @@ enum on_quarantine {
 #define POLICY_SETTING_LIST(X)                                                                     \
     X(uint64_t, after_ms, POLICY_AFTER_MS_MAX) /* D */                                             \
     X(bool, may_migrate, true)                                                                     \
+    X(uint32_t, max_pause_ms, POLICY_PAUSE_MS_MAX) /* 0: the default */                            \
     X(bool, may_revert, true)                                                                      \
     X(bool, may_restart, true)                                                                     \
+    X(bool, may_suspend, true)                                                                     \
     X(bool, needs_host_profile, true)
 
 struct launch_policy {
@@ -66,6 +72,17 @@ static inline const char *launch_policy_contradiction(const struct launch_policy
     return health_policy_fault(&policy->health, policy->may_migrate);
 }
 
+/* The option of a setting that a VM of this format cannot have, or NULL. */
+static inline const char *launch_policy_beyond_format(const struct launch_policy *policy,
+                                                      unsigned version)
+{
+    if (policy->health.token_needs != 0 && !guest_format_has(version, FEATURE_TOKENS)) {
+        return "--tokens";
+    }
+    return policy->may_suspend && !guest_format_has(version, FEATURE_SUSPEND) ? "--may-suspend"
+                                                                              : NULL;
+}
+
 /* STATUS_MALFORMED where launch_policy_parse() would refuse it; STATUS_TOO_LARGE. */
 WARN_UNUSED enum status launch_policy_build(const struct launch_policy *policy,
                                             struct bytes *ret_bytes);
@@ -75,6 +92,12 @@ WARN_UNUSED enum status launch_policy_parse(struct view bytes, struct launch_pol
 
 /* 1 to size_max bytes of printable ASCII: what names and values in these messages consist of. */
 bool protocol_text_good(const char *text, size_t length_max);
+
+/* The longest pause that a migration may plan for the guest. */
+static inline uint32_t launch_policy_max_pause_ms(const struct launch_policy *policy)
+{
+    return policy->max_pause_ms ? policy->max_pause_ms : POLICY_PAUSE_MS_DEFAULT;
+}
 
 /* Only the trait counts. `needs_host_profile` is the first release's flag, which placement compares
  * with an unchecked word of the manifest (ADR 73). */

@@ -24,6 +24,11 @@ struct digest launch_proof_mac(struct view key, const struct scope *scope,
     canonical_field(&input, VIEW_OF_ARRAY(fields->pseudonym));
     canonical_number(&input, fields->generation);
     canonical_digest(&input, &fields->image);
+    /* Without a change, the MAC stays the one that earlier releases compute. */
+    if (fields->policy.number > 0) {
+        canonical_number(&input, fields->policy.number);
+        canonical_digest(&input, &fields->policy.digest);
+    }
     input_hash = canonical_hash(&input);
     prk = hkdf_extract((struct view){0}, key);
     hkdf_expand(&prk, digest_view(&info_hash), proof_key.bytes, sizeof proof_key.bytes);
@@ -54,6 +59,10 @@ enum status launch_report_make(const struct launch_report *report, const struct 
     message.leaf_index = report->leaf_index;
     message.tree_size = report->tree_size;
     message.root = protobuf_data(digest_view(&report->root));
+    if (report->fields.policy.number > 0) {
+        message.policy_number = report->fields.policy.number;
+        message.policy_change = protobuf_data(digest_view(&report->fields.policy.digest));
+    }
     TRY(protobuf_pack(&message.base, LAUNCH_REPORT_SIZE_MAX, &document));
     return signed_message_make(SIGNED_LAUNCH_REPORT, scope, bytes_view(&document), tc_sign,
                                ret_report);
@@ -75,6 +84,11 @@ static enum status report_parse(struct view document, struct launch_report *repo
         !message_digest(message->proof, &report->proof) ||
         !message_digest(message->root, &report->root)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch report");
+    }
+    fields->policy = (struct policy_version){.number = message->policy_number};
+    if (message->policy_number > 0 ? !message_digest(message->policy_change, &fields->policy.digest)
+                                   : message->policy_change.len > 0) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch report: policy change");
     }
     fields->generation = message->generation;
     report->host_profile = message->host_profile;

@@ -24,6 +24,7 @@ struct proof_fields {
     uint8_t pseudonym[NODE_PSEUDONYM_SIZE];
     uint64_t generation;
     struct digest image; /* H(manifest) */
+    struct policy_version policy;
 };
 
 /* The node's MAC: HMAC-SHA256 under HKDF(K_VM, "tccp-launch-proof-key"). key: K_VM. */

@@ -15,6 +15,8 @@ static const char *sealing_tag(enum sealing sealing)
         return "tccp-disk-owner";
     case SEALING_VOLUME:
         return "tccp-volume";
+    case SEALING_VTPM:
+        return "tccp-vtpm";
     }
     ASSERT(!"a kind of sealing");
 }

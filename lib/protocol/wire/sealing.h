@@ -15,6 +15,7 @@ enum sealing {
     SEALING_OWNER,  /* "tccp-owner": customer to the key of a VM's owner; aad: the VM's id */
     SEALING_DISK,   /* "tccp-disk-owner": to the key of a second disk's owner; aad: the disk's id */
     SEALING_VOLUME, /* "tccp-volume": coordinator to a closed node's tk_kem */
+    SEALING_VTPM,   /* "tccp-vtpm": coordinator to a node's tk_kem; aad: the VM's id */
 };
 
 WARN_UNUSED enum status sealing_info(enum sealing sealing, const struct scope *scope,

@@ -19,6 +19,7 @@
 #define SIGNED_KIND_LIST(X)                                                                        \
     X(IMAGE_MANIFEST, "tccp-image-manifest", "image manifest")             /* cust_sign */         \
     X(LAUNCH_REQUEST, "tccp-launch-request", "launch request")             /* cust_sign */         \
+    X(POLICY_CHANGE, "tccp-policy-change", "policy change")                /* an owner */          \
     X(DISK_DEED, "tccp-disk-deed", "key grant of a disk")                  /* its maker */         \
     X(LAUNCH_ORDER, "tccp-launch-order", "launch order")                   /* tc_sign */           \
     X(RUN_GRANT, "tccp-run-grant", "run grant")                            /* tc_sign */           \
@@ -28,6 +29,7 @@
     X(MIGRATION_TICKET, "tccp-migration-ticket", "migration ticket")       /* tc_sign */           \
     X(MIGRATION_REPORT, "tccp-migration-report", "migration report")       /* tk_sign */           \
     X(MIGRATION_DECISION, "tccp-migration-decision", "migration decision") /* tc_sign */           \
+    X(VTPM_CA, "tccp-vtpm-ca", "CA of a vTPM")                             /* tc_sign */           \
     X(AUDIT_HEAD, "tccp-audit-head", "head of the audit log")              /* tc_sign */           \
     X(HEALTH_MEASUREMENT, "tccp-health-measurement", "health measurement") /* tk_sign */           \
     X(HEALTH_REPORT, "tccp-health-report", "health report")                /* tc_sign */

@@ -92,6 +92,20 @@ static enum status files_sync(void *argument, enum store_file file)
     return files.sync(files.argument, file);
 }
 
+static void files_sync_begin(void *argument, unsigned which)
+{
+    const struct store_files files = own_calls(argument);
+
+    files.sync_begin(files.argument, which);
+}
+
+static enum status files_sync_end(void *argument, bool may_wait)
+{
+    const struct store_files files = own_calls(argument);
+
+    return files.sync_end(files.argument, may_wait);
+}
+
 static enum status files_drain(void *argument)
 {
     const struct store_files files = own_calls(argument);
@@ -117,8 +131,9 @@ static void files_punch(void *argument, uint64_t offset, size_t size)
 struct store_files disk_copier_init(struct disk_copier *copier, struct disk_files *files)
 {
     *copier = (struct disk_copier){.cargo.own = files};
-    return (struct store_files){files_read,  files_write,   files_sync, copier,
-                                files_drain, files_foresee, files_punch};
+    return (struct store_files){files_read,  files_write,      files_sync,
+                                copier,      files_drain,      files_foresee,
+                                files_punch, files_sync_begin, files_sync_end};
 }
 
 /* --- to local files --- */

@@ -19,6 +19,8 @@ enum {
     /* Bytes to whose multiples files are lengthened. */
     DATA_GROWTH_SIZE = 16 << 20,
     GROWTH_SIZE = 256 << 10,
+    /* A file that is this many steps long grows by as many at a time. */
+    GROWTH_STEPS = 8,
 };
 
 static enum status failed(struct disk_files *files, enum store_file file, int error)
@@ -96,7 +98,8 @@ static bool has_plenty_of_room(struct disk_files *files)
  */
 static void lengthen(struct disk_files *files, enum store_file file, uint64_t to)
 {
-    const uint64_t growth = file == STORE_FILE_DATA ? DATA_GROWTH_SIZE : GROWTH_SIZE;
+    const uint64_t step = file == STORE_FILE_DATA ? DATA_GROWTH_SIZE : GROWTH_SIZE;
+    const uint64_t growth = to < GROWTH_STEPS * step ? step : GROWTH_STEPS * step;
     const uint64_t wanted = (to / growth + 1) * growth;
     const size_t size = file == STORE_FILE_LOG ? (size_t)(wanted - to) : STORE_BLOCK_SIZE;
     uint64_t *end = &files->known_ends[file];
@@ -162,8 +165,32 @@ static enum status files_sync(void *argument, enum store_file file)
     struct disk_files *files = argument;
 
     TRY(files_drain(files));
+    if (files->queue) {
+        enum store_file failed_file;
+        const int error = disk_queue_sync_error(files->queue, &failed_file);
+
+        if (error != 0) {
+            return failed(files, failed_file, error);
+        }
+    }
     /* Never again after a failure: the second call would succeed, with the data lost. */
     return fdatasync(files->fds[file]) == 0 ? STATUS_OK : failed(files, file, errno);
+}
+
+static void files_sync_begin(void *argument, unsigned which)
+{
+    struct disk_files *files = argument;
+
+    if (files->queue) {
+        disk_queue_sync_begin(files->queue, which);
+    }
+}
+
+static enum status files_sync_end(void *argument, bool may_wait)
+{
+    struct disk_files *files = argument;
+
+    return files->queue ? disk_queue_sync_end(files->queue, may_wait) : STATUS_UNSUPPORTED;
 }
 
 /* Where the file system cannot punch holes, the space stays in use and nothing else changes. */
@@ -193,8 +220,9 @@ struct store_files disk_files_take(struct disk_files *files, const int fds[STORE
 
 struct store_files disk_files_calls(struct disk_files *files)
 {
-    return (struct store_files){files_read,  files_write,   files_sync, files,
-                                files_drain, files_foresee, files_punch};
+    return (struct store_files){files_read,  files_write,      files_sync,
+                                files,       files_drain,      files_foresee,
+                                files_punch, files_sync_begin, files_sync_end};
 }
 
 void disk_files_overlap(struct disk_files *files)
@@ -212,6 +240,11 @@ void disk_files_submit(struct disk_files *files)
     if (files->queue) {
         disk_queue_submit(files->queue);
     }
+}
+
+int disk_files_event_fd(const struct disk_files *files)
+{
+    return files->queue ? disk_queue_event_fd(files->queue) : -1;
 }
 
 void disk_files_close(struct disk_files *files)

@@ -40,6 +40,8 @@ struct store_files disk_files_calls(struct disk_files *files);
 void disk_files_overlap(struct disk_files *files);
 /* As disk_queue_submit(). */
 void disk_files_submit(struct disk_files *files);
+/* As disk_queue_event_fd(); -1 if nothing happens in the background. */
+int disk_files_event_fd(const struct disk_files *files);
 void disk_files_close(struct disk_files *files);
 
 /* --- for copies --- */

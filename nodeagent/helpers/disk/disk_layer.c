@@ -31,6 +31,7 @@ struct disk_layer {
     uint64_t writer; /* as which the store has begun; 0: it has not */
     bool is_closed;  /* the store is */
     bool may_write;  /* QEMU */
+    bool has_run;    /* QEMU was allowed to write at some time */
     struct problem problem;
 };
 
@@ -106,6 +107,15 @@ static enum status export_read(void *argument, uint64_t offset, void *ret_data, 
         memcpy(ret_data, image->data + offset, left < size ? left : size);
     }
     return STATUS_OK;
+}
+
+static void export_announce(void *argument, uint64_t offset, size_t size, bool is_write)
+{
+    struct disk_layer *layer = argument;
+
+    if (!layer->empty_image.data) {
+        store_foresee_leaves(layer->store, DISK_IMAGE_OFFSET + offset, size, is_write);
+    }
 }
 
 static void export_foresee(void *argument, uint64_t offset, size_t size)
@@ -188,6 +198,25 @@ static enum status export_flush(void *argument)
     return outcome_keep(layer, ACCESS_FLUSH, 0, all_flush(layer));
 }
 
+static enum status export_flush_end(void *argument)
+{
+    struct disk_layer *layer = argument;
+    const enum status status = store_flush_end(layer->store);
+
+    return status == STATUS_BUSY ? status : outcome_keep(layer, ACCESS_FLUSH, 0, status);
+}
+
+static enum status export_flush_begin(void *argument)
+{
+    struct disk_layer *layer = argument;
+
+    if (!layer->may_write || disk_variables_save(&layer->variables, layer->store) != STATUS_OK) {
+        return export_flush(layer);
+    }
+    store_flush_begin(layer->store);
+    return export_flush_end(layer);
+}
+
 struct nbd_export disk_layer_export(struct disk_layer *layer)
 {
     return (struct nbd_export){.read = export_read,
@@ -197,7 +226,10 @@ struct nbd_export disk_layer_export(struct disk_layer *layer)
                                .size = STORE_SIZE_MAX - DISK_IMAGE_OFFSET,
                                .block_size = STORE_BLOCK_SIZE,
                                .foresee = export_foresee,
-                               .discard = export_discard};
+                               .discard = export_discard,
+                               .announce = export_announce,
+                               .flush_begin = export_flush_begin,
+                               .flush_end = export_flush_end};
 }
 
 static enum status variables_read(void *argument, uint64_t offset, void *ret_data, size_t size)
@@ -228,6 +260,27 @@ struct nbd_export disk_layer_export_variables(struct disk_layer *layer)
                                .argument = layer,
                                .size = disk_variables_flash(&layer->variables).size,
                                .block_size = DISK_VARIABLES_SECTOR_SIZE};
+}
+
+/* --- the vTPM --- */
+
+enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size)
+{
+    return store_read(layer->store, DISK_TPM_OFFSET, ret_data, size);
+}
+
+enum status disk_layer_write_tpm(struct disk_layer *layer, struct view data)
+{
+    if (!layer->may_write) {
+        return layer->has_run ? STATUS_DENIED : STATUS_OK;
+    }
+    TRY(store_write(layer->store, DISK_TPM_OFFSET, data));
+    return all_flush(layer);
+}
+
+bool disk_layer_is_on_hold(const struct disk_layer *layer)
+{
+    return layer->has_run && !layer->may_write;
 }
 
 /* --- the agent's side --- */
@@ -375,7 +428,7 @@ enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *
     }
     TRY(status);
     layer->limit = max_u64(layer->limit, disk_layer_limit(run->size));
-    layer->may_write = true;
+    layer->may_write = layer->has_run = true;
     layer->problem.text = NULL;
     reply->state = store_state(layer->store);
     return STATUS_OK;
@@ -423,6 +476,16 @@ bool disk_layer_is_incoming(const struct disk_layer *layer)
 uint64_t disk_layer_present_limit(const struct disk_layer *layer)
 {
     return DISK_IMAGE_OFFSET + layer->limit;
+}
+
+bool disk_layer_may_write(const struct disk_layer *layer)
+{
+    return layer->may_write;
+}
+
+struct store *disk_layer_store(const struct disk_layer *layer)
+{
+    return layer->store;
 }
 
 bool disk_layer_has_begun(const struct disk_layer *layer)

@@ -29,6 +29,10 @@ bool disk_layer_is_incoming(const struct disk_layer *layer);
 uint64_t disk_layer_present_limit(const struct disk_layer *layer);
 /* The store has begun to write, whether or not it was released since. */
 bool disk_layer_has_begun(const struct disk_layer *layer);
+/* Whether that writer may write now. */
+bool disk_layer_may_write(const struct disk_layer *layer);
+/* NULL until the files are open. A run may replace it. */
+struct store *disk_layer_store(const struct disk_layer *layer);
 /* Of one that has. Until the next write, the files open in just this closed state. */
 WARN_UNUSED enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state);
 
@@ -47,6 +51,13 @@ struct nbd_export disk_layer_export(struct disk_layer *layer);
  * it succeeds. One that fails is kept, and the disk takes no write or flush until the store has it.
  */
 struct nbd_export disk_layer_export_variables(struct disk_layer *layer);
+/* The vTPM's part of the store, in whole blocks. A write is durable when it succeeds, except that
+ * it is dropped before the first run (disk_tpm.h). */
+WARN_UNUSED enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size);
+WARN_UNUSED enum status disk_layer_write_tpm(struct disk_layer *layer, struct view data);
+/* Whether it has run before, and may not write now. */
+bool disk_layer_is_on_hold(const struct disk_layer *layer);
+
 /* Bytes that the qcow2 of a guest's disk of this size may have: it needs tables besides. */
 uint64_t disk_layer_limit(uint64_t size);
 

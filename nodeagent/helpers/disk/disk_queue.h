@@ -24,7 +24,8 @@ void disk_queue_free(struct disk_queue *queue);
 /* Copies the data. A failure is that of an earlier write, and this one was not taken. */
 WARN_UNUSED enum status disk_queue_write(struct disk_queue *queue, enum store_file file,
                                          uint64_t offset, struct view data);
-/* Just this will be read, after what was foreseen before. It may be overlooked. */
+/* Just this will be read, after what was foreseen before, except that leaves are read in any order.
+ * It may be overlooked. */
 void disk_queue_foresee(struct disk_queue *queue, enum store_file file, uint64_t offset,
                         size_t size);
 WARN_UNUSED enum status disk_queue_read(struct disk_queue *queue, enum store_file file,
@@ -34,5 +35,18 @@ WARN_UNUSED enum status disk_queue_read(struct disk_queue *queue, enum store_fil
 void disk_queue_submit(struct disk_queue *queue);
 /* When it succeeds, all writes are in the files, and nothing that was read ahead is left. */
 WARN_UNUSED enum status disk_queue_drain(struct disk_queue *queue);
+
+/* A background sync, as sync_begin and sync_end of struct store_files. It makes progress only
+ * in the second call. */
+void disk_queue_sync_begin(struct disk_queue *queue, unsigned files);
+WARN_UNUSED enum status disk_queue_sync_end(struct disk_queue *queue, bool may_wait);
+/* An eventfd that counts the requests which the kernel has ended. To wait for a sync with poll():
+ * reset it, submit, and go to sleep only if disk_queue_sync_end() then says STATUS_BUSY. */
+int disk_queue_event_fd(const struct disk_queue *queue);
+/*
+ * Waits for the syncs that the kernel has. Returns 0, or the errno and the file of one that has
+ * ever failed. It is due before every other sync, because the kernel reports a loss only once.
+ */
+int disk_queue_sync_error(struct disk_queue *queue, enum store_file *ret_file);
 
 #endif

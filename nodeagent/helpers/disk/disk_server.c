@@ -25,7 +25,7 @@ struct owed_answer {
 
 struct disk_server {
     const char *vm;
-    int variables_fd;
+    int variables_fd, tpm_fd;
     struct view initial_variables;
     struct slot slots[SLOT_COUNT];
 
@@ -88,7 +88,7 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
 {
     struct slot *slot = slot_find_free(server, &request->disk);
     char name[DISK_UNIT_NAME_SIZE];
-    struct disk_unit_config config = {.name = name, .variables_fd = -1};
+    struct disk_unit_config config = {.name = name, .variables_fd = -1, .tpm_fd = -1};
 
     if (!slot) {
         return refuse(&reply->refusal, REFUSAL_LIMIT, "a VM has at most %d data disks",
@@ -96,6 +96,7 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
     }
     if (digest_is_zero(&request->disk)) {
         config.variables_fd = server->variables_fd;
+        config.tpm_fd = server->tpm_fd;
         config.initial_variables = server->initial_variables;
     }
     name_make(server, &request->disk, name);
@@ -279,12 +280,13 @@ static enum status turn(struct disk_server *server)
     return ends[0].revents && !is_broken(server) ? control_serve(server) : STATUS_OK;
 }
 
-enum status disk_server_run(int control_fd, int variables_fd, struct view initial_variables,
-                            const char *vm)
+enum status disk_server_run(int control_fd, int tpm_fd, int variables_fd,
+                            struct view initial_variables, const char *vm)
 {
     struct disk_server server = {.vm = vm,
                                  .variables_fd = variables_fd,
                                  .initial_variables = initial_variables,
+                                 .tpm_fd = tpm_fd,
                                  .control_fd = control_fd};
     enum status status = channel_message_new(&server.message);
 

@@ -5,6 +5,8 @@
 #include "nodeagent/helpers/disk/disk_clock.h"
 #include "nodeagent/helpers/disk/disk_copier.h"
 #include "nodeagent/helpers/disk/disk_layer.h"
+#include "nodeagent/helpers/disk/disk_memory.h"
+#include "nodeagent/helpers/disk/disk_tpm.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -12,18 +14,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Calls on QEMU's socket between two looks at the others: a request takes two or more. */
-enum { NBD_STEPS_MAX = 16 };
+/* Batches of QEMU's requests between two looks at the other sockets. */
+enum { NBD_BATCHES_MAX = 4 };
 
 /* Freeing space costs several syncs, so discards are gathered for this long. */
 enum { RECLAIM_DELAY_MS = 2000 };
 
 enum { LINK_DISK, LINK_VARIABLES, LINK_COUNT };
-enum { END_COPY = LINK_COUNT };
-_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT, "the links, then the copy");
+enum { END_TPM = LINK_COUNT, END_FILES, END_MEMORY, END_COPY };
+_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT,
+               "the links, the TPM, the files, the memory, then the copy");
 
 /* One connection to QEMU. */
 struct nbd_link {
@@ -38,7 +42,10 @@ struct disk_unit {
     enum disk_copy_state logged_copy;
     struct disk_state cut; /* closed: in which the last copy opens, until the agent has heard it */
     struct disk_layer *layer;
+    struct disk_memory memory;
     struct nbd_link links[LINK_COUNT];
+    int tpm_fd;
+    struct disk_tpm *tpm;    /* NULL before DISK_REQUEST_TPM */
     uint64_t reclaim_due_ms; /* 0: there is no space to free */
 };
 
@@ -58,60 +65,76 @@ static void nbd_end(struct nbd_link *link)
     link->fd = -1;
 }
 
-/* Reads that wait in the socket go to the drive now. False: nothing has come. */
-static bool nbd_look_ahead(struct nbd_link *link)
+static enum status socket_failure(ssize_t count)
 {
-    uint8_t input[NBD_FORESEEN_INPUT_SIZE];
-    const ssize_t count = recv(link->fd, input, sizeof input, MSG_DONTWAIT | MSG_PEEK);
-
-    if (count > 0) {
-        nbd_session_foresee(link->session, (struct view){input, (size_t)count});
-    }
-    return count >= 0 || errno != EAGAIN;
+    return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
 }
 
-/* STATUS_BUSY: the socket is not ready. */
-static enum status nbd_step(struct nbd_link *link)
+/* STATUS_BUSY: the socket has not taken all. */
+static enum status nbd_send(struct nbd_link *link)
 {
     const struct view output = nbd_session_output(link->session);
     ssize_t count;
 
-    if (output.size > 0) {
-        count = send(link->fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
-    } else if (nbd_session_may_foresee(link->session) && !nbd_look_ahead(link)) {
-        return STATUS_BUSY;
-    } else {
-        size_t size;
-        uint8_t *room = nbd_session_room(link->session, &size);
-
-        count = recv(link->fd, room, size, MSG_DONTWAIT);
-    }
-    if (count <= 0) {
-        return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
-    }
-    if (output.size > 0) {
-        nbd_session_sent(link->session, (size_t)count);
+    if (output.size == 0) {
         return STATUS_OK;
     }
-    return nbd_session_received(link->session, (size_t)count);
+    count = send(link->fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (count <= 0) {
+        return socket_failure(count);
+    }
+    nbd_session_sent(link->session, (size_t)count);
+    return (size_t)count == output.size ? STATUS_OK : STATUS_BUSY;
+}
+
+/* STATUS_BUSY: nothing has come, and no request is left from before. */
+static enum status nbd_receive(struct nbd_link *link)
+{
+    size_t size;
+    uint8_t *room = nbd_session_room(link->session, &size);
+    const ssize_t count = size > 0 ? recv(link->fd, room, size, MSG_DONTWAIT) : 0;
+
+    if (count <= 0) {
+        return nbd_session_can_serve(link->session) ? STATUS_OK : socket_failure(count);
+    }
+    nbd_session_received(link->session, (size_t)count);
+    return STATUS_OK;
+}
+
+static bool takes_requests(const struct disk_unit *unit)
+{
+    return !disk_unit_is_broken(unit) && !disk_copier_is_behind(&unit->copier);
 }
 
 /* What QEMU is owed goes out in any case. */
 static bool nbd_is_served(const struct disk_unit *unit, const struct nbd_link *link)
 {
     return link->session && !disk_unit_is_broken(unit) &&
-           (nbd_session_output(link->session).size > 0 || !disk_copier_is_behind(&unit->copier));
+           (nbd_session_output(link->session).size > 0 || takes_requests(unit));
+}
+
+static enum status nbd_batch(struct disk_unit *unit, struct nbd_link *link)
+{
+    TRY(nbd_send(link));
+    TRY(nbd_receive(link));
+    nbd_session_foresee(link->session);
+    disk_files_submit(&unit->files);
+    while (takes_requests(unit) && nbd_session_can_serve(link->session)) {
+        TRY(nbd_session_serve(link->session));
+    }
+    /* Before the replies: what QEMU takes for written outlasts this process. */
+    disk_files_submit(&unit->files);
+    nbd_session_poll_flush(link->session);
+    return nbd_is_served(unit, link) ? nbd_send(link) : STATUS_BUSY;
 }
 
 static void nbd_serve(struct disk_unit *unit, struct nbd_link *link)
 {
     enum status status = STATUS_OK;
 
-    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && nbd_is_served(unit, link);
+    for (unsigned i = 0; i < NBD_BATCHES_MAX && status == STATUS_OK && nbd_is_served(unit, link);
          i++) {
-        status = nbd_step(link);
-        /* Before the answer: what QEMU takes for written outlasts this process. */
-        disk_files_submit(&unit->files);
+        status = nbd_batch(unit, link);
     }
     if (status == STATUS_MALFORMED) {
         log_event(LOG_WARNING, "disk-qemu-misbehaved", "%s", unit->name);
@@ -126,8 +149,31 @@ static struct pollfd nbd_watch(const struct disk_unit *unit, const struct nbd_li
     if (!nbd_is_served(unit, link)) {
         return (struct pollfd){.fd = -1};
     }
-    return (struct pollfd){.fd = link->fd,
-                           .events = nbd_session_output(link->session).size > 0 ? POLLOUT : POLLIN};
+    /* A request that has been received waits only for room for its reply. */
+    if (nbd_session_output(link->session).size > 0 || nbd_session_can_serve(link->session)) {
+        return (struct pollfd){.fd = link->fd, .events = POLLOUT};
+    }
+    return (struct pollfd){.fd = link->fd, .events = POLLIN};
+}
+
+static struct pollfd flush_watch(const struct disk_unit *unit)
+{
+    const struct nbd_session *session = unit->links[LINK_DISK].session;
+
+    if (!session || !nbd_session_is_flushing(session)) {
+        return (struct pollfd){.fd = -1};
+    }
+    return (struct pollfd){.fd = disk_files_event_fd(&unit->files), .events = POLLIN};
+}
+
+static void flush_step(struct disk_unit *unit, const struct pollfd *end)
+{
+    eventfd_t count;
+
+    if (end->revents) {
+        (void)eventfd_read(end->fd, &count);
+        nbd_session_poll_flush(unit->links[LINK_DISK].session);
+    }
 }
 
 /* --- the agent --- */
@@ -142,7 +188,8 @@ static enum status run_do(struct disk_unit *unit, const struct disk_request *req
         return refuse(&reply->refusal, REFUSAL_DISK_CHANGED, "only a part of it has arrived");
     }
     entropy_fill(salt, sizeof salt);
-    return disk_layer_run(unit->layer, request, salt, reply);
+    TRY(disk_layer_run(unit->layer, request, salt, reply));
+    return disk_memory_drop(&unit->memory, &reply->refusal);
 }
 
 static enum status copy_begin(struct disk_unit *unit, const struct disk_request *request,
@@ -157,13 +204,14 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
     if (request->kind == DISK_REQUEST_RECEIVE) {
         return disk_layer_is_incoming(unit->layer)
                    ? disk_copier_receive(copier, fds[0], request->key,
-                                         disk_layer_present_limit(unit->layer))
+                                         disk_memory_store_limit(&unit->memory))
                    : STATUS_CONFLICT;
     }
     if (!disk_layer_has_begun(unit->layer)) {
         return STATUS_NOT_READY;
     }
-    /* What the guest has discarded is not to be copied. */
+    /* Neither used-up memory nor what the guest has discarded is to be copied. */
+    (void)!disk_memory_erase(&unit->memory);
     disk_layer_reclaim(unit->layer);
     return request->kind == DISK_REQUEST_SEND ? disk_copier_send(copier, fds[0], request->key)
                                               : disk_copier_copy(copier, fds);
@@ -208,6 +256,18 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
     case DISK_REQUEST_SEND:
     case DISK_REQUEST_RECEIVE:
         return copy_begin(unit, request, fds);
+    case DISK_REQUEST_TPM:
+        return unit->tpm || unit->tpm_fd < 0
+                   ? STATUS_CONFLICT
+                   : disk_tpm_new(unit->tpm_fd, request->key, unit->layer, unit->name, &unit->tpm,
+                                  &reply->refusal);
+    case DISK_REQUEST_MEMORY_RESERVE:
+    case DISK_REQUEST_MEMORY_SAVE:
+    case DISK_REQUEST_MEMORY_WATCH:
+    case DISK_REQUEST_MEMORY_SEAL:
+    case DISK_REQUEST_MEMORY_FIND:
+    case DISK_REQUEST_MEMORY_LOAD:
+        return disk_memory_do(&unit->memory, request, fds, reply);
     case DISK_REQUEST_LOOK:
         return STATUS_OK;
     case DISK_REQUEST_CUT:
@@ -232,7 +292,10 @@ bool disk_unit_is_releasing(const struct disk_unit *unit)
 
 void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply)
 {
-    reply->copy = unit->copier.copy;
+    /* The answer to a question about the memory has that transfer instead. */
+    if (reply->copy.state == DISK_COPY_NONE) {
+        reply->copy = unit->copier.copy;
+    }
     (void)snprintf(reply->problem, sizeof reply->problem, "%s",
                    disk_layer_tell_problem(unit->layer));
 }
@@ -293,16 +356,26 @@ int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         ret_ends[i] = nbd_watch(unit, &unit->links[i]);
     }
-    return reclaim_watch(unit, disk_copier_watch(&unit->copier, &ret_ends[END_COPY]));
+    ret_ends[END_FILES] = flush_watch(unit);
+    ret_ends[END_TPM] = disk_tpm_watch(disk_copier_is_behind(&unit->copier) ? NULL : unit->tpm);
+    return reclaim_watch(unit,
+                         disk_memory_watch(&unit->memory,
+                                           disk_copier_watch(&unit->copier, &ret_ends[END_COPY]),
+                                           &ret_ends[END_MEMORY]));
 }
 
 void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
 {
+    flush_step(unit, &ends[END_FILES]);
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         if (ends[i].revents) {
             nbd_serve(unit, &unit->links[i]);
         }
     }
+    if (ends[END_TPM].revents) {
+        disk_tpm_step(unit->tpm);
+    }
+    disk_memory_step(&unit->memory);
     reclaim_step(unit);
     disk_copier_step(&unit->copier);
     copy_failure_log(unit);
@@ -350,8 +423,10 @@ enum status disk_unit_new(const struct disk_unit_config *config, const struct di
         return status;
     }
     disk_files_overlap(&unit->files);
+    unit->memory = disk_memory_of(unit->layer, fds[STORE_FILE_DATA]);
     unit->links[LINK_DISK].fd = fds[DISK_SETUP_FD_NBD];
     unit->links[LINK_VARIABLES].fd = config->variables_fd;
+    unit->tpm_fd = config->tpm_fd;
     /* Another node that shares cached files may see a write too late. */
     log_event(unit->files.is_direct ? LOG_INFO : LOG_WARNING, "disk-set-up",
               "%s sequence=%" PRIu64 " incoming=%d direct=%d overlap=%d", unit->name,
@@ -366,11 +441,13 @@ enum status disk_unit_end(struct disk_unit *unit)
     const struct nbd_export export = disk_layer_export(unit->layer);
     enum status status;
 
+    disk_memory_cancel(&unit->memory);
     nbd_end(&unit->links[LINK_DISK]);
     nbd_end(&unit->links[LINK_VARIABLES]);
     disk_copier_cancel(&unit->copier);
     status = disk_unit_is_broken(unit) ? STATUS_IO : export.flush(export.argument);
     file_error_log(unit);
+    disk_tpm_free(unit->tpm);
     disk_layer_free(unit->layer);
     disk_files_close(&unit->files);
     free(unit);

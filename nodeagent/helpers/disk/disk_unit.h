@@ -7,8 +7,9 @@
 
 #include "nodeagent/disk/disk_control.h"
 
-/* What a unit waits for: QEMU's sockets for the disk and the variables, and its copy's. */
-enum { DISK_UNIT_END_COUNT = 3 };
+/* What a unit waits for: QEMU's sockets for the disk and the variables, tccp-tpm's, its files,
+ * its saved memory and its copy. */
+enum { DISK_UNIT_END_COUNT = 6 };
 
 struct disk_unit;
 struct pollfd;
@@ -18,6 +19,7 @@ struct disk_unit_config {
     /* Of the first disk of a VM with UEFI; else -1 and empty. */
     int variables_fd;
     struct view initial_variables;
+    int tpm_fd; /* the socket to tccp-tpm, or -1; DISK_REQUEST_TPM takes it */
 };
 enum { DISK_UNIT_NAME_SIZE = 128 }; /* characters, with the NUL */
 

@@ -57,13 +57,12 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
     }
 }
 
-static bool has_control_socket(void)
+static bool is_socket(int fd, int wanted_type)
 {
     int type;
     socklen_t size = sizeof type;
 
-    return getsockopt(SANDBOX_FD_CONTROL, SOL_SOCKET, SO_TYPE, &type, &size) == 0 &&
-           type == SOCK_SEQPACKET;
+    return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == wanted_type;
 }
 
 /* Empty if it is no template. The launcher's copy keeps its size, and stays mapped to the end. */
@@ -82,6 +81,7 @@ static struct view initial_variables_map(void)
 static int run(const char *vm, bool has_uefi)
 {
     const struct view initial_variables = has_uefi ? initial_variables_map() : (struct view){0};
+    const int tpm_fd = is_socket(SANDBOX_FD_TPM, SOCK_STREAM) ? SANDBOX_FD_TPM : -1;
     uint8_t byte;
     enum status status;
 
@@ -96,7 +96,7 @@ static int run(const char *vm, bool has_uefi)
         log_event(LOG_ERROR, "disk-failed", "vm=%s error=\"no system call filter\"", vm);
         return EXIT_FAILED;
     }
-    status = disk_server_run(SANDBOX_FD_CONTROL, has_uefi ? SANDBOX_FD_VARIABLES : -1,
+    status = disk_server_run(SANDBOX_FD_CONTROL, tpm_fd, has_uefi ? SANDBOX_FD_VARIABLES : -1,
                              initial_variables, vm);
     if (status != STATUS_OK) {
         log_event(LOG_ERROR, "disk-failed", "vm=%s error=\"%s\"", vm, status_text(status));
@@ -112,7 +112,8 @@ int main(int argc, char **argv)
         .parser = option_parse,
         .args_doc = "VM",
         .doc = "Encrypts and authenticates one VM's disks. tccp-launcher starts it."};
-    const int fds[] = {SANDBOX_FD_CONTROL, SANDBOX_FD_VARIABLES, QEMU_FD_FLASH_VARIABLES};
+    const int fds[] = {SANDBOX_FD_CONTROL, SANDBOX_FD_VARIABLES, SANDBOX_FD_TPM,
+                       QEMU_FD_FLASH_VARIABLES};
     const struct daemon_hardening hardening = {
         .secret_heap_size = SECRET_HEAP_SIZE, .keep_fds = fds, .keep_fd_count = ARRAY_SIZE(fds)};
     struct options options = {.log_level = LOG_NOTICE};
@@ -128,7 +129,7 @@ int main(int argc, char **argv)
     if (argp_parse(&parser, argc, argv, 0, NULL, &options) != 0) {
         return EXIT_USAGE;
     }
-    if (!options.vm || !has_control_socket()) {
+    if (!options.vm || !is_socket(SANDBOX_FD_CONTROL, SOCK_SEQPACKET)) {
         (void)fprintf(stderr, "tccp-disk: tccp-launcher starts it, for a VM whose disk lasts\n");
         return EXIT_USAGE;
     }

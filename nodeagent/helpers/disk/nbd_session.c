@@ -1,6 +1,9 @@
 #include "nodeagent/helpers/disk/nbd_session.h"
 
+#include "lib/base/arithmetic.h"
+
 #include <stdlib.h>
+#include <string.h>
 
 #define MAGIC_GREETING UINT64_C(0x4e42444d41474943) /* NBDMAGIC */
 #define MAGIC_OPTION UINT64_C(0x49484156454f5054)   /* IHAVEOPT */
@@ -36,7 +39,26 @@ enum {
     REPLY_HEAD_SIZE = 16,
 };
 
-enum phase { PHASE_FLAGS, PHASE_OPTION_HEAD, PHASE_OPTION, PHASE_REQUEST_HEAD, PHASE_WRITE };
+enum {
+    REQUESTS_MAX = 16, /* that QEMU has under way */
+    /* A batch ends early enough for QEMU to work on its replies while the next one is served. */
+    BATCH_COUNT_MAX = REQUESTS_MAX / 2,
+    BATCH_SIZE = 256 << 10, /* bytes read or written, after which it ends */
+    OUTPUT_SIZE = (BATCH_COUNT_MAX + 1) * REPLY_HEAD_SIZE + BATCH_SIZE + STORE_WRITE_SIZE_MAX,
+    /* Input fills a window at the start of its buffer. Beyond that come only the rest of the first
+     * message and a short tail, so that no more than the tail ever has to be moved. */
+    WINDOW_SIZE = 1 << 20,
+    TAIL_SIZE = REQUESTS_MAX * REQUEST_HEAD_SIZE,
+    INPUT_SIZE = WINDOW_SIZE + REQUEST_HEAD_SIZE + STORE_WRITE_SIZE_MAX + TAIL_SIZE,
+    /* How far the export is told ahead, in bytes read or written. */
+    FORESEEN_SIZE_MAX = 3 << 20,
+    ANNOUNCED_SIZE_MAX = 5 << 20,
+    /* A background flush takes longer, and pays only if other requests come meanwhile. So many
+     * flushes are of that kind after the client has had two requests under way. */
+    BACKGROUND_FLUSHES = 8,
+};
+
+enum phase { PHASE_FLAGS, PHASE_OPTION_HEAD, PHASE_OPTION, PHASE_REQUEST };
 
 struct request {
     uint16_t flags, command;
@@ -47,38 +69,30 @@ struct request {
 struct nbd_session {
     struct nbd_export export;
     enum phase phase;
-    size_t wanted, received; /* bytes of the phase's input, in `data` */
-    uint32_t option;
-    struct request request;
-    unsigned foreseen_count; /* of the next requests */
+    uint32_t option, option_size;
+    unsigned announced_count, foreseen_count; /* of the next requests */
+    uint8_t *input;
+    size_t input_start, input_end; /* of what has come and is not served */
     uint8_t *output;
-    size_t output_size;
-    /* One piece: the head of a reply, then what was read, at a block's boundary. */
-    uint8_t *memory, *data;
+    size_t output_start, output_end; /* of what is still to be sent */
+    size_t batch_count, batch_size;
+    unsigned background_flushes_left;
+    bool is_flushing;
+    uint64_t flush_cookie;
 };
-
-/* --- output --- */
-
-static void output_begin(struct nbd_session *session)
-{
-    session->output = session->data - REPLY_HEAD_SIZE;
-    session->output_size = 0;
-}
 
 /* Big-endian, in `size` bytes. No writer: a reply has its place, in front of its data. */
 static void put(struct nbd_session *session, uint64_t value, unsigned size)
 {
     while (size-- > 0) {
-        session->output[session->output_size++] = (uint8_t)(value >> 8 * size);
+        session->output[session->output_end++] = (uint8_t)(value >> 8 * size);
     }
 }
 
-static void expect(struct nbd_session *session, enum phase phase, size_t size)
+static struct reader input_reader(const struct nbd_session *session)
 {
-    ASSERT(size <= STORE_WRITE_SIZE_MAX);
-    session->phase = phase;
-    session->wanted = size;
-    session->received = 0;
+    return reader_of((struct view){session->input + session->input_start,
+                                   session->input_end - session->input_start});
 }
 
 /* --- the handshake --- */
@@ -104,7 +118,8 @@ static enum status option_head_take(struct nbd_session *session, struct view inp
     if (!reader_done(&reader) || size > OPTION_SIZE_MAX || session->option == OPTION_EXPORT_NAME) {
         return STATUS_MALFORMED;
     }
-    expect(session, PHASE_OPTION, size);
+    session->phase = PHASE_OPTION;
+    session->option_size = size;
     return session->option == OPTION_ABORT ? STATUS_CLOSED : STATUS_OK;
 }
 
@@ -139,8 +154,7 @@ static void option_take(struct nbd_session *session, struct view input)
     /* A name, and what it would like to know: all get the same. */
     (void)reader_sized32(&reader, EXPORT_NAME_SIZE_MAX);
     (void)reader_view(&reader, reader_u16(&reader) * sizeof(uint16_t));
-    expect(session, PHASE_OPTION_HEAD, OPTION_HEAD_SIZE);
-    output_begin(session);
+    session->phase = PHASE_OPTION_HEAD;
     if (session->option != OPTION_INFO && session->option != OPTION_GO) {
         option_reply(session, REPLY_UNSUPPORTED, 0);
     } else if (!reader_done(&reader)) {
@@ -148,16 +162,17 @@ static void option_take(struct nbd_session *session, struct view input)
     } else {
         export_describe(session);
         if (session->option == OPTION_GO) {
-            expect(session, PHASE_REQUEST_HEAD, REQUEST_HEAD_SIZE);
+            session->phase = PHASE_REQUEST;
         }
     }
 }
 
 /* --- requests --- */
 
-static enum status request_parse(struct view input, struct request *ret_request)
+/* Reads its head. */
+static enum status request_parse(struct reader *input, struct request *ret_request)
 {
-    struct reader reader = reader_of(input);
+    struct reader reader = reader_of(reader_view(input, REQUEST_HEAD_SIZE));
 
     reader_require(&reader, reader_u32(&reader) == MAGIC_REQUEST);
     ret_request->flags = reader_u16(&reader);
@@ -169,6 +184,12 @@ static enum status request_parse(struct view input, struct request *ret_request)
     reader_require(&reader, ret_request->command != COMMAND_WRITE ||
                                 ret_request->size <= STORE_WRITE_SIZE_MAX);
     return reader_done(&reader) ? STATUS_OK : STATUS_MALFORMED;
+}
+
+/* Of what follows its head. */
+static size_t data_size(const struct request *request)
+{
+    return request->command == COMMAND_WRITE ? request->size : 0;
 }
 
 static uint32_t error_of(enum status status)
@@ -193,11 +214,17 @@ static bool is_within(const struct nbd_export *export, const struct request *req
     return request->size <= export->size && request->offset <= export->size - request->size;
 }
 
-/* Returns the error for the client. */
-static uint32_t request_do(struct nbd_session *session)
+/* A valid read or write that waits for no sync. */
+static bool is_ordinary(const struct nbd_export *export, const struct request *request)
 {
-    const struct nbd_export *export = &session->export;
-    const struct request *request = &session->request;
+    return (request->command == COMMAND_READ || request->command == COMMAND_WRITE) &&
+           request->flags == 0 && is_shaped(export, request) && is_within(export, request);
+}
+
+/* Returns the error for the client. */
+static uint32_t request_do(const struct nbd_export *export, const struct request *request,
+                           struct view data, uint8_t *ret_data)
+{
     const bool is_write = request->command == COMMAND_WRITE;
     const bool is_read = request->command == COMMAND_READ;
     const bool is_trim = request->command == COMMAND_TRIM && export->discard;
@@ -216,153 +243,238 @@ static uint32_t request_do(struct nbd_session *session)
         return is_write ? ERROR_ENOSPC : ERROR_EINVAL;
     }
     if (is_read) {
-        return error_of(
-            export->read(export->argument, request->offset, session->data, request->size));
+        return error_of(export->read(export->argument, request->offset, ret_data, request->size));
     }
     status = is_trim ? export->discard(export->argument, request->offset, request->size)
-                     : export->write(export->argument, request->offset,
-                                     (struct view){session->data, request->size});
+                     : export->write(export->argument, request->offset, data);
     if (status == STATUS_OK && (request->flags & COMMAND_FLAG_FUA)) {
         status = export->flush(export->argument);
     }
     return error_of(status);
 }
 
-static void request_answer(struct nbd_session *session)
+static void reply_put(struct nbd_session *session, uint32_t error, uint64_t cookie)
 {
-    const uint32_t error = request_do(session);
-
-    output_begin(session);
     put(session, MAGIC_REPLY, 4);
     put(session, error, 4);
-    put(session, session->request.cookie, 8);
-    if (session->request.command == COMMAND_READ && error == ERROR_NONE) {
-        session->output_size += session->request.size;
-    }
-    expect(session, PHASE_REQUEST_HEAD, REQUEST_HEAD_SIZE);
+    put(session, cookie, 8);
 }
 
-static enum status request_head_take(struct nbd_session *session, struct view input)
+static void flush_outcome_take(struct nbd_session *session, enum status status)
 {
-    TRY(request_parse(input, &session->request));
-    if (session->foreseen_count > 0) {
-        session->foreseen_count--;
+    session->is_flushing = status == STATUS_BUSY;
+    if (!session->is_flushing) {
+        reply_put(session, error_of(status), session->flush_cookie);
     }
-    if (session->request.command == COMMAND_DISCONNECT) {
+}
+
+bool nbd_session_is_flushing(const struct nbd_session *session)
+{
+    return session->is_flushing;
+}
+
+void nbd_session_poll_flush(struct nbd_session *session)
+{
+    if (session->is_flushing) {
+        flush_outcome_take(session, session->export.flush_end(session->export.argument));
+    }
+}
+
+/* QEMU has one flush under way at a time. A second one is simply waited for. */
+static bool goes_to_background(const struct nbd_session *session, const struct request *request)
+{
+    return request->command == COMMAND_FLUSH && request->flags == 0 &&
+           session->export.flush_begin && session->background_flushes_left > 0 &&
+           !session->is_flushing;
+}
+
+static enum status request_take(struct nbd_session *session, struct view input)
+{
+    struct reader reader = reader_of(input);
+    struct request request;
+    uint32_t error;
+
+    TRY(request_parse(&reader, &request));
+    if (request.command == COMMAND_DISCONNECT) {
         return STATUS_CLOSED;
     }
-    if (session->request.command == COMMAND_WRITE) {
-        expect(session, PHASE_WRITE, session->request.size);
-    } else {
-        request_answer(session);
+    if (session->is_flushing || session->input_start < session->input_end) {
+        session->background_flushes_left = BACKGROUND_FLUSHES;
     }
+    if (goes_to_background(session, &request)) {
+        session->background_flushes_left--;
+        session->flush_cookie = request.cookie;
+        flush_outcome_take(session, session->export.flush_begin(session->export.argument));
+        return STATUS_OK;
+    }
+    error = request_do(&session->export, &request, reader_rest(&reader),
+                       session->output + session->output_end + REPLY_HEAD_SIZE);
+    reply_put(session, error, request.cookie);
+    if (request.command == COMMAND_READ && error == ERROR_NONE) {
+        session->output_end += request.size;
+    }
+    session->announced_count -= session->announced_count > 0;
+    session->foreseen_count -= session->foreseen_count > 0;
+    session->batch_count++;
+    /* Any other request is a batch of its own, so that no reply waits for another's sync. */
+    session->batch_size += is_ordinary(&session->export, &request) ? request.size : BATCH_SIZE;
     return STATUS_OK;
 }
 
-bool nbd_session_may_foresee(const struct nbd_session *session)
+/* The ordinary requests at the start of the input. The last one's data may not have come yet. */
+static unsigned requests_peek(const struct nbd_session *session, size_t size_max,
+                              struct request ret_requests[REQUESTS_MAX])
 {
-    return session->export.foresee && session->phase == PHASE_REQUEST_HEAD &&
-           session->received == 0;
+    struct reader reader = input_reader(session);
+    unsigned count = 0;
+
+    for (; session->phase == PHASE_REQUEST && count < REQUESTS_MAX; count++) {
+        struct request *request = &ret_requests[count];
+
+        if (request_parse(&reader, request) != STATUS_OK ||
+            !is_ordinary(&session->export, request) || request->size > size_max) {
+            break;
+        }
+        size_max -= request->size;
+        (void)reader_view(&reader, data_size(request));
+    }
+    return count;
 }
 
-void nbd_session_foresee(struct nbd_session *session, struct view input)
+void nbd_session_foresee(struct nbd_session *session)
 {
     const struct nbd_export *export = &session->export;
-    struct reader reader = reader_of(input);
-    size_t size = 0;
+    struct request requests[REQUESTS_MAX];
+    unsigned count = requests_peek(session, ANNOUNCED_SIZE_MAX, requests);
 
-    ASSERT(nbd_session_may_foresee(session));
-    for (unsigned i = 0;; i++) {
-        struct request request;
+    /* One block with nothing after it has nothing to overlap with. */
+    if (count == 1 && requests[0].size <= STORE_BLOCK_SIZE) {
+        return;
+    }
+    while (export->announce && session->announced_count < count) {
+        const struct request *request = &requests[session->announced_count++];
 
-        if (request_parse(reader_view(&reader, REQUEST_HEAD_SIZE), &request) != STATUS_OK ||
-            request.command != COMMAND_READ || !is_shaped(export, &request) ||
-            !is_within(export, &request)) {
-            return;
-        }
-        size += request.size;
-        /* One block with nothing after it has nothing to overlap with. */
-        if (size > NBD_FORESEEN_SIZE_MAX || (size <= STORE_BLOCK_SIZE && reader_done(&reader))) {
-            return;
-        }
-        if (i == session->foreseen_count) {
-            export->foresee(export->argument, request.offset, request.size);
-            session->foreseen_count++;
+        export->announce(export->argument, request->offset, request->size,
+                         request->command == COMMAND_WRITE);
+    }
+    count = requests_peek(session, FORESEEN_SIZE_MAX, requests);
+    while (export->foresee && session->foreseen_count < count) {
+        const struct request *request = &requests[session->foreseen_count++];
+
+        if (request->command == COMMAND_READ) {
+            export->foresee(export->argument, request->offset, request->size);
         }
     }
 }
 
 /* --- the session --- */
 
-static enum status input_take(struct nbd_session *session)
+/* Of the first message, as far as the input tells. */
+static size_t message_size(const struct nbd_session *session)
 {
-    const struct view input = {session->data, session->received};
+    struct reader reader = input_reader(session);
+    struct request request;
 
     switch (session->phase) {
     case PHASE_FLAGS:
-        expect(session, PHASE_OPTION_HEAD, OPTION_HEAD_SIZE);
+        return FLAGS_SIZE;
+    case PHASE_OPTION_HEAD:
+        return OPTION_HEAD_SIZE;
+    case PHASE_OPTION:
+        return session->option_size;
+    case PHASE_REQUEST:
+        break;
+    }
+    return REQUEST_HEAD_SIZE +
+           (request_parse(&reader, &request) == STATUS_OK ? data_size(&request) : 0);
+}
+
+uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size)
+{
+    const size_t left = session->input_end - session->input_start;
+    size_t end;
+
+    if (left <= TAIL_SIZE) {
+        memmove(session->input, session->input + session->input_start, left);
+        session->input_start = 0;
+        session->input_end = left;
+    }
+    end = max_u64(WINDOW_SIZE, session->input_start + message_size(session) + TAIL_SIZE);
+    ASSERT(session->input_end <= end && end <= INPUT_SIZE);
+    *ret_size = end - session->input_end;
+    return session->input + session->input_end;
+}
+
+void nbd_session_received(struct nbd_session *session, size_t size)
+{
+    ASSERT(size <= INPUT_SIZE - session->input_end);
+    session->input_end += size;
+}
+
+bool nbd_session_can_serve(const struct nbd_session *session)
+{
+    struct reader reader = input_reader(session);
+    struct request request;
+
+    if (reader.left < message_size(session)) {
+        return false;
+    }
+    /* Output without a batch is that of the handshake, or of a background flush. */
+    return session->output_end == 0 ||
+           (session->batch_count > 0 && session->batch_count < BATCH_COUNT_MAX &&
+            session->batch_size < BATCH_SIZE && request_parse(&reader, &request) == STATUS_OK &&
+            is_ordinary(&session->export, &request));
+}
+
+enum status nbd_session_serve(struct nbd_session *session)
+{
+    const struct view input = {session->input + session->input_start, message_size(session)};
+
+    ASSERT(nbd_session_can_serve(session));
+    session->input_start += input.size;
+    switch (session->phase) {
+    case PHASE_FLAGS:
+        session->phase = PHASE_OPTION_HEAD;
         return flags_parse(input);
     case PHASE_OPTION_HEAD:
         return option_head_take(session, input);
     case PHASE_OPTION:
         option_take(session, input);
         break;
-    case PHASE_REQUEST_HEAD:
-        return request_head_take(session, input);
-    case PHASE_WRITE:
-        request_answer(session);
-        break;
+    case PHASE_REQUEST:
+        return request_take(session, input);
     }
     return STATUS_OK;
-}
-
-enum status nbd_session_received(struct nbd_session *session, size_t size)
-{
-    ASSERT(session->output_size == 0 && size <= session->wanted - session->received);
-    session->received += size;
-    /* Twice where a head announces no data. */
-    while (session->received == session->wanted) {
-        TRY(input_take(session));
-    }
-    return STATUS_OK;
-}
-
-uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size)
-{
-    ASSERT(session->output_size == 0);
-    *ret_size = session->wanted - session->received;
-    return session->data + session->received;
 }
 
 struct view nbd_session_output(const struct nbd_session *session)
 {
-    return (struct view){session->output, session->output_size};
+    return (struct view){session->output + session->output_start,
+                         session->output_end - session->output_start};
 }
 
 void nbd_session_sent(struct nbd_session *session, size_t size)
 {
-    ASSERT(size <= session->output_size);
-    session->output += size;
-    session->output_size -= size;
+    ASSERT(size <= session->output_end - session->output_start);
+    session->output_start += size;
+    if (session->output_start == session->output_end) {
+        session->output_start = session->output_end = 0;
+        session->batch_count = session->batch_size = 0;
+    }
 }
 
 enum status nbd_session_new(const struct nbd_export *export, struct nbd_session **ret_session)
 {
     OWN(nbd_session) struct nbd_session *session = calloc(1, sizeof *session);
 
-    if (session) {
-        session->memory = aligned_alloc(STORE_BLOCK_SIZE, STORE_BLOCK_SIZE + STORE_WRITE_SIZE_MAX);
-    }
-    if (!session || !session->memory) {
+    if (!session || !(session->input = malloc(INPUT_SIZE)) ||
+        !(session->output = malloc(OUTPUT_SIZE))) {
         return STATUS_NO_MEMORY;
     }
-    session->data = session->memory + STORE_BLOCK_SIZE;
     session->export = *export;
-    output_begin(session);
     put(session, MAGIC_GREETING, 8);
     put(session, MAGIC_OPTION, 8);
     put(session, HANDSHAKE_FIXED_NEWSTYLE | HANDSHAKE_NO_ZEROES, 2);
-    expect(session, PHASE_FLAGS, FLAGS_SIZE);
     *ret_session = TAKE(session);
     return STATUS_OK;
 }
@@ -370,7 +482,8 @@ enum status nbd_session_new(const struct nbd_export *export, struct nbd_session 
 void nbd_session_free(struct nbd_session *session)
 {
     if (session) {
-        free(session->memory);
+        free(session->input);
+        free(session->output);
         free(session);
     }
 }

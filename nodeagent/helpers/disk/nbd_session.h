@@ -2,8 +2,9 @@
  * SANS-IO. The server's side of one NBD connection: fixed newstyle, one export of any name, simple
  * replies; read, write, trim, flush and FUA. The client is QEMU, and may say anything.
  *
- * It is at one message at a time: either it has output, or it has room for input. So a client that
- * stops anywhere, or does not read, costs its caller no waiting and no memory.
+ * It carries out requests in the order in which they came, and in batches: many are received at
+ * once, and their replies are sent together. Its buffers are fixed, so a client that stops
+ * anywhere, or does not read, costs its caller no waiting and no memory.
  */
 #ifndef TCCP_NODEAGENT_DISK_NBD_SESSION_H
 #define TCCP_NODEAGENT_DISK_NBD_SESSION_H
@@ -25,6 +26,13 @@ struct nbd_export {
     void (*foresee)(void *argument, uint64_t offset, size_t size);
     /* NULL: the client is not offered trim. Here the size is at most DISK_DISCARD_SIZE_MAX. */
     enum status (*discard)(void *argument, uint64_t offset, size_t size);
+    /* May be NULL. That read or write will come. This is called for many requests before `foresee`
+     * is called for the first of them. */
+    void (*announce)(void *argument, uint64_t offset, size_t size, bool is_write);
+    /* Both may be NULL. A flush during which other requests are served. Each returns its result, or
+     * STATUS_BUSY if `flush_end` is to be called later. */
+    enum status (*flush_begin)(void *argument);
+    enum status (*flush_end)(void *argument);
 };
 
 struct nbd_session;
@@ -36,24 +44,26 @@ WARN_UNUSED enum status nbd_session_new(const struct nbd_export *export,
 void nbd_session_free(struct nbd_session *session);
 DEFINE_OWN_POINTER(nbd_session, nbd_session_free)
 
-/* What has to be sent before anything more is received; may be empty. */
+/* Where the next bytes go, and how many at most. That is 0 only while it has a message. */
+uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size);
+void nbd_session_received(struct nbd_session *session, size_t size);
+/* Tells the export of the reads and writes that wait, of each once, up to any other request. */
+void nbd_session_foresee(struct nbd_session *session);
+
+/* Whether a whole message waits, and may join the batch. The next batch begins when all output has
+ * been sent. */
+bool nbd_session_can_serve(const struct nbd_session *session);
+/* Then: carries it out. The connection is over after STATUS_CLOSED, with which the client said
+ * goodbye, and after STATUS_MALFORMED. There is no output in either case. */
+WARN_UNUSED enum status nbd_session_serve(struct nbd_session *session);
+
+/* Whether a flush goes on in the background. Later requests may be answered before it. */
+bool nbd_session_is_flushing(const struct nbd_session *session);
+/* If such a flush has ended, this adds its reply to the output. */
+void nbd_session_poll_flush(struct nbd_session *session);
+
+/* The replies of the batch that are still to be sent; may be empty. */
 struct view nbd_session_output(const struct nbd_session *session);
 void nbd_session_sent(struct nbd_session *session, size_t size);
-
-enum {
-    NBD_FORESEEN_INPUT_SIZE = 16 * 28, /* bytes; QEMU has 16 requests under way */
-    NBD_FORESEEN_SIZE_MAX = 3 << 20,   /* bytes of reads that are foreseen and not carried out */
-};
-/* The next byte begins a request, and the export would like to know of reads. */
-bool nbd_session_may_foresee(const struct nbd_session *session);
-/* Then: the input that has come, and is still to be received. Tells the export of the reads at its
- * beginning, of each once. */
-void nbd_session_foresee(struct nbd_session *session, struct view input);
-
-/* Where the next bytes go, and how many at most; never 0. Only while there is no output. */
-uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size);
-/* Carries out the request that these bytes complete. The connection is over after STATUS_CLOSED,
- * with which the client said goodbye, and after STATUS_MALFORMED. */
-WARN_UNUSED enum status nbd_session_received(struct nbd_session *session, size_t size);
 
 #endif

@@ -12,6 +12,7 @@
 #include "tcd/core/operations.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -37,7 +38,8 @@ static uint64_t known_generation(const struct vm *vm)
 
 static bool is_bound_elsewhere(const struct vm *vm, uint64_t node)
 {
-    return vm_disk_is_local(vm) && !vm->policy.may_migrate && node != vm->disk.node;
+    return vm_disk_is_local(vm) && !vm->policy.may_migrate && vm->forgotten_policy_number == 0 &&
+           node != vm->disk.node;
 }
 
 /* Both ends of a migration hear of its generations, but only one is granted each. */
@@ -168,6 +170,7 @@ static void vm_doubt(struct registry *registry, struct vm *vm)
 {
     operations_forget(registry, vm);
     guest_doubt(registry, vm);
+    suspension_doubt(vm);
     second_disks_give_up_attaching(registry, vm, "the coordinator was recovered");
     disk_doubt(registry, &vm->disk);
     vm->lost_with_node = false;

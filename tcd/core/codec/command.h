@@ -70,7 +70,11 @@
     X(VM_REBOOT_REQUESTED, "vm-reboot-requested", RESTS_GENERATION, BY_USER)                       \
     X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
     X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(POLICY_CHANGED, "policy-changed", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
+    X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
+    X(VM_MEMORY_FOUND, "vm-memory-found", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
     X(TOMBSTONES_PURGED, "tombstones-purged", 0, 0)                                                \
     X(MIGRATION_AUTHORIZED, "migration-authorized",                                                \
@@ -206,6 +210,7 @@ struct host_resources {
     char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
     uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
     bool second_disks;                 /* from LEVEL_SECOND_DISKS on: it runs VMs that have some */
+    bool vtpm;                         /* from LEVEL_VTPM on: it runs VMs that have one */
     bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
     uint32_t health_version;           /* from LEVEL_HEALTH on */
     uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
@@ -250,6 +255,7 @@ struct guest_traits {
     struct digest second_key; /* key id; zero: none */
     uint64_t disk_size;       /* bytes; 0: not known */
     bool disk_lasts;          /* then disk_size_is_good(disk_size) */
+    bool vtpm;                /* only with a persistent disk and FEATURE_VTPM */
     bool image_has_disks;     /* its manifest names second disks, whether or not it has them */
     uint32_t version;         /* of guest_version_to_field() */
 };
@@ -270,6 +276,18 @@ static inline unsigned guest_launch_version(const struct guest_launch *guest)
     return guest_launch_is_present(guest) ? guest_version_of_field(guest->traits.version)
                                           : GUEST_VERSION_FIRST;
 }
+
+/* An owner's change, taken apart (policy_changes.h). */
+struct new_policy {
+    struct digest vm; /* It stands first, as in all commands about a VM. */
+    uint64_t number, replaces;
+    struct view signed_change;
+    struct digest digest;
+    struct core_name name;
+    struct launch_policy policy;
+    unsigned network_count;
+    struct core_name networks[GUEST_CARD_COUNT_MAX];
+};
 
 /* A second disk that is to be made. */
 struct new_disk {
@@ -294,6 +312,7 @@ struct vm_hardware {
     uint64_t memory_size; /* bytes */
     unsigned disk_count;
     struct disk_attachment disks[SECOND_DISK_COUNT_MAX]; /* its open data disks */
+    uint64_t policy_number;
 };
 
 struct label_snapshot {
@@ -496,6 +515,7 @@ struct command {
             unsigned disk_count;
             struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
         } launch_authorized;
+        struct new_policy policy_changed;
         /* All the others that concern one VM or one disk; each uses what it needs. The vm stands
          * first here and in launch_authorized. */
         struct {
@@ -511,6 +531,8 @@ struct command {
             struct vm_hardware hardware;     /* VM_LOCATED */
             uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
             uint64_t reboot_number;          /* VM_REBOOTED */
+            uint64_t saved_generation;       /* VM_STOPPED, VM_MEMORY_FOUND */
+            bool resumes_by_itself;          /* VM_SUSPEND_REQUESTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */
             uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */

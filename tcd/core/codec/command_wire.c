@@ -94,6 +94,8 @@ static bool launch_is_possible(const struct command *command)
 
     return !launch_policy_contradiction(&command->launch_authorized.policy) &&
            guest_platform_is_valid(&guest->traits.platform) && new_disks_are_possible(command) &&
+           (!guest->traits.vtpm ||
+            (guest->traits.disk_lasts && guest_format_has(guest->traits.version, FEATURE_VTPM))) &&
            (!guest->traits.disk_lasts || disk_size_is_good(guest->traits.disk_size)) &&
            (guest_launch_is_present(guest) ||
             (command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX &&
@@ -124,6 +126,8 @@ static enum status body_finish(struct command *command)
         return malformed_unless(field_is_storage(command->host_reported.storage));
     case COMMAND_LAUNCH_AUTHORIZED:
         return malformed_unless(launch_is_possible(command));
+    case COMMAND_POLICY_CHANGED:
+        return malformed_unless(!launch_policy_contradiction(&command->policy_changed.policy));
     case COMMAND_DISK_ADDED:
         return malformed_unless(second_disk_name_is_valid(command->vm.disk_name.text) &&
                                 !digest_is_zero(&command->vm.disk_id));

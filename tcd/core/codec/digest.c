@@ -1,6 +1,7 @@
 #include "tcd/core/codec/digest.h"
 
 #include "tcd/core/codec/records_pack.h"
+#include "tcd/core/index.h"
 
 enum touched {
     TOUCHED_PERIMETER = 1,
@@ -50,6 +51,7 @@ static void touch(struct registry *registry, enum touched kind, struct bytes rec
 
 void digest_touch_perimeter(struct registry *registry)
 {
+    index_touch_perimeter(registry);
     touch(registry, TOUCHED_PERIMETER, record_of_perimeter(&registry->perimeter));
 }
 
@@ -65,11 +67,13 @@ void digest_touch_user(struct registry *registry, const struct user *user)
 
 void digest_touch_node(struct registry *registry, const struct node *node)
 {
+    index_touch_node(registry, node);
     touch(registry, TOUCHED_NODE, record_of_node(node));
 }
 
 void digest_touch_vm(struct registry *registry, const struct vm *vm)
 {
+    index_touch_disk(registry, &vm->disk);
     touch(registry, TOUCHED_VM, record_of_vm(vm, false));
     for (unsigned i = 1; i < vm->disk_count; i++) {
         digest_touch_second_disk(registry, vm->disks[i]);
@@ -78,6 +82,7 @@ void digest_touch_vm(struct registry *registry, const struct vm *vm)
 
 void digest_touch_second_disk(struct registry *registry, const struct disk *disk)
 {
+    index_touch_disk(registry, disk);
     touch(registry, TOUCHED_SECOND_DISK, record_of_second_disk(disk));
 }
 

@@ -21,15 +21,19 @@ enum {
     LEVEL_EXPIRED_READOPTION = 7, /* nodes keep their VMs under an expired manifest */
     LEVEL_DISK_RESCUE = 7,        /* disks outlive a node's TPM, and what a recovery forgets */
     LEVEL_RENUMBERING = 7,        /* members follow each other to new addresses */
-    LEVEL_MEMBER_PCRS = 7,   /* members report their PCRs; older ones refuse a report that long */
-    LEVEL_STORAGE_MARKS = 7, /* nodes report directories that lack their mark */
-    LEVEL_DISPLAY = 7,       /* VMs of guest version 3 */
-    LEVEL_EXAMINATION = 7,   /* snapshots of suspended VMs, and grace periods */
-    LEVEL_HOST_PROFILE = 7,  /* that trait, and the statement on closed members */
-    LEVEL_RESTORE = 7,       /* fetched backups are recorded, and a restored state catches up */
-    LEVEL_AUDIT_LINKS = 7,   /* audit entries are salted, and linked for each VM */
-    LEVEL_ROTATION = 7,      /* the seed can be replaced */
-    LEVEL_LATEST = 7,        /* that this version knows */
+    LEVEL_MEMBER_PCRS = 7,    /* members report their PCRs; older ones refuse a report that long */
+    LEVEL_STORAGE_MARKS = 7,  /* nodes report directories that lack their mark */
+    LEVEL_DISPLAY = 7,        /* VMs of guest version 3 */
+    LEVEL_EXAMINATION = 7,    /* snapshots of suspended VMs, and grace periods */
+    LEVEL_HOST_PROFILE = 7,   /* that trait, and the statement on closed members */
+    LEVEL_RESTORE = 7,        /* fetched backups are recorded, and a restored state catches up */
+    LEVEL_AUDIT_LINKS = 7,    /* audit entries are salted, and linked for each VM */
+    LEVEL_ROTATION = 7,       /* the seed can be replaced */
+    LEVEL_SUSPEND = 7,        /* VMs can be suspended to disk */
+    LEVEL_MAX_PAUSE = 7,      /* a policy can bound the pause of a migration */
+    LEVEL_VTPM = 7,           /* VMs with a TPM */
+    LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
+    LEVEL_LATEST = 7,         /* that this version knows */
 };
 
 /*

@@ -18,6 +18,8 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
+#include "tcd/core/vm/policy_changes.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -320,7 +322,7 @@ static bool vm_is_consistent(const struct registry *registry, const struct vm *v
            vm->last_migration < registry->next_migration &&
            (!vm->last_migration_done || vm->last_migration != 0) &&
            (!vm->peer_complete || peer->node != 0) && (vm->request.size == 0) == deleted &&
-           (!vm->lost_with_node || vm->state == VM_LOST) &&
+           (!vm->lost_with_node || vm->state == VM_LOST) && suspension_is_consistent(vm) &&
            (vm->missed_generation == 0 || vm->state == VM_LOST || vm->state == VM_STOPPED);
 }
 
@@ -359,7 +361,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
         !ownership_actions_are_consistent(vm) || !health_is_consistent(vm) ||
-        vm_disk_lasts(vm) != (message->disk != NULL) ||
+        !vm_policy_change_is_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
         !leftovers_are_consistent(registry, &vm->disk, peer.node) ||
         (message->snapshots && !snapshots_are_consistent(registry, &vm->disk)) ||

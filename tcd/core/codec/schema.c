@@ -54,6 +54,7 @@ static const uint32_t action_kinds[] = {
     [ACTION_REBOOT] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_REBOOT,
     [ACTION_MIGRATE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_MIGRATE,
     [ACTION_DELETE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_DELETE,
+    [ACTION_SUSPEND] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_SUSPEND,
 };
 static const uint32_t snapshot_statuses[] = {
     [SNAPSHOT_WANTED] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_WANTED,
@@ -73,7 +74,7 @@ static bool host_is_empty(const void *part)
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
            !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
-           !host->health_version && !host->unmarked;
+           !host->health_version && !host->unmarked && !host->vtpm;
 }
 
 static bool subnet_is_empty(const void *part)
@@ -125,6 +126,14 @@ static bool health_rules_are_empty(const void *policy)
 static bool result_is_empty(const void *result)
 {
     return ((const struct health_result *)result)->verdict == VERDICT_NONE;
+}
+
+static bool suspension_is_empty(const void *part)
+{
+    const struct vm_suspension *suspension = part;
+
+    return suspension->phase == SUSPENSION_NONE && suspension->wake == WAKE_ON_REQUEST &&
+           suspension->largest_size == 0 && suspension->former_start == 0;
 }
 
 static bool baseline_is_empty(const void *baseline)
@@ -184,6 +193,7 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(disk_space, disk_space),
     VALUE(second_disks, second_disks),
     VALUE(disk_backups, disk_backups),
+    VALUE(vtpm, vtpm),
     VALUE(health_version, health_version),
     VALUE_IN(unmarked, unmarked, 0, STORAGE_ROLES_ALL));
 
@@ -223,6 +233,7 @@ static LAYOUT(guest_traits, struct guest_traits,
     VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX),
     VALUE(disk_lasts, disk_lasts),
     VALUE(image_has_disks, image_has_disks),
+    VALUE(vtpm, vtpm),
     VALUE_IN(guest_version, version, 0, GUEST_VERSION_LATEST));
 
 static LAYOUT(disk_state, struct disk_state,
@@ -255,7 +266,8 @@ static LAYOUT(health_policy, struct health_policy,
     VALUE(cpu_percent, cpu_percent),
     VALUE(forbids_tracing, forbids_tracing),
     VALUE(counts_unknown, counts_unknown),
-    VALUE(host_traits, host_traits));
+    VALUE(host_traits, host_traits),
+    VALUE(token_needs, token_needs));
 
 static LAYOUT(health_result, struct health_result,
     VERDICT(verdict, verdict),
@@ -346,6 +358,7 @@ static LAYOUT(disk_attachment, struct disk_attachment,
     FIXED(key_box, key_box));
 
 static LAYOUT(vm_hardware, struct vm_hardware,
+    VALUE(policy_number, policy_number),
     VALUE_IN(generation, generation, 1, UINT64_MAX),
     VALUE(vcpu_count, vcpu_count),
     VALUE(memory_size, memory_size),
@@ -487,12 +500,22 @@ BODY(VM_STOP_REQUESTED, vm_stop_requested,
 BODY(VM_STOPPED, vm_stopped,
     DIGEST(vm, vm.vm),
     ENUM(cause, vm.cause, stop_causes),
+    VALUE(saved_generation, vm.saved_generation),
     TEXT(detail, vm.detail),
     VIEW(last_words, vm.last_words, 0, CORE_LAST_WORDS_SIZE_MAX),
     OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty),
     OPTIONAL_PART(found, vm.found, disk_state, disk_state_is_empty),
     SECOND_STATES(vm.seconds),
     OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(VM_SUSPEND_REQUESTED, vm_suspend_requested,
+    DIGEST(vm, vm.vm),
+    VALUE(resumes_by_itself, vm.resumes_by_itself));
+BODY(VM_SUSPEND_FAILED, vm_suspend_failed,
+    DIGEST(vm, vm.vm),
+    TEXT(detail, vm.detail));
+BODY(VM_MEMORY_FOUND, vm_memory_found,
+    DIGEST(vm, vm.vm),
+    VALUE(saved_generation, vm.saved_generation));
 BODY(VM_FENCED, vm_fenced,
     DIGEST(vm, vm.vm));
 BODY(VM_DELETED, vm_deleted,
@@ -520,6 +543,16 @@ BODY(VM_REBOOTED, vm_rebooted,
 BODY(VM_ALLOWED, vm_allowed,
     DIGEST(vm, vm.vm),
     NONEMPTY_TEXT(allow, vm.allow.text));
+BODY(POLICY_CHANGED, policy_changed,
+    DIGEST(vm, policy_changed.vm),
+    VALUE(number, policy_changed.number),
+    VALUE(replaces, policy_changed.replaces),
+    VIEW(signed_change, policy_changed.signed_change, 1, CORE_POLICY_CHANGE_SIZE_MAX),
+    DIGEST(digest, policy_changed.digest),
+    NAME(name, policy_changed.name),
+    PART(policy, policy_changed.policy, vm_policy),
+    NAME_LIST(networks, policy_changed.networks, policy_changed.network_count,
+              GUEST_CARD_COUNT_MAX));
 BODY(VM_RESIZED, vm_resized,
     DIGEST(vm, vm.vm),
     VALUE(vcpu_count, vm.vcpu_count),
@@ -841,6 +874,13 @@ static LAYOUT(disk_record, struct disk,
     VALUE(spare, spare),
     VALUE(keep_files, keeps_files));
 
+static LAYOUT(suspension_record, struct vm_suspension,
+    VALUE_IN(phase, phase, 0, SUSPENSION_DISCARDED),
+    VALUE_IN(wake, wake, 0, WAKE_AFTER_SHUTDOWN),
+    VALUE(size, size),
+    VALUE_IN(largest_size, largest_size, 0, DISK_SIZE_MAX),
+    VALUE(former_start, former_start));
+
 static LAYOUT(disk_snapshot, struct vm_snapshot,
     NAME(name, name),
     ENUM(status, status, snapshot_statuses),
@@ -910,6 +950,9 @@ LAYOUT(vm_record, struct vm,
     DIGEST(image, image),
     BYTES(request, request, 0, CORE_GUEST_REQUEST_SIZE_MAX),
     PART(policy, policy, vm_policy),
+    BYTES(policy_change, policy_change, 0, CORE_POLICY_CHANGE_SIZE_MAX),
+    VALUE(policy_number, policy_number),
+    VALUE(forgotten_policy_number, forgotten_policy_number),
     FIXED(pseudonym, pseudonym),
     VALUE(ticket_expiry_s, ticket_expiry_s),
     VALUE(vcpu_count, vcpu_count),
@@ -937,6 +980,7 @@ LAYOUT(vm_record, struct vm,
     VALUE(last_migration, last_migration),
     VALUE(last_migration_done, last_migration_done),
     OPTIONAL_PART(health, health, health_record, health_is_empty),
+    OPTIONAL_PART(suspension, suspension, suspension_record, suspension_is_empty),
     PART_LIST(actions, actions, action_count, vm_action, 0, ACTION_KIND_COUNT),
     OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
     OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),

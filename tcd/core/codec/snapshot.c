@@ -3,11 +3,13 @@
 #include "lib/base/protobuf.h"
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/codec/records_pack.h"
+#include "tcd/core/index.h"
 
 #include <stdlib.h>
 
 enum {
     CUT_COUNT_MAX = REFERENCE_COUNT_MAX + REFERENCE_TOTAL_SIZE_MAX / REFERENCE_PIECE_SIZE,
+    DRAIN_SIZE = 32 * 1024,
     /* their fields in SnapshotRecord, in ReferenceData */
     FIELD_REFERENCE_DATA = 11,
     FIELD_DATA = 1,
@@ -21,6 +23,8 @@ struct cut {
 
 struct sink {
     struct writer writer;
+    snapshot_drain drain; /* may be NULL */
+    size_t drained_size;
     uint64_t count;
     struct sha256 hash; /* see SnapshotEnd */
     size_t cut_count;
@@ -42,6 +46,10 @@ static void add_unhashed(struct sink *sink, struct bytes record)
     writer_sized32(&sink->writer, bytes_view(&record));
     sink->count++;
     bytes_free(&record);
+    if (sink->drain && sink->cut_count == 0 && sink->writer.size >= DRAIN_SIZE) {
+        sink->drain((struct view){sink->writer.data, sink->writer.size});
+        sink->drained_size += TAKE(sink->writer.size);
+    }
 }
 
 static void add(struct sink *sink, struct bytes record)
@@ -136,14 +144,23 @@ static enum status parts_make(const struct sink *sink, struct snapshot *snapshot
 
 enum status registry_snapshot_parts(const struct registry *registry, struct snapshot *ret_snapshot)
 {
+    return registry_snapshot_draining(registry, NULL, ret_snapshot);
+}
+
+enum status registry_snapshot_draining(const struct registry *registry, snapshot_drain drain,
+                                       struct snapshot *ret_rest)
+{
     OWN(snapshot) struct snapshot snapshot = {.part_count = 0};
-    struct sink sink = {.writer = writer_new(SNAPSHOT_SIZE_MAX)};
+    struct sink sink = {.writer = writer_new(SNAPSHOT_SIZE_MAX), .drain = drain};
 
     sha256_init(&sink.hash);
     add_records(&sink, registry, &snapshot);
     TRY(writer_take(&sink.writer, &snapshot.records));
+    if (sink.drained_size + snapshot.records.size > SNAPSHOT_SIZE_MAX) {
+        return STATUS_TOO_LARGE;
+    }
     TRY(parts_make(&sink, &snapshot));
-    *ret_snapshot = TAKE(snapshot);
+    *ret_rest = TAKE(snapshot);
     return STATUS_OK;
 }
 
@@ -278,6 +295,7 @@ enum status registry_restore(struct view bytes, struct registry **ret_registry)
         return STATUS_MALFORMED;
     }
     TRY(records_finish(registry));
+    index_restore(registry);
     *ret_registry = TAKE(registry);
     return STATUS_OK;
 }

@@ -18,4 +18,10 @@ enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotR
 /* After the last record. */
 enum status records_finish(struct registry *registry);
 
+/* Like registry_snapshot_parts(), but in little memory: most bytes go to drain() as they are made,
+ * and the parts hold only the rest. */
+typedef void (*snapshot_drain)(struct view bytes);
+WARN_UNUSED enum status registry_snapshot_draining(const struct registry *registry,
+                                                   snapshot_drain drain, struct snapshot *ret_rest);
+
 #endif

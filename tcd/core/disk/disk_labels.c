@@ -9,6 +9,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
 
 #include <string.h>
@@ -20,6 +21,7 @@ static void hardware_of(const struct vm *vm, struct vm_hardware *hardware)
     hardware->generation = vm->generation;
     hardware->vcpu_count = vm->vcpu_count;
     hardware->memory_size = vm->memory_size;
+    hardware->policy_number = vm_policy_number_max(vm);
     for (unsigned i = 1; i < vm->disk_count; i++) {
         const struct disk *disk = vm->disks[i];
 
@@ -104,6 +106,11 @@ static bool has_later_writer(const struct disk *disk, const struct disk_label *l
     return disk->is_data && label->state.writer > disk->state.writer;
 }
 
+static bool has_later_policy(const struct disk *disk, const struct disk_label *label)
+{
+    return !disk->is_data && label->hardware.policy_number > vm_policy_number_max(disk->vm);
+}
+
 bool disk_label_is_news(const struct registry *registry, const struct disk_label *label)
 {
     const struct disk *disk = registry_disk(registry, &label->id);
@@ -122,7 +129,8 @@ bool disk_label_is_news(const struct registry *registry, const struct disk_label
             return true;
         }
     }
-    return label->size > disk->size || has_later_writer(disk, label);
+    return label->size > disk->size || has_later_writer(disk, label) ||
+           has_later_policy(disk, label);
 }
 
 enum refusal_code disk_found(struct registry *registry, const struct command *command)
@@ -145,6 +153,9 @@ enum refusal_code disk_found(struct registry *registry, const struct command *co
     }
     if (has_later_writer(disk, label)) {
         disk->state = label->state;
+    }
+    if (has_later_policy(disk, label)) {
+        disk->vm->forgotten_policy_number = label->hardware.policy_number;
     }
     disk->may_have_discards |= disk->is_data && label->may_have_discards;
     for (unsigned i = 0; i < label->snapshot_count; i++) {

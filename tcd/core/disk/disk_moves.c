@@ -6,6 +6,7 @@
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
 
 #include <string.h>
@@ -239,7 +240,7 @@ bool leftovers_are_consistent(const struct registry *registry, const struct disk
     const bool has_two_copies = vm && (vm->state == VM_MIGRATING || vm->peer_complete);
 
     /* A data disk may have moved with an earlier VM. */
-    if (!disk_is_local(disk) || (!disk->is_data && !vm->policy.may_migrate)) {
+    if (!disk_is_local(disk) || (!disk->is_data && !vm_may_have_migrated(vm))) {
         return disk->leftover_count == 0 && disk->spare == 0 &&
                !(disk_is_local(disk) && has_two_copies);
     }

@@ -11,6 +11,7 @@
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
 
 void disk_init_boot(struct vm *vm)
@@ -234,7 +235,7 @@ void disks_audit(struct registry *registry, const struct vm *vm)
 static bool boot_place_is_consistent(const struct registry *registry, const struct disk *disk,
                                      uint64_t owner)
 {
-    if (disk->storage[0] && !disk->vm->policy.may_migrate) {
+    if (disk->storage[0] && !vm_may_have_migrated(disk->vm)) {
         return false;
     }
     if (disk_is_deleted(disk)) {

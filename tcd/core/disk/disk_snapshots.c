@@ -66,7 +66,7 @@ const struct vm_snapshot *snapshot_to_restore(const struct disk *disk)
 
 uint64_t disk_footprint(const struct disk *disk)
 {
-    uint64_t size = disk->size;
+    uint64_t size = disk->size + (disk->is_data ? 0 : disk->vm->suspension.size);
 
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
         if (disk->snapshots.items[i].status != SNAPSHOT_FAILED) {

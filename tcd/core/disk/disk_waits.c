@@ -6,6 +6,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 
 #include <inttypes.h>
 
@@ -31,6 +32,12 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
 {
     const char *vm = disk->vm->name.text, *name = disk->name.text;
 
+    if (suspension_is_saved(disk->vm)) {
+        return say("its disk%s%s is not as it was at the suspension: have the right files put back "
+                   "and use `vm resume %s`; only if there are none, discard its saved memory with "
+                   "`vm stop %s`",
+                   *name ? " " : "", name, vm, vm);
+    }
     return say("its disk%s%s was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: "
                "have the right files put back and use `vm start %s`; only if there are none, take "
                "these as its owner with `vm disk accept %s%s%s`",
@@ -41,6 +48,13 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
 /* What follows once nothing is in the way. */
 static struct disk_wait next_step(const struct vm *vm)
 {
+    if (suspension_ends_by_itself(vm)) {
+        return say("it resumes by itself");
+    }
+    if (suspension_is_saved(vm)) {
+        return say("`vm resume %s` resumes it, and `vm stop %s` discards its saved memory",
+                   vm->name.text, vm->name.text);
+    }
     if (vm->lost_with_node && vm->policy.may_restart) {
         return say("it starts again by itself; `vm start %s` does not wait for that",
                    vm->name.text);

@@ -1,5 +1,6 @@
 #include "tcd/core/disk/disks.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
@@ -8,6 +9,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/quotas.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
 #include <inttypes.h>
@@ -26,6 +28,11 @@ struct disk_order disk_order_of(const struct disk *disk)
         }
     }
     order.restore = snapshots->restore;
+    if (!disk->is_data && suspension_is_supported(disk->vm)) {
+        order.saved_generation = suspension_generation(disk->vm);
+        order.must_resume = suspension_is_saved(disk->vm);
+        order.memory_size = max_u64(disk->vm->memory_size, disk->vm->suspension.largest_size);
+    }
     return order;
 }
 
@@ -419,6 +426,21 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     disk_note_aside(registry, disk);
     disk_audit_state(registry, &disk->state);
     audit_number(registry, "former-sequence", former_sequence);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code disks_check_at_rest(struct registry *registry, const struct vm *vm)
+{
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i];
+
+        if (snapshot_wanted(disk)) {
+            return snapshot_refuse_meanwhile(registry, disk);
+        }
+        if (disk_is_being_attached(disk)) {
+            return second_disk_refuse_meanwhile(registry, disk);
+        }
+    }
     return REFUSAL_NONE;
 }
 

@@ -9,6 +9,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/index.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/vms.h"
@@ -563,6 +564,7 @@ void second_disks_purge(struct registry *registry, uint64_t horizon_s)
         if (registry_second_disk_is_purgeable(registry, disk, horizon_s)) {
             disk_uncount(registry, disk);
             (void)table_remove(&registry->disks, &disk->id);
+            index_remove_disk(registry, disk);
             second_disk_free(table_remove(&registry->second_disks, &disk->id));
         }
     }

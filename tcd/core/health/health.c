@@ -151,6 +151,19 @@ void health_begin_anew(struct vm *vm)
     }
 }
 
+void health_continue_boot(struct vm *vm, uint64_t former_start)
+{
+    struct kernel_baseline *baseline = &vm->health.baseline;
+
+    if (baseline->start_generation != 0 && baseline->start_generation == former_start) {
+        baseline->start_generation = vm->start_generation;
+        baseline->boot.reset_count = 0; /* The new QEMU counts from zero. */
+    }
+    if (vm->health.exposed_generation != 0 && vm->health.exposed_generation >= former_start) {
+        vm->health.exposed_generation = vm->start_generation;
+    }
+}
+
 void health_cannot_move(const struct registry *registry, struct vm *vm)
 {
     if (vm->health.response == HEALTH_MIGRATE) {

@@ -34,6 +34,9 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
 
 /* No response or grace period is in force any more, and bad verdicts are counted anew. */
 void health_begin_anew(struct vm *vm);
+/* Its last start resumes the run that began at `former_start`, so an intruder gets no fresh start.
+ */
+void health_continue_boot(struct vm *vm, uint64_t former_start);
 /* A migration that was to answer bad verdicts is not possible: the next stricter response. */
 void health_cannot_move(const struct registry *registry, struct vm *vm);
 /* Its migration is being decided. */

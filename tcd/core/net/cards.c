@@ -116,6 +116,57 @@ void cards_take_back(struct registry *registry, struct vm_guest *guest)
     free(TAKE(guest->cards));
 }
 
+static bool plan_keep(struct card_plan *plan, const struct vm_card *card)
+{
+    for (unsigned i = 0; i < plan->count; i++) {
+        if (!plan->is_kept[i] && strcmp(plan->cards[i].network.text, card->network.text) == 0) {
+            plan->cards[i] = *card;
+            plan->is_kept[i] = true;
+            return true;
+        }
+    }
+    return false;
+}
+
+struct card_plan cards_plan(const struct vm_guest *guest, const struct core_name *networks,
+                            unsigned count)
+{
+    struct card_plan plan = {.count = count};
+
+    for (unsigned i = 0; i < count; i++) {
+        plan.cards[i].network = networks[i];
+    }
+    for (unsigned i = 0; i < guest->card_count; i++) {
+        if (!plan_keep(&plan, &guest->cards[i])) {
+            plan.removed.networks[plan.removed.network_count++] = guest->cards[i].network;
+        }
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if (!plan.is_kept[i]) {
+            plan.added.networks[plan.added.network_count++] = networks[i];
+        }
+    }
+    return plan;
+}
+
+/* On each network the kept NICs come first, so a new one never gets the address of a kept one. */
+void cards_replace(struct registry *registry, const struct card_plan *plan, struct vm_guest *guest)
+{
+    cards_take_back(registry, guest);
+    guest->card_count = plan->count;
+    guest->cards = plan->count ? state_alloc(plan->count, sizeof *guest->cards) : NULL;
+    for (unsigned i = 0; i < plan->count; i++) {
+        struct network *network = network_of(registry, &plan->cards[i].network);
+
+        if (plan->is_kept[i]) {
+            guest->cards[i] = plan->cards[i];
+            card_insert(registry, network, &guest->cards[i]);
+        } else {
+            card_give_out(registry, network, &guest->cards[i]);
+        }
+    }
+}
+
 static bool could_be_given(const struct registry *registry, const struct network *network,
                            const struct vm_card *card)
 {

@@ -43,6 +43,19 @@ unsigned cards_address_count(const struct registry *registry, const struct guest
 void cards_give_out(struct registry *registry, const struct guest_launch *launch,
                     struct vm_guest *guest);
 void cards_take_back(struct registry *registry, struct vm_guest *guest);
+
+/* The way from a VM's NICs to one on each of these networks. */
+struct card_plan {
+    unsigned count;
+    struct vm_card cards[GUEST_CARD_COUNT_MAX]; /* a new one has only its network */
+    bool is_kept[GUEST_CARD_COUNT_MAX];
+    struct guest_launch added, removed; /* only their networks */
+};
+struct card_plan cards_plan(const struct vm_guest *guest, const struct core_name *networks,
+                            unsigned count);
+/* After cards_check() of the added ones. */
+void cards_replace(struct registry *registry, const struct card_plan *plan, struct vm_guest *guest);
+
 /* Of a snapshot. False: they cannot have been given out, and the registry is of no use any more. */
 bool cards_restore(struct registry *registry, struct vm_guest *guest);
 

@@ -4,6 +4,7 @@
 #include "tcd/core/state.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 static uint64_t excess_of(size_t request_size)
 {
@@ -14,7 +15,7 @@ static struct account share_of(const struct vm *vm)
 {
     struct account share = {
         .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_footprint(&vm->disk)},
-        .request_excess_size = excess_of(vm->request.size),
+        .request_excess_size = excess_of(vm->request.size + vm->policy_change.size),
         .last_words_size = vm->guest.last_words.size,
     };
 
@@ -173,19 +174,22 @@ struct account registry_account(const struct registry *registry, const struct di
     return account ? *account : (struct account){.customer = *customer};
 }
 
-enum status account_check_launch(const struct registry *registry, const struct command *launch,
-                                 struct refusal *ret_refusal)
+static enum status check_name(const struct registry *registry, const struct owned_name *wanted,
+                              struct refusal *ret_refusal)
 {
-    const struct name_use wanted = {
-        .key = {launch->launch_authorized.customer, launch->launch_authorized.name}};
-    const struct account account = registry_account(registry, &wanted.key.customer);
-    const uint64_t excess = excess_of(launch->launch_authorized.request.size);
-
-    if (table_find(&registry->vm_names, &wanted.key)) {
+    if (table_find(&registry->vm_names, wanted)) {
         return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
                       "the customer has a VM named %s: delete it, or give another --name",
-                      wanted.key.name.text);
+                      wanted->name.text);
     }
+    return STATUS_OK;
+}
+
+static enum status check_excess(const struct registry *registry, const struct digest *customer,
+                                uint64_t excess, struct refusal *ret_refusal)
+{
+    const struct account account = registry_account(registry, customer);
+
     if (excess > 0 && (account.request_excess_size + excess > REQUEST_EXCESS_OF_CUSTOMER_SIZE_MAX ||
                        registry->request_excess_size + excess > REQUEST_EXCESS_SIZE_MAX)) {
         return refuse(ret_refusal, REFUSAL_LIMIT,
@@ -193,7 +197,31 @@ enum status account_check_launch(const struct registry *registry, const struct c
                       "in all: launch with less user data, or delete VMs that have much",
                       REQUEST_EXCESS_OF_CUSTOMER_SIZE_MAX >> 20, REQUEST_EXCESS_SIZE_MAX >> 20);
     }
-    return account_check_tombstones(registry, &wanted.key.customer, TOMBSTONE_VM, ret_refusal);
+    return STATUS_OK;
+}
+
+enum status account_check_launch(const struct registry *registry, const struct command *launch,
+                                 struct refusal *ret_refusal)
+{
+    const struct owned_name wanted = {launch->launch_authorized.customer,
+                                      launch->launch_authorized.name};
+
+    TRY(check_name(registry, &wanted, ret_refusal));
+    TRY(check_excess(registry, &wanted.customer, excess_of(launch->launch_authorized.request.size),
+                     ret_refusal));
+    return account_check_tombstones(registry, &wanted.customer, TOMBSTONE_VM, ret_refusal);
+}
+
+enum status account_check_change(const struct registry *registry, const struct vm *vm,
+                                 const struct new_policy *change, struct refusal *ret_refusal)
+{
+    const uint64_t before = share_of(vm).request_excess_size;
+    const uint64_t after = excess_of(vm->request.size + change->signed_change.size);
+
+    if (strcmp(change->name.text, vm->name.text) != 0) {
+        TRY(check_name(registry, &(struct owned_name){vm->customer, change->name}, ret_refusal));
+    }
+    return check_excess(registry, &vm->customer, after > before ? after - before : 0, ret_refusal);
 }
 
 bool account_has_room_for_last_words(const struct registry *registry, const struct vm *vm,

@@ -60,6 +60,10 @@ WARN_UNUSED enum status account_check_tombstones(const struct registry *registry
 WARN_UNUSED enum status account_check_launch(const struct registry *registry,
                                              const struct command *launch,
                                              struct refusal *ret_refusal);
+/* The same for a policy change, which counts as a part of the request. */
+WARN_UNUSED enum status account_check_change(const struct registry *registry, const struct vm *vm,
+                                             const struct new_policy *change,
+                                             struct refusal *ret_refusal);
 bool account_has_room_for_last_words(const struct registry *registry, const struct vm *vm,
                                      size_t size);
 

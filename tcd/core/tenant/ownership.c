@@ -32,7 +32,7 @@ const char *vm_action_name(enum vm_action_kind kind)
 {
     static const char *const names[ACTION_KIND_COUNT] = {
         [ACTION_START] = "start",     [ACTION_STOP] = "stop",     [ACTION_REBOOT] = "reboot",
-        [ACTION_MIGRATE] = "migrate", [ACTION_DELETE] = "delete",
+        [ACTION_MIGRATE] = "migrate", [ACTION_DELETE] = "delete", [ACTION_SUSPEND] = "suspend",
     };
 
     ASSERT(kind < ACTION_KIND_COUNT);

@@ -113,6 +113,14 @@ enum status quota_check_growth(const struct registry *registry, const struct vm 
     return check_more(registry, &vm->customer, more, ret_refusal);
 }
 
+enum status quota_check_addresses(const struct registry *registry, const struct vm *vm,
+                                  unsigned count, struct refusal *ret_refusal)
+{
+    const uint64_t more[BOUND_COUNT] = {[BOUND_ADDRESSES] = count};
+
+    return check_more(registry, &vm->customer, more, ret_refusal);
+}
+
 /* --- commands --- */
 
 static void quota_audit(struct registry *registry, const struct quota *quota)

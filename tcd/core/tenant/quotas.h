@@ -31,5 +31,7 @@ WARN_UNUSED enum status quota_check_launch(const struct registry *registry,
 /* Likewise, of so many bytes more of its disk. */
 WARN_UNUSED enum status quota_check_growth(const struct registry *registry, const struct vm *vm,
                                            uint64_t growth, struct refusal *ret_refusal);
+WARN_UNUSED enum status quota_check_addresses(const struct registry *registry, const struct vm *vm,
+                                              unsigned count, struct refusal *ret_refusal);
 
 #endif

@@ -8,6 +8,7 @@
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 
 struct list {
     const struct vm *vm;
@@ -138,6 +139,9 @@ static void of_owner(const struct registry *registry, const struct node *owner, 
         add(list, PENDING_LAUNCH, owner);
     } else if (vm->state == VM_RESUMING && vm->granted_generation == vm->generation) {
         add(list, PENDING_RESUME, owner);
+    } else if (vm->suspension.phase == SUSPENSION_REQUESTED &&
+               vm->granted_generation == vm->generation) {
+        add(list, PENDING_SUSPEND, owner);
     }
 }
 
@@ -175,9 +179,12 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
     const struct node *owner = registry_node(registry, vm->owner.node);
     const struct node *peer = registry_node(registry, vm->peer.node);
 
+    if (suspension_ends_by_itself(vm)) {
+        return !(peer && peer->registration.live);
+    }
     return vm->state == VM_LOST && vm->lost_with_node && vm->policy.may_restart &&
-           !health_holds(vm) && !may_be_back(vm, owner) && !waits_for_node(vm, owner) &&
-           !(peer && peer->registration.live);
+           vm->forgotten_policy_number == 0 && !health_holds(vm) && !may_be_back(vm, owner) &&
+           !waits_for_node(vm, owner) && !(peer && peer->registration.live);
 }
 
 static bool has_work_on_snapshots(const struct vm *vm)
@@ -206,12 +213,25 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
            (vm_has_ended(vm) && has_work_on_snapshots(vm));
 }
 
+static void of_restart(const struct registry *registry, struct list *list)
+{
+    const struct vm *vm = list->vm;
+
+    if (pending_is_to_restart(registry, vm)) {
+        const struct placement_demand demand = placement_demand_of(vm, NULL);
+        const struct node *node =
+            placement_pick(registry, &demand, suspension_avoided_node(registry, vm));
+
+        if (node) {
+            add(list, PENDING_RESTART, node);
+        }
+    }
+}
+
 static void of_lost(const struct registry *registry, const struct node *owner,
                     const struct node *peer, struct list *list)
 {
     const struct vm *vm = list->vm;
-    const struct placement_demand demand = placement_demand_of(vm, NULL);
-    const struct node *node;
 
     if (may_be_back(vm, owner)) {
         add(list, PENDING_READOPT, owner);
@@ -220,9 +240,7 @@ static void of_lost(const struct registry *registry, const struct node *owner,
         placement_allows(peer, &vm->policy) == REFUSAL_NONE) {
         add(list, PENDING_REVERT, peer);
     }
-    if (pending_is_to_restart(registry, vm) && (node = placement_pick(registry, &demand, 0))) {
-        add(list, PENDING_RESTART, node);
-    }
+    of_restart(registry, list);
 }
 
 static void of_erasure(const struct registry *registry, struct list *list)
@@ -302,8 +320,10 @@ size_t pending_of_vm(const struct registry *registry, const struct vm *vm,
     case VM_LOST:
         of_lost(registry, owner, peer, &list);
         break;
-    case VM_DELETED:
     case VM_STOPPED:
+        of_restart(registry, &list);
+        break;
+    case VM_DELETED:
     case VM_STATE_COUNT:
         break;
     }

@@ -27,6 +27,7 @@ enum pending_kind {
     PENDING_EVACUATE, /* its policy has it leave its node: propose MIGRATION_AUTHORIZED to `node` */
     PENDING_WITHDRAW, /* its policy has it paused: propose GRANT_WITHDRAWN */
     PENDING_PAUSE,    /* have `node` freeze it: its grant was withdrawn */
+    PENDING_SUSPEND,  /* have `node` save its memory, then VM_STOPPED or VM_SUSPEND_FAILED */
     PENDING_RESTART,  /* it was lost with its node, and its policy has it started anew: propose
                          RESTART_AUTHORIZED to `node` */
     PENDING_ERASE,    /* `disk` is deleted, or `node` has a leftover: have it erase the files, then

@@ -5,6 +5,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/suspension.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,11 +17,14 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .memory_size = vm->memory_size,
                                       .vcpu_count = vm->vcpu_count,
                                       .runs_on = runs_on,
+                                      .suspended = suspension_is_saved(vm) ? vm : NULL,
                                       .guest_version = vm->guest_version,
                                       .is_of_earlier_epoch = vm->epoch != 0,
+                                      .has_policy_change = vm->policy_number != 0,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
                                       .has_second_disks = vm_data_disk_count(vm) > 0,
+                                      .has_vtpm = vm->guest.traits.vtpm,
                                       .is_of_backup = vm->guest.traits.image_has_disks};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
@@ -59,6 +63,7 @@ struct placement_demand placement_demand_of_launch(const struct command *launch)
                                       .new_disk_size =
                                           guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
                                       .has_second_disks = launch->launch_authorized.disk_count > 0,
+                                      .has_vtpm = guest->traits.vtpm,
                                       .is_of_backup = guest->traits.image_has_disks};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
@@ -149,6 +154,8 @@ static enum objection guest_objection(const struct host_resources *host,
     }
     if (host->guest_version < demand->guest_version ||
         (demand->is_of_earlier_epoch && !guest_format_has(host->guest_version, FEATURE_EPOCH)) ||
+        (demand->has_policy_change &&
+         !guest_format_has(host->guest_version, FEATURE_POLICY_CHANGE)) ||
         (demand->has_discards && !guest_format_has(host->guest_version, FEATURE_DISCARD))) {
         return OBJECTION_RELEASE;
     }
@@ -165,6 +172,9 @@ static enum objection guest_objection(const struct host_resources *host,
     if (demand->platform.firmware != FIRMWARE_BIOS &&
         (host->firmwares & 1U << demand->platform.firmware) == 0) {
         return OBJECTION_FIRMWARE;
+    }
+    if (demand->has_vtpm && !host->vtpm) {
+        return OBJECTION_VTPM;
     }
     if (host->cpu_level < demand->platform.cpu) {
         return OBJECTION_CPU_LEVEL;
@@ -275,6 +285,11 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (demand->runs_on && cpu_differs(demand->platform.cpu, &demand->runs_on->host, &node->host)) {
         return OBJECTION_CPU;
     }
+    if (demand->suspended &&
+        cpu_differs(demand->platform.cpu,
+                    &registry_node(registry, demand->suspended->owner.node)->host, &node->host)) {
+        return OBJECTION_CPU;
+    }
     return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;
 }
 
@@ -372,6 +387,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_FIRMWARE] = "without the firmware",
         [OBJECTION_HEALTH] =
             "of a release that does not watch the health of VMs as its policy asks",
+        [OBJECTION_VTPM] = "without swtpm",
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",

@@ -10,6 +10,7 @@ struct placement_demand {
     uint64_t memory_size;
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */
+    const struct vm *suspended; /* it needs the CPU of this VM's last node; may be NULL */
     uint32_t guest_version;     /* 0: any node runs it */
     struct guest_platform platform;
     unsigned network_count;
@@ -22,8 +23,10 @@ struct placement_demand {
     /* The VM whose local disks move along, and their bytes with those of their snapshots. */
     const struct vm *moving;
     uint64_t moving_size;
+    bool has_vtpm;
     bool has_second_disks;
     bool is_of_earlier_epoch;
+    bool has_policy_change;
     bool has_discards; /* A VM of a later format may have used one of its disks. */
     bool is_of_backup; /* its image names second disks, or one that it has began as such a one */
 };
@@ -48,6 +51,7 @@ enum objection {
     OBJECTION_DISK_BACKUPS,   /* ... or those of backups */
     OBJECTION_HEALTH,         /* its software does not look after a VM's health */
     OBJECTION_FIRMWARE,
+    OBJECTION_VTPM,
     OBJECTION_CPU_LEVEL,
     OBJECTION_NETWORK,    /* it lacks one of them */
     OBJECTION_STORAGE,    /* it lacks the shared folder */

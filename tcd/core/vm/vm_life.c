@@ -12,6 +12,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
+#include "tcd/core/index.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/ownership.h"
@@ -19,6 +20,7 @@
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -146,6 +148,10 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     struct placement_demand demand = placement_demand_of(vm, NULL);
     struct refusal refusal;
 
+    if (vm->forgotten_policy_number != 0) {
+        return state_refuse(registry, REFUSAL_POLICY_OUTDATED,
+                            "the coordinator's recovery has forgotten it");
+    }
     if (health_holds(vm) && !vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "it is held for its health: only an owner starts it");
@@ -158,7 +164,7 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     if (registry_level(registry) < 2) {
         return vm_check_placement(registry, node, &demand);
     }
-    if (digest_is_zero(&command->actor) && !vm->lost_with_node) {
+    if (digest_is_zero(&command->actor) && !vm->lost_with_node && !suspension_is_saved(vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it was not lost with its node");
     }
     /* One that is away destroys what it holds when it comes back and shows its inventory. */
@@ -212,9 +218,15 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     restart_note(registry, vm, command);
     ownership_note_action(registry, vm, ACTION_START);
     disk_restart(registry, vm);
-    health_begin_anew(vm);
+    suspension_start(vm);
+    if (!suspension_is_saved(vm) || vm->health.response != HEALTH_IGNORE) {
+        health_begin_anew(vm);
+    }
     vm_decide(registry, vm, VM_LAUNCHING);
     vm->start_generation = vm->generation;
+    if (suspension_is_saved(vm)) {
+        audit_number(registry, "saved-generation", suspension_generation(vm));
+    }
     if (vm->detail[0]) {
         audit_text(registry, "detail", vm->detail);
     }
@@ -269,7 +281,8 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
     struct vm *vm = checked_vm(registry, command);
 
     ownership_note_action(registry, vm, ACTION_STOP);
-    if (vm->state == VM_LOST) {
+    suspension_discard(vm);
+    if (vm_has_ended(vm)) {
         vm_decide_stopped(registry, vm);
     } else {
         guest_request_stop(vm, command->vm.grace_ms);
@@ -305,6 +318,11 @@ static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause
     const bool is_stopped =
         cause == STOP_ENDED || (cause == STOP_LOST && vm->stop_requested && vm_disk_lasts(vm));
 
+    if (suspension_end_run(registry, vm, cause)) {
+        vm_decide_stopped(registry, vm);
+        audit_number(registry, "saved-generation", suspension_generation(vm));
+        return;
+    }
     /* Otherwise the owners would blame whoever had asked for an earlier stop. */
     if (!vm->stop_requested) {
         ownership_note_action(registry, vm, ACTION_STOP);
@@ -402,6 +420,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     vm->peer_complete = false;
     vm->lost_with_node = false;
     bytes_free(&vm->request);
+    bytes_free(&vm->policy_change);
     health_forget(vm);
     if (vm->guest.cards_held_until_s <= registry->time_s) {
         cards_take_back(registry, &vm->guest);
@@ -429,6 +448,10 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     vm->lost_with_node = false;
     if (vm->state == VM_PAUSED || (vm->state == VM_LOST && registry_level(registry) >= 2)) {
         state_text(vm->detail, sizeof vm->detail, "");
+    }
+    /* A resume that was not granted begins again, because its copy may have lost its agent. */
+    if (suspension_is_saved(vm)) {
+        disk_restart(registry, vm);
     }
     if (disk_readopt(registry, vm)) {
         vm_decide(registry, vm, VM_LAUNCHING);
@@ -464,6 +487,7 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
     }
     disk_grant(vm);
     snapshots_grant(vm);
+    suspension_grant(registry, vm);
     vm->granted_generation = vm->generation;
     vm_note(registry, vm, vm->state);
     digest_touch_vm(registry, vm);
@@ -529,6 +553,7 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
             account_remove_tombstone(registry, &vm->customer, TOMBSTONE_VM);
             ASSERT(table_remove(&registry->vms, &vm->id) == vm);
             (void)table_remove(&registry->disks, &vm->id);
+            index_remove_disk(registry, &vm->disk);
             vm_free(vm);
         }
     }

@@ -11,6 +11,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 
 #include <stdlib.h>
 
@@ -36,6 +37,10 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_REBOOTED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
     [COMMAND_VM_ALLOWED] = ~IN(VM_DELETED),
     [COMMAND_VM_RESIZED] = IN(VM_STOPPED),
+    [COMMAND_POLICY_CHANGED] = IN(VM_STOPPED),
+    [COMMAND_VM_SUSPEND_REQUESTED] = IN(VM_RUNNING),
+    [COMMAND_VM_SUSPEND_FAILED] = IN(VM_RUNNING),
+    [COMMAND_VM_MEMORY_FOUND] = IN(VM_LAUNCHING),
     [COMMAND_COPY_DESTROYED] =
         IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_MIGRATION_AUTHORIZED] = IN(VM_RUNNING),
@@ -161,6 +166,11 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "the coordinator was recovered, and still looks for the VM");
     }
+    TRY_VERDICT(suspension_check_command(registry, vm, kind));
+    if (kind == COMMAND_VM_STOP_REQUESTED && suspension_is_saved(vm) &&
+        !recovery_doubts(registry, vm)) {
+        return REFUSAL_NONE;
+    }
     if (((vm_moves[kind] | later | lasting | seconds | examined) & IN(vm->state)) == 0) {
         return state_refuse(registry,
                             vm->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_WRONG_STATE,
@@ -211,6 +221,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_DISK_BACKUPS:
     case OBJECTION_HEALTH:
     case OBJECTION_FIRMWARE:
+    case OBJECTION_VTPM:
     case OBJECTION_CPU_LEVEL:
     case OBJECTION_NETWORK:
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "%s",
@@ -237,8 +248,8 @@ bool vm_has_ended(const struct vm *vm)
 
 bool vm_was_cut_off(const struct vm *vm)
 {
-    return vm->state == VM_LOST ||
-           (vm->state == VM_STOPPED && vm->disk.state.writer != 0 && !vm->disk.state.closed);
+    return vm->state == VM_LOST || (vm->state == VM_STOPPED && !suspension_is_saved(vm) &&
+                                    vm->disk.state.writer != 0 && !vm->disk.state.closed);
 }
 
 static void count_on(const struct registry *registry, uint64_t node_id, enum counting change,
@@ -311,6 +322,7 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
     count_owner(registry, vm, REMOVED);
     vm->state = state;
     guest_follow_state(vm);
+    suspension_follow_state(vm);
     disk_follow_state(vm);
     count_owner(registry, vm, ADDED);
     if (state != VM_LOST && state != VM_STOPPED) {
@@ -372,6 +384,7 @@ void vm_insert(struct registry *registry, struct vm *vm)
 void vm_free(struct vm *vm)
 {
     bytes_free(&vm->request);
+    bytes_free(&vm->policy_change);
     bytes_free(&vm->guest.last_words);
     free(vm->guest.cards);
     free(vm->guest.allow);

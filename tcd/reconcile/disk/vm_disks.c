@@ -47,6 +47,7 @@ void vm_disks_clear(struct vm_orders *orders)
     while ((news = table_first(&orders->disks))) {
         free(table_remove(&orders->disks, &news->disk));
     }
+    agenda_clear(&orders->notes);
 }
 
 void vm_disks_propose(struct vm_orders *orders, const struct disk *disk, const struct node *node,
@@ -162,19 +163,13 @@ void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const str
     }
 }
 
-static void erase_detached(struct vm_orders *orders)
+static void erase_detached(struct vm_orders *orders, const struct disk *disk)
 {
-    const struct registry *registry = vm_orders_registry(orders);
-    const struct disk *disk;
-    size_t cursor = 0;
+    struct pending pending[PENDING_COUNT_MAX];
+    const size_t count = pending_of_detached(vm_orders_registry(orders), disk, pending);
 
-    while ((disk = registry_second_disk_next(registry, &cursor))) {
-        struct pending pending[PENDING_COUNT_MAX];
-        const size_t count = disk->vm ? 0 : pending_of_detached(registry, disk, pending);
-
-        for (size_t i = 0; i < count; i++) {
-            vm_disks_erase(orders, disk, pending[i].node);
-        }
+    for (size_t i = 0; i < count; i++) {
+        vm_disks_erase(orders, disk, pending[i].node);
     }
 }
 
@@ -193,16 +188,19 @@ static void inherit(struct vm_orders *orders, const struct disk *disk)
     }
 }
 
-static void inherit_all(struct vm_orders *orders)
+void vm_disks_look(struct vm_orders *orders, const struct digest *id)
 {
     const struct registry *registry = vm_orders_registry(orders);
-    const struct disk *disk;
-    size_t cursor = 0;
+    const struct disk *disk = registry_disk(registry, id);
 
-    if (!registry_has_former_nodes(registry)) {
+    if (!disk || vm_disks_is_gone(disk)) {
+        free(table_remove(&orders->disks, id));
         return;
     }
-    while ((disk = registry_disk_next(registry, &cursor))) {
+    if (!disk->vm) {
+        erase_detached(orders, disk);
+    }
+    if (registry_has_former_nodes(registry)) {
         inherit(orders, disk);
     }
 }
@@ -336,7 +334,7 @@ static void take_note(struct vm_orders *orders, const struct node *node,
             vm_disks_news(orders, registry_disk(vm_orders_registry(orders), &note.disk));
 
         news->note = note;
-        news->noted_ms = 0;
+        agenda_add(&orders->notes, &note.disk, orders->now_ms);
     }
 }
 
@@ -357,41 +355,19 @@ void vm_orders_disk_notes(struct vm_orders *orders, const struct node *node, str
     }
 }
 
-/* A note is kept until the state has it, or has no use for it. */
-static bool note_is_due(const struct vm_orders *orders, struct disk_news *news)
-{
-    if (news->note.registration != 0 &&
-        disk_check_note(vm_orders_registry(orders), &news->note) != REFUSAL_NONE) {
-        news->note = (struct disk_note){0};
-    }
-    return news->note.registration != 0 &&
-           vm_orders_is_due(orders, &news->noted_ms, PROPOSE_AGAIN_MS);
-}
-
-static void propose_notes(struct vm_orders *orders, struct command *batch)
-{
-    if (batch->disks_noted.count > 0) {
-        consensus_propose(orders->config.consensus, batch, vm_orders_ignore_outcome, NULL);
-        batch->disks_noted.count = 0;
-    }
-}
-
+/* A note is kept until the state has it, or has no use for it. A tick proposes one batch at most,
+ * because every member applies a batch without a break. */
 void vm_disks_tick(struct vm_orders *orders)
 {
+    const struct agenda_pass pass = agenda_begin(&orders->notes, orders->now_ms);
     struct command batch = {.kind = COMMAND_DISKS_NOTED};
-    struct disk_news *news;
-    size_t cursor = 0;
+    struct digest id;
 
-    erase_detached(orders);
-    inherit_all(orders);
-    while ((news = table_next(&orders->disks, &cursor))) {
-        const struct disk *disk = registry_disk(vm_orders_registry(orders), &news->disk);
+    while (batch.disks_noted.count < CORE_DISK_NOTE_COUNT_MAX &&
+           agenda_pop(&orders->notes, pass, &id)) {
+        const struct disk_news *news = table_find(&orders->disks, &id);
 
-        if (!disk || vm_disks_is_gone(disk)) {
-            free(table_remove(&orders->disks, &news->disk));
-            continue;
-        }
-        if (!note_is_due(orders, news)) {
+        if (!news || disk_check_note(vm_orders_registry(orders), &news->note) != REFUSAL_NONE) {
             continue;
         }
         if (!batch.disks_noted.items) {
@@ -400,10 +376,10 @@ void vm_disks_tick(struct vm_orders *orders)
             ASSERT(batch.disks_noted.items);
         }
         batch.disks_noted.items[batch.disks_noted.count++] = news->note;
-        if (batch.disks_noted.count == CORE_DISK_NOTE_COUNT_MAX) {
-            propose_notes(orders, &batch);
-        }
+        agenda_add(&orders->notes, &id, orders->now_ms + PROPOSE_AGAIN_MS);
     }
-    propose_notes(orders, &batch);
+    if (batch.disks_noted.count > 0) {
+        consensus_propose(orders->config.consensus, &batch, vm_orders_ignore_outcome, NULL);
+    }
     free(batch.disks_noted.items);
 }

@@ -4,6 +4,7 @@
  */
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/disk/vm_exports.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
@@ -120,15 +121,22 @@ static bool is_being_restored(const struct disk *disk)
     return disk->vm->state == VM_LAUNCHING && snapshot_to_restore(disk);
 }
 
+static bool copies_memory(const struct vm *vm)
+{
+    return vm->suspension.phase == SUSPENSION_REQUESTED ||
+           (suspension_is_saved(vm) && vm->state == VM_LAUNCHING);
+}
+
 /* Is a copy being made? *ret_number is then that of the snapshot that is restored or taken, or 0
- * for a migration. */
+ * for a migration and for memory. */
 static bool is_being_copied(const struct disk *disk, uint64_t *ret_number)
 {
     const struct vm_snapshot *snapshot =
         is_being_restored(disk) ? snapshot_to_restore(disk) : snapshot_wanted(disk);
 
     *ret_number = snapshot ? snapshot->number : 0;
-    return snapshot || (disk->vm->state == VM_MIGRATING && disk_is_local(disk) && !disk->is_data);
+    return snapshot || (copies_memory(disk->vm) && !disk->is_data) ||
+           (disk->vm->state == VM_MIGRATING && disk_is_local(disk) && !disk->is_data);
 }
 
 const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders,

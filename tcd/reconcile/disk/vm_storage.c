@@ -2,6 +2,7 @@
 
 #include "lib/protocol/disk/storage_role.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/index.h"
 
 #include <string.h>
 
@@ -33,7 +34,18 @@ static void sample_disk(struct sample *sample, const struct disk *disk)
     }
 }
 
-static void sample_send(struct vm_orders *orders, const struct node *node, const char *storage)
+static void sample_local(struct vm_orders *orders, const struct node *node)
+{
+    struct sample sample = {orders, node, "", 0};
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = registry_node_disk_next(vm_orders_registry(orders), node->id, &cursor))) {
+        sample_disk(&sample, disk);
+    }
+}
+
+static void sample_shared(struct vm_orders *orders, const struct node *node, const char *storage)
 {
     const struct registry *registry = vm_orders_registry(orders);
     struct sample sample = {orders, node, storage, 0};
@@ -44,7 +56,7 @@ static void sample_send(struct vm_orders *orders, const struct node *node, const
     while (sample.count < SAMPLE_COUNT_MAX && (vm = registry_vm_next(registry, &cursor))) {
         if (vm_disk_lasts(vm)) {
             sample_disk(&sample, &vm->disk);
-        } else if (storage[0] && vm->policy.may_migrate && !vm_has_ended(vm) &&
+        } else if (vm->policy.may_migrate && !vm_has_ended(vm) &&
                    strcmp(registry_node(registry, vm->owner.node)->host.storage, storage) == 0) {
             sample_add(&sample, &vm->id, vm->start_generation);
         }
@@ -60,9 +72,9 @@ void vm_storage_name_files(struct vm_orders *orders, const struct node *node,
                            const Tccp__HostReport *report)
 {
     if ((report->unmarked & 1U << STORAGE_SHARED) != 0 && report->storage[0]) {
-        sample_send(orders, node, report->storage);
+        sample_shared(orders, node, report->storage);
     }
     if ((report->unmarked & 1U << STORAGE_LOCAL) != 0) {
-        sample_send(orders, node, "");
+        sample_local(orders, node);
     }
 }

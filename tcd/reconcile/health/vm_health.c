@@ -3,6 +3,7 @@
  * has one look at a time, which serves all that was due or asked for when it began. All here can be
  * lost: a new leader looks anew, and owners ask again.
  */
+#include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
@@ -17,6 +18,9 @@ enum {
     ORDER_AGAIN_MS = 2000,
     ANSWER_PATIENCE_MS = 30000,
     LOOK_REST_MS = 200, /* between two looks: each stops the guest for a moment */
+    /* A guest that waits for tokens is checked this often, so many times in a row at most. */
+    TOKEN_RETRY_MS = 5000,
+    TOKEN_RETRY_COUNT_MAX = 60,
     QUESTION_COUNT_MAX = 16,
 };
 
@@ -27,6 +31,7 @@ struct health_news {
     struct health_look look;
     uint64_t begun_ms, told_ms;
     uint64_t looked_ms[PROPERTY_COUNT]; /* when its last look with a verdict began; 0: none did */
+    unsigned unknown_count[PROPERTY_COUNT]; /* of its last verdicts in a row */
     unsigned question_count;
     unsigned served_count; /* the first so many, by the look that is open */
     struct health_question questions[QUESTION_COUNT_MAX];
@@ -112,12 +117,16 @@ static void verdicts_applied(void *argument, enum status status, const struct ou
     if (status != STATUS_OK || outcome->verdict != REFUSAL_NONE) {
         return;
     }
+    vm = registry_vm(vm_orders_registry(proposed.orders), &proposed.vm);
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
         if (news->look.judges[property]) {
+            const struct health_watch *watch = health_watch_of(vm, property);
+            const bool is_unknown = watch && watch->last.verdict == VERDICT_UNKNOWN;
+
+            news->unknown_count[property] = is_unknown ? news->unknown_count[property] + 1 : 0;
             news->looked_ms[property] = news->begun_ms;
         }
     }
-    vm = registry_vm(vm_orders_registry(proposed.orders), &proposed.vm);
     log_response(vm, news);
     answer_first(news, news->served_count, STATUS_OK);
     if (vm->health.response != HEALTH_IGNORE) {
@@ -141,14 +150,19 @@ static void conclude(struct vm_orders *orders, const struct vm *vm, struct healt
 }
 
 /* While a VM moves there are moments in which its node cannot look. */
-static bool is_worth_repeating(const struct vm *vm, const struct health_measurement *measurement)
+static bool is_worth_repeating(const struct vm_orders *orders, const struct vm *vm,
+                               const struct health_measurement *measurement)
 {
+    const Tccp__MigrationProgress *progress = vm_orders_migration_progress(orders, vm);
     bool is_blind = false;
 
     for (unsigned i = 0; i < PROPERTY_COUNT; i++) {
         const struct finding_names *findings = &measurement->readings[i].findings;
 
-        if (health_verdict_of(findings, &vm->policy.health) == VERDICT_UNHEALTHY) {
+        /* The throttle cuts the guest's work into equal slices, which form a peak of their own. */
+        if (i == PROPERTY_COVERT && progress && progress->throttle_percent > 0) {
+            is_blind |= finding_names_have(findings, FOUND_TWO_PEAKS);
+        } else if (health_verdict_of(findings, &vm->policy.health) == VERDICT_UNHEALTHY) {
             return false;
         }
         is_blind |= finding_names_have(findings, FOUND_NOT_RUNNING) ||
@@ -181,7 +195,7 @@ static enum status take_measurement(struct vm_orders *orders, const struct node 
     TRY(health_measurement_check(message, &news->look.order,
                                  authority_scope(orders->config.keyring->authority), tk_sign,
                                  &measurement, ret_refusal));
-    if (!is_worth_repeating(vm, &measurement)) {
+    if (!is_worth_repeating(orders, vm, &measurement)) {
         conclude(orders, vm, news, &measurement);
     }
     return STATUS_OK;
@@ -210,14 +224,42 @@ static bool awaits_verdict_after_grace(const struct vm *vm, enum health_property
            !health_has_grace(vm, time_wall_s());
 }
 
-static bool is_due(const struct vm_orders *orders, const struct vm *vm,
-                   const struct health_news *news, enum health_property property)
+/*
+ * Tokens need a verdict of this generation, and that of a booting kernel is unknown. An unhealthy
+ * verdict stands for its whole period. So does an unknown one that a rule counts, because more
+ * checks would bring the rule's response forward.
+ */
+static uint64_t due_for_tokens_ms(const struct vm *vm, const struct health_news *news,
+                                  enum health_property property)
+{
+    const struct health_watch *watch = health_watch_of(vm, property);
+    const struct health_policy *policy = &vm->policy.health;
+
+    if (!watch || !health_policy_token_needs(policy, property)) {
+        return AGENDA_NEVER;
+    }
+    if (watch->generation != vm->generation) {
+        return 0;
+    }
+    return watch->last.verdict == VERDICT_UNKNOWN && !policy->counts_unknown &&
+                   news->unknown_count[property] <= TOKEN_RETRY_COUNT_MAX
+               ? news->looked_ms[property] + TOKEN_RETRY_MS
+               : AGENDA_NEVER;
+}
+
+static uint64_t property_due_ms(const struct vm *vm, const struct health_news *news,
+                                enum health_property property)
 {
     const uint64_t period_ms = health_period_s(vm, property) * UINT64_C(1000);
     const uint64_t looked_ms = news->looked_ms[property];
 
-    return period_ms > 0 && (looked_ms == 0 || orders->now_ms >= looked_ms + period_ms ||
-                             awaits_verdict_after_grace(vm, property));
+    if (period_ms == 0) {
+        return AGENDA_NEVER;
+    }
+    if (looked_ms == 0 || awaits_verdict_after_grace(vm, property)) {
+        return 0;
+    }
+    return min_u64(looked_ms + period_ms, due_for_tokens_ms(vm, news, property));
 }
 
 /* The node's nonce is over all that owners have given: their reports rest on what it has signed. */
@@ -232,7 +274,7 @@ static bool look_plan(const struct vm_orders *orders, const struct vm *vm,
     struct sha256 hash;
 
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
-        look.judges[property] = is_due(orders, vm, news, property);
+        look.judges[property] = orders->now_ms >= property_due_ms(vm, news, property);
         for (unsigned i = 0; i < news->question_count; i++) {
             look.judges[property] |= news->questions[i].wants[property];
         }
@@ -311,22 +353,37 @@ static bool is_watched(const struct vm *vm)
             return true;
         }
     }
-    return vm->policy.health.rule_count > 0;
+    return vm->policy.health.rule_count > 0 || vm->policy.health.token_needs;
 }
 
-void vm_health_look(struct vm_orders *orders, const struct vm *vm)
+static uint64_t next_due_ms(const struct vm_orders *orders, const struct vm *vm,
+                            const struct health_news *news)
+{
+    uint64_t due_ms = AGENDA_NEVER;
+
+    /* A grace period ends by the wall clock, which can be set. */
+    if (news->question_count > 0 || health_has_grace(vm, time_wall_s())) {
+        return orders->now_ms;
+    }
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        due_ms = min_u64(due_ms, property_due_ms(vm, news, property));
+    }
+    return max_u64(due_ms, orders->now_ms);
+}
+
+uint64_t vm_health_look(struct vm_orders *orders, const struct vm *vm)
 {
     const bool is_measurable = health_is_measurable(vm);
     struct health_news *news =
         is_measurable && is_watched(vm) ? news_make(orders, vm) : news_find(orders, &vm->id);
 
     if (!news || news->state == LOOK_PROPOSED) {
-        return;
+        return news ? orders->now_ms : AGENDA_NEVER;
     }
     /* When it runs again, all is due at once. */
     if (!is_measurable) {
         vm_health_free(TAKE(vm_orders_state(orders, &vm->id)->health), STATUS_REFUSED);
-        return;
+        return AGENDA_NEVER;
     }
     if (news->look.order.generation != vm->generation) {
         news->state = LOOK_NONE;
@@ -340,7 +397,9 @@ void vm_health_look(struct vm_orders *orders, const struct vm *vm)
     }
     if (news->state == LOOK_ORDERED) {
         look_pursue(orders, vm, news);
+        return orders->now_ms;
     }
+    return next_due_ms(orders, vm, news);
 }
 
 enum status vm_orders_attest(struct vm_orders *orders, const struct vm *vm,
@@ -354,6 +413,6 @@ enum status vm_orders_attest(struct vm_orders *orders, const struct vm *vm,
     }
     news->questions[news->question_count++] = *question;
     orders->now_ms = orders->config.now_ms();
-    vm_health_look(orders, vm);
+    (void)vm_health_look(orders, vm);
     return STATUS_OK;
 }

@@ -12,6 +12,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -125,7 +126,7 @@ static bool disk_is_stalled(const struct vm_orders *orders, const struct vm *vm)
            copy->heard_ms - copy->advanced_ms > STALL_MAX_MS;
 }
 
-/* Counted from when this leader saw it first, or from the last progress of its disk. */
+/* Counted from when this leader saw it first, or from the last progress of its disk or memory. */
 static bool takes_too_long(const struct vm_orders *orders, struct order_state *state,
                            const struct vm *vm)
 {
@@ -141,6 +142,9 @@ static bool takes_too_long(const struct vm_orders *orders, struct order_state *s
     since_ms = state->ready_since_ms;
     if (copy && copy->progress.copied_size > 0 && copy->advanced_ms > since_ms) {
         since_ms = copy->advanced_ms;
+    }
+    if (vm_orders_migration_progress(orders, vm) && state->transfer->advanced_ms > since_ms) {
+        since_ms = state->transfer->advanced_ms;
     }
     if (since_ms == 0) {
         return orders->now_ms - state->migration_since_ms > PREPARE_MAX_MS;
@@ -250,6 +254,7 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
     case PENDING_EVACUATE:
     case PENDING_WITHDRAW:
     case PENDING_PAUSE:
+    case PENDING_SUSPEND:
     case PENDING_RESTART:
     case PENDING_ERASE:
     case PENDING_SNAPSHOT:
@@ -304,6 +309,40 @@ void vm_migrations_tell(const struct vm_orders *orders, const struct vm *vm)
 }
 
 /* --- from nodes --- */
+
+void vm_migrations_progressed(struct vm_orders *orders, const struct node *node,
+                              const struct vm *vm, const Tccp__MigrationProgress *progress)
+{
+    struct order_state *state = vm_orders_state(orders, &vm->id);
+    const Tccp__MigrationProgress *before = vm_orders_migration_progress(orders, vm);
+
+    if (!progress || vm->state != VM_MIGRATING || progress->migration != vm->migration ||
+        vm->owner.registration != node->registration.id) {
+        return;
+    }
+    if (!state->transfer) {
+        state->transfer = calloc(1, sizeof *state->transfer);
+        ASSERT(state->transfer);
+    }
+    if (!before || progress->sent_size > before->sent_size) {
+        state->transfer->advanced_ms = orders->now_ms;
+    }
+    state->transfer->progress = *progress;
+    /* Fields of a later release are freed with the report. */
+    state->transfer->progress.base.n_unknown_fields = 0;
+    state->transfer->progress.base.unknown_fields = NULL;
+}
+
+Tccp__MigrationProgress *vm_orders_migration_progress(const struct vm_orders *orders,
+                                                      const struct vm *vm)
+{
+    const uint64_t migration = vm->migration ? vm->migration : vm->last_migration;
+    const struct order_state *state = migration ? table_find(&orders->table, &vm->id) : NULL;
+
+    return state && state->transfer && state->transfer->progress.migration == migration
+               ? &state->transfer->progress
+               : NULL;
+}
 
 void vm_migrations_failed(struct vm_orders *orders, const struct node *node, const struct vm *vm,
                           const char *detail)
@@ -385,6 +424,17 @@ void vm_orders_migration_report(struct vm_orders *orders, const struct node *nod
     }
 }
 
+static enum status ready_forward(const struct vm_orders *orders, const struct vm *vm,
+                                 Tccp__MigrationReady *ready)
+{
+    OWN(bytes) struct bytes message = {0};
+
+    ready->max_pause_ms = launch_policy_max_pause_ms(&vm->policy);
+    TRY(protobuf_pack(&ready->base, READY_SIZE_MAX, &message));
+    return node_link_send(&orders->config.nodes, vm->owner.registration,
+                          TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, bytes_view(&message));
+}
+
 void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node,
                                struct view message)
 {
@@ -405,8 +455,7 @@ void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node
         if (state->migration == vm->migration && state->ready_since_ms == 0) {
             state->ready_since_ms = orders->now_ms;
         }
-        if (node_link_send(&orders->config.nodes, vm->owner.registration,
-                           TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, message) != STATUS_OK) {
+        if (ready_forward(orders, vm, ready) != STATUS_OK) {
             /* It comes again with the next ticket. */
             vm_orders_log_failure("ready-not-sent", &vm->id, STATUS_NOT_FOUND, NULL);
         }

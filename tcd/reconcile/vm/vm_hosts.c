@@ -84,6 +84,7 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
            known->second_disks == host->second_disks && known->disk_backups == host->disk_backups &&
            known->health_version == host->health_version && known->unmarked == host->unmarked &&
+           known->vtpm == host->vtpm &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
                                                host->network_count * sizeof *host->networks) == 0);
 }
@@ -103,6 +104,7 @@ static struct host_resources at_level(struct host_resources host, uint32_t level
         memset(host.storage, 0, sizeof host.storage);
     }
     host.second_disks &= level >= LEVEL_SECOND_DISKS;
+    host.vtpm &= level >= LEVEL_VTPM;
     host.disk_backups &= level >= LEVEL_DISK_BACKUPS;
     return host;
 }
@@ -153,6 +155,7 @@ static void take_guests(const Tccp__HostReport *message, struct host_resources *
     host->firmwares = message->firmwares & ((1U << FIRMWARE_COUNT) - 1);
     host->disk_space = message->disk_space;
     host->second_disks = message->second_disks;
+    host->vtpm = message->vtpm;
     host->disk_backups = message->disk_backups;
     host->health_version = message->health_version;
     host->unmarked = message->unmarked & STORAGE_ROLES_ALL;

@@ -1,6 +1,7 @@
 /* Release after commit: the only place where a VM's key is sealed to a node. See vm_orders.h. */
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/vtpm.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
@@ -40,6 +41,7 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
     struct guest_order order = {.request = bytes_view(&vm->request),
                                 .version = vm->guest_version,
                                 .epoch = vm->epoch,
+                                .policy_change = bytes_view(&vm->policy_change),
                                 .card_count = vm->guest.card_count,
                                 .allow = vm->guest.allow,
                                 .allow_number = vm->guest.allow_number,
@@ -54,6 +56,54 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
     return order;
 }
 
+/* Nodes of earlier releases refuse a policy with a field that they do not know. A source gets the
+ * bound on the pause with each migration instead. */
+static enum status node_policy_build(struct launch_policy policy, struct bytes *ret_policy)
+{
+    policy.max_pause_ms = 0;
+    return launch_policy_build(&policy, ret_policy);
+}
+
+/* Like the ticket, it stays with the seed of the epoch in which the VM was launched. */
+static enum status vtpm_secret_of(const struct vm_orders *orders, const struct vm *vm,
+                                  struct secret *ret_secret)
+{
+    const struct authority *current = orders->config.keyring->authority;
+    const struct perimeter *perimeter = registry_perimeter(vm_orders_registry(orders));
+    OWN(authority) struct authority *former = NULL;
+
+    if (vm->epoch != 0) {
+        TRY(former_seeds_open(bytes_view(&perimeter->former_seeds), current, vm->epoch, &former));
+    }
+    return authority_vtpm_secret(former ?: current, &vm->id, ret_secret);
+}
+
+enum status vm_orders_vtpm_ca(const struct vm_orders *orders, const struct vm *vm,
+                              struct bytes *ret_der)
+{
+    const struct keyring *keyring = orders->config.keyring;
+    const struct signer signer = keyring_signer(keyring);
+    OWN(secret) struct secret secret = {0};
+
+    TRY(vtpm_secret_of(orders, vm, &secret));
+    return vtpm_ca_make(secret_view(&secret), &vm->id, authority_scope(keyring->authority),
+                        bytes_view(&keyring->credentials->ca_certificate), &signer, ret_der);
+}
+
+static enum status vtpm_release(const struct vm_orders *orders, const struct vm *vm,
+                                const struct node *node, struct bytes *ret_sealed)
+{
+    OWN(secret) struct secret secret = {0};
+    OWN(secret) struct secret entropy = {0};
+
+    TRY(vtpm_secret_of(orders, vm, &secret));
+    TRY(secret_new(HPKE_ENTROPY_SIZE, &entropy));
+    entropy_fill(entropy.data, entropy.size);
+    return vtpm_secret_seal(secret_view(&secret), &vm->id,
+                            authority_scope(orders->config.keyring->authority),
+                            VIEW_OF_ARRAY(node->registration.tk_kem), entropy.data, ret_sealed);
+}
+
 static enum status make_order(const struct release *release, const struct vm *vm,
                               const struct node *node, const struct ticket *ticket,
                               struct bytes *ret_order)
@@ -61,7 +111,8 @@ static enum status make_order(const struct release *release, const struct vm *vm
     const struct vm_orders *orders = release->orders;
     struct signer signer = keyring_signer(orders->config.keyring);
     const struct disk_order disk = disk_order_of(&vm->disk);
-    const struct guest_order guest = guest_order_of(vm_orders_registry(orders), vm, &disk);
+    OWN(bytes) struct bytes vtpm_secret = {0};
+    struct guest_order guest = guest_order_of(vm_orders_registry(orders), vm, &disk);
     struct order_content content = {
         .header = {.vm = vm->id,
                    .node_size = node->ek_name.size,
@@ -73,14 +124,20 @@ static enum status make_order(const struct release *release, const struct vm *vm
                    .migration = release->purpose == ORDER_MIGRATE ? vm->migration : 0},
         .nonce = ticket->secret.nonce,
         .key = ticket->secret.key,
-        .policy = bytes_view(&ticket->policy_bytes),
         .image_manifest = bytes_view(&release->request.manifest_bytes),
         .image_location = release->request.image_location,
         .guest = vm_has_setup(vm) ? &guest : NULL,
     };
     uint8_t entropy[HPKE_ENTROPY_SIZE];
+    OWN(bytes) struct bytes policy = {0};
     enum status status;
 
+    TRY(node_policy_build(ticket->policy, &policy));
+    content.policy = bytes_view(&policy);
+    if (vm->guest.traits.vtpm) {
+        TRY(vtpm_release(orders, vm, node, &vtpm_secret));
+        guest.vtpm_secret = bytes_view(&vtpm_secret);
+    }
     ASSERT(node->ek_name.size <= sizeof content.header.node);
     memcpy(content.header.node, node->ek_name.bytes, node->ek_name.size);
     memcpy(content.header.pseudonym,
@@ -105,18 +162,47 @@ static enum status order_digest(struct view order, struct digest *ret_digest)
     return STATUS_OK;
 }
 
-/* The commit went by the state's copy of the policy, which is only some leader's word. The ticket
- * has what the customer sealed, so it has the last say on who gets the key. */
-static enum status check_ticket_policy(const struct release *release, const struct node *node,
-                                       const struct ticket *ticket, struct refusal *ret_refusal)
+static enum status change_verify(const struct release *release, const struct vm *vm,
+                                 const struct ticket *ticket, struct policy_change *change,
+                                 struct refusal *ret_refusal)
 {
-    if (placement_allows(node, &ticket->policy) != REFUSAL_NONE) {
-        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
-                      "the policy in the VM's ticket does not allow node %s", node->name.text);
+    struct scope of_launch = *authority_scope(release->orders->config.keyring->authority);
+
+    if (vm->policy_change.size == 0) {
+        return STATUS_OK;
     }
-    if (release->purpose == ORDER_MIGRATE && !ticket->policy.may_migrate) {
+    of_launch.epoch = vm->epoch ?: of_launch.epoch;
+    TRY(policy_change_parse(bytes_view(&vm->policy_change), change, ret_refusal));
+    TRY(policy_change_authenticate(change, &release->request, &of_launch.perimeter_id, &vm->id,
+                                   ret_refusal));
+    /* The request names the owners, so it has to be by the customer who sealed this ticket. */
+    if (!view_equal(bytes_view(&release->request.guest->owners[0].key),
+                    (struct view){ticket->cust_sign, ticket->cust_sign_size})) {
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "the ticket is another customer's");
+    }
+    TRY(launch_request_authenticate(&release->request, &of_launch, &vm->id, ticket->secret.nonce,
+                                    ret_refusal));
+    return policy_change_check_ticket(change, &ticket->policy, ret_refusal);
+}
+
+/* The commit went by the state's copy of the policy, which is only some leader's word. What the
+ * customer sealed, or an owner has signed since, has the last say on who gets the key. */
+static enum status check_owners_policy(const struct release *release, const struct node *node,
+                                       const struct ticket *ticket,
+                                       const struct policy_change *change,
+                                       struct refusal *ret_refusal)
+{
+    const bool is_changed = change->version.number > 0;
+    const struct launch_policy *policy = is_changed ? &change->settings.policy : &ticket->policy;
+    const char *source = is_changed ? "latest change" : "ticket";
+
+    if (placement_allows(node, policy) != REFUSAL_NONE) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
-                      "the policy in the VM's ticket forbids migration");
+                      "the policy in the VM's %s does not allow node %s", source, node->name.text);
+    }
+    if (release->purpose == ORDER_MIGRATE && !policy->may_migrate) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "the policy in the VM's %s forbids migration", source);
     }
     return STATUS_OK;
 }
@@ -129,13 +215,15 @@ static enum status send_order(const struct release *release, const struct ticket
     const struct vm *vm = registry_vm(registry, &release->vm);
     const struct node *node = vm ? registry_node(registry, recipient_of(release, vm)) : NULL;
     struct order_state *state = vm_orders_state(orders, &release->vm);
+    OWN(policy_change) struct policy_change change = {0};
     OWN(bytes) struct bytes order = {0};
     struct digest digest;
 
     if (!node || !node->registration.live) {
         return STATUS_CONFLICT;
     }
-    TRY(check_ticket_policy(release, node, ticket, ret_refusal));
+    TRY(change_verify(release, vm, ticket, &change, ret_refusal));
+    TRY(check_owners_policy(release, node, ticket, &change, ret_refusal));
     TRY(make_order(release, vm, node, ticket, &order));
     TRY(order_digest(bytes_view(&order), &digest));
     state->sent_ms = orders->now_ms;
@@ -144,6 +232,7 @@ static enum status send_order(const struct release *release, const struct ticket
     /* Only now is there an answer to wait for: a node that is not here yet gets its order as soon
      * as it is. */
     state->order = digest;
+    state->policy = change.version;
     memcpy(state->nonce, ticket->secret.nonce.data, VM_NONCE_SIZE);
     state->needs_closed_hosts = launch_policy_needs_closed_hosts(&ticket->policy);
     state->released_generation = vm->generation;

@@ -5,8 +5,10 @@
 #include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/index.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include "proto/node.pb-c.h"
@@ -52,11 +54,18 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     bytes_free(&state->leaf);
     bytes_free(&state->measurement);
     state->has_proof = false;
+    state->inclusion = state->inclusion ?: malloc(sizeof *state->inclusion);
+    if (!state->inclusion) {
+        return STATUS_NO_MEMORY;
+    }
     TRY(bytes_copy(outcome->leaves[last], &state->leaf));
     TRY(bytes_copy(bytes_view(&commit->measurement_bytes), &state->measurement));
     state->launched = commit->launched;
     state->report = (struct launch_report){
-        .fields = {.vm = vm->id, .generation = vm->generation, .image = vm->image},
+        .fields = {.vm = vm->id,
+                   .generation = vm->generation,
+                   .image = vm->image,
+                   .policy = state->policy},
         .measurement = commit->measurement,
         .proof = mac_digest,
         .development = registry_perimeter(registry)->development,
@@ -67,7 +76,7 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     memcpy(state->report.fields.pseudonym, vm->pseudonym, sizeof vm->pseudonym);
     memcpy(state->report.fields.nonce, state->nonce, VM_NONCE_SIZE);
     TRY(machine_last_leaf_proof(orders->config.consensus->machine, state->report.leaf_index,
-                                &state->inclusion));
+                                state->inclusion));
     state->has_proof = true;
     return STATUS_OK;
 }
@@ -198,7 +207,22 @@ static void take_end(struct vm_orders *orders, const struct vm *vm, const struct
         command.vm.last_words = protobuf_view(report->last_words);
     }
     vm_disks_take_end(vm, report, &command);
+    command.vm.saved_generation = suspension_is_supported(vm) ? report->saved_generation : 0;
+    if (suspension_may_be_found(vm, report->saved_generation)) {
+        command.kind = COMMAND_VM_MEMORY_FOUND;
+    }
     vm_orders_propose(orders, vm, node, &command);
+}
+
+static void take_suspend_failure(struct vm_orders *orders, const struct vm *vm,
+                                 const struct node *node, const Tccp__VmReport *report)
+{
+    struct command command = {.kind = COMMAND_VM_SUSPEND_FAILED};
+
+    if (suspension_is_supported(vm)) {
+        take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
+        vm_orders_propose(orders, vm, node, &command);
+    }
 }
 
 /* Of the VM's present generation; the state machine decides whether this registration may say so.
@@ -225,8 +249,14 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
     case TCCP__VM_EVENT__VM_EVENT_DESTROYED:
         vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_COPY_DESTROYED});
         return true;
+    case TCCP__VM_EVENT__VM_EVENT_SUSPEND_FAILED:
+        take_suspend_failure(orders, vm, node, report);
+        return true;
     case TCCP__VM_EVENT__VM_EVENT_PAUSED:
         take_paused(orders, vm, node);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_MIGRATING:
+        vm_migrations_progressed(orders, node, vm, report->progress);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED:
         vm_migrations_failed(orders, node, vm, detail);
@@ -411,7 +441,7 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
         }
     }
     vm_labels_take(orders, node, inventory);
-    while ((vm = registry_vm_next(registry, &cursor))) {
+    while ((vm = registry_node_vm_next(registry, node->id, &cursor))) {
         struct command command = {
             .kind = COMMAND_VM_STOPPED,
             .vm = {.cause = STOP_LOST, .detail = "its node came back without it"},
@@ -471,7 +501,7 @@ enum status vm_orders_proof(const struct vm_orders *orders, const struct vm *vm,
             .mac = state->launched.proof,
             .measurement = bytes_view(&state->measurement),
             .leaf = bytes_view(&state->leaf),
-            .inclusion = &state->inclusion,
+            .inclusion = state->inclusion,
         },
         ret_proof);
 }

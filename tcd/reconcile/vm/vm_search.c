@@ -15,6 +15,8 @@ enum { PROPOSE_AGAIN_MS = 1000 };
 /* A node that has shown its inventory. */
 struct shown {
     uint64_t node; /* key */
+    size_t vm_count;
+    struct digest *vms; /* the sought ones in its last inventory */
 };
 
 void vm_search_init(struct vm_orders *orders)
@@ -27,6 +29,7 @@ void vm_search_clear(struct vm_orders *orders)
     struct shown *shown;
 
     while ((shown = table_first(&orders->shown))) {
+        free(shown->vms);
         free(table_remove(&orders->shown, &shown->node));
     }
     orders->search_since_ms = 0;
@@ -38,24 +41,31 @@ static void sighting_drop(struct order_state *state, size_t index)
     state->sightings[index] = state->sightings[--state->sighting_count];
 }
 
+static struct shown *shown_by(struct vm_orders *orders, const struct node *node)
+{
+    struct shown *shown = table_find(&orders->shown, &node->id);
+
+    if (!shown) {
+        shown = calloc(1, sizeof *shown);
+        ASSERT(shown);
+        shown->node = node->id;
+        table_insert(&orders->shown, shown);
+    }
+    return shown;
+}
+
 void vm_search_inventory(struct vm_orders *orders, const struct node *node)
 {
-    struct order_state *state;
     struct shown *shown;
-    size_t cursor = 0;
 
     if (registry_perimeter(vm_orders_registry(orders))->era == 0) {
         return;
     }
-    if (!table_find(&orders->shown, &node->id)) {
-        shown = malloc(sizeof *shown);
-        ASSERT(shown);
-        shown->node = node->id;
-        table_insert(&orders->shown, shown);
-        return;
-    }
-    while ((state = table_next(&orders->table, &cursor))) {
-        for (size_t i = state->sighting_count; i-- > 0;) {
+    shown = shown_by(orders, node);
+    while (shown->vm_count > 0) {
+        struct order_state *state = table_find(&orders->table, &shown->vms[--shown->vm_count]);
+
+        for (size_t i = state ? state->sighting_count : 0; i-- > 0;) {
             if (state->sightings[i].node == node->id) {
                 sighting_drop(state, i);
             }
@@ -68,7 +78,11 @@ void vm_search_sighted(struct vm_orders *orders, const struct vm *vm, const stru
 {
     struct order_state *state = vm_orders_state(orders, &vm->id);
     struct sighting sighting = {.node = node->id, .generation = copy->generation};
+    struct shown *shown = shown_by(orders, node);
 
+    shown->vms = reallocarray(shown->vms, shown->vm_count + 1, sizeof *shown->vms);
+    ASSERT(shown->vms);
+    shown->vms[shown->vm_count++] = vm->id;
     if (copy->history) {
         sighting.is_exact = true;
         sighting.grant_generation = copy->history->grant_generation;
@@ -173,7 +187,7 @@ static void settle(struct vm_orders *orders, struct order_state *state, const st
     }
 }
 
-void vm_search_look(struct vm_orders *orders, const struct vm *vm)
+bool vm_search_look(struct vm_orders *orders, const struct vm *vm)
 {
     const struct registry *registry = vm_orders_registry(orders);
     struct order_state *state;
@@ -184,5 +198,7 @@ void vm_search_look(struct vm_orders *orders, const struct vm *vm)
         }
     } else if (orders->shown.count > 0 && (state = table_find(&orders->table, &vm->id))) {
         settle(orders, state, vm);
+        return state->sighting_count > 0;
     }
+    return false;
 }

@@ -649,6 +649,7 @@ const char *pending_kind_name(enum pending_kind kind)
         [PENDING_EVACUATE] = "evacuate",
         [PENDING_WITHDRAW] = "withdraw",
         [PENDING_PAUSE] = "pause",
+        [PENDING_SUSPEND] = "suspend",
         [PENDING_RESTART] = "restart",
         [PENDING_ERASE] = "erase",
         [PENDING_SNAPSHOT] = "snapshot",

@@ -90,9 +90,9 @@ static int fd_park(int fd)
     return parked;
 }
 
-/* The two are -1 without UEFI. */
+/* The descriptors are -1 without UEFI, and without a vTPM. */
 static void program_start(struct test_store *store, uv_loop_t *loop, int variables_fd,
-                          int initial_fd)
+                          int initial_fd, int tpm_fd)
 {
     const bool has_uefi = variables_fd >= 0;
     char program[PATH_MAX];
@@ -106,6 +106,7 @@ static void program_start(struct test_store *store, uv_loop_t *loop, int variabl
     assert_true(store->pid >= 0);
     if (store->pid == 0) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && fd_place(ends[1], SANDBOX_FD_CONTROL) &&
+            (tpm_fd < 0 || fd_place(tpm_fd, SANDBOX_FD_TPM)) &&
             (!has_uefi || (fd_place(variables_fd, SANDBOX_FD_VARIABLES) &&
                            fd_place(initial_fd, QEMU_FD_FLASH_VARIABLES)))) {
             (void)execl(program, program, "--log-level",
@@ -119,7 +120,15 @@ static void program_start(struct test_store *store, uv_loop_t *loop, int variabl
 
 void test_store_start(struct test_store *store, uv_loop_t *loop)
 {
-    program_start(store, loop, -1, -1);
+    program_start(store, loop, -1, -1, -1);
+}
+
+void test_store_start_tpm(struct test_store *store, uv_loop_t *loop, int tpm_fd)
+{
+    const int parked = fd_park(tpm_fd);
+
+    program_start(store, loop, -1, -1, parked);
+    (void)close(parked);
 }
 
 /* The first end is QEMU's. */
@@ -127,7 +136,7 @@ static void nbd_pair(int ends[2])
 {
     const struct timeval patience = {.tv_sec = DISK_PATIENCE_MS / 1000};
 
-    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    assert_ok(disk_socket_pair(ends));
     assert_int_equal(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience), 0);
 }
 
@@ -139,7 +148,7 @@ void test_store_start_uefi(struct test_store *store, uv_loop_t *loop, struct vie
     assert_int_equal(write(initial_fd, initial.data, initial.size), initial.size);
     nbd_pair(ends);
     ends[1] = fd_park(ends[1]);
-    program_start(store, loop, ends[1], initial_fd);
+    program_start(store, loop, ends[1], initial_fd, -1);
     store->variables_fd = ends[0];
     (void)close(ends[1]);
     (void)close(initial_fd);

@@ -40,6 +40,8 @@ struct test_store {
 void test_store_start(struct test_store *store, uv_loop_t *loop);
 /* The same for a VM whose UEFI has this template of variables. */
 void test_store_start_uefi(struct test_store *store, uv_loop_t *loop, struct view initial);
+/* The same with a socket to a tccp-tpm, which it takes. */
+void test_store_start_tpm(struct test_store *store, uv_loop_t *loop, int tpm_fd);
 /* For one that a launcher started. Takes the descriptor. */
 void test_store_adopt(struct test_store *store, uv_loop_t *loop, int control_fd);
 /* For a second disk in the process of `first`, which ends only when both are ended. */

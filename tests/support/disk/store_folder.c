@@ -9,6 +9,7 @@
 struct folder_content {
     unsigned users;
     struct folder_content *earlier; /* NULL: this version is durable */
+    uint64_t change;                /* of its folder, by which it was written */
     uint8_t bytes[STORE_BLOCK_SIZE];
 };
 
@@ -36,6 +37,7 @@ static struct folder_content *content_new(const uint8_t *bytes, struct folder_co
     ASSERT(content);
     content->users = 1;
     content->earlier = earlier;
+    content->change = UINT64_MAX;
     memcpy(content->bytes, bytes, STORE_BLOCK_SIZE);
     return content;
 }
@@ -248,6 +250,7 @@ static enum status write_block(struct store_folder *folder, enum store_file file
     }
     block = block_make(&folder->files[file], index);
     block->content = content_new(bytes, block->content);
+    block->content->change = folder->changes;
     if (in_part) {
         size_t size = chance_below(&folder->chance, happens(folder, 2) ? 256 : STORE_BLOCK_SIZE);
 
@@ -311,6 +314,54 @@ static enum status folder_sync(void *argument, enum store_file file)
     return fails ? STATUS_IO : STATUS_OK;
 }
 
+static void folder_sync_begin(void *argument, unsigned files)
+{
+    struct store_folder *folder = argument;
+
+    folder->syncing_files |= files;
+    for (size_t file = 0; file < STORE_FILE_COUNT; file++) {
+        if (files & 1U << file) {
+            folder->syncing_since[file] = folder->changes;
+        }
+    }
+}
+
+static void file_sync_up_to(struct folder_file *file, uint64_t change)
+{
+    for (size_t i = 0; i < file->count; i++) {
+        struct folder_content *content = file->blocks[i].content;
+
+        while (content->earlier && content->change > change) {
+            content = content->earlier;
+        }
+        content_drop(TAKE(content->earlier));
+    }
+}
+
+/* While anything fails it leaves the work to folder_sync(), which may lose the writes. */
+static enum status folder_sync_end(void *argument, bool may_wait)
+{
+    struct store_folder *folder = argument;
+
+    if (!may_wait && happens(folder, 3)) {
+        return STATUS_BUSY;
+    }
+    if (has_no_power(folder) || folder->sync_fails != 0 || folder->drain_fails != 0) {
+        return STATUS_IO;
+    }
+    for (enum store_file file = 0; file <= STORE_FILE_LOG; file++) {
+        if (folder->syncing_files & 1U << file) {
+            if (folder->watch) {
+                folder->watch(folder->watch_argument, file, (struct view){0});
+            }
+            file_sync_up_to(&folder->files[file], folder->syncing_since[file]);
+            folder->overtaken_syncs += folder->changes > folder->syncing_since[file];
+        }
+    }
+    folder->syncing_files = 0;
+    return STATUS_OK;
+}
+
 /* A cut loses writes that are behind as it does any that are not synced. */
 static enum status folder_drain(void *argument)
 {
@@ -350,7 +401,10 @@ struct store_files store_folder_files(struct store_folder *folder)
                                 .sync = folder_sync,
                                 .argument = folder,
                                 .drain = folder_drain,
-                                .punch = folder_punch};
+                                .punch = folder_punch,
+                                .sync_begin =
+                                    folder->syncs_in_background ? folder_sync_begin : NULL,
+                                .sync_end = folder->syncs_in_background ? folder_sync_end : NULL};
 }
 
 void store_folder_load(struct store_folder *folder, struct view image)

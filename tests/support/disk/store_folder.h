@@ -32,6 +32,11 @@ struct store_folder {
     uint64_t cut_at;
     uint64_t failing_read; /* if not 0, the one that fails */
 
+    /* Whether it offers background syncs. These take a while, and cover no later write. */
+    bool syncs_in_background;
+    unsigned syncing_files;
+    uint64_t syncing_since[STORE_FILE_COUNT]; /* in `changes` */
+
     /* Called after each write, whatever became of it. Called without data before each sync and
      * after each punch. */
     void (*watch)(void *argument, enum store_file file, struct view data);
@@ -39,6 +44,7 @@ struct store_folder {
 
     uint64_t changes; /* writes and syncs */
     uint64_t reads, writes, syncs, blocks_read, blocks_written, blocks_punched;
+    uint64_t overtaken_syncs; /* background syncs during which something was written */
 };
 
 /* From 0 to below the bound. */

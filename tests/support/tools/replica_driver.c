@@ -106,7 +106,8 @@ static enum status machine_snapshot(void *context, struct replica_snapshot *ret_
     memcpy(kept->bytes, &driver->revision, 8);
     memcpy(kept->bytes + 8, driver->digest.bytes, SHA256_SIZE);
     kept->part = (struct view){kept->bytes, driver->state_size};
-    *ret_snapshot = (struct replica_snapshot){1, &kept->part, kept, free};
+    *ret_snapshot = (struct replica_snapshot){
+        .part_count = 1, .parts = &kept->part, .owner = kept, .release = free};
     return STATUS_OK;
 }
 

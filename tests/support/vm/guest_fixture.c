@@ -268,3 +268,34 @@ void fixture_restore(struct fixture *fixture)
     ASSERT(registry_snapshot(fixture->registry, &second) == STATUS_OK);
     ASSERT(view_equal(bytes_view(&first), bytes_view(&second)));
 }
+
+void fixture_upgrade(struct fixture *fixture, unsigned node)
+{
+    struct command command = fixture_node_command(fixture, COMMAND_HOST_REPORTED, node);
+
+    command.host_reported = fixture_node(fixture, node)->host;
+    command.host_reported.guest_version = GUEST_VERSION_LATEST;
+    fixture_must(fixture, command);
+}
+
+struct command fixture_policy_change(const struct vm *vm)
+{
+    struct command command = {
+        .kind = COMMAND_POLICY_CHANGED,
+        .actor = vm->customer,
+        .rests.generation = vm->generation,
+        .policy_changed = {.vm = vm->id,
+                           .number = vm->policy_number + 1,
+                           .replaces = vm->policy_number,
+                           .signed_change = view_string("change"),
+                           .digest = fixture_digest("change", vm->policy_number),
+                           .name = vm->name,
+                           .policy = vm->policy,
+                           .network_count = vm->guest.card_count},
+    };
+
+    for (unsigned i = 0; i < vm->guest.card_count; i++) {
+        command.policy_changed.networks[i] = vm->guest.cards[i].network;
+    }
+    return command;
+}

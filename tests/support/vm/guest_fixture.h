@@ -52,6 +52,11 @@ struct second_disk_states fixture_second_states(const struct vm *vm, bool closed
  * for that host in other calls. */
 unsigned fixture_replace(struct fixture *fixture, unsigned node);
 
+/* The node reports the latest VM format, and otherwise what it reported before. */
+void fixture_upgrade(struct fixture *fixture, unsigned node);
+/* The first owner's next policy change, with all settings as they are. */
+struct command fixture_policy_change(const struct vm *vm);
+
 /* The command is accepted. */
 void fixture_must(struct fixture *fixture, struct command command);
 /* The verdict's name. */

@@ -107,6 +107,20 @@ static void on_finished(void *argument, const struct migration_result *result)
     (void)snprintf(side->reason, sizeof side->reason, "%s", result->reason);
 }
 
+static void on_progress(void *argument, const struct convergence *progress, bool is_paused)
+{
+    struct side *side = argument;
+
+    side->progress = *progress;
+    side->is_throttled = progress->sample.throttle_percent > 0;
+    side->is_paused = is_paused;
+}
+
+static void on_giving_up(void *argument, UNUSED const char *reason)
+{
+    ((struct side *)argument)->gave_up = true;
+}
+
 void pair_side_begin(struct pair *pair, struct side *side, enum migration_side which, int socket_fd,
                      const uint8_t key[MIGRATION_KEY_SIZE])
 {
@@ -119,6 +133,10 @@ void pair_side_begin(struct pair *pair, struct side *side, enum migration_side w
         .secrets_fd = side->vm.fds[VM_FD_SECRETS],
         .key = {key, MIGRATION_KEY_SIZE},
         .lifetime_ms = pair->lifetime_ms,
+        .stops_first = pair->max_pause_ms == 0,
+        .max_pause_ms = pair->max_pause_ms,
+        .on_progress = on_progress,
+        .on_giving_up = on_giving_up,
     };
 
     migration_free(side->migration);

@@ -18,6 +18,8 @@ struct side {
     struct node_vm vm;
     struct migration *migration;
     bool finished, has_vm;
+    struct convergence progress; /* as last reported */
+    bool is_throttled, is_paused, gave_up;
     /* How its migration ended: */
     enum migration_outcome outcome;
     bool is_complete;
@@ -29,6 +31,7 @@ struct pair {
     struct guest_files files;
     struct side source, destination;
     uint64_t lifetime_ms;
+    uint32_t max_pause_ms; /* 0: the guest is stopped first, as agents do without KVM */
 };
 
 /* Fixtures. pair_open() ends with a guest that counts on the source, at generation 1. */

@@ -20,6 +20,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_vm \
 	tests/unit/cli/test_vm_console_text \
 	tests/unit/cli/test_vm_disk \
+	tests/unit/cli/test_apply \
 	tests/unit/cli/test_vm_hints \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate \
@@ -59,6 +60,7 @@ tests_unit_cli_test_vm_LDADD = tests/support/libperimetertest.a $(LINK_CLI) $(LI
 tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_last_lines_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_library_index_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_apply_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_hints_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)

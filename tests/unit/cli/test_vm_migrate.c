@@ -35,6 +35,7 @@ struct story {
     bool has_no_id;      /* the VM */
     const char *node;    /* the destination, in that answer */
     bool has_begun;      /* from the beginning: another member saw to that */
+    Tccp__MigrationProgress *progress;
     /* The member's own, until it has ended. */
     size_t at;
     char asked_node[32];
@@ -67,6 +68,7 @@ static void list(const struct story *story, struct connection *connection,
     Tccp__VmStatus vm, *pointer = &vm;
 
     vm_fill(step, &vm);
+    vm.migration_progress = story->progress;
     vm.vm.len = story->has_no_id ? 0 : vm.vm.len;
     vms.vms = &pointer;
     vms.n_vms = step->act == SHOWS ? 1 : 0;
@@ -526,4 +528,39 @@ TEST(a_vm_shows_its_migrations)
             fail_msg("%s instead of %s", said.output, expected);
         }
     }
+}
+
+TEST(the_result_has_the_progress_of_this_migration_only)
+{
+    for (uint64_t number = MIGRATION - 1; number <= MIGRATION; number++) {
+        Tccp__MigrationProgress progress = TCCP__MIGRATION_PROGRESS__INIT;
+        struct story story = STORY(MIGRATING, MOVED);
+        struct member member;
+        struct said said;
+        json_t *object, *shown;
+
+        progress.migration = number;
+        progress.bytes_per_s = 5000;
+        story.progress = &progress;
+        migrate(&story, WAITS, &said, &member);
+        object = expect_success(&said, "moved");
+        shown = json_object_get(object, "migration_progress");
+        if (number == MIGRATION) {
+            assert_int_equal(json_integer_value(json_object_get(shown, "bytes_per_second")), 5000);
+        } else {
+            assert_true(json_is_null(shown));
+        }
+        json_decref(object);
+    }
+}
+
+TEST(the_hint_for_a_guest_that_is_too_busy_names_its_bound)
+{
+    struct story story = STORY({SHOWS, "running", 0, MIGRATION, false, 6, NULL,
+                                "source: the guest writes to memory too fast for a link"});
+    struct member member;
+    struct said said;
+
+    migrate(&story, WAITS, &said, &member);
+    expect_failure(&said, EXIT_FAILED, "vm policy set web --max-pause");
 }

@@ -9,6 +9,7 @@ UNIT_VM = \
 	tests/unit/nodeagent/launcher/test_sandbox \
 	tests/unit/nodeagent/launcher/test_settings \
 	tests/unit/nodeagent/launcher/test_trust \
+	tests/unit/nodeagent/migration/test_convergence \
 	tests/unit/nodeagent/migration/test_migration_steps \
 	tests/unit/nodeagent/qemu/test_boot_watch \
 	tests/unit/nodeagent/qemu/test_power_steps \
@@ -40,6 +41,7 @@ tests_unit_nodeagent_registration_test_registrant_LDADD = nodeagent/libregistran
 tests_unit_nodeagent_launcher_test_trust_SOURCES = \
 	%D%/launcher/test_trust.c
 tests_unit_nodeagent_launcher_test_trust_LDADD = tests/support/libperimetertest.a $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
+tests_unit_nodeagent_migration_test_convergence_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_migration_test_migration_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 
 UNIT_VMS = \
@@ -138,11 +140,13 @@ UNIT_HEALTH_PROBES = \
 	tests/unit/nodeagent/monitor/test_monitor \
 	tests/unit/nodeagent/monitor/test_monitor_client \
 	tests/unit/nodeagent/vm/test_host_threads \
+	tests/unit/nodeagent/vm/test_token_port \
 	tests/unit/nodeagent/vm/test_switch_record
 check_PROGRAMS += $(UNIT_HEALTH_PROBES)
 TESTS += $(UNIT_HEALTH_PROBES)
 tests_unit_nodeagent_monitor_test_monitor_LDADD = $(LINK_MONITOR) $(LINK_TEST)
 tests_unit_nodeagent_monitor_test_monitor_client_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_token_port_LDADD = tests/support/libnettest.a $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_threads_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_switch_record_LDADD = $(LINK_VMS) $(LINK_TEST)
 

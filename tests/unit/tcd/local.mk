@@ -5,6 +5,7 @@ UNIT_TCD = \
 	tests/unit/tcd/admin/test_admin_guests \
 	tests/unit/tcd/admin/test_admin_second_disks \
 	tests/unit/tcd/admin/test_admin_server \
+	tests/unit/tcd/admin/test_admin_slices \
 	tests/unit/tcd/admin/test_admin_vms \
 	tests/unit/tcd/admin/test_authorize \
 	tests/unit/tcd/admin/test_change_check \
@@ -41,12 +42,16 @@ UNIT_TCD = \
 	tests/unit/tcd/replication/test_witness \
 	tests/unit/tcd/state/test_machine \
 	tests/unit/tcd/state/test_reference_sets \
+	tests/unit/tcd/reconcile/test_tokens \
+	tests/unit/tcd/state/test_machine_snapshot \
+	tests/unit/tcd/reconcile/test_schedule \
 	tests/unit/tcd/reconcile/test_vm_disk_moves \
 	tests/unit/tcd/reconcile/test_vm_disks \
 	tests/unit/tcd/reconcile/test_vm_exports \
 	tests/unit/tcd/reconcile/test_vm_guests \
 	tests/unit/tcd/reconcile/test_vm_health \
 	tests/unit/tcd/reconcile/test_vm_orders \
+	tests/unit/tcd/reconcile/test_vm_policy \
 	tests/unit/tcd/reconcile/test_vm_release \
 	tests/unit/tcd/reconcile/test_vm_reports \
 	tests/unit/tcd/reconcile/test_vm_search \
@@ -98,11 +103,15 @@ tests_unit_tcd_state_test_machine_LDADD = tests/support/libperimetertest.a tests
 tests_unit_tcd_state_test_reference_sets_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_tcd_state_test_reference_sets_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_staged_verdicts_LDADD = tests/support/libperimetertest.a $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_admin_test_admin_slices_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_server_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_renewal_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_reconcile_test_vm_reports_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_state_test_machine_snapshot_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_schedule_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_orders_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_vm_policy_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_search_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disks_LDADD = $(LINK_LEADER_TEST)
@@ -110,6 +119,7 @@ tests_unit_tcd_reconcile_test_vm_disk_moves_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_exports_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_second_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_snapshots_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_tokens_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_health_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_guests_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)

@@ -6,7 +6,7 @@ tccp_package_names:
   backup: [tccp-cli]
 # The packages only recommend these.
 tccp_extra_packages: >-
-  {{ (['qemu-system-x86', 'ovmf', 'ca-certificates'] if tccp_kind == 'node' else []) +
+  {{ (['qemu-system-x86', 'ovmf', 'swtpm', 'ca-certificates'] if tccp_kind == 'node' else []) +
      (['libtss2-tcti-swtpm0'] if tccp_tcti is match('swtpm') else []) }}
 
 # Naming the perimeter makes the command fail if the operator's context belongs to another one.

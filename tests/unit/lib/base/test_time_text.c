@@ -76,3 +76,20 @@ TEST(durations_need_a_number_and_a_unit)
     assert_ok(duration_parse(view_string("7d"), &seconds));
     assert_int_equal(seconds, 7 * 86400);
 }
+
+TEST(short_durations_have_milliseconds)
+{
+    static const char *const good[] = {"50ms", "1500ms", "2s", "1m"};
+    static const char *const bad[] = {"",     "ms",   "50",   "-5ms",
+                                      "1.5s", "5 ms", "5mss", "999999999ms"};
+    uint64_t duration_ms;
+
+    for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
+        assert_status(duration_ms_parse(view_string(bad[i]), &duration_ms), STATUS_MALFORMED);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
+        assert_ok(duration_ms_parse(view_string(good[i]), &duration_ms));
+        assert_string_equal(duration_ms_show(duration_ms).text, good[i]);
+    }
+    assert_int_equal(duration_ms, 60000);
+}

@@ -481,6 +481,28 @@ TEST(requests_beyond_the_limits_are_refused)
     assert_status(put(0, STORE_WRITE_BLOCKS_MAX + 1, 1), STATUS_TOO_LARGE);
 }
 
+TEST(a_background_flush_advances_the_state_only_to_where_it_began)
+{
+    enum status status;
+
+    the.folder.syncs_in_background = true;
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    store_flush_begin(the.store);
+    assert_ok(put(1, 1, 2));
+    do {
+        assert_int_equal(store_state(the.store).sequence, 0);
+    } while ((status = store_flush_end(the.store)) == STATUS_BUSY);
+    assert_ok(status);
+    assert_int_equal(store_state(the.store).sequence, 1);
+
+    /* Closing ends it, too. */
+    store_flush_begin(the.store);
+    assert_int_equal(closed().sequence, 2);
+    assert_ok(store_flush_end(the.store));
+    assert_true(store_state(the.store).closed);
+}
+
 TEST(a_failed_sync_ends_the_store)
 {
     start_empty();
@@ -752,7 +774,7 @@ static size_t heap_in_use(void)
 /* A sanitizer's heap counts as nothing here. */
 TEST(memory_is_small_at_first_and_bounded_however_much_is_read)
 {
-    enum { LEAVES = 1500 };
+    enum { LEAVES = 4600 };
     struct disk_state remembered;
     size_t before;
 
@@ -769,7 +791,7 @@ TEST(memory_is_small_at_first_and_bounded_however_much_is_read)
     for (size_t i = 0; i < LEAVES; i++) {
         assert_holds(i * STORE_LEAF_SLOTS, 1, (uint8_t)i);
     }
-    assert_true(heap_in_use() <= before + 11 * MIB / 2);
+    assert_true(heap_in_use() <= before + 18 * MIB);
 }
 
 /* tests/vectors/store/README.md */

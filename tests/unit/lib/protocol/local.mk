@@ -16,7 +16,8 @@ UNIT_PROTOCOL_VM = \
 	%D%/test_problems \
 	%D%/test_run_grant \
 	%D%/test_second_disk \
-	%D%/test_vm_keys
+	%D%/test_vm_keys \
+	%D%/test_vtpm_keys
 check_PROGRAMS += $(UNIT_PROTOCOL_VM)
 TESTS += $(UNIT_PROTOCOL_VM)
 
@@ -36,3 +37,4 @@ tests_unit_lib_protocol_test_vm_keys_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_boot_data_LDADD = $(LINK_PROTOCOL) $(ARCHIVE_LIBS) $(LINK_TEST)
 tests_unit_lib_protocol_test_guest_setup_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_second_disk_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_vtpm_keys_LDADD = $(LINK_PROTOCOL) $(LINK_PERIMETERTEST)

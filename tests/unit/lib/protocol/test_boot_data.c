@@ -169,6 +169,7 @@ TEST(the_largest_boot_data_fits_the_volume)
         .data = {view_string("web"), VIEW_OF_ARRAY(keys), VIEW_OF_ARRAY(user_data)},
         .cards = cards,
         .card_count = GUEST_CARD_COUNT_MAX,
+        .has_token_port = true,
         .version = GUEST_VERSION_LATEST,
     };
     struct ip_prefix longest;
@@ -187,4 +188,13 @@ TEST(the_largest_boot_data_fits_the_volume)
         cards[i] = cards[0];
     }
     assert_int_equal(strlen(file_of(&content, "joliet", "user-data")), sizeof user_data);
+}
+
+TEST(a_change_of_networks_makes_a_new_instance)
+{
+    const struct boot_volume_content content = {
+        .key = VIEW_OF_ARRAY(vm_key), .data.host_name = view_string("web"), .networks_number = 3};
+
+    assert_string_equal(file_of(&content, "joliet", "meta-data"),
+                        "instance-id: \"tccp-0000000000000000-3\"\nlocal-hostname: \"web\"\n");
 }

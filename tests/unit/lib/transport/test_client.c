@@ -494,6 +494,23 @@ TEST(who_has_to_be_back_by_a_time_does_not_wait_beyond_it)
     }
 }
 
+TEST(clients_that_start_over_wait_but_not_beyond_their_deadline)
+{
+    struct fixture *fixture = fixture_new();
+    unsigned before;
+
+    lose_leader(fixture, UINT_MAX, 0, false);
+    assert_true(loop_until(&fixture->loop, &fixture->failed, WAIT_MS));
+    client_start_over(fixture->client, 0);
+    client_start_over(fixture->client, UINT64_MAX);
+    before = visitor_count(fixture);
+    loop_for(&fixture->loop, 100);
+    assert_int_equal(visitor_count(fixture), before);
+    client_start_over(fixture->client, time_boot_ms() + 100);
+    assert_true(loop_until(&fixture->loop, &fixture->found, WAIT_MS));
+    fixture_free(fixture);
+}
+
 TEST(waiting_times_double_with_jitter_and_have_an_end)
 {
     struct backoff backoff = {.base_ms = 100, .max_ms = 1000};

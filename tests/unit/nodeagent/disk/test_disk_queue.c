@@ -182,3 +182,42 @@ TEST(what_was_foreseen_is_read_once_and_forgotten_at_a_drain)
     assert_reads(other);
     assert_int_equal(world.direct_reads, 1);
 }
+
+TEST(leaves_are_read_in_any_order_and_cost_no_other_read_its_turn)
+{
+    const struct run runs[] = {
+        {STORE_FILE_LEAVES, 0, 1}, {STORE_FILE_DATA, 0, 1}, {STORE_FILE_LEAVES, 2, 1}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(runs); i++) {
+        run_foresee(runs[i]);
+    }
+    for (size_t i = ARRAY_SIZE(runs); i-- > 0;) {
+        assert_reads(runs[i]);
+    }
+    assert_int_equal(world.direct_reads, 0);
+}
+
+TEST(neighbours_that_are_written_together_fail_one_by_one)
+{
+    files_limit(3 * BLOCK);
+    for (size_t block = 0; block < 6; block += 2) {
+        assert_ok(run_write((struct run){STORE_FILE_LOG, block, 2}));
+        assert_ok(run_write((struct run){STORE_FILE_DATA, block / 2, 1}));
+    }
+    assert_status(disk_queue_drain(world.queue), STATUS_FULL);
+    files_limit(RLIM_INFINITY);
+    assert_drains();
+}
+
+TEST(a_background_sync_waits_for_the_writes_before_it_and_for_no_others)
+{
+    files_limit(BLOCK);
+    assert_ok(run_write((struct run){STORE_FILE_DATA, 1, 1}));
+    disk_queue_sync_begin(world.queue, 1U << STORE_FILE_DATA);
+    assert_ok(run_write((struct run){STORE_FILE_DATA, 3, 1}));
+    assert_status(disk_queue_sync_end(world.queue, false), STATUS_BUSY);
+    assert_status(disk_queue_sync_end(world.queue, true), STATUS_FULL);
+    files_limit(2 * BLOCK);
+    assert_ok(disk_queue_sync_end(world.queue, true));
+    assert_status(disk_queue_drain(world.queue), STATUS_FULL);
+}

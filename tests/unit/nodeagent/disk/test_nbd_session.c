@@ -1,9 +1,11 @@
 /* The NBD server against a client that says anything, byte by byte. */
 #include "tests/support/disk/disk_world.h"
 
+#include "lib/base/arithmetic.h"
 #include "nodeagent/helpers/disk/nbd_session.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { BLOCK = STORE_BLOCK_SIZE };
@@ -12,7 +14,7 @@ enum { BLOCK = STORE_BLOCK_SIZE };
 static struct {
     struct nbd_session *session;
     enum status status; /* of every call */
-    char calls[8];
+    char calls[32];
     uint8_t output[2 * BLOCK];
     size_t output_size;
 } peer;
@@ -39,6 +41,17 @@ static enum status on_flush(UNUSED void *argument)
     return called('f');
 }
 
+static enum status on_flush_begin(UNUSED void *argument)
+{
+    (void)called('b');
+    return STATUS_BUSY;
+}
+
+static enum status on_flush_end(UNUSED void *argument)
+{
+    return called('e');
+}
+
 static enum status on_discard(UNUSED void *argument, UNUSED uint64_t offset, UNUSED size_t size)
 {
     return called('d');
@@ -47,6 +60,12 @@ static enum status on_discard(UNUSED void *argument, UNUSED uint64_t offset, UNU
 static void on_foresee(UNUSED void *argument, uint64_t offset, UNUSED size_t size)
 {
     (void)called((char)('0' + offset / BLOCK));
+}
+
+static void on_announce(UNUSED void *argument, UNUSED uint64_t offset, UNUSED size_t size,
+                        bool is_write)
+{
+    (void)called(is_write ? 'W' : 'R');
 }
 
 static void drain(void)
@@ -62,8 +81,11 @@ static enum status say(struct view input)
 {
     for (size_t i = 0, room; i < input.size; i++) {
         *nbd_session_room(peer.session, &room) = input.data[i];
-        TRY(nbd_session_received(peer.session, 1));
-        drain();
+        nbd_session_received(peer.session, 1);
+        while (nbd_session_can_serve(peer.session)) {
+            TRY(nbd_session_serve(peer.session));
+            drain();
+        }
     }
     return STATUS_OK;
 }
@@ -73,7 +95,8 @@ static int renew(UNUSED void **state)
     nbd_session_free(peer.session);
     memset(&peer, 0, sizeof peer);
     assert_ok(nbd_session_new(&(struct nbd_export){on_read, on_write, on_flush, NULL,
-                                                   STORE_SIZE_MAX, BLOCK, on_foresee, on_discard},
+                                                   STORE_SIZE_MAX, BLOCK, on_foresee, on_discard,
+                                                   on_announce, on_flush_begin, on_flush_end},
                               &peer.session));
     drain();
     return 0;
@@ -130,31 +153,113 @@ TEST(options_that_are_unknown_or_wrong_are_declined_and_the_sizes_are_told)
     assert_int_equal(ask(NBD_FLUSH, 0, 0), 0);
 }
 
-/* Of requests for the blocks from `first` on, of which the last is not whole. Returns the calls. */
-static const char *foresee(unsigned first, const uint32_t *commands, size_t count, uint32_t size)
+/* The request arrives, and is not served yet. */
+static void arrive(uint32_t command, uint64_t block, uint32_t size)
 {
-    uint8_t heads[8][NBD_HEAD_SIZE];
+    const size_t whole = NBD_HEAD_SIZE + ((command & 0xffff) == NBD_WRITE ? size : 0);
+    size_t room;
+    uint8_t *input = nbd_session_room(peer.session, &room);
 
+    assert_true(whole <= room);
+    memset(input, 0, whole);
+    nbd_head_make(command, block * BLOCK, size, input);
+    nbd_session_received(peer.session, whole);
+}
+
+/* Returns the calls of the next batch. */
+static const char *batch(void)
+{
     memset(peer.calls, 0, sizeof peer.calls);
-    for (size_t i = 0; i < count; i++) {
-        nbd_head_make(commands[i], (first + i) * BLOCK, size, heads[i]);
+    nbd_session_foresee(peer.session);
+    while (nbd_session_can_serve(peer.session)) {
+        assert_ok(nbd_session_serve(peer.session));
     }
-    nbd_session_foresee(peer.session,
-                        (struct view){(const uint8_t *)heads, count * NBD_HEAD_SIZE - 1});
+    nbd_session_sent(peer.session, nbd_session_output(peer.session).size);
     return peer.calls;
 }
 
-TEST(reads_are_foreseen_once_within_a_bound_and_not_past_another_request)
+TEST(reads_are_foreseen_once_and_within_a_bound)
 {
-    const uint32_t reads[6] = {NBD_READ}, mixed[] = {NBD_READ, NBD_WRITE, NBD_READ, NBD_READ};
-
-    assert_false(nbd_session_may_foresee(peer.session));
     assert_ok(say(nbd_client_greeting()));
-    assert_string_equal(foresee(0, reads, 3, 512), "");
-    assert_string_equal(foresee(0, mixed, 4, BLOCK), "0");
-    assert_string_equal(foresee(0, reads, 3, BLOCK), "1");
-    assert_int_equal(ask(NBD_READ, 0, BLOCK), 0);
-    assert_string_equal(foresee(1, reads, 6, STORE_WRITE_SIZE_MAX), "23");
+    arrive(NBD_READ, 0, 512);
+    for (unsigned i = 0; i < 6; i++) {
+        arrive(NBD_READ, i, STORE_WRITE_SIZE_MAX);
+    }
+    assert_string_equal(batch(), "");
+    assert_string_equal(batch(), "RRRRR012r");
+    assert_string_equal(batch(), "R3r");
+    assert_string_equal(batch(), "4r");
+}
+
+TEST(no_reply_waits_for_the_sync_of_another_request)
+{
+    const uint32_t commands[] = {NBD_READ,  NBD_WRITE, NBD_READ,
+                                 NBD_FLUSH, NBD_READ,  NBD_WRITE | NBD_FUA};
+
+    assert_ok(say(nbd_client_greeting()));
+    for (unsigned i = 0; i < ARRAY_SIZE(commands); i++) {
+        arrive(commands[i], i, BLOCK);
+    }
+    assert_string_equal(batch(), "RWR02rwr");
+    assert_string_equal(batch(), "br");
+    assert_string_equal(batch(), "wf");
+    assert_int_equal(ask(NBD_FLUSH, 0, 0), 0);
+    assert_string_equal(peer.calls, "f");
+
+    peer.status = STATUS_BUSY;
+    nbd_session_poll_flush(peer.session);
+    assert_int_equal(nbd_session_output(peer.session).size, 0);
+    peer.status = STATUS_FULL;
+    nbd_session_poll_flush(peer.session);
+    assert_int_equal(nbd_session_output(peer.session).size, 16);
+    assert_int_equal(nbd_session_output(peer.session).data[7], ENOSPC);
+    assert_false(nbd_session_is_flushing(peer.session));
+}
+
+/* The writes come for the blocks 0, 1, 2 and so on, and each is filled with its number. */
+static enum status on_numbered_write(void *argument, uint64_t offset, struct view data)
+{
+    unsigned *count = argument;
+
+    assert_int_equal(offset / BLOCK, *count);
+    assert_int_equal(data.data[0], (*count)++);
+    assert_int_equal(memcmp(data.data, data.data + 1, data.size - 1), 0);
+    return STATUS_OK;
+}
+
+TEST(writes_of_any_size_arrive_whole_however_the_stream_is_cut)
+{
+    enum { COUNT = 120 };
+    static uint8_t request[NBD_HEAD_SIZE + STORE_WRITE_SIZE_MAX];
+    OWN(writer) struct writer stream = writer_new(COUNT * sizeof request);
+    OWN(bytes) struct bytes bytes = {0};
+    unsigned seed = 1, count = 0;
+    const struct nbd_export export = {.write = on_numbered_write,
+                                      .argument = &count,
+                                      .size = STORE_SIZE_MAX,
+                                      .block_size = BLOCK};
+
+    for (unsigned i = 0; i < COUNT; i++) {
+        const uint32_t size = (uint32_t)BLOCK << rand_r(&seed) % 9;
+
+        nbd_head_make(NBD_WRITE, i * BLOCK, size, request);
+        memset(request + NBD_HEAD_SIZE, (int)i, size);
+        writer_view(&stream, (struct view){request, NBD_HEAD_SIZE + size});
+    }
+    assert_ok(writer_take(&stream, &bytes));
+    nbd_session_free(peer.session);
+    assert_ok(nbd_session_new(&export, &peer.session));
+    drain();
+    assert_ok(say(nbd_client_greeting()));
+    for (struct reader reader = reader_of(bytes_view(&bytes)); count < COUNT; (void)batch()) {
+        size_t size;
+        uint8_t *room = nbd_session_room(peer.session, &size);
+
+        size = min_u64(min_u64(size, reader.left), 1U << rand_r(&seed) % 30);
+        assert_true(size > 0 || nbd_session_can_serve(peer.session));
+        reader_copy(&reader, room, size);
+        nbd_session_received(peer.session, size);
+    }
 }
 
 TEST(a_request_outside_the_rules_never_reaches_the_store)

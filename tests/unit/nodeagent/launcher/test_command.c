@@ -262,6 +262,21 @@ TEST(every_difference_of_a_setup_shows_in_its_configuration)
     }
 }
 
+TEST(a_token_port_needs_format_3_and_shows_in_the_configuration)
+{
+    struct guest_machine machine =
+        guest_machine_with_setup(&manifest, GUEST_VERSION_LATEST, NULL, 0);
+    const struct digest without = guest_machine_configuration(&machine, &manifest, &perimeter_id);
+    struct digest with;
+
+    machine.has_token_port = true;
+    with = guest_machine_configuration(&machine, &manifest, &perimeter_id);
+    assert_false(digest_equal(&with, &without));
+    assert_true(guest_machine_is_served(&machine));
+    machine.version = GUEST_VERSION_SETUP;
+    assert_false(guest_machine_is_served(&machine));
+}
+
 TEST(the_largest_machine_has_a_command_that_confines_it)
 {
     struct launcher_request start = {
@@ -271,6 +286,7 @@ TEST(the_largest_machine_has_a_command_that_confines_it)
     OWN(qemu_command) struct qemu_command command = {0};
 
     start.machine.vcpus = 1;
+    start.machine.has_token_port = true;
     start.machine.platform =
         (struct guest_platform){FIRMWARE_UEFI_SECURE_BOOT, CPU_V4, BOARD_Q35_7_2};
     assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &start, &command));

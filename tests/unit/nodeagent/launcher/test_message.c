@@ -144,7 +144,7 @@ TEST(what_follows_a_message_makes_it_malformed)
 
 TEST(a_kind_that_does_not_exist_is_malformed)
 {
-    const uint8_t zero[] = {0, 0, 0, 0, 1}, next[] = {LAUNCHER_KEEP_DISK + 1, 0, 0, 0, 1};
+    const uint8_t zero[] = {0, 0, 0, 0, 1}, next[] = {LAUNCHER_TOKEN_PORT + 1, 0, 0, 0, 1};
     struct launcher_request parsed;
 
     assert_status(launcher_request_parse(VIEW_OF_ARRAY(zero), &parsed), STATUS_MALFORMED);

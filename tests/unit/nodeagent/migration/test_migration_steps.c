@@ -4,8 +4,16 @@
 #include "nodeagent/migration/migration_steps.h"
 
 #include <stdlib.h>
+#include <string.h>
 
-enum { NOW = 1000, LIFETIME = 60000 };
+enum { NOW = 1000, LIFETIME = 60000, MAX_PAUSE = 2000 };
+
+/* From a link that carries one byte a millisecond. */
+static struct transfer_sample sample_at(unsigned pass, uint64_t left_ms, uint64_t now)
+{
+    return (struct transfer_sample){
+        .pass = pass, .remaining_size = left_ms, .copied_size = now - NOW, .sent_size = now - NOW};
+}
 
 /* --- the order of things --- */
 
@@ -29,8 +37,7 @@ static enum migration_action status(struct migration_steps *steps, enum migratio
     const struct migration_input input = {.kind = MIGRATION_STATUS,
                                           .is_answer = steps->action == MIGRATION_ASK,
                                           .state = state,
-                                          .passes = passes,
-                                          .left_ms = left_ms};
+                                          .sample = sample_at(passes, left_ms, now)};
 
     return migration_steps_take(steps, &input, now);
 }
@@ -46,7 +53,7 @@ static enum migration_action simple(struct migration_steps *steps, enum migratio
 /* A source that copies. */
 static void start_source(struct migration_steps *steps)
 {
-    assert_int_equal(migration_steps_start(steps, SIDE_SOURCE, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(steps, SIDE_SOURCE, false, MAX_PAUSE, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(steps, NOW), MIGRATION_MIGRATE);
     assert_int_equal(done(steps, NOW), MIGRATION_NOTHING);
@@ -60,10 +67,9 @@ TEST(a_migration_that_works_goes_in_this_order)
     assert_int_equal(simple(&steps, MIGRATION_TIME, NOW + MIGRATION_ASK_INTERVAL_MS),
                      MIGRATION_ASK);
     assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 1, 5, NOW + 60), MIGRATION_NOTHING);
-    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 2, MIGRATION_DOWNTIME_MS + 1, NOW + 70),
-                     MIGRATION_NOTHING);
-    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 2, MIGRATION_DOWNTIME_MS, NOW + 80),
-                     MIGRATION_STOP);
+    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 2, 400, NOW + 70), MIGRATION_NOTHING);
+    assert_int_equal(simple(&steps, MIGRATION_NEW_PASS, NOW + 80), MIGRATION_ASK);
+    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 3, 200, NOW + 80), MIGRATION_STOP);
     assert_int_equal(done(&steps, NOW + 90), MIGRATION_SETTLE);
     /* What QEMU says meanwhile is kept. */
     assert_int_equal(status(&steps, MIGRATION_STATE_PRE_SWITCHOVER, 0, 0, NOW + 95),
@@ -78,8 +84,9 @@ TEST(a_migration_that_works_goes_in_this_order)
     assert_true(steps.is_complete);
     assert_string_equal(steps.reason, "");
 
-    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
-                     MIGRATION_PREPARE);
+    assert_int_equal(
+        migration_steps_start(&steps, SIDE_DESTINATION, false, MAX_PAUSE, LIFETIME, NOW),
+        MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_LISTEN);
     assert_int_equal(done(&steps, NOW), MIGRATION_NOTHING);
     assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 0, 0, NOW), MIGRATION_NOTHING);
@@ -94,7 +101,7 @@ TEST(a_guest_that_is_stopped_first_is_settled_before_anything_is_sent)
 {
     struct migration_steps steps;
 
-    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, MAX_PAUSE, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_STOP);
     assert_int_equal(done(&steps, NOW), MIGRATION_SETTLE);
@@ -114,15 +121,16 @@ TEST(one_that_is_called_off_while_it_prepares_stops_no_guest)
 {
     struct migration_steps steps;
 
-    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, MAX_PAUSE, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(simple(&steps, MIGRATION_STOP_IT, NOW), MIGRATION_NOTHING);
     assert_int_equal(done(&steps, NOW), MIGRATION_CLEAN_UP);
     assert_int_equal(done(&steps, NOW), MIGRATION_FINISHED);
     assert_int_equal(steps.outcome, MIGRATION_RUNS_ON);
 
-    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
-                     MIGRATION_PREPARE);
+    assert_int_equal(
+        migration_steps_start(&steps, SIDE_DESTINATION, false, MAX_PAUSE, LIFETIME, NOW),
+        MIGRATION_PREPARE);
     assert_int_equal(simple(&steps, MIGRATION_STOP_IT, NOW), MIGRATION_NOTHING);
     assert_int_equal(done(&steps, NOW), MIGRATION_DESTROY);
 }
@@ -133,7 +141,7 @@ TEST(a_guest_that_was_stopped_first_stays_frozen_when_it_fails)
     struct migration_steps steps;
 
     for (unsigned step = 0; step < 4; step++) {
-        assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
+        assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, MAX_PAUSE, LIFETIME, NOW),
                          MIGRATION_PREPARE);
         (void)done(&steps, NOW);
         for (unsigned i = 0; i < step; i++) {
@@ -185,7 +193,7 @@ TEST(a_source_that_fails_before_it_was_stopped_runs_on)
     assert_false(steps.is_complete);
     assert_string_not_equal(steps.reason, "");
 
-    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, false, MAX_PAUSE, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(failed(&steps, NOW), MIGRATION_CLEAN_UP);
     assert_int_equal(done(&steps, NOW), MIGRATION_FINISHED);
@@ -234,36 +242,50 @@ TEST(a_stop_whose_outcome_is_unknown_counts_as_one)
     assert_int_equal(done(&steps, NOW), MIGRATION_FREEZE);
 }
 
-TEST(a_guest_that_never_calms_down_is_stopped_at_half_time)
+TEST(a_guest_that_is_too_busy_is_throttled_but_never_stopped)
 {
     struct migration_steps steps;
+    unsigned throttles = 0;
+    uint64_t now = NOW;
 
     start_source(&steps);
-    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 40, 9000, NOW + LIFETIME / 2 - 1),
-                     MIGRATION_ASK);
-    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 41, 9000, NOW + LIFETIME / 2),
-                     MIGRATION_STOP);
+    for (unsigned pass = 1; !steps.has_given_up; pass++) {
+        assert_true(pass < 30);
+        now += 9000;
+        migration_steps_extend(&steps, LIFETIME, now);
+        assert_int_equal(simple(&steps, MIGRATION_TIME, now), MIGRATION_ASK);
+        if (status(&steps, MIGRATION_STATE_ACTIVE, pass, 9000, now) == MIGRATION_THROTTLE) {
+            throttles++;
+            assert_int_equal(done(&steps, now), MIGRATION_NOTHING);
+        }
+    }
+    assert_int_equal(throttles, 5);
+    assert_non_null(strstr(steps.reason, "it needs a pause of 12s, but max-pause is 2s"));
+    /* The reason is on its way, so neither a calm guest nor a ticket revives the migration. */
+    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 99, 0, now), MIGRATION_NOTHING);
+    migration_steps_extend(&steps, LIFETIME, now);
+    now += MIGRATION_ABORT_WAIT_MS;
+    assert_int_equal(simple(&steps, MIGRATION_TIME, now), MIGRATION_CANCEL);
+    assert_int_equal(done(&steps, now), MIGRATION_NOTHING);
+    assert_int_equal(status(&steps, MIGRATION_STATE_CANCELLED, 0, 0, now), MIGRATION_CLEAN_UP);
+    assert_int_equal(done(&steps, now), MIGRATION_FINISHED);
+    assert_int_equal(steps.outcome, MIGRATION_RUNS_ON);
 }
 
-TEST(a_guest_that_cannot_be_sent_in_time_is_never_stopped)
+TEST(a_pause_that_overruns_its_bound_ends_the_migration)
 {
+    const uint64_t end = NOW + MAX_PAUSE + MIGRATION_OVERRUN_MS;
     struct migration_steps steps;
 
     start_source(&steps);
-    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 41, LIFETIME, NOW + LIFETIME / 2),
-                     MIGRATION_ASK);
-    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 80, 9000, NOW + LIFETIME - 10000),
-                     MIGRATION_NOTHING);
-    assert_int_equal(simple(&steps, MIGRATION_TIME, NOW + LIFETIME), MIGRATION_CANCEL);
-    assert_int_equal(done(&steps, NOW + LIFETIME), MIGRATION_NOTHING);
-    assert_int_equal(status(&steps, MIGRATION_STATE_CANCELLED, 0, 0, NOW + LIFETIME),
-                     MIGRATION_CLEAN_UP);
-    assert_int_equal(done(&steps, NOW + LIFETIME), MIGRATION_FINISHED);
-    assert_int_equal(steps.outcome, MIGRATION_RUNS_ON);
-    /* One of which nothing was sent yet neither. */
-    start_source(&steps);
-    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 0, 0, NOW + LIFETIME / 2),
-                     MIGRATION_ASK);
+    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 2, 0, NOW), MIGRATION_STOP);
+    assert_int_equal(done(&steps, NOW), MIGRATION_SETTLE);
+    assert_int_equal(done(&steps, NOW), MIGRATION_NOTHING);
+    assert_int_equal(simple(&steps, MIGRATION_TIME, end - 1), MIGRATION_ASK);
+    assert_false(steps.has_given_up);
+    assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 2, 10, end), MIGRATION_NOTHING);
+    assert_non_null(strstr(steps.reason, "exceeded max-pause"));
+    assert_int_equal(status(&steps, MIGRATION_STATE_PRE_SWITCHOVER, 0, 0, end), MIGRATION_CANCEL);
 }
 
 TEST(stopping_it_cancels_and_a_completion_that_came_first_counts)
@@ -291,15 +313,17 @@ TEST(a_destination_that_fails_is_destroyed)
 {
     struct migration_steps steps;
 
-    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
-                     MIGRATION_PREPARE);
+    assert_int_equal(
+        migration_steps_start(&steps, SIDE_DESTINATION, false, MAX_PAUSE, LIFETIME, NOW),
+        MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_LISTEN);
     assert_int_equal(failed(&steps, NOW), MIGRATION_DESTROY);
     assert_int_equal(done(&steps, NOW), MIGRATION_FINISHED);
     assert_int_equal(steps.outcome, MIGRATION_LOST);
     /* One that cannot be frozen is worth as little. */
-    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
-                     MIGRATION_PREPARE);
+    assert_int_equal(
+        migration_steps_start(&steps, SIDE_DESTINATION, false, MAX_PAUSE, LIFETIME, NOW),
+        MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_LISTEN);
     assert_int_equal(done(&steps, NOW), MIGRATION_NOTHING);
     assert_int_equal(status(&steps, MIGRATION_STATE_COMPLETED, 0, 0, NOW), MIGRATION_CLEAN_UP);
@@ -446,7 +470,7 @@ static void run(uint32_t seed)
                           .fault_rate = seed % 4 == 0 ? 0 : 5 + seed % 60};
     struct migration_steps steps;
     enum migration_action action =
-        migration_steps_start(&steps, SIDE_SOURCE, seed % 3 == 0, LIFETIME, world.now);
+        migration_steps_start(&steps, SIDE_SOURCE, seed % 3 == 0, MAX_PAUSE, LIFETIME, world.now);
     unsigned turns = 0;
 
     while (action != MIGRATION_FINISHED) {
@@ -459,12 +483,11 @@ static void run(uint32_t seed)
         } else if (action == MIGRATION_ASK) {
             bool answers = !world.broken && !world.frozen && !chance(&world, world.fault_rate);
 
-            input =
-                (struct migration_input){.kind = answers ? MIGRATION_STATUS : MIGRATION_FAILED_IT,
-                                         .is_answer = true,
-                                         .state = world.state,
-                                         .passes = world.passes,
-                                         .left_ms = next_random(&world) % 2000};
+            input = (struct migration_input){
+                .kind = answers ? MIGRATION_STATUS : MIGRATION_FAILED_IT,
+                .is_answer = true,
+                .state = world.state,
+                .sample = sample_at(world.passes, next_random(&world) % 2000, world.now)};
             world.now += answers ? next_random(&world) % 5 : 5000;
         } else if (action != MIGRATION_NOTHING) {
             input.kind = world_do(&world, action) ? MIGRATION_DONE : MIGRATION_FAILED_IT;

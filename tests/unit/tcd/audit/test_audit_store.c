@@ -244,12 +244,17 @@ TEST(a_user_who_floods_the_log_blocks_nobody_else_and_only_for_the_day)
     struct refusal refusal;
 
     audit_budget_spend(&budget, &mallory, (AUDIT_DAILY_MIB_MAX << 20) - 1, NOW_S);
-    assert_ok(audit_budget_check(&budget, &mallory, NOW_S, NULL));
+    assert_ok(audit_budget_check(&budget, &mallory, NOW_S, false, NULL));
     audit_budget_spend(&budget, &mallory, 1, NOW_S);
-    assert_refused(audit_budget_check(&budget, &mallory, NOW_S, &refusal), refusal, REFUSAL_LIMIT);
-    assert_ok(audit_budget_check(&budget, &carol, NOW_S, NULL));
-    assert_ok(audit_budget_check(&budget, &mallory, TOMORROW_S, NULL));
+    assert_refused(audit_budget_check(&budget, &mallory, NOW_S, false, &refusal), refusal,
+                   REFUSAL_LIMIT);
+    assert_ok(audit_budget_check(&budget, &mallory, NOW_S, true, NULL));
+    audit_budget_spend(&budget, &mallory, AUDIT_RESERVE_MIB << 20, NOW_S);
+    assert_refused(audit_budget_check(&budget, &mallory, NOW_S, true, &refusal), refusal,
+                   REFUSAL_LIMIT);
+    assert_ok(audit_budget_check(&budget, &carol, NOW_S, false, NULL));
+    assert_ok(audit_budget_check(&budget, &mallory, TOMORROW_S, false, NULL));
     audit_budget_spend(&budget, &mallory, 1, TOMORROW_S);
-    assert_ok(audit_budget_check(&budget, &mallory, TOMORROW_S, NULL));
+    assert_ok(audit_budget_check(&budget, &mallory, TOMORROW_S, false, NULL));
     audit_budget_free(&budget);
 }

@@ -17,6 +17,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_disk_snapshots \
 	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
+	tests/unit/tcd/core/test_policy_changes \
 	tests/unit/tcd/core/test_health \
 	tests/unit/tcd/core/test_level \
 	tests/unit/tcd/core/test_networks \
@@ -31,6 +32,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_second_disks \
 	tests/unit/tcd/core/test_second_disks_in_use \
 	tests/unit/tcd/core/test_snapshot \
+	tests/unit/tcd/core/test_suspension \
 	tests/unit/tcd/core/test_versions \
 	tests/unit/tcd/core/test_vm_continuity \
 	tests/unit/tcd/core/test_vms
@@ -44,6 +46,7 @@ tests_unit_tcd_core_test_disk_labels_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_moves_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_snapshots_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_policy_changes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_health_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TEST)
@@ -59,6 +62,7 @@ tests_unit_tcd_core_test_schema_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_second_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_second_disks_in_use_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_snapshot_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_suspension_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_versions_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_vm_continuity_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_vms_LDADD = $(LINK_CORE_TEST)

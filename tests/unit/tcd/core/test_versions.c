@@ -41,7 +41,11 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_QUOTA_REMOVED] = "",
     [COMMAND_VM_REBOOT_REQUESTED] = "generation",
     [COMMAND_VM_REBOOTED] = "registration generation",
+    [COMMAND_VM_SUSPEND_REQUESTED] = "generation",
+    [COMMAND_VM_SUSPEND_FAILED] = "registration generation",
+    [COMMAND_VM_MEMORY_FOUND] = "registration generation",
     [COMMAND_VM_ALLOWED] = "generation",
+    [COMMAND_POLICY_CHANGED] = "generation",
     [COMMAND_VM_RESIZED] = "generation",
     [COMMAND_VM_LOCATED] = "generation",
     [COMMAND_NODE_REGISTERED] = "manifest epoch policy",
@@ -142,6 +146,31 @@ static struct command make_of_disk(struct fixture *fixture, enum command_kind ki
         command.disks_noted.count = 1;
         command.disks_noted.items = &note;
     }
+    return command;
+}
+
+static struct command make_of_suspension(struct fixture *fixture, enum command_kind kind)
+{
+    struct command command;
+
+    fixture_add_guests(fixture);
+    command = fixture_node_command(fixture, COMMAND_HOST_REPORTED, 0);
+    command.host_reported = fixture_node(fixture, 0)->host;
+    command.host_reported.guest_version = GUEST_VERSION_DISPLAY;
+    must(fixture, command);
+    command = fixture_lasting_launch(fixture, 1, 0);
+    command.launch_authorized.guest.traits.version = GUEST_VERSION_DISPLAY;
+    command.launch_authorized.policy.may_suspend = true;
+    must(fixture, command);
+    fixture_bring_up(fixture, 1);
+    if (kind == COMMAND_VM_MEMORY_FOUND) {
+        must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1));
+        command = fixture_vm_command_at(fixture, COMMAND_RESTART_AUTHORIZED, 1, 0);
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+        must(fixture, command);
+    }
+    command = fixture_vm_command(fixture, kind, 1);
+    command.vm.saved_generation = fixture_vm(fixture, 1)->granted_generation;
     return command;
 }
 
@@ -429,6 +458,13 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command.vm.reboot_number = 1;
         strcpy(command.vm.allow.text, "none");
         break;
+    case COMMAND_POLICY_CHANGED:
+        fixture_add_guests(fixture);
+        fixture_upgrade(fixture, 0);
+        must(fixture, fixture_guest_launch(fixture, 1, 0));
+        must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1));
+        command = fixture_policy_change(fixture_vm(fixture, 1));
+        break;
     case COMMAND_VM_RESIZED:
         fixture_add_guests(fixture);
         must(fixture, fixture_guest_launch(fixture, 1, 0));
@@ -439,6 +475,11 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_vm_command(fixture, kind, 1);
         command.vm.vcpu_count = 2;
         command.vm.memory_size = UINT64_C(1) << 30;
+        break;
+    case COMMAND_VM_SUSPEND_REQUESTED:
+    case COMMAND_VM_SUSPEND_FAILED:
+    case COMMAND_VM_MEMORY_FOUND:
+        command = make_of_suspension(fixture, kind);
         break;
     case COMMAND_DISKS_OPENED:
     case COMMAND_DISKS_NOTED:

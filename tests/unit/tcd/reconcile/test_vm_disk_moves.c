@@ -61,6 +61,36 @@ TEST(the_time_for_the_memory_counts_from_the_last_progress_of_the_disk)
     assert_string_equal(vm()->detail, "it takes too long");
 }
 
+static void say_memory_sent(unsigned node, uint64_t migration, uint64_t sent_size)
+{
+    Tccp__MigrationProgress progress = TCCP__MIGRATION_PROGRESS__INIT;
+    Tccp__VmReport message = report_of(EVENT(MIGRATING));
+
+    progress.migration = migration;
+    progress.sent_size = sent_size;
+    message.progress = migration ? &progress : NULL;
+    (void)say(node, vm_orders_report, &message.base);
+}
+
+TEST(a_move_lasts_as_long_as_its_source_sends_more_memory)
+{
+    begin_move();
+    say_memory_sent(0, 0, 1);
+    say_memory_sent(0, vm()->migration + 1, 1);
+    say_memory_sent(1, vm()->migration, 1);
+    assert_null(vm_orders_migration_progress(world.leader.orders, vm()));
+    for (uint64_t sent = 1; sent <= 100; sent++) {
+        (void)told_after(MINUTE_MS / 2);
+        say_memory_sent(0, vm()->migration, sent);
+    }
+    assert_int_equal(vm()->state, VM_MIGRATING);
+    assert_int_equal(vm_orders_migration_progress(world.leader.orders, vm())->sent_size, 100);
+    (void)told_after(MINUTE_MS);
+    say_memory_sent(0, vm()->migration, 100);
+    (void)told_after((vm()->memory_size >> 20) * 40 + 1);
+    assert_string_equal(vm()->detail, "it takes too long");
+}
+
 TEST(a_leftover_is_erased_as_soon_as_its_copy_is_destroyed_and_until_its_node_says_so)
 {
     begin_move();

@@ -148,6 +148,42 @@ static void settle(void)
     assert_int_equal(watch(PROPERTY_RUNTIME)->last.verdict, VERDICT_HEALTHY);
 }
 
+/* The first check of a VM with tokens has this finding. */
+static void settle_with_tokens(bool counts_unknown, enum health_finding finding)
+{
+    struct vm *record = editable(vm());
+
+    record->policy.health = (struct health_policy){.token_needs = 1U << PROPERTY_RUNTIME,
+                                                   .counts_unknown = counts_unknown};
+    assert_int_equal(orders_after(0), 1);
+    measure_as(0, &world.order, finding, 1);
+}
+
+TEST(for_tokens_an_unknown_verdict_is_retried_soon_but_not_for_ever)
+{
+    settle_with_tokens(false, FOUND_NO_REGISTERS);
+    for (unsigned i = 0; i < 60; i++) {
+        assert_int_equal(orders_after(5000), 1);
+        measure_as(0, &world.order, FOUND_NO_REGISTERS, 1);
+    }
+    assert_int_equal(orders_after(5000), 0);
+}
+
+TEST(for_tokens_an_unknown_verdict_that_rules_count_is_not_retried_early)
+{
+    settle_with_tokens(true, FOUND_NO_REGISTERS);
+    assert_int_equal(orders_after(5000), 0);
+}
+
+TEST(for_tokens_a_new_generation_is_checked_at_once)
+{
+    settle_with_tokens(false, FOUND_COUNT);
+    assert_int_equal(orders_after(5000), 0);
+    fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
+    leader_assume_key_sent(&world.leader, vm(), world.now_ms);
+    assert_int_equal(orders_after(SOON_MS), 1);
+}
+
 TEST(a_node_speaks_of_its_own_vms_only_and_only_to_the_open_order)
 {
     struct health_order old;
@@ -295,6 +331,26 @@ TEST(a_migration_has_the_look_begun_anew_and_its_blind_moments_are_no_verdict)
     assert_null(watch(PROPERTY_RUNTIME));
     measure();
     assert_int_equal(watch(PROPERTY_RUNTIME)->generation, vm()->generation);
+}
+
+TEST(the_throttle_of_a_migration_is_not_taken_for_a_covert_channel)
+{
+    Tccp__MigrationProgress progress = TCCP__MIGRATION_PROGRESS__INIT;
+
+    settle();
+    fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
+    leader_assume_key_sent(&world.leader, vm(), world.now_ms);
+    assert_ok(ask(PROPERTY_COVERT));
+    assert_int_equal(orders_after(SOON_MS), 1);
+    progress.migration = vm()->migration;
+    progress.throttle_percent = 50;
+    vm_migrations_progressed(world.leader.orders, fixture_node(&world.core, 0), vm(), &progress);
+    measure();
+    assert_null(watch(PROPERTY_COVERT));
+    progress.throttle_percent = 0;
+    vm_migrations_progressed(world.leader.orders, fixture_node(&world.core, 0), vm(), &progress);
+    measure();
+    assert_int_equal(watch(PROPERTY_COVERT)->last.verdict, VERDICT_UNHEALTHY);
 }
 
 TEST(only_so_many_questions_wait)

@@ -89,6 +89,7 @@ static void policy_set(struct vm_fixture *vm, const char *zone, bool may_migrate
                                         .rules = {{"zone", 1, {""}}},
                                         .on_lost_lease = ON_LOST_LEASE_STOP,
                                         .after_ms = 60000,
+                                        .max_pause_ms = 500,
                                         .may_migrate = may_migrate};
     (void)snprintf(vm->policy.rules[0].values[0], sizeof vm->policy.rules[0].values[0], "%s", zone);
     bytes_free(&vm->policy_bytes);
@@ -316,6 +317,8 @@ TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
     assert_ok(
         launch_order_open(&order, &expectation.scope, 0, vm->tk_kem, &secret, &policy, &refusal));
     assert_true(view_equal(secret.key, VIEW_OF_ARRAY(vm->key)));
+    /* A released node would refuse an order with this field. */
+    assert_int_equal(policy.max_pause_ms, 0);
 }
 
 TEST(the_order_carries_what_is_remembered_of_a_disk_that_lasts)

@@ -102,7 +102,8 @@ static inline enum status machine_snapshot(void *context, struct replica_snapsho
     kept->digest = fixture->digest;
     kept->parts[0] = VIEW_OF_ARRAY(kept->revision);
     kept->parts[1] = digest_view(&kept->digest);
-    *ret_snapshot = (struct replica_snapshot){2, kept->parts, kept, kept_release};
+    *ret_snapshot = (struct replica_snapshot){
+        .part_count = 2, .parts = kept->parts, .owner = kept, .release = kept_release};
     fixture->snapshots_held++;
     return STATUS_OK;
 }

@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <semaphore.h>
 
 TEST(a_member_of_no_cluster_takes_nothing)
 {
@@ -252,6 +253,68 @@ TEST(snapshots_come_by_bytes_and_are_restored)
     assert_int_equal(statistics.snapshots_restored, 1);
     propose_and_wait(fixture, view_string("more"));
     fixture_free(fixture);
+}
+
+static sem_t gate;
+
+static enum status gated_wait(void *owner, struct view *ret_state)
+{
+    const struct kept *kept = owner;
+
+    (void)TEMP_FAILURE_RETRY(sem_wait(&gate));
+    *ret_state = (struct view){(const uint8_t *)kept + offsetof(struct kept, revision),
+                               sizeof kept->revision + sizeof kept->digest};
+    return STATUS_OK;
+}
+
+static void gate_open(UNUSED void *owner)
+{
+    assert_int_equal(sem_post(&gate), 0);
+}
+
+static enum status gated_snapshot(void *context, struct replica_snapshot *ret_snapshot)
+{
+    TRY(machine_snapshot(context, ret_snapshot));
+    ret_snapshot->part_count = 0;
+    ret_snapshot->wait = gated_wait;
+    ret_snapshot->cancel = gate_open;
+    return STATUS_OK;
+}
+
+TEST(commits_continue_during_a_slow_snapshot_and_closing_abandons_it)
+{
+    static const uint8_t command[10000] = {1};
+
+    for (unsigned completes = 0; completes <= 1; completes++) {
+        struct fixture *fixture = fixture_new();
+        struct replica_statistics statistics;
+
+        assert_int_equal(sem_init(&gate, 0, 0), 0);
+        fixture->config.snapshot_bytes = 5 * sizeof command;
+        fixture->config.machine.snapshot = gated_snapshot;
+        fixture_start(fixture, true);
+        assert_true(loop_until(&fixture->loop, &fixture->leads, WAIT_MS));
+        for (unsigned i = 0; i < 9; i++) {
+            propose_and_wait(fixture, VIEW_OF_ARRAY(command));
+        }
+        assert_int_equal(fixture->snapshots_held, 1);
+        if (completes) {
+            gate_open(NULL);
+        }
+        while (completes && fixture->snapshots_held > 0) {
+            (void)uv_run(&fixture->loop, UV_RUN_ONCE);
+        }
+        fixture_stop(fixture);
+        assert_int_equal(fixture->snapshots_held, 0);
+        fixture->revision = 0;
+        fixture->digest = (struct digest){{0}};
+        fixture_start(fixture, false);
+        assert_true(loop_until(&fixture->loop, &fixture->leads, WAIT_MS));
+        assert_int_equal(fixture->revision, 9);
+        replica_statistics(fixture->replica, &statistics);
+        assert_int_equal(statistics.snapshots_restored, completes);
+        fixture_free(fixture);
+    }
 }
 
 /* Or libraft has stopped calling what tcd/replication/raft_wrap.c replaces. */

@@ -1,13 +1,14 @@
-#include "tcd/backup/state_stream.h"
+#include "tcd/state/state_stream.h"
 
 #include "lib/base/descriptor.h"
+#include "tcd/core/codec/snapshot.h"
 
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
-/* A child that hangs would prevent all later backups. */
+/* A child that hangs would prevent all later backups or snapshots. */
 enum { CHILD_TIMEOUT_S = 600 };
 
 static bool child_isolate(int pipe, bool locks_memory)
@@ -18,10 +19,17 @@ static bool child_isolate(int pipe, bool locks_memory)
            (!locks_memory || mlockall(MCL_CURRENT | MCL_ONFAULT) == 0);
 }
 
+static void child_drain(struct view bytes)
+{
+    if (!fd_write_all(STDOUT_FILENO, bytes)) {
+        _exit(EXIT_FAILURE);
+    }
+}
+
 static bool child_write(const struct registry *registry)
 {
     OWN(snapshot) struct snapshot snapshot = {0};
-    bool has_worked = registry_snapshot_parts(registry, &snapshot) == STATUS_OK;
+    bool has_worked = registry_snapshot_draining(registry, child_drain, &snapshot) == STATUS_OK;
 
     for (size_t i = 0; has_worked && i < snapshot.part_count; i++) {
         has_worked = fd_write_all(STDOUT_FILENO, snapshot.parts[i]);

@@ -1,0 +1,375 @@
+/*
+ * `vm apply`: makes VMs match their files (ADR 170).
+ *
+ * Invariants:
+ * - Nothing is changed before every file has a plan without an obstacle.
+ * - Each action is the first of a fresh plan, and never follows a wait without a new survey. So a
+ *   VM that its policy terminates during a restart is not started.
+ * - A running VM counts as done only when this run has verified its proof.
+ */
+#include "cli/apply/apply_step.h"
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/vm/policy_settings.h"
+#include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
+
+#include <stdlib.h>
+
+enum {
+    APPLY_LEVEL = 7, /* the command level at which members list and change a VM's policy */
+    /* Each action may need a wait before it, and the last one a wait after it. */
+    ROUND_COUNT_MAX = 2 * (APPLY_ACTION_COUNT_MAX + 1),
+};
+
+struct apply_item {
+    struct vm_file file;
+    struct value *actions; /* those that were done, or with --dry-run those that are planned */
+    struct value *row;
+};
+
+struct apply_job {
+    struct identity identity;
+    size_t count;
+    struct apply_item *items;
+    bool has_held;
+};
+
+static void apply_job_free(struct apply_job *job)
+{
+    for (size_t i = 0; i < job->count; i++) {
+        vm_file_free(&job->items[i].file);
+        value_free(job->items[i].actions);
+        value_free(job->items[i].row);
+    }
+    free(job->items);
+    identity_free(&job->identity);
+}
+DEFINE_OWN_VALUE(apply_job, apply_job_free)
+
+static enum exit_code files_read(const struct cli *cli, struct apply_job *job)
+{
+    job->items = calloc(cli->argument_count, sizeof *job->items);
+    if (!job->items) {
+        return report_status(cli, "read the files", STATUS_NO_MEMORY);
+    }
+    for (size_t i = 0; i < cli->argument_count; i++) {
+        const char *path = argument_at(cli, i);
+        struct apply_item *item = &job->items[job->count++];
+        OWN(bytes) struct bytes text = {0};
+        char error[CONFIG_ERROR_SIZE];
+
+        item->actions = value_list();
+        item->row = value_object();
+        CLI_TRY(file_load(cli, path, VM_FILE_SIZE_MAX, &text));
+        if (vm_file_parse(path, bytes_view(&text), &item->file, error) != STATUS_OK) {
+            return report_usage(cli, "%s", error);
+        }
+        for (size_t earlier = 0; earlier < i; earlier++) {
+            const char *name = vm_file_conflict(&item->file, &job->items[earlier].file);
+
+            if (name) {
+                return report(cli, EXIT_USAGE, "each of your VMs and data disks needs its own name",
+                              "both %s and %s describe %s", argument_at(cli, earlier), path, name);
+            }
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code level_check(const struct cli *cli)
+{
+    static const char what[] = "apply the files";
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+    const struct refusal refusal =
+        refusal_make(REFUSAL_LEVEL, "`vm apply` needs command level %d", APPLY_LEVEL);
+
+    CLI_TRY(ask_once(cli, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    return response->status->level >= APPLY_LEVEL
+               ? EXIT_DONE
+               : report_refusal_with(cli, what, &refusal,
+                                     "use `tccpctl vm launch`, or ask the operator to upgrade");
+}
+
+static enum exit_code plan_make(const struct cli *cli, const struct apply_survey *survey,
+                                struct apply_plan *ret_plan)
+{
+    const char *name = survey->file->name;
+
+    *ret_plan = apply_plan_make(&survey->difference, option_is_set(cli, "restart"));
+    switch (ret_plan->obstacle) {
+    case APPLY_KEY_IS_FIXED:
+        return report(
+            cli, EXIT_FAILED, "restore the earlier value, or use another name for a new VM",
+            "%s differs from the launch of %s, and cannot be changed", ret_plan->subject, name);
+    case APPLY_NEEDS_RESTART:
+        return report(cli, EXIT_FAILED,
+                      survey->difference.is_ephemeral
+                          ? "--restart allows that; the VM then loses all that it has written"
+                      : survey->difference.power == APPLY_SAVED
+                          ? "--restart allows that; the VM then loses its saved memory"
+                          : "--restart stops it, and starts it again afterwards",
+                      "%s must be stopped to change its %s", name, ret_plan->subject);
+    case APPLY_DISK_WOULD_SHRINK:
+        return report(cli, EXIT_FAILED, "`tccpctl vm disk list` shows the size to put in the file",
+                      "%s is larger than the file says, and a disk cannot shrink",
+                      ret_plan->subject);
+    case APPLY_DISK_IS_IN_USE:
+        return report(cli, EXIT_FAILED, "use another name; `tccpctl vm disk list` lists your disks",
+                      "the disk %s is attached to another VM", ret_plan->subject);
+    case APPLY_POSSIBLE:
+        break;
+    }
+    return EXIT_DONE;
+}
+
+struct apply_action_text {
+    char text[sizeof "attach-disk:" + SECOND_DISK_NAME_LENGTH_MAX];
+};
+
+static struct apply_action_text action_show(const struct apply_survey *survey,
+                                            struct apply_action action)
+{
+    const bool is_about_disk = action.verb == APPLY_ADD_DISK || action.verb == APPLY_ATTACH_DISK ||
+                               action.verb == APPLY_GROW_DISK;
+    const char *disk = is_about_disk ? survey->difference.disks[action.disk].name : NULL;
+    struct apply_action_text shown;
+
+    (void)snprintf(shown.text, sizeof shown.text, "%s%s%s", apply_verb_name(action.verb),
+                   disk ? ":" : "", disk ?: "");
+    return shown;
+}
+
+/* Fills in the item's row, and reports a VM that is held. */
+static void item_finish(const struct cli *cli, struct apply_job *job, struct apply_item *item,
+                        const struct apply_survey *survey)
+{
+    const Tccp__VmStatus *vm = survey->vm.status;
+    const Tccp__CardStatus *nic = vm && vm->n_cards ? vm->cards[0] : NULL;
+    const char *address = !nic ? "" : *nic->address ? nic->address : nic->address6;
+    const bool is_held = vm && survey->difference.power == APPLY_HELD;
+
+    value_set_string(item->row, "name", item->file.name);
+    value_set(item->row, "vm", vm ? value_hex(protobuf_view(vm->vm)) : value_null());
+    value_set_string(item->row, "state", vm ? vm_state_word(vm) : NULL);
+    value_set_string(item->row, "address", *address ? address : NULL);
+    value_set_bool(item->row, "held", is_held);
+    value_set(item->row, "actions", TAKE(item->actions));
+    if (is_held) {
+        job->has_held = true;
+        (void)report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, vm->name).text,
+                     "%s stays %s, because its policy holds it%s%s", vm->name, vm->state,
+                     *vm->detail ? ": " : "", vm->detail);
+    }
+}
+
+/* A key that is missing from the file resets its setting, which should surprise nobody. */
+static void policy_changes_note(const struct cli *cli, const struct apply_survey *survey)
+{
+    OWN(value) struct value *actual = value_object();
+    OWN(value) struct value *wanted = value_object();
+    struct column settings[POLICY_SETTING_COUNT];
+
+    policy_settings_describe(&survey->vm.settings.policy, actual, settings);
+    policy_settings_describe(&survey->settings.policy, wanted, settings);
+    for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
+        char *from = value_text(value_get(actual, settings[i].key));
+        char *to = value_text(value_get(wanted, settings[i].key));
+
+        if (strcmp(from, to) != 0) {
+            note(cli, "%s: %s is %s, and the file asks for %s", survey->file->name,
+                 settings[i].title, *from ? from : "none", *to ? to : "none");
+        }
+        free(from);
+        free(to);
+    }
+}
+
+static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
+                                struct apply_item *item)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(apply_survey) struct apply_survey survey = {0};
+    struct apply_plan plan;
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(apply_survey_make(cli, session, &item->file, &survey));
+    if (survey.difference.policy) {
+        policy_changes_note(cli, &survey);
+    }
+    CLI_TRY(plan_make(cli, &survey, &plan));
+    for (unsigned i = 0; i < plan.count; i++) {
+        CLI_TRY(apply_step_check(cli, session, &survey, plan.actions[i]));
+    }
+    if (option_is_set(cli, "dry-run")) {
+        for (unsigned i = 0; i < plan.count; i++) {
+            value_add(item->actions, value_string(action_show(&survey, plan.actions[i]).text));
+        }
+        item_finish(cli, job, item, &survey);
+    }
+    return EXIT_DONE;
+}
+
+/* Whether something that is under way, perhaps from a killed run, has to end before the plan. */
+static bool must_wait(const Tccp__VmStatus *vm, const struct apply_plan *plan)
+{
+    const enum wire_disk_condition disk = wire_disk_condition_of(vm->disk_condition);
+
+    /* A stop is the way out of a start that never ends. */
+    if (vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_PAUSED) ||
+        (plan->count > 0 && plan->actions[0].verb == APPLY_STOP)) {
+        return false;
+    }
+    if (!vm_is_in(vm, WIRE_VM_RUNNING) || vm->stop_pending || vm_is_being_saved(vm)) {
+        return true;
+    }
+    return plan->count == 0 &&
+           (vm->allow_pending || disk == WIRE_DISK_ATTACHING || disk == WIRE_DISK_GROWING);
+}
+
+static enum exit_code wait_check(void *plan, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    *ret_is_over = !must_wait(vm, plan);
+    return EXIT_DONE;
+}
+
+static enum exit_code operation_await(struct cli *cli, struct cli_session *session,
+                                      const Tccp__VmStatus *vm, struct apply_plan *plan)
+{
+    struct vm_subject subject;
+
+    CLI_TRY(vm_subject_of(cli, "wait for the VM", vm, &subject));
+    vm_wait_patiently(cli, session);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = &subject,
+                       .until = "has finished an earlier operation",
+                       .hint = "repeat the command to continue",
+                       .look = wait_check,
+                       .argument = plan,
+                       .takes_end = true,
+                       .takes_suspension = true,
+                   });
+}
+
+/* Waits, does one action, or finishes the item. `cli` is a copy, because a wait changes it. */
+static enum exit_code item_advance(struct cli cli, struct apply_job *job, struct apply_item *item,
+                                   bool *ret_is_done)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(apply_survey) struct apply_survey survey = {0};
+    struct apply_plan plan;
+
+    CLI_TRY(cli_session_open(&cli, false, &session));
+    CLI_TRY(apply_survey_make(&cli, session, &item->file, &survey));
+    CLI_TRY(plan_make(&cli, &survey, &plan));
+    if (survey.vm.status && survey.difference.power != APPLY_HELD &&
+        must_wait(survey.vm.status, &plan)) {
+        return operation_await(&cli, session, survey.vm.status, &plan);
+    }
+    if (plan.count > 0) {
+        const struct apply_action_text action = action_show(&survey, plan.actions[0]);
+
+        note(&cli, "%s: %s ...", item->file.name, action.text);
+        value_add(item->actions, value_string(action.text));
+        return apply_step_run(&cli, session, &survey, plan.actions[0]);
+    }
+    if (survey.difference.power == APPLY_RUNNING) {
+        CLI_TRY(apply_step_prove(&cli, &survey));
+    }
+    item_finish(&cli, job, item, &survey);
+    *ret_is_done = true;
+    return EXIT_DONE;
+}
+
+static enum exit_code item_apply(const struct cli *cli, struct apply_job *job,
+                                 struct apply_item *item)
+{
+    bool is_done = false;
+
+    for (unsigned round = 0; round < ROUND_COUNT_MAX && !is_done; round++) {
+        CLI_TRY(item_advance(*cli, job, item, &is_done));
+    }
+    return is_done ? EXIT_DONE
+                   : report(cli, EXIT_FAILED, "`tccpctl events` shows who or what changes it",
+                            "%s keeps changing, and still differs from its file", item->file.name);
+}
+
+static enum exit_code job_show(const struct cli *cli, struct apply_job *job)
+{
+    static const struct column columns[] = {
+        {"NAME", "name", 0},       {"STATE", "state", 0},     {"ADDRESS", "address", 0},
+        {"ACTIONS", "actions", 0}, {"VM", "vm", COLUMN_WIDE}, {NULL, NULL, 0},
+    };
+    OWN(value) struct value *result = value_object();
+    struct value *rows = value_list();
+    bool is_changed = false;
+
+    for (size_t i = 0; i < job->count; i++) {
+        is_changed |= value_count(value_get(job->items[i].row, "actions")) > 0;
+        value_add(rows, TAKE(job->items[i].row));
+    }
+    value_set_bool(result, "changed", is_changed);
+    value_set(result, "vms", rows);
+    if (cli->format == FORMAT_JSON || cli->format == FORMAT_YAML) {
+        return output_object(cli, result, columns);
+    }
+    CLI_TRY(output_list(cli, rows, columns));
+    if (!is_changed || option_is_set(cli, "dry-run")) {
+        note(cli, "nothing was changed%s", is_changed ? ": this is only the plan" : "");
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code vm_apply(struct cli *cli)
+{
+    OWN(apply_job) struct apply_job job = {.count = 0};
+    struct cli inner = *cli;
+    uint64_t grace_s;
+
+    CLI_TRY(option_duration(cli, "grace", VM_GRACE_MAX_S, &grace_s));
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see that OWN frees it. */
+    CLI_TRY(files_read(cli, &job));
+    CLI_TRY(identity_load(cli, false, &job.identity));
+    inner.unlocked_key = job.identity.key;
+    CLI_TRY(level_check(&inner));
+    for (size_t i = 0; i < job.count; i++) {
+        inner.applied_file = argument_at(cli, i);
+        CLI_TRY(item_plan(&inner, &job, &job.items[i]));
+    }
+    for (size_t i = 0; i < job.count && !option_is_set(cli, "dry-run"); i++) {
+        inner.applied_file = argument_at(cli, i);
+        CLI_TRY(item_apply(&inner, &job, &job.items[i]));
+    }
+    CLI_TRY(job_show(cli, &job));
+    return job.has_held ? EXIT_UNTRUSTED : EXIT_DONE;
+}
+
+OPTIONS(apply_options) = {
+    {"dry-run", 0, NULL, "show the plan, and change nothing"},
+    {"restart", 0, NULL, "stop and start a VM if a change needs that"},
+    {"grace", 0, "DURATION", "how long a guest has to shut down, as for `vm stop`"},
+    OPTIONS_END,
+};
+
+const struct cli_command vm_apply_commands[] = {
+    {"vm", "apply", "FILE...", 1, ARGUMENT_COUNT_MAX, "launch or change VMs to match their files",
+     "Each file describes one VM. Its keys are the options of `vm launch`, and image, disk, state "
+     "(running or stopped) and former-name. Paths are relative to the file:\n"
+     "  name = \"web\"\n"
+     "  image = \"images/debian\"\n"
+     "  network = {\"lan\"}\n"
+     "  disk = {\"data=10G\"}\n"
+     "  may-migrate = true\n"
+     "The command plans all files first. It then changes one VM at a time, and waits for each "
+     "action. If it is interrupted, run it again. With -o json, the key \"changed\" says whether "
+     "there was anything to do.\n"
+     "It never deletes or replaces a VM or a disk. If a VM's policy has paused or stopped the VM, "
+     "the command leaves it alone, and exits with status 3.\n"
+     "Example:\n"
+     "  tccpctl vm apply web.vm db.vm --restart --dry-run",
+     apply_options, vm_apply},
+    {0},
+};

@@ -1,0 +1,273 @@
+#include "cli/apply/vm_file.h"
+
+#include "cli/commands.h"
+#include "cli/common/size_text.h"
+
+#include "lib/protocol/disk/disk_state.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+static const struct config_key own_keys[] = {
+    {.name = "image", .type = CONFIG_STRING, .is_required = true},
+    {.name = "former-name", .type = CONFIG_STRING},
+    {.name = "state", .type = CONFIG_STRING, .default_string = "running"},
+    {.name = "disk", .type = CONFIG_STRINGS},
+};
+enum { FILE_KEY_COUNT_MAX = ARRAY_SIZE(own_keys) + OPTION_COUNT_MAX };
+
+/* These options describe one run of `vm launch`, and not the VM. */
+static const char *const run_options[] = {"again", "dry-run", NULL};
+static const char *const list_options[] = {
+    "network", "allow", "ssh-key", "leave-out", "require", "on-unhealthy", "tokens", NULL,
+};
+
+struct vm_file_reader {
+    const char *path;
+    const struct config_file *config;
+    struct vm_file *file;
+    char *error;
+};
+
+void vm_file_free(struct vm_file *file)
+{
+    for (size_t i = 0; i < file->option_count; i++) {
+        free(file->options[i].value);
+    }
+    free(file->image);
+}
+
+static bool is_among(const char *name, const char *const *names)
+{
+    while (*names && strcmp(*names, name) != 0) {
+        names++;
+    }
+    return *names != NULL;
+}
+
+static size_t keys_make(struct config_key ret_keys[FILE_KEY_COUNT_MAX])
+{
+    size_t count = ARRAY_SIZE(own_keys);
+
+    memcpy(ret_keys, own_keys, sizeof own_keys);
+    for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
+         spec++) {
+        const bool is_list = is_among(spec->name, list_options);
+
+        if (!is_among(spec->name, run_options)) {
+            ASSERT(count < FILE_KEY_COUNT_MAX);
+            ret_keys[count++] = (struct config_key){
+                .name = spec->name,
+                .type = is_list          ? CONFIG_STRINGS
+                        : spec->argument ? CONFIG_STRING
+                                         : CONFIG_FLAG,
+                .is_required = strcmp(spec->name, "name") == 0,
+            };
+        }
+    }
+    return count;
+}
+
+static enum status value_copy(const struct vm_file_reader *reader, const char *key,
+                              const char *value, bool is_path, char **ret_copy)
+{
+    const char *slash = is_path && value[0] != '/' ? strrchr(reader->path, '/') : NULL;
+    const int directory_length = slash ? (int)(slash + 1 - reader->path) : 0;
+    char *copy;
+
+    if (!*value) {
+        return config_error(reader->config, key, reader->error, "the value is empty");
+    }
+    if (is_path && (value[0] == '~' || strcmp(value, "-") == 0)) {
+        return config_error(reader->config, key, reader->error,
+                            "write the full path, or a path relative to this file, instead of '%c'",
+                            value[0]);
+    }
+    if (asprintf(&copy, "%.*s%s", directory_length, reader->path, value) < 0) {
+        return config_error(reader->config, key, reader->error, "out of memory");
+    }
+    *ret_copy = copy;
+    return STATUS_OK;
+}
+
+static enum status option_append(const struct vm_file_reader *reader, const char *key,
+                                 const char *value)
+{
+    const struct option_spec *spec = option_find(command_find("vm", "launch"), key, strlen(key));
+    struct vm_file *file = reader->file;
+
+    if (file->option_count == ARRAY_SIZE(file->options)) {
+        return config_error(reader->config, key, reader->error, "the file has more than %d values",
+                            OPTION_COUNT_MAX);
+    }
+    if (value) {
+        TRY(value_copy(reader, key, value, strcmp(spec->argument, "FILE") == 0,
+                       &file->options[file->option_count].value));
+    }
+    file->options[file->option_count++].spec = spec;
+    return STATUS_OK;
+}
+
+static enum status flag_read(const struct vm_file_reader *reader, const char *key)
+{
+    if (config_flag(reader->config, key)) {
+        return option_append(reader, key, NULL);
+    }
+    /* This is the only switch that can be on by default. */
+    if (strcmp(key, "may-restart") == 0) {
+        return option_append(reader, "no-restart", NULL);
+    }
+    return config_has(reader->config, "policy")
+               ? config_error(reader->config, key, reader->error,
+                              "false cannot override a policy file: remove this line")
+               : STATUS_OK;
+}
+
+static enum status list_read(const struct vm_file_reader *reader, const char *key)
+{
+    const size_t count = config_list_size(reader->config, key);
+
+    /* Without the option, port 22 would be open, and the tokens of a policy file would stay on. */
+    if (count == 0 && (strcmp(key, "allow") == 0 || strcmp(key, "tokens") == 0)) {
+        return option_append(reader, key, "none");
+    }
+    for (size_t i = 0; i < count; i++) {
+        TRY(option_append(reader, key, config_list_item(reader->config, key, i)));
+    }
+    return STATUS_OK;
+}
+
+static enum status key_read(const struct vm_file_reader *reader, const struct config_key *key)
+{
+    if (key->type == CONFIG_STRINGS) {
+        return config_has_list(reader->config, key->name) ? list_read(reader, key->name)
+                                                          : STATUS_OK;
+    }
+    if (!config_has(reader->config, key->name)) {
+        return STATUS_OK;
+    }
+    return key->type == CONFIG_FLAG
+               ? flag_read(reader, key->name)
+               : option_append(reader, key->name, config_string(reader->config, key->name));
+}
+
+static enum status name_read(const struct vm_file_reader *reader, const char *key,
+                             char ret_name[NAME_LENGTH_MAX + 1])
+{
+    const char *name = config_string(reader->config, key);
+    struct typed_fault fault;
+
+    if (config_has(reader->config, key) && !typed_is_valid(TYPED_NAME, name, &fault)) {
+        return config_error(reader->config, key, reader->error, "%s", fault.text);
+    }
+    if (name[0] == '.') {
+        return config_error(reader->config, key, reader->error, "a name cannot start with '.'");
+    }
+    (void)snprintf(ret_name, NAME_LENGTH_MAX + 1, "%s", name);
+    return STATUS_OK;
+}
+
+static bool has_disk(const struct vm_file *file, const char *name)
+{
+    for (unsigned i = 0; i < file->disk_count; i++) {
+        if (strcmp(file->disks[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum status disk_append(const struct vm_file_reader *reader, const char *text)
+{
+    const size_t length = strcspn(text, "=");
+    struct vm_file *file = reader->file;
+    struct vm_file_disk disk = {.name = ""};
+
+    if (!text[length] || size_parse(text + length + 1, &disk.size) != STATUS_OK ||
+        !disk_size_is_good(disk.size)) {
+        return config_error(reader->config, "disk", reader->error,
+                            "write NAME=SIZE, such as \"data=10G\", with a size up to %s",
+                            size_show(DISK_SIZE_MAX).text);
+    }
+    (void)snprintf(disk.name, sizeof disk.name, "%.*s", (int)length, text);
+    if (length > SECOND_DISK_NAME_LENGTH_MAX || !second_disk_name_is_valid(disk.name)) {
+        return config_error(reader->config, "disk", reader->error,
+                            "a name has 1 to %d letters, digits, hyphens, dots and underscores",
+                            SECOND_DISK_NAME_LENGTH_MAX);
+    }
+    if (has_disk(file, disk.name)) {
+        return config_error(reader->config, "disk", reader->error, "%s is given twice", disk.name);
+    }
+    if (file->disk_count == SECOND_DISK_COUNT_MAX) {
+        return config_error(reader->config, "disk", reader->error,
+                            "a VM can have at most %d data disks", SECOND_DISK_COUNT_MAX);
+    }
+    file->disks[file->disk_count++] = disk;
+    return STATUS_OK;
+}
+
+static enum status own_keys_read(const struct vm_file_reader *reader)
+{
+    const struct config_file *config = reader->config;
+    const char *state = config_string(config, "state");
+    struct vm_file *file = reader->file;
+
+    TRY(name_read(reader, "name", file->name));
+    TRY(name_read(reader, "former-name", file->former_name));
+    TRY(value_copy(reader, "image", config_string(config, "image"), true, &file->image));
+    file->is_stopped = strcasecmp(state, "stopped") == 0;
+    if (!file->is_stopped && strcasecmp(state, "running") != 0) {
+        return config_error(config, "state", reader->error, "write \"running\" or \"stopped\"");
+    }
+    for (size_t i = 0; i < config_list_size(config, "disk"); i++) {
+        TRY(disk_append(reader, config_list_item(config, "disk", i)));
+    }
+    if (config_flag(config, "ephemeral") && (file->disk_count || config_has(config, "disk-size"))) {
+        return config_error(config, "ephemeral", reader->error,
+                            "disk and disk-size need a persistent boot disk");
+    }
+    return STATUS_OK;
+}
+
+enum status vm_file_parse(const char *path, struct view text, struct vm_file *ret_file,
+                          char *ret_error)
+{
+    struct config_key keys[FILE_KEY_COUNT_MAX];
+    const size_t key_count = keys_make(keys);
+    OWN(config_file) struct config_file *config = NULL;
+    OWN(vm_file) struct vm_file file = {.name = ""};
+    struct vm_file_reader reader = {.path = path, .file = &file, .error = ret_error};
+
+    if (text.size > VM_FILE_SIZE_MAX) {
+        (void)snprintf(ret_error, CONFIG_ERROR_SIZE, "%s: is larger than %d bytes", path,
+                       VM_FILE_SIZE_MAX);
+        return STATUS_TOO_LARGE;
+    }
+    TRY(config_file_parse(path, text, keys, key_count, &config, ret_error));
+    reader.config = config;
+    TRY(own_keys_read(&reader));
+    for (size_t i = ARRAY_SIZE(own_keys); i < key_count; i++) {
+        TRY(key_read(&reader, &keys[i]));
+    }
+    *ret_file = TAKE(file);
+    return STATUS_OK;
+}
+
+const char *vm_file_conflict(const struct vm_file *one, const struct vm_file *other)
+{
+    const char *const names[] = {other->name, other->former_name, NULL};
+
+    if (is_among(one->name, names)) {
+        return one->name;
+    }
+    if (*one->former_name && is_among(one->former_name, names)) {
+        return one->former_name;
+    }
+    for (unsigned i = 0; i < one->disk_count; i++) {
+        if (has_disk(other, one->disks[i].name)) {
+            return one->disks[i].name;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,21 @@
+/* Changing a stopped VM's policy, networks and name (ADR 169). */
+#ifndef TCCP_CLI_VM_POLICY_H
+#define TCCP_CLI_VM_POLICY_H
+
+#include "cli/vm/vm_owner.h"
+
+/* Reports why the caller cannot give the VM these settings, even once it is stopped. */
+enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
+                               const struct vm_settings *wanted);
+/* Signs and sends the change. The VM must be stopped by now. Prints nothing on standard output. */
+enum exit_code vm_policy_change(const struct cli *cli, struct cli_session *session,
+                                const struct owned_vm *vm, const struct vm_settings *wanted);
+
+/* If the caller knows of a change, the first checks that the coordinator still has it, and the
+ * second waits for the node's proof that the VM runs under it. */
+enum exit_code vm_policy_before_start(const struct cli *cli, struct cli_session *session,
+                                      const Tccp__VmStatus *vm);
+enum exit_code vm_policy_after_start(const struct cli *cli, struct cli_session *session,
+                                     const Tccp__VmStatus *vm);
+
+#endif

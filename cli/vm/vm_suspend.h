@@ -1,0 +1,21 @@
+/* `vm suspend`, and what other commands need to know about a VM that is suspended to disk. */
+#ifndef TCCP_CLI_VM_SUSPEND_H
+#define TCCP_CLI_VM_SUSPEND_H
+
+#include "cli/vm/vm.h"
+
+/* Whether it is suspended to disk. The coordinator lists such a VM as stopped. */
+bool vm_is_saved(const Tccp__VmStatus *vm);
+bool vm_is_being_saved(const Tccp__VmStatus *vm);
+/* Its state as people see it, which may also be "suspending" or "suspended". */
+const char *vm_state_word(const Tccp__VmStatus *vm);
+
+enum exit_code vm_suspend(struct cli *cli);
+/* `vm start` of a VM that was looked up, which resumes a suspended one. */
+enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
+                               const Tccp__VmStatus *vm);
+/* Waits until a suspension that is under way has succeeded, or reports why it has not. */
+enum exit_code vm_wait_for_suspension(struct cli *cli, struct cli_session *session,
+                                      const struct vm_subject *subject);
+
+#endif

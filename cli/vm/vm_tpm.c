@@ -1,0 +1,192 @@
+/* `vm tpm`, and what other commands have to say about a vTPM (docs/guide/vtpm.md). */
+#include "cli/vm/vm_tpm.h"
+
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/common/remember.h"
+#include "cli/common/settings.h"
+#include "cli/perimeter/certificate_files.h"
+#include "cli/vm/vm.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/crypto/x509.h"
+#include "lib/perimeter/cluster_trust.h"
+#include "lib/protocol/vm/vtpm.h"
+
+enum { VTPM_LEVEL = 7 };
+
+enum exit_code vm_tpm_option_read(const struct cli *cli, bool had_vtpm, bool *ret_wants_vtpm)
+{
+    if (option_is_set(cli, "vtpm") && option_is_set(cli, "no-vtpm")) {
+        return report_usage(cli, "--vtpm and --no-vtpm exclude each other");
+    }
+    *ret_wants_vtpm = option_is_set(cli, "vtpm") || (had_vtpm && !option_is_set(cli, "no-vtpm"));
+    return EXIT_DONE;
+}
+
+enum exit_code vm_tpm_launch_check(const struct cli *cli, struct cli_session *session,
+                                   bool has_persistent_disk)
+{
+    static const char what[] = "launch the VM";
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+    struct refusal refusal;
+
+    if (!has_persistent_disk) {
+        return report_usage(cli, "a vTPM keeps its state on a persistent disk: %s, or %s",
+                            option_is_set(cli, "ephemeral") ? "leave out --ephemeral"
+                                                            : "pass --disk-size",
+                            option_is_set(cli, "vtpm") ? "leave out --vtpm" : "pass --no-vtpm");
+    }
+    /* Older members would ignore the field, and launch the VM without a TPM. */
+    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    if (response->status->level >= VTPM_LEVEL) {
+        return EXIT_DONE;
+    }
+    refusal = refusal_make(REFUSAL_LEVEL, "a vTPM needs command level %d", VTPM_LEVEL);
+    return report_refusal_with(cli, what, &refusal, "ask the operator to upgrade the perimeter");
+}
+
+void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss)
+{
+    static const char *const warnings[] = {
+        [VTPM_NOT_IN_BACKUP] = "the vTPM is NOT in the backup. A LUKS volume that is sealed to it "
+                               "opens from the backup only with a passphrase or a recovery key",
+        [VTPM_NOT_IMPORTED] =
+            "the new VM does NOT have the keys of the original's vTPM. Open sealed "
+            "volumes with a passphrase or a recovery key, and seal them again",
+        [VTPM_RESTORED] = "the vTPM goes back with the boot disk. Keys that it has stored since "
+                          "then are lost, even if a data disk needs them, and its counters go back",
+        [VTPM_DELETED] =
+            "the vTPM is deleted with the VM. Data disks and backups that are sealed to "
+            "it then open only with a passphrase or a recovery key",
+    };
+    struct cli loud = *cli;
+
+    loud.quiet = false;
+    note(&loud, "warning: %s", warnings[loss]);
+}
+
+/* Whatever the reason is, a script has to see that the certificate is not trusted. */
+static enum exit_code report_untrusted(const struct cli *cli, const char *what, enum status status,
+                                       const struct refusal *refusal)
+{
+    if (status != STATUS_REFUSED) {
+        return report_status(cli, what, status);
+    }
+    return report(cli, EXIT_UNTRUSTED,
+                  "an owner gets a VM's current CA certificate with `tccpctl vm tpm ca NAME`",
+                  "cannot %s: %s: %s", what, refusal_name(refusal->code), refusal->detail);
+}
+
+static enum exit_code ca_verify(const struct cli *cli, struct view der, struct vtpm_ca *ret_ca,
+                                struct cluster_trust *ret_trust)
+{
+    struct bundle_expectation expectation = {.now_s = now_s()};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum status status;
+
+    CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
+    CLI_TRY(remember_load(cli, &expectation.perimeter_id, &expectation.memory));
+    status = vtpm_ca_check(der, &expectation, ret_ca, ret_trust, &refusal);
+    return status == STATUS_OK ? remember(cli, &expectation.perimeter_id, &ret_trust->seen)
+                               : report_untrusted(cli, "trust the vTPM's CA", status, &refusal);
+}
+
+static enum exit_code vm_tpm_ca(struct cli *cli)
+{
+    static const char what[] = "get the vTPM's CA";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(writer) struct writer pem = writer_new((size_t)2 * CERTIFICATE_SIZE_MAX);
+    Tccp__VmTpmCaGet get = TCCP__VM_TPM_CA_GET__INIT;
+    const Tccp__VmStatus *vm;
+    struct cluster_trust trust;
+    struct vtpm_ca ca;
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (!vm->vtpm) {
+        return report(cli, EXIT_NOT_FOUND, "a VM gets one at its launch, with --vtpm",
+                      "cannot %s: %s has no vTPM", what, vm->name);
+    }
+    get.vm = vm->vm;
+    CLI_TRY(
+        session_ask(session, SESSION_READ, what, ADMIN_REQUEST(vm_tpm_ca_get, &get), &response));
+    CLI_TRY(ca_verify(cli, protobuf_view(response->vm_tpm_ca->certificate), &ca, &trust));
+    if (!view_equal(digest_view(&ca.vm), protobuf_view(vm->vm))) {
+        return report(cli, EXIT_UNTRUSTED, "", "cannot %s: the answer is about another VM", what);
+    }
+    certificate_write_pem(protobuf_view(response->vm_tpm_ca->certificate), &pem);
+    return pem.status == STATUS_OK
+               ? output_text(cli, "certificate", (struct view){pem.data, pem.size})
+               : report_status(cli, what, pem.status);
+}
+
+static enum exit_code certificate_load(const struct cli *cli, const char *path,
+                                       struct certificate_list *list)
+{
+    OWN(bytes) struct bytes content = {0};
+    enum status status;
+
+    CLI_TRY(file_load(cli, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
+    status = certificate_list_parse(list, bytes_view(&content));
+    if (status != STATUS_OK) {
+        return report(cli, EXIT_UNTRUSTED, "", "%s %s", path, certificate_list_error(status));
+    }
+    /* Another tool could pick the one that was not verified. */
+    return list->count == 1
+               ? EXIT_DONE
+               : report(cli, EXIT_UNTRUSTED, "", "%s has more than one certificate", path);
+}
+
+static enum exit_code vm_tpm_verify(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"VM", "vm", 0}, {"EK", "ek", 0}, {"EPOCH", "epoch", 0}, {NULL, NULL, 0}};
+    OWN(certificate_list) struct certificate_list cas = {0};
+    OWN(certificate_list) struct certificate_list eks = {0};
+    OWN(value) struct value *object = value_object();
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct cluster_trust trust;
+    struct vtpm_ca ca;
+    struct digest ek;
+    struct view spki;
+    enum status status;
+
+    CLI_TRY(certificate_load(cli, argument_at(cli, 0), &cas));
+    CLI_TRY(certificate_load(cli, argument_at(cli, 1), &eks));
+    CLI_TRY(ca_verify(cli, cas.items[0], &ca, &trust));
+    status = vtpm_ek_check(&ca, eks.items[0], &spki, &refusal);
+    if (status != STATUS_OK) {
+        return report_untrusted(cli, "trust the EK certificate", status, &refusal);
+    }
+    ek = sha256(spki);
+    value_set_hex(object, "vm", digest_view(&ca.vm));
+    value_set_hex(object, "ek", digest_view(&ek));
+    value_set_number(object, "epoch", trust.endorsement.epoch);
+    return output_object(cli, object, columns);
+}
+
+const struct cli_command vm_tpm_commands[] = {
+    {"vm", "tpm ca", "NAME|ID", 1, 1, "print the CA certificate of a VM's vTPM",
+     "Each vTPM has its own CA, which has signed only its EK certificates. The certificate is "
+     "public, and holds all that `vm tpm verify` needs to trace it to the perimeter's id. Get it "
+     "again when it expires, and after the perimeter's seed was rotated.\n"
+     "Example:\n"
+     "  tccpctl vm tpm ca safe >safe-ca.pem",
+     NULL, vm_tpm_ca},
+    {"vm", "tpm verify", "CA-FILE EK-FILE", 2, 2, "show which VM an EK certificate belongs to",
+     "CA-FILE comes from `vm tpm ca`. EK-FILE is the certificate that the guest reads from NV "
+     "index "
+     "0x1c00002 (RSA) or 0x1c0000a (P-256). Both can be PEM or DER. The command works offline and "
+     "needs only the perimeter's id. It exits with status 3 if the verification fails.\n"
+     "A certificate is public, so the guest also has to prove that it has the key, for example "
+     "with tpm2_activatecredential.\n"
+     "Example:\n"
+     "  tccpctl vm tpm verify safe-ca.pem ek.der",
+     NULL, vm_tpm_verify},
+    {0},
+};

@@ -1,0 +1,89 @@
+/*
+ * An owner's signed change of a VM's policy, networks and name (ADR 169). Invariants:
+ *
+ * - A change replaces all settings, so only the latest one matters.
+ * - It counts only for the VM that it names, and only if one of that VM's owners has signed it.
+ * - The name and the tokens are always those that the first owner has signed.
+ * - It neither adds nor removes the need for the host profile.
+ */
+#ifndef TCCP_PROTOCOL_POLICY_CHANGE_H
+#define TCCP_PROTOCOL_POLICY_CHANGE_H
+
+#include "lib/protocol/vm/launch_request.h"
+
+enum { POLICY_CHANGE_SIZE_MAX = 5 * 1024 }; /* It fits into an order beside the largest request. */
+
+/* All that a change replaces. */
+struct vm_settings {
+    char name[REQUEST_NAME_LENGTH_MAX + 1];
+    struct launch_policy policy;
+    unsigned network_count;
+    char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1];
+};
+/* The request has a GuestSetup. Its policy is sealed, so the result's is all zeroes. */
+struct vm_settings vm_settings_of_request(const struct launch_request *request);
+bool vm_settings_same_networks(const struct vm_settings *one, const struct vm_settings *other);
+bool vm_settings_equal(const struct vm_settings *one, const struct vm_settings *other);
+/* A policy that is not valid equals none. */
+bool launch_policy_equal(const struct launch_policy *one, const struct launch_policy *other);
+
+/* May this owner go from the one to the other? Refusals: NOT_AUTHORIZED, POLICY_CHANGE. */
+WARN_UNUSED enum status vm_settings_check_step(const struct vm_settings *from,
+                                               const struct vm_settings *to, bool by_second_owner,
+                                               struct refusal *refusal);
+
+/* Identifies a change. All zeroes stand for the settings of the launch. */
+struct policy_version {
+    uint64_t number;
+    struct digest digest; /* of the signed document */
+};
+/* Refuses a lower number than the known one, and another change of that number: POLICY_OUTDATED. */
+WARN_UNUSED enum status policy_version_check(const struct policy_version *shown,
+                                             const struct policy_version *known,
+                                             struct refusal *refusal);
+
+struct policy_change {
+    struct bytes bytes; /* the whole SignedMessage */
+    struct policy_version version;
+    struct digest vm;
+    struct vm_settings settings;
+    struct digest launch_policy; /* of the policy that the owner was told is in the ticket */
+    uint64_t networks_number;    /* of the last change that altered the networks; 0: none has */
+    bool by_second_owner;
+    struct bytes basis; /* With by_second_owner, the first owner's latest change, if any. */
+};
+void policy_change_free(struct policy_change *change);
+DEFINE_OWN_VALUE(policy_change, policy_change_free)
+
+struct policy_step {
+    struct digest perimeter_id, vm;
+    const struct policy_change *previous; /* all zeroes before the first change */
+    const struct vm_settings *from, *to;
+    uint64_t number;
+    bool by_second_owner;
+};
+/* STATUS_MALFORMED where policy_change_parse() would refuse the result; STATUS_TOO_LARGE. */
+WARN_UNUSED enum status policy_change_make(const struct policy_step *step,
+                                           const struct signer *owner,
+                                           struct policy_change *ret_change);
+
+/* No bytes give a change of all zeroes, which the checks below accept. Refusals: MALFORMED,
+ * TOO_LARGE. */
+WARN_UNUSED enum status policy_change_parse(struct view bytes, struct policy_change *ret_change,
+                                            struct refusal *refusal);
+/* The request must be known to be that VM's. Refusals: BAD_SIGNATURE, NOT_AUTHORIZED, MALFORMED. */
+WARN_UNUSED enum status policy_change_authenticate(const struct policy_change *change,
+                                                   const struct launch_request *request,
+                                                   const struct digest *perimeter_id,
+                                                   const struct digest *vm,
+                                                   struct refusal *refusal);
+/* Does the change fit the policy in the VM's ticket? Refusals: POLICY_CHANGE, NOT_AUTHORIZED. */
+WARN_UNUSED enum status policy_change_check_ticket(const struct policy_change *change,
+                                                   const struct launch_policy *sealed,
+                                                   struct refusal *refusal);
+/* The same without the ticket, given an earlier change that fits it. */
+WARN_UNUSED enum status policy_change_check_successor(const struct policy_change *change,
+                                                      const struct policy_change *previous,
+                                                      struct refusal *refusal);
+
+#endif

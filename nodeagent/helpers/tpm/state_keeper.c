@@ -1,0 +1,124 @@
+#include "nodeagent/helpers/tpm/state_keeper.h"
+
+#include "lib/base/descriptor.h"
+#include "nodeagent/helpers/disk/disk_tpm.h"
+#include "nodeagent/helpers/tpm/emulator.h"
+
+#include <linux/seccomp.h>
+#include <poll.h>
+#include <seccomp.h>
+#include <sys/ioctl.h>
+
+#define STATE_FILE "tpm2-00.permall"
+#define NEW_STATE_FILE "TMP2-00.permall"
+/* PCRs and sessions pass through this file when QEMU asks for them. */
+#define NEW_VOLATILE_FILE "TMP2-00.volatilestate"
+
+static enum status receive(int fd, uint8_t *ret_data, size_t size)
+{
+    return fd_read_all(fd, ret_data, size) == (ssize_t)size ? STATUS_OK : STATUS_CLOSED;
+}
+
+enum status state_keeper_restore(int disk_fd, struct secret *ret_secret, bool *ret_is_new)
+{
+    OWN(secret) struct secret secret = {0};
+    OWN(bytes) struct bytes state = {0};
+    OWN(fd) int file = -1;
+    uint8_t is_incoming, head[DISK_TPM_HEAD_SIZE];
+    size_t size;
+
+    TRY(secret_new(VTPM_SECRET_SIZE, &secret));
+    TRY(receive(disk_fd, secret.data, secret.size));
+    TRY(receive(disk_fd, &is_incoming, sizeof is_incoming));
+    TRY(receive(disk_fd, head, sizeof head));
+    TRY(disk_tpm_head_parse(head, &size));
+    if (size > 0) {
+        TRY(bytes_new(size, &state));
+        TRY(receive(disk_fd, state.data, size));
+        file = fd_open_regular(AT_FDCWD, STATE_FILE, O_WRONLY | O_CREAT | O_EXCL);
+        if (file < 0 || !fd_write_all(file, bytes_view(&state))) {
+            return STATUS_IO;
+        }
+    }
+    *ret_is_new = size == 0 && !is_incoming;
+    *ret_secret = TAKE(secret);
+    return STATUS_OK;
+}
+
+static enum status state_save(int disk_fd)
+{
+    OWN(fd) int file = fd_open_regular(AT_FDCWD, NEW_STATE_FILE, O_RDONLY | O_NOFOLLOW);
+    OWN(writer) struct writer state = writer_new(DISK_TPM_STATE_SIZE_MAX);
+    OWN(writer) struct writer record = writer_new(DISK_TPM_RECORD_SIZE_MAX);
+    uint8_t is_stored;
+
+    if (file < 0) {
+        return errno == ENOENT && access(NEW_VOLATILE_FILE, F_OK) == 0 ? STATUS_OK : STATUS_IO;
+    }
+    TRY(fd_read_rest(file, &state));
+    TRY(state.status);
+    writer_sized32(&record, (struct view){state.data, state.size});
+    TRY(record.status);
+    if (!fd_write_all(disk_fd, (struct view){record.data, record.size})) {
+        return STATUS_CLOSED;
+    }
+    TRY(receive(disk_fd, &is_stored, sizeof is_stored));
+    return is_stored ? STATUS_OK : STATUS_IO;
+}
+
+/* swtpm inherits the filter. This process never renames anything. */
+static enum status renames_intercept(int *ret_listener)
+{
+    static const int calls[] = {SCMP_SYS(rename), SCMP_SYS(renameat), SCMP_SYS(renameat2)};
+    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+    bool is_good = filter != NULL;
+
+    for (size_t i = 0; is_good && i < ARRAY_SIZE(calls); i++) {
+        is_good = seccomp_rule_add(filter, SCMP_ACT_NOTIFY, calls[i], 0) == 0;
+    }
+    *ret_listener = is_good && seccomp_load(filter) == 0 ? seccomp_notify_fd(filter) : -1;
+    seccomp_release(filter);
+    return *ret_listener >= 0 ? STATUS_OK : STATUS_UNSUPPORTED;
+}
+
+/* ENOENT means that a signal has interrupted the call. If swtpm repeats it, we are asked again. */
+static enum status rename_decide(int listener, int disk_fd)
+{
+    struct seccomp_notif call = {0};
+    struct seccomp_notif_resp decision = {0};
+
+    if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0) {
+        return errno == ENOENT || errno == EINTR ? STATUS_OK : STATUS_IO;
+    }
+    decision.id = call.id;
+    if (state_save(disk_fd) == STATUS_OK) {
+        decision.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
+    } else {
+        decision.error = -EIO;
+    }
+    return TEMP_FAILURE_RETRY(ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &decision)) == 0 ||
+                   errno == ENOENT
+               ? STATUS_OK
+               : STATUS_IO;
+}
+
+enum status state_keeper_run(int disk_fd, int qemu_fd, struct view secret)
+{
+    OWN(fd) int listener = -1;
+    OWN(fd) int pidfd = -1;
+
+    TRY(renames_intercept(&listener));
+    TRY(emulator_start(EMULATOR_FOR_QEMU, qemu_fd, secret, &pidfd));
+    for (;;) {
+        struct pollfd ends[] = {{.fd = pidfd, .events = POLLIN},
+                                {.fd = listener, .events = POLLIN}};
+
+        if (TEMP_FAILURE_RETRY(poll(ends, ARRAY_SIZE(ends), -1)) < 0) {
+            return STATUS_IO;
+        }
+        if (ends[0].revents) {
+            return emulator_wait(pidfd);
+        }
+        TRY(rename_decide(listener, disk_fd));
+    }
+}

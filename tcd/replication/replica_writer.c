@@ -1,0 +1,186 @@
+/*
+ * This member's own snapshots. libraft is given an empty one, and its request to write that is held
+ * back while a thread completes the real one and computes its checksum (ADR 173).
+ *
+ * Invariants:
+ * - The state and its position are fixed on the loop, when libraft asks for the snapshot.
+ * - libraft takes one snapshot at a time, and keeps the log until its request is answered.
+ * - libraft accepts no failure as that answer, except when it closes. So a failure is fatal.
+ */
+#include "tcd/replication/replica_internal.h"
+
+#include "lib/daemon/worker.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct snapshot_job {
+    struct replica_snapshot state;
+    uint64_t revision;
+    struct digest digest;
+    /* libraft's request */
+    unsigned trailing;
+    struct raft_io_snapshot_put *request;
+    raft_io_snapshot_put_cb done;
+    /* The thread fills these. */
+    enum status status;
+    struct raft_snapshot snapshot;
+    struct snapshot_checksum checksum;
+    uint8_t header[REPLICA_SNAPSHOT_HEADER_SIZE], zeros[ENTRY_ALIGNMENT];
+};
+
+static struct snapshot_checksum checksum_of(const struct replica *replica,
+                                            const struct raft_snapshot *snapshot)
+{
+    struct snapshot_checksum checksum = {0};
+    struct content_sum sum = {0};
+
+    if (replica_is_authenticated(replica)) {
+        checksum.digest = log_chain_snapshot_digest(snapshot);
+        return checksum;
+    }
+    for (unsigned i = 0; i < snapshot->n_bufs; i++) {
+        content_sum_add(&sum, (struct view){snapshot->bufs[i].base, snapshot->bufs[i].len});
+    }
+    checksum.size = sum.size;
+    checksum.sum = content_sum_end(&sum);
+    return checksum;
+}
+
+struct snapshot_checksum replica_snapshot_checksum(const struct replica *replica,
+                                                   const struct raft_snapshot *snapshot)
+{
+    const struct snapshot_job *job = replica->writer.job;
+
+    return job && snapshot == &job->snapshot ? job->checksum : checksum_of(replica, snapshot);
+}
+
+/* The buffers are the header, the parts and the padding. */
+static enum status job_complete(struct snapshot_job *job)
+{
+    struct replica_snapshot state = job->state;
+    struct raft_buffer *buffers;
+    struct view whole;
+    size_t size = 0, rest;
+    unsigned count = 0;
+
+    if (state.wait) {
+        TRY(state.wait(state.owner, &whole));
+        state.parts = &whole;
+        state.part_count = 1;
+    }
+    buffers = calloc(state.part_count + 2, sizeof *buffers);
+    if (!buffers) {
+        return STATUS_NO_MEMORY;
+    }
+    buffers[count++] = (struct raft_buffer){job->header, sizeof job->header};
+    for (size_t i = 0; i < state.part_count; i++) {
+        /* libraft only reads them, but has no const. */
+        memcpy(&buffers[count].base, &state.parts[i].data, sizeof buffers[count].base);
+        buffers[count++].len = state.parts[i].size;
+        size += state.parts[i].size;
+    }
+    replica_snapshot_header(job->revision, &job->digest, size, job->header);
+    rest = (sizeof job->header + size) % ENTRY_ALIGNMENT;
+    if (rest) {
+        buffers[count++] = (struct raft_buffer){job->zeros, ENTRY_ALIGNMENT - rest};
+    }
+    job->snapshot.bufs = buffers;
+    job->snapshot.n_bufs = count;
+    return STATUS_OK;
+}
+
+static void job_work(void *argument)
+{
+    const struct replica *replica = argument;
+    struct snapshot_job *job = replica->writer.job;
+    const struct replica_machine *machine = &replica->config.machine;
+
+    job->status = job_complete(job);
+    if (job->status == STATUS_OK && machine->sync) {
+        job->status = machine->sync(machine->context);
+    }
+    job->checksum = checksum_of(replica, &job->snapshot);
+}
+
+static void job_done(void *argument)
+{
+    struct replica *replica = argument;
+    struct snapshot_job *job = replica->writer.job;
+
+    if (replica->is_closing) {
+        job->done(job->request, RAFT_CANCELED);
+    } else if (job->status != STATUS_OK ||
+               replica->writer.put(&replica->io, job->trailing, job->request, &job->snapshot,
+                                   job->done) != 0) {
+        replica_fatal(replica, REPLICA_FAULT_LOG,
+                      "cannot complete a snapshot: check the host's memory and disk");
+    }
+}
+
+static int put_later(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *request,
+                     const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb done)
+{
+    struct replica *replica = replica_of(io);
+    struct snapshot_job *job = replica->writer.job;
+
+    /* One that has bytes has come from the leader. */
+    if (snapshot->n_bufs > 0) {
+        return replica->writer.put(io, trailing, request, snapshot, done);
+    }
+    job->trailing = trailing;
+    job->request = request;
+    job->done = done;
+    job->snapshot = *snapshot;
+    return worker_submit(replica->writer.worker, job_work, job_done, replica) == STATUS_OK
+               ? 0
+               : RAFT_NOMEM;
+}
+
+enum status replica_writer_begin(struct replica *replica)
+{
+    const struct replica_machine *machine = &replica->config.machine;
+    struct replica_writer *writer = &replica->writer;
+    struct replica_snapshot state;
+
+    ASSERT(!writer->job);
+    if (!writer->worker) {
+        TRY(worker_open(replica->config.loop, 1, 1, &writer->worker));
+    }
+    TRY(machine->snapshot(machine->context, &state));
+    writer->job = calloc(1, sizeof *writer->job);
+    if (!writer->job) {
+        state.release(state.owner);
+        return STATUS_NO_MEMORY;
+    }
+    writer->job->state = state;
+    machine->position(machine->context, &writer->job->revision, &writer->job->digest);
+    return STATUS_OK;
+}
+
+void replica_writer_end(struct replica *replica)
+{
+    struct snapshot_job *job = TAKE(replica->writer.job);
+
+    if (job) {
+        job->state.release(job->state.owner);
+        free(job->snapshot.bufs);
+        free(job);
+    }
+}
+
+void replica_writer_close(struct replica *replica)
+{
+    const struct snapshot_job *job = replica->writer.job;
+
+    if (job && job->state.cancel) {
+        job->state.cancel(job->state.owner);
+    }
+    worker_close(TAKE(replica->writer.worker));
+}
+
+void replica_watch_writer(struct replica *replica)
+{
+    replica->writer.put = replica->io.snapshot_put;
+    replica->io.snapshot_put = put_later;
+}

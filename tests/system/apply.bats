@@ -1,0 +1,112 @@
+#!/usr/bin/env bats
+# `vm apply` with real VMs. The tests of this file build on each other: they change the same VMs.
+# network: its own
+
+load apply
+
+web() {
+    describe web 'network = {"lan"}' 'user-data = "user-data"' "$@"
+}
+
+@test "a mistake in any file is reported before anything is launched" {
+    { echo '#cloud-config'; seq -f '# %g' 1500; } >site/user-data
+    web 'disk = {"data=1M"}'
+    describe bad 'memroy = "1G"'
+    refused 64 "site/bad.vm:3: " site/{web,bad}.vm
+    describe bad 'memory = "much"'
+    refused 64 "site/bad.vm: --memory" site/{web,bad}.vm
+    describe bad 'require = {"zone=moon"}'
+    refused 1 "site/bad.vm: no node could run" site/{web,bad}.vm
+    describe bad 'disk = {"data=1M"}'
+    refused 64 "describe data" site/{web,bad}.vm
+    refused 64 "describe web" site/{web,web}.vm
+    applies "launch add-disk:data" site/web.vm --dry-run
+    [ "$(tccpctl vm list -o json | jq length)" = 0 ]
+}
+
+@test "a VM is launched and proved, although a stranger shares one of the same name" {
+    tccpctl user new mallory --no-passphrase --out mallory.key
+    perimeter_ctl user add mallory --role customer --public-key mallory.key.pub
+    tccpctl user enroll --identity mallory.key
+    tccpctl image seal raw --out image --vcpu 1 --memory 64M --identity mallory.key
+    echo 'name = web  image = image  second-key = carol.key.pub  state = stopped' >theirs.vm
+    applies "launch stop" theirs.vm --identity mallory.key
+    applies "launch add-disk:data" site/web.vm
+    vm_has web ".state == \"running\" and [.vm, .addresses[0]] == $(jq '.vms[0] | [.vm, .address]' result.json)"
+    tccpctl vm proof verify site/image/web.proof
+}
+
+@test "a second run changes nothing, also without the launch record and from a Windows file" {
+    mkdir -p other/image
+    cp site/image/manifest* other/image
+    cp site/user-data other
+    sed 's/$/\r/' site/web.vm | iconv -t UTF-16 >other/web.vm
+    applies "" other/web.vm
+    vm_has web '.generation == 1'
+}
+
+@test "rules and disks change while the VM runs, and a change by hand is undone" {
+    web 'allow = {"tcp/443", "icmp"}' 'disk-size = "2M"' 'disk = {"data=2M", "logs=1M"}'
+    applies "allow grow-disk grow-disk:data add-disk:logs" site/web.vm
+    vm_has web '.generation == 1 and .disk_size == 2097152 and (.allow | contains("tcp/443"))'
+    tccpctl vm allow web all
+    web
+    applies allow site/web.vm
+    vm_has web '.allow == "tcp/22" and .second_disks == ["data", "logs"]'
+}
+
+@test "what would replace a VM or take a disk away is refused" {
+    local line
+
+    ssh-keygen -q -t ed25519 -N '' -f site/key
+    for line in 'ssh-key = {"key.pub"}' 'hostname = "www"' 'ephemeral = true' 'vtpm = true' \
+        'second-key = "../mallory.key.pub"'; do
+        web "$line"
+        refused 1 "${line%% *} differs" site/web.vm --restart
+    done
+    describe web
+    refused 1 "user-data differs" site/web.vm --restart
+    sed -i 's,"image","../image",' site/web.vm
+    refused 1 "image differs" site/web.vm --restart
+    web 'disk = {"data=1M"}'
+    refused 1 "cannot shrink" site/web.vm
+    describe bad 'disk = {"data=2M"}'
+    refused 1 "attached to another VM" site/bad.vm
+    vm_has web '.generation == 1'
+}
+
+@test "size, policy, networks and name change only with --restart" {
+    local id
+
+    id=$(tccpctl vm get web -o json | jq .vm)
+    describe www 'former-name = "web"' 'user-data = "user-data"' 'network = {"lan", "bakc"}' 'memory = "96M"' \
+        'may-migrate = true'
+    refused 1 "--restart" site/www.vm
+    refused 1 "may-migrate is no, and the file asks for yes" site/www.vm --dry-run
+    refused 4 "no network bakc" site/www.vm --restart
+    sed -i s/bakc/back/ site/www.vm
+    refused 1 "--yes" site/www.vm --restart
+    vm_has web '.generation == 1'
+    applies "stop set-policy resize start" site/www.vm --restart --yes
+    vm_has www ".vm == $id"' and .state == "running" and .memory_size == 100663296 and .networks == ["lan", "back"]'
+    tccpctl vm policy show www -o json | jq -e '.policy_number == 1 and .may_migrate'
+    applies "" site/www.vm
+}
+
+@test "a deleted VM is launched again, and gets its data disk back" {
+    tccpctl vm stop www --force --wait
+    tccpctl vm delete www --yes
+    web 'disk = {"data=3M"}'
+    applies "launch attach-disk:data grow-disk:data" site/web.vm
+}
+
+@test "a VM that its policy has terminated stays down, and the other files are applied" {
+    # The empty disk has no kernel to inspect, so the verdict is unknown.
+    describe sick 'on-unhealthy = {"runtime-integrity=terminate:3"}' 'attest-every = "1s"' 'unknown-is-bad = true'
+    run tccpctl vm apply site/sick.vm # The policy may act before this has ended.
+    eventually 60 n1 tc1 -- vm_has sick '.state == "stopped" and .health_response == "terminate"'
+    describe sick
+    web 'state = "stopped"'
+    run -3 --separate-stderr tccpctl vm apply site/{sick,web}.vm --restart --yes --grace 1s -o json
+    jq -e '[.vms[] | [.held, .state, .actions]] == [[true, "stopped", []], [false, "stopped", ["stop"]]]' <<<"$output"
+}

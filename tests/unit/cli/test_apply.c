@@ -1,0 +1,223 @@
+/* The pure parts of `vm apply`: its file reader, and its planner against a model of a VM. */
+#include "cli/apply/apply_survey.h"
+#include "cli/commands.h"
+
+#include "tests/support/base/test.h"
+
+/* The options that these lines add to a minimal file, or the error. */
+static const char *read_as(const char *lines)
+{
+    static char result[CONFIG_ERROR_SIZE];
+    OWN(vm_file) struct vm_file file = {.name = ""};
+    char text[1024];
+
+    (void)snprintf(text, sizeof text, "name = web\nimage = debian\n%s\n", lines);
+    result[0] = '\0';
+    if (vm_file_parse("site/a.vm", view_string(text), &file, result) == STATUS_OK) {
+        for (size_t i = 1; i < file.option_count; i++) {
+            (void)snprintf(result + strlen(result), sizeof result - strlen(result), "--%s=%s",
+                           file.options[i].spec->name, file.options[i].value ?: "");
+        }
+    }
+    return result;
+}
+
+TEST(a_mistake_is_refused_with_its_line)
+{
+    static const char *const mistakes[] = {
+        "memroy = 1G",
+        "again = true",
+        "identity = other",
+        "name = twice",
+        "state = absent",
+        "memory = ''",
+        "former-name = 'a b'",
+        "ssh-key = {'~/key'}",
+        "user-data = '-'",
+        "disk = {'data'}",
+        "disk = {'data=0'}",
+        "disk = {'=1G'}",
+        "disk = {'a=1G', 'a=2G'}",
+        "disk = {'a23456789012345678901=1G'}",
+        "ephemeral = true disk = {'a=1G'}",
+        "policy = shared may-migrate = false",
+        "hostname = \"${HOME}\"",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(mistakes); i++) {
+        assert_memory_equal(read_as(mistakes[i]), "site/a.vm:3: ", strlen("site/a.vm:3: "));
+    }
+}
+
+TEST(paths_are_relative_to_the_file)
+{
+    assert_string_equal(read_as("ssh-key = {'a', '/b'}"), "--ssh-key=site/a--ssh-key=/b");
+    assert_string_equal(read_as("hostname = a"), "--hostname=a");
+}
+
+TEST(false_and_an_empty_list_turn_defaults_off)
+{
+    assert_string_equal(read_as("may-restart = false"), "--no-restart=");
+    assert_string_equal(read_as("allow = {}"), "--allow=none");
+    assert_string_equal(read_as("may-migrate = false"), "");
+}
+
+TEST(every_repeatable_option_of_a_launch_is_a_list)
+{
+    for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
+         spec++) {
+        char line[128], expected[128];
+
+        if (strstr(spec->help, "repeatable")) {
+            (void)snprintf(line, sizeof line, "%s = {'/a', '/b'}", spec->name);
+            (void)snprintf(expected, sizeof expected, "--%s=/a--%s=/b", spec->name, spec->name);
+            assert_string_equal(read_as(line), expected);
+        }
+    }
+}
+
+TEST(whatever_a_policy_has_stopped_is_held)
+{
+    static const struct {
+        const char *state, *response, *detail;
+        bool may_restart;
+        enum apply_power power;
+    } cases[] = {
+        {"stopped", "terminate", "", true, APPLY_HELD},
+        {"running", "terminate", "", true, APPLY_HELD},
+        {"lost", "suspend", "", true, APPLY_HELD},
+        {"paused", "", "", true, APPLY_HELD},
+        {"lost", "", "", false, APPLY_HELD},
+        {"stopped", "", "revocation of node 01: stolen", true, APPLY_HELD},
+        {"of-a-later-release", "", "", true, APPLY_HELD},
+        {"lost", "", "", true, APPLY_LOST},
+        {"stopped", "", "", false, APPLY_STOPPED},
+        {"running", "notify", "", true, APPLY_RUNNING},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct launch_policy policy = {.may_restart = cases[i].may_restart,
+                                             .on_quarantine = ON_QUARANTINE_STOP};
+        Tccp__VmStatus vm = TCCP__VM_STATUS__INIT;
+
+        vm.state = protobuf_string(cases[i].state);
+        vm.health_response = protobuf_string(cases[i].response);
+        vm.detail = protobuf_string(cases[i].detail);
+        assert_int_equal(apply_power_of(&vm, &policy), cases[i].power);
+    }
+}
+
+TEST(a_vm_that_is_being_suspended_is_not_stopped_like_a_running_one)
+{
+    Tccp__VmStatus vm = TCCP__VM_STATUS__INIT;
+
+    vm.state = protobuf_string("running");
+    vm.suspension = protobuf_string("saving");
+    assert_int_equal(apply_power_of(&vm, &(struct launch_policy){0}), APPLY_SAVED);
+}
+
+/* Does what the coordinator would do, and fails where it would refuse. */
+static void model_act(struct apply_difference *vm, struct apply_action action, bool may_restart)
+{
+    struct apply_disk *disk = &vm->disks[action.disk];
+    const bool runs = vm->power == APPLY_RUNNING, is_stopped = vm->power == APPLY_STOPPED;
+
+    assert_int_not_equal(vm->power, APPLY_HELD);
+    assert_int_equal(vm->power == APPLY_ABSENT, action.verb == APPLY_LAUNCH);
+    switch (action.verb) {
+    case APPLY_LAUNCH:
+    case APPLY_START:
+        assert_false(runs);
+        vm->power = APPLY_RUNNING;
+        break;
+    case APPLY_STOP:
+        assert_false(is_stopped);
+        assert_true(vm->power == APPLY_LOST ? !vm->is_ephemeral
+                                            : may_restart || (runs && vm->wants_stopped));
+        vm->power = APPLY_STOPPED;
+        break;
+    case APPLY_SET_POLICY:
+        assert_true(is_stopped);
+        vm->name = vm->networks = vm->policy = false;
+        break;
+    case APPLY_RESIZE:
+        assert_true(is_stopped);
+        vm->size = false;
+        break;
+    case APPLY_ALLOW:
+        assert_false(vm->networks);
+        vm->allow = false;
+        break;
+    case APPLY_ADD_DISK:
+    case APPLY_ATTACH_DISK:
+        assert_true(is_stopped || (runs && vm->plugs_disks));
+        assert_int_equal(disk->place,
+                         action.verb == APPLY_ADD_DISK ? APPLY_DISK_ABSENT : APPLY_DISK_FREE);
+        disk->place = APPLY_DISK_ATTACHED;
+        disk->size = disk->size ?: disk->wanted_size;
+        break;
+    case APPLY_GROW_DISK:
+        assert_true((is_stopped || runs) && disk->place == APPLY_DISK_ATTACHED);
+        disk->size = disk->wanted_size;
+        break;
+    }
+}
+
+static void plan_follow(struct apply_difference vm, bool may_restart)
+{
+    const struct apply_plan plan = apply_plan_make(&vm, may_restart);
+
+    if (plan.obstacle != APPLY_POSSIBLE || vm.power == APPLY_HELD) {
+        assert_int_equal(plan.count, 0);
+        assert_true(vm.power == APPLY_HELD || (!may_restart && vm.power != APPLY_STOPPED));
+        return;
+    }
+    for (unsigned done = 1; done <= plan.count; done++) {
+        struct apply_plan rest;
+
+        model_act(&vm, plan.actions[done - 1], may_restart);
+        rest = apply_plan_make(&vm, may_restart);
+        assert_int_equal(rest.obstacle, APPLY_POSSIBLE);
+        assert_int_equal(rest.count, plan.count - done);
+        assert_memory_equal(rest.actions, plan.actions + done, rest.count * sizeof *rest.actions);
+    }
+    assert_false(vm.name || vm.networks || vm.policy || vm.size || vm.allow);
+    assert_int_equal(vm.power == APPLY_RUNNING, !vm.wants_stopped);
+    for (unsigned i = 0; i < vm.disk_count; i++) {
+        assert_int_equal(vm.disks[i].place, APPLY_DISK_ATTACHED);
+        assert_int_equal(vm.disks[i].size, vm.disks[i].wanted_size);
+    }
+}
+
+TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
+{
+    static const struct apply_disk disks[] = {
+        {"a", APPLY_DISK_ATTACHED, 2, 2},
+        {"a", APPLY_DISK_ATTACHED, 1, 2},
+        {"a", APPLY_DISK_ABSENT, 0, 2},
+        {"a", APPLY_DISK_FREE, 1, 2},
+    };
+
+    for (enum apply_power power = APPLY_ABSENT; power <= APPLY_HELD; power++) {
+        for (unsigned bits = 0; bits < 1U << 13; bits++) {
+            const struct apply_difference vm = {
+                .power = power,
+                .is_ephemeral = bits & 1,
+                .wants_stopped = bits & 2,
+                .plugs_disks = bits & 4,
+                .name = bits & 8,
+                .networks = bits & 16,
+                .policy = bits & 32,
+                .size = bits & 64,
+                .allow = bits & 128,
+                .disk_count = bits & 1 ? 0 : 2,
+                .disks = {disks[bits >> 9 & 3], disks[bits >> 11]},
+            };
+
+            /* Only a persistent disk can hold a VM's memory. */
+            if (power != APPLY_SAVED || !vm.is_ephemeral) {
+                plan_follow(vm, bits & 256);
+            }
+        }
+    }
+}

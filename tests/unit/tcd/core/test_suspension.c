@@ -1,0 +1,236 @@
+/* Saved memory is resumed at most once, and is kept until then. */
+#include "tcd/core/vm/suspension.h"
+#include "tests/unit/tcd/core/second_disk_steps.h"
+
+TESTS_HAVE(.before_each = start, .after_each = stop);
+
+static void report_host(unsigned node, const char *accelerator)
+{
+    struct command command = OF_NODE(COMMAND_HOST_REPORTED, node);
+
+    command.host_reported = fixture_node(&fixture, node)->host;
+    command.host_reported.guest_version = GUEST_VERSION_DISPLAY;
+    (void)snprintf(command.host_reported.accelerator, sizeof command.host_reported.accelerator,
+                   "%s", accelerator);
+    assert_done(command);
+}
+
+static void run_with(unsigned node, bool may_suspend)
+{
+    struct command launch = fixture_lasting_launch(&fixture, VM, node);
+
+    for (unsigned i = SHARING; i <= ELSEWHERE; i++) {
+        report_host(i, "tcg");
+    }
+    launch.launch_authorized.guest.traits.version = GUEST_VERSION_DISPLAY;
+    launch.launch_authorized.policy.may_suspend = may_suspend;
+    run_by(launch);
+}
+
+static const char *request_by(unsigned actor, bool resumes_by_itself)
+{
+    struct command command = OF_VM(COMMAND_VM_SUSPEND_REQUESTED);
+
+    command.vm.resumes_by_itself = resumes_by_itself;
+    return fixture_try_as(&fixture, actor, command);
+}
+
+static void end_saved(uint64_t generation)
+{
+    struct command command = end_of(STOP_ENDED, closed_at(WRITTEN));
+
+    command.vm.saved_generation = generation;
+    assert_done(command);
+}
+
+static const char *find(uint64_t generation)
+{
+    struct command command = OF_VM(COMMAND_VM_MEMORY_FOUND);
+
+    command.vm.saved_generation = generation;
+    return fixture_try(&fixture, command);
+}
+
+/* Returns the label of the memory. */
+static uint64_t suspend_on(unsigned node)
+{
+    run_with(node, false);
+    assert_string_equal(request_by(FIXTURE_ALICE, false), "none");
+    end_saved(vm()->generation);
+    assert_true(suspension_is_saved(vm()));
+    return vm()->granted_generation;
+}
+
+static void cordon(unsigned node, bool is_cordoned)
+{
+    struct command command = fixture_command(&fixture, COMMAND_NODE_CORDONED);
+
+    command.node_cordoned.node = fixture_node_name(node);
+    command.node_cordoned.cordoned = is_cordoned;
+    assert_done(command);
+}
+
+TEST(an_operator_cannot_suspend_a_vm_whose_policy_does_not_allow_it)
+{
+    run_with(ALONE, false);
+    assert_string_equal(request_by(FIXTURE_OPERATOR, false), "not-authorized");
+    assert_string_equal(request_by(FIXTURE_BOB, false), "not-authorized");
+    assert_string_equal(request_by(FIXTURE_ALICE, false), "none");
+    assert_string_equal(pending_names(), "suspend@2");
+}
+
+TEST(a_vm_of_a_released_format_is_not_suspended_and_its_orders_stay_as_they_were)
+{
+    run_on(ALONE);
+    assert_string_equal(request_by(FIXTURE_ALICE, false), "wrong-state");
+    end_saved(vm()->generation);
+    assert_false(suspension_is_saved(vm()));
+    assert_int_equal(disk_order_of(&vm()->disk).saved_generation, 0);
+    assert_int_equal(disk_order_of(&vm()->disk).memory_size, 0);
+}
+
+TEST(memory_that_does_not_fit_the_node_is_not_saved)
+{
+    run_with(ALONE, false);
+    assert_verdict_as(FIXTURE_ALICE, resizing(3 * FIXTURE_DISK_SIZE), "none");
+    assert_string_equal(request_by(FIXTURE_ALICE, false), "no-placement");
+}
+
+TEST(the_grant_of_a_resume_uses_the_saved_memory_up)
+{
+    const uint64_t label = suspend_on(ALONE);
+
+    assert_int_equal(fixture_node(&fixture, ALONE)->disk_taken,
+                     FIXTURE_DISK_SIZE + vm()->memory_size);
+    assert_string_equal(start_on(ALONE), "none");
+    assert_done(opened(at(WRITTEN)));
+    assert_true(disk_order_of(&vm()->disk).must_resume);
+    assert_int_equal(disk_order_of(&vm()->disk).saved_generation, label);
+    assert_done(OF_VM(COMMAND_GRANT_ISSUED));
+    assert_int_equal(fixture_node(&fixture, ALONE)->disk_taken, FIXTURE_DISK_SIZE);
+
+    /* No checkpoint was made, so the files of the suspension would still open. */
+    end_saved(label);
+    assert_string_equal(start_on(ALONE), "none");
+    assert_false(disk_order_of(&vm()->disk).must_resume);
+    assert_int_not_equal(disk_order_of(&vm()->disk).saved_generation, label);
+    assert_string_equal(find(label), "wrong-state");
+}
+
+TEST(a_resume_that_fails_before_its_grant_leaves_the_vm_suspended)
+{
+    const uint64_t label = suspend_on(ALONE);
+
+    assert_string_equal(start_on(ALONE), "none");
+    for (unsigned power_cuts = 0; power_cuts < 2; power_cuts++) {
+        assert_done(opened(at(WRITTEN)));
+        fence(ALONE);
+        assert_state("stopped");
+        fixture_register(&fixture, ALONE);
+        assert_string_equal(pending_names(), "restart@2");
+        assert_done(OF_VM_AT(COMMAND_RESTART_AUTHORIZED, ALONE));
+    }
+    assert_done(refused((struct disk_state){0}));
+    assert_true(suspension_is_saved(vm()));
+    assert_int_equal(suspension_generation(vm()), label);
+    assert_string_equal(pending_names(), "");
+}
+
+TEST(a_guest_whose_suspension_failed_runs_only_under_a_new_grant)
+{
+    uint64_t label;
+
+    run_with(ALONE, false);
+    label = vm()->generation;
+    assert_string_equal(request_by(FIXTURE_ALICE, false), "none");
+    assert_done(OF_VM(COMMAND_VM_SUSPEND_FAILED));
+    assert_done(OF_VM(COMMAND_GRANT_ISSUED));
+    assert_true(suspension_generation(vm()) > label);
+}
+
+TEST(memory_whose_report_was_lost_is_found_at_the_next_start)
+{
+    uint64_t label;
+
+    run_with(ALONE, false);
+    label = vm()->generation;
+    fence(ALONE);
+    fixture_register(&fixture, ALONE);
+    assert_string_equal(start_on(ALONE), "none");
+    assert_string_equal(find(label + 1), "wrong-state");
+    assert_string_equal(find(label), "none");
+    assert_true(disk_order_of(&vm()->disk).must_resume);
+}
+
+TEST(the_hardware_of_a_suspended_vm_changes_only_after_a_stop_has_discarded_its_memory)
+{
+    const uint64_t label = suspend_on(ALONE);
+
+    assert_verdict_as(FIXTURE_ALICE, OF_VM(COMMAND_VM_RESIZED), "wrong-state");
+    assert_verdict(OF_DISK(COMMAND_DISK_ADDED, DATA), "wrong-state");
+    assert_verdict_as(FIXTURE_ALICE, OF_VM(COMMAND_VM_STOP_REQUESTED), "none");
+    assert_done(OF_DISK(COMMAND_DISK_ADDED, DATA));
+    assert_string_equal(start_on(ALONE), "none");
+    assert_string_equal(find(label), "wrong-state");
+}
+
+TEST(it_resumes_only_where_its_disk_and_its_cpu_are)
+{
+    (void)suspend_on(SHARING);
+    assert_string_equal(start_on(ELSEWHERE), "no-placement");
+    report_host(ALSO_SHARING, "kvm");
+    assert_string_equal(start_on(ALSO_SHARING), "no-placement");
+    report_host(ALSO_SHARING, "tcg");
+    assert_string_equal(start_on(ALSO_SHARING), "none");
+}
+
+TEST(a_drained_vm_resumes_when_its_node_is_uncordoned)
+{
+    run_with(ALONE, true);
+    cordon(ALONE, true);
+    assert_string_equal(request_by(FIXTURE_OPERATOR, true), "none");
+    end_saved(vm()->generation);
+    assert_string_equal(pending_names(), "");
+    cordon(ALONE, false);
+    assert_string_equal(pending_names(), "restart@2");
+}
+
+TEST(a_host_that_shuts_down_does_not_get_its_vm_back_before_it_has_returned)
+{
+    run_with(ALONE, true);
+    end_saved(vm()->generation);
+    assert_string_equal(pending_names(), "");
+    fixture_register(&fixture, ALONE);
+    assert_string_equal(pending_names(), "restart@2");
+}
+
+TEST(after_a_recovery_only_an_owner_resumes_it)
+{
+    run_with(ALONE, true);
+    end_saved(vm()->generation);
+    assert_done(fixture_recovery(&fixture));
+    fixture_register(&fixture, ALONE);
+    assert_done(OF_VM(COMMAND_VM_LOCATED));
+    assert_false(suspension_ends_by_itself(vm()));
+    assert_verdict_as(FIXTURE_OPERATOR, OF_VM_AT(COMMAND_RESTART_AUTHORIZED, ALONE),
+                      "not-authorized");
+    assert_string_equal(start_on(ALONE), "none");
+    assert_true(disk_order_of(&vm()->disk).must_resume);
+}
+
+TEST(a_resume_is_no_fresh_start_for_the_checks_of_its_kernel)
+{
+    size_t cursor = 0;
+    struct vm *record;
+
+    (void)suspend_on(ALONE);
+    record = table_next(&fixture.registry->vms, &cursor);
+    record->health.baseline.start_generation = record->start_generation;
+    record->health.exposed_generation = record->start_generation;
+    assert_string_equal(start_on(ALONE), "none");
+    assert_done(opened(at(WRITTEN)));
+    assert_done(OF_VM(COMMAND_GRANT_ISSUED));
+    assert_int_equal(record->health.baseline.start_generation, record->start_generation);
+    assert_int_equal(record->health.exposed_generation, record->start_generation);
+    record->health = (struct vm_health){0};
+}
