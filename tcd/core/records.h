@@ -376,6 +376,7 @@ struct vm_suspension {
     uint64_t size;         /* bytes of memory that count as disk space */
     uint64_t largest_size; /* The boot disk's files may extend this far beyond the disk. */
     uint64_t former_start; /* until a start's grant, the start_generation of the last run */
+    uint64_t former_grant; /* from a resume's grant until the guest runs, the memory's label */
 };
 
 struct vm_place {

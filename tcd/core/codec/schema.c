@@ -879,7 +879,8 @@ static LAYOUT(suspension_record, struct vm_suspension,
     VALUE_IN(wake, wake, 0, WAKE_AFTER_SHUTDOWN),
     VALUE(size, size),
     VALUE_IN(largest_size, largest_size, 0, DISK_SIZE_MAX),
-    VALUE(former_start, former_start));
+    VALUE(former_start, former_start),
+    VALUE(former_grant, former_grant));
 
 static LAYOUT(disk_snapshot, struct vm_snapshot,
     NAME(name, name),
