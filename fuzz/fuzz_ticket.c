@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (ticket_parse(&plaintext, &ticket, &refusal) == STATUS_OK) {
         ASSERT(!plaintext.data && ticket.secret.key.size == VM_KEY_SIZE);
-        ASSERT(ticket.cust_sign_size > 0 && ticket.policy_bytes.size > 0);
+        ASSERT(ticket.cust_sign_size > 0 && !launch_policy_contradiction(&ticket.policy));
     } else {
         ASSERT(plaintext.data);
     }

@@ -68,6 +68,7 @@ static enum status coordinator_order(const struct vm_fixture *vm, struct view re
 {
     OWN(launch_request) struct launch_request request = {.name = ""};
     OWN(ticket) struct ticket ticket = {.cust_sign_size = 0};
+    OWN(bytes) struct bytes policy = {0};
     struct launch_request_context context = {
         .scope = vm->scope, .customer = vm->customer, .now_s = VM_NOW_S};
     struct order_content content = {
@@ -89,7 +90,8 @@ static enum status coordinator_order(const struct vm_fixture *vm, struct view re
     content.header.image = request.image;
     content.nonce = ticket.secret.nonce;
     content.key = ticket.secret.key;
-    content.policy = bytes_view(&ticket.policy_bytes);
+    TRY(launch_policy_build(&ticket.policy, &policy));
+    content.policy = bytes_view(&policy);
     content.image_manifest = bytes_view(&request.manifest_bytes);
     content.image_location = request.image_location;
     private_key_point(node->tk_kem, point);

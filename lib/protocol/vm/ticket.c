@@ -29,7 +29,6 @@ enum status ticket_seal(const struct ticket_content *content, const struct scope
 void ticket_free(struct ticket *ticket)
 {
     vm_secret_free(&ticket->secret);
-    bytes_free(&ticket->policy_bytes);
 }
 
 /* The body into the ticket; the part that is wrong, or NULL. */
@@ -68,7 +67,6 @@ enum status ticket_parse(struct secret *plaintext, struct ticket *ret_ticket,
         *plaintext = TAKE(ticket.secret.plaintext);
         return refuse(refusal, REFUSAL_TICKET, "%s", wrong);
     }
-    TRY(bytes_copy(protobuf_view(message->policy), &ticket.policy_bytes));
     *ret_ticket = TAKE(ticket);
     return STATUS_OK;
 }

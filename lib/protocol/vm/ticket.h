@@ -35,7 +35,6 @@ WARN_UNUSED enum status ticket_seal(const struct ticket_content *content, const 
 /* A ticket that was opened. */
 struct ticket {
     struct vm_secret secret;
-    struct bytes policy_bytes; /* to go into the order as they are */
     struct launch_policy policy;
     uint8_t cust_sign[SPKI_SIZE_MAX];
     size_t cust_sign_size;

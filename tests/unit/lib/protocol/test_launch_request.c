@@ -1,3 +1,4 @@
+#include "lib/protocol/vm/policy_change.h"
 #include "tests/support/vm/ticket_open.h"
 #include "tests/support/vm/vm.h"
 
@@ -379,7 +380,7 @@ TEST(a_ticket_says_what_was_sealed_into_it)
     assert_ok(ticket_open(bytes_view(&sealed), &vm->scope, vm->tc_kem, &vm->image, &ticket, NULL));
     assert_true(view_equal(ticket.secret.nonce, VIEW_OF_ARRAY(vm->nonce)));
     assert_true(view_equal(ticket.secret.key, VIEW_OF_ARRAY(vm->key)));
-    assert_true(view_equal(bytes_view(&ticket.policy_bytes), bytes_view(&vm->policy_bytes)));
+    assert_true(launch_policy_equal(&ticket.policy, &vm->policy));
     assert_int_equal(ticket.expiry_s, VM_TICKET_EXPIRY_S);
     assert_true(ticket.policy.needs_host_profile);
 }
