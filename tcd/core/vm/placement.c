@@ -226,10 +226,11 @@ static uint64_t space_needed(const struct node *node, const struct placement_dem
 static bool lacks_directory(const struct node *node, const struct placement_demand *demand)
 {
     const bool is_local = demand->disk_node_until_s == UINT64_MAX || space_needed(node, demand) > 0;
+    /* A disk stays shared after an owner has forbidden migration. */
+    const bool is_shared = demand->storage || demand->policy->may_migrate;
 
-    return is_local
-               ? (node->host.unmarked & 1U << STORAGE_LOCAL) != 0
-               : demand->policy->may_migrate && (node->host.unmarked & 1U << STORAGE_SHARED) != 0;
+    return is_local ? (node->host.unmarked & 1U << STORAGE_LOCAL) != 0
+                    : is_shared && (node->host.unmarked & 1U << STORAGE_SHARED) != 0;
 }
 
 static bool has_leftover_on(const struct vm *vm, const struct node *node)

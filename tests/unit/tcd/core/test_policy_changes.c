@@ -179,6 +179,19 @@ TEST(a_vm_with_a_shared_disk_can_forbid_migration)
     assert_verdict(fixture_migration(&fixture, WEB, NEW_NODE), "no-placement");
 }
 
+TEST(a_shared_disk_needs_its_directory_even_if_migration_is_forbidden)
+{
+    struct command command = fixture_policy_change(web());
+
+    command.policy_changed.policy.may_migrate = false;
+    fixture_must(&fixture, command);
+    command = fixture_node_command(&fixture, COMMAND_HOST_REPORTED, NEW_NODE);
+    command.host_reported = fixture_node(&fixture, NEW_NODE)->host;
+    command.host_reported.unmarked = 1U << STORAGE_SHARED;
+    fixture_must(&fixture, command);
+    assert_verdict(start_on(NEW_NODE), "no-placement");
+}
+
 TEST(new_nics_need_a_network_with_room_and_a_quota)
 {
     assert_verdict(with_networks("x"), "network-unknown");
