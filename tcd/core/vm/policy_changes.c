@@ -89,6 +89,8 @@ static enum status check_change(const struct registry *registry, const struct vm
 {
     TRY(check_rights(vm, command, ret_refusal));
     TRY(account_check_change(registry, vm, &command->policy_changed, ret_refusal));
+    /* Sharing a VM opens neither owner's reserved networks to the other. */
+    TRY(cards_check(registry, &plan->added, &command->actor, ret_refusal));
     TRY(cards_check(registry, &plan->added, &vm->customer, ret_refusal));
     TRY(check_networks(registry, vm, plan, ret_refusal));
     return check_nodes(registry, vm, ret_refusal);

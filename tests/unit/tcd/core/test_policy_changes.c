@@ -57,10 +57,10 @@ static struct command start_on(unsigned node)
     return command;
 }
 
-/* Each letter is a NIC: d on dmz, l on lan, and x on a network that does not exist. */
+/* Each letter is a NIC: d on dmz, l on lan, and x on a network that set_up() does not add. */
 static struct command with_networks(const char *letters)
 {
-    static const struct core_name names[] = {['d'] = {"dmz"}, ['l'] = {"lan"}, ['x'] = {"none"}};
+    static const struct core_name names[] = {['d'] = {"dmz"}, ['l'] = {"lan"}, ['x'] = {"extra"}};
     struct command command = fixture_policy_change(web());
     struct new_policy *change = &command.policy_changed;
 
@@ -199,6 +199,29 @@ TEST(new_nics_need_a_network_with_room_and_a_quota)
     fixture_must(&fixture, fixture_quota(&fixture, FIXTURE_ALICE, BOUND_ADDRESSES, 1));
     assert_verdict(with_networks("ld"), "quota");
     assert_verdict(with_networks("d"), "none");
+}
+
+static void reserve_network_x(unsigned customer)
+{
+    struct command command = fixture_network(&fixture, "extra", "", "");
+
+    command.network_added.customer_count = 1;
+    command.network_added.customers[0] = fixture_key_id(customer);
+    fixture_must(&fixture, command);
+}
+
+TEST(the_second_owner_keeps_but_cannot_add_a_reserved_network_of_the_first)
+{
+    reserve_network_x(FIXTURE_ALICE);
+    assert_verdict_as(FIXTURE_BOB, with_networks("x"), "network-unknown");
+    fixture_must(&fixture, with_networks("x"));
+    assert_verdict_as(FIXTURE_BOB, with_networks("xd"), "none");
+}
+
+TEST(a_reserved_network_of_the_second_owner_stays_closed_to_the_vm)
+{
+    reserve_network_x(FIXTURE_BOB);
+    assert_verdict_as(FIXTURE_BOB, with_networks("x"), "network-unknown");
 }
 
 TEST(a_nic_keeps_its_addresses_until_it_is_removed)
