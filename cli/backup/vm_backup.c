@@ -33,13 +33,16 @@ DEFINE_OWN_VALUE(vm_backup, vm_backup_free)
 
 /* --- making one --- */
 
-/* All but the policy, which comes with the files. */
+/* Members of earlier releases report the policy only later, with the files. */
 static enum exit_code settings_take(const struct cli *cli, struct vm_backup *backup)
 {
     const struct vm_settings *current = &backup->vm.settings;
     struct backup_settings *settings = &backup->settings;
     struct refusal refusal;
 
+    if (backup->vm.has_policy) {
+        settings->policy = current->policy;
+    }
     settings->had_vtpm = backup->vm.status->vtpm;
     settings->network_count = current->network_count;
     memcpy(settings->networks, current->networks, sizeof settings->networks);
@@ -103,8 +106,9 @@ static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
         CLI_TRY(export_copy_get(cli, backup->session, copies, &copies->at[i]));
         CLI_TRY(backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work));
     }
-    backup->settings.policy =
-        backup->vm.has_policy ? backup->vm.settings.policy : copies->at[0].policy;
+    if (!backup->vm.has_policy) {
+        backup->settings.policy = copies->at[0].policy;
+    }
     return EXIT_DONE;
 }
 
@@ -203,7 +207,7 @@ static void leave_out_forget(struct cli *cli)
 
 static enum exit_code vm_copy(struct cli *cli)
 {
-    /* What the options are tried on: the VM's own comes with its files. */
+    /* The options are tried on this if a member of an earlier release reports no policy. */
     static const struct launch_policy lenient = {.may_migrate = true};
     OWN(vm_backup) struct vm_backup backup = {.settings.policy = lenient};
     const char *name = argument_at(cli, 1), *folder = option_value(cli, "out") ?: name;

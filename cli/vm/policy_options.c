@@ -240,6 +240,38 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     return values_set(cli, file, policy);
 }
 
+/* These settings qualify rules and tokens, so inherited ones end together with those. */
+static void unused_settings_reset(const struct cli *cli, struct health_policy *health)
+{
+    if (health->rule_count > 0) {
+        return;
+    }
+    if (!health->token_needs && !option_is_set(cli, "attest-every")) {
+        health->period_s = 0;
+    }
+    health->counts_unknown = option_is_set(cli, "unknown-is-bad");
+}
+
+static enum exit_code combination_check(const struct cli *cli, const struct launch_policy *policy)
+{
+    const struct health_policy *health = &policy->health;
+
+    if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
+        return report_usage(cli, "on-quarantine migrate needs may-migrate");
+    }
+    if (launch_policy_contradiction(policy)) {
+        return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(policy));
+    }
+    if (health->rule_count == 0 && health->period_s && !health->token_needs) {
+        return report_usage(cli, "attest-every needs tokens or a rule of on-unhealthy; "
+                                 "`tccpctl vm attest --every` watches a VM without them");
+    }
+    if (health->rule_count == 0 && health->counts_unknown) {
+        return report_usage(cli, "unknown-is-bad needs a rule of on-unhealthy");
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,
                            struct launch_policy *ret_policy, bool *ret_names_restart)
 {
@@ -273,17 +305,10 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     }
     policy.health.forbids_tracing |= option_is_set(cli, "forbid-tracing");
     policy.health.counts_unknown |= option_is_set(cli, "unknown-is-bad");
-    if (policy.on_quarantine == ON_QUARANTINE_MIGRATE && !policy.may_migrate) {
-        return report_usage(cli, "on-quarantine migrate needs may-migrate");
+    if (former && !path) {
+        unused_settings_reset(cli, &policy.health);
     }
-    if (launch_policy_contradiction(&policy)) {
-        return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(&policy));
-    }
-    if (policy.health.rule_count == 0 &&
-        ((policy.health.period_s && !policy.health.token_needs) || policy.health.counts_unknown)) {
-        return report_usage(cli, "attest-every and unknown-is-bad need a rule of on-unhealthy; "
-                                 "`tccpctl vm attest --every` watches a VM without one");
-    }
+    CLI_TRY(combination_check(cli, &policy));
     *ret_policy = policy;
     *ret_names_restart = restarts || stays_down || file_names_restart;
     return EXIT_DONE;

@@ -58,7 +58,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "let the guest get signed tokens while these properties and startup-integrity are "           \
      "healthy; none turns tokens off"},                                                            \
     {"attest-every", 0, "DURATION",                                                                \
-     "how often to check the properties that --on-unhealthy names (default: 1m)"},                 \
+     "how often to check the properties of --on-unhealthy and --tokens (default: 1m)"},                 \
     {"cpu-share", 0, "PERCENT",                                                                    \
      "the share below which cpu-availability is unhealthy (default: 50)"},                         \
     {"forbid-tracing", 0, NULL,                                                                    \

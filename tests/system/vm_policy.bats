@@ -134,7 +134,7 @@ dave() {
 
 @test "a copy gets the changed policy and networks" {
     vm_halt shop
-    customer vm copy shop twin --image image --wait --timeout 90s
+    customer vm copy shop twin --image image --attest-every 2m --unknown-is-bad --wait --timeout 90s
     shows '.policy_number == 0 and .may_revert and .networks == ["dmz", "lan"]' vm policy show twin
     fails_with "has a VM named twin" customer vm policy set shop --name twin
 }
@@ -142,6 +142,14 @@ dave() {
 @test "a suspended VM does not change" {
     customer vm suspend twin --wait
     fails_with "suspended" customer vm policy set twin --may-migrate
+    shows '.tccp.children | (.state_suspended.hosts | keys) == ["twin"]' vm inventory
+}
+
+@test "the settings that qualify rules and tokens end with them" {
+    vm_halt twin
+    shows '.attest_every == "2m" and .unknown_is_bad == false' vm policy set twin --unset on-unhealthy
+    run -64 customer vm policy set twin --tokens none --attest-every 2m
+    shows '.attest_every == "1m" and .tokens == []' vm policy set twin --tokens none
 }
 
 @test "a change lets the operator suspend a VM, which resumes under that change" {
