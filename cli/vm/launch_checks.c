@@ -96,7 +96,8 @@ static enum exit_code file_retire(const struct cli *cli, const char *record_path
     (void)snprintf(tail, sizeof tail, ".%s%s", hex_short(digest_view(&record->vm)).text, suffix);
     CLI_TRY(proof_path(cli, record_path, tail, sizeof retired, retired));
     if (rename(path, retired) == 0) {
-        note(cli, "the earlier VM %s is gone; its file is now %s", record->name, retired);
+        note(cli, "the earlier VM %s is gone or renamed; its file is now %s", record->name,
+             retired);
     } else if (errno != ENOENT) {
         return report_errno(cli, "rename", path);
     }
@@ -118,8 +119,10 @@ enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *s
         (cli->applied_file || record.sealed_at_s + IN_FLIGHT_S < now_s()) &&
         view_equal(bytes_view(&record.cust_sign), private_key_spki(session_identity(session)->key));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
-        if (view_equal(protobuf_view(response->vms->vms[i]->vm), digest_view(&record.vm))) {
-            is_gone = vm_is_in(response->vms->vms[i], WIRE_VM_DELETED);
+        const Tccp__VmStatus *vm = response->vms->vms[i];
+
+        if (view_equal(protobuf_view(vm->vm), digest_view(&record.vm))) {
+            is_gone = vm_is_in(vm, WIRE_VM_DELETED) || strcmp(vm->name, record.name) != 0;
         }
     }
     if (!is_gone) {

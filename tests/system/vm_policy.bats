@@ -159,3 +159,8 @@ dave() {
     customer vm resume shop --wait
     shows '.policy_number == 8' vm proof get shop
 }
+
+@test "a new VM takes the former name, and the renamed one keeps its launch record" {
+    customer vm launch image --name web --wait
+    shows '.policy_number == 8' vm proof get image/web.*.launch
+}
