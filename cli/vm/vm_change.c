@@ -252,6 +252,7 @@ static enum exit_code started_show(struct cli *cli, struct cli_session *session,
     CLI_TRY(vm_subject_of(cli, "start the VM", vm, &subject));
     if (option_is_set(cli, "wait")) {
         CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
+        CLI_TRY(vm_policy_after_start(cli, session, vm));
     }
     return unchanged_show(cli, "%s has already been started", vm->name);
 }

@@ -111,6 +111,7 @@ node_upgrade() {
     run -3 customer vm start job
     run -3 customer vm export db exported --image image
     perimeter_ctl vm start job --wait
+    run -3 customer vm start job --if-needed --wait
     run -3 customer vm proof get image/job.launch --wait
     [[ $output == *"has policy number 0, but an owner has signed number 1"* ]]
     vm_halt job
