@@ -164,6 +164,8 @@ static enum exit_code vm_compare(const struct cli *launch, struct apply_survey *
     struct apply_difference *difference = &survey->difference;
     const char *disk_size = option_value(launch, "disk-size");
 
+    /* No key stands for this flag of earlier releases (ADR 73), so it stays as it is. */
+    survey->settings.policy.needs_host_profile = actual->policy.needs_host_profile;
     difference->power = apply_power_of(vm, &actual->policy);
     difference->name = strcmp(actual->name, wanted->name) != 0;
     difference->networks = !vm_settings_same_networks(actual, wanted);

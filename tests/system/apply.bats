@@ -42,6 +42,8 @@ web() {
     cp site/user-data other
     sed 's/$/\r/' site/web.vm | iconv -t UTF-16 >other/web.vm
     applies "" other/web.vm
+    web 'cpu-share = 50' 'max-pause = 2s' 'after = 300s' 'may-restart = true' 'tokens = {}' 'vtpm = false'
+    applies "" site/web.vm
     vm_has web '.generation == 1'
 }
 

@@ -38,12 +38,24 @@ static enum status policy_hash(const struct launch_policy *policy, struct digest
     return STATUS_OK;
 }
 
+/* Released clients encode these defaults in two ways. */
+static enum status meaning_hash(struct launch_policy policy, struct digest *ret_digest)
+{
+    if (policy.health.period_s == HEALTH_PERIOD_DEFAULT_S) {
+        policy.health.period_s = 0;
+    }
+    if (policy.health.cpu_percent == HEALTH_CPU_PERCENT_DEFAULT) {
+        policy.health.cpu_percent = 0;
+    }
+    return policy_hash(&policy, ret_digest);
+}
+
 bool launch_policy_equal(const struct launch_policy *one, const struct launch_policy *other)
 {
     struct digest digests[2];
 
-    return policy_hash(one, &digests[0]) == STATUS_OK &&
-           policy_hash(other, &digests[1]) == STATUS_OK && digest_equal(&digests[0], &digests[1]);
+    return meaning_hash(*one, &digests[0]) == STATUS_OK &&
+           meaning_hash(*other, &digests[1]) == STATUS_OK && digest_equal(&digests[0], &digests[1]);
 }
 
 bool vm_settings_equal(const struct vm_settings *one, const struct vm_settings *other)
