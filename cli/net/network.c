@@ -291,7 +291,7 @@ OPTIONS(network_add_options) = {
 
 const struct cli_command network_commands[] = {
     {"network", "add", "NAME", 1, 1, "define a network for the NICs of VMs",
-     "Each NIC gets one address from each range, and keeps it until its VM is deleted. The "
+     "Each NIC gets one address from each range, and keeps it as long as the NIC exists. The "
      "addresses of gateways and name servers are never assigned. If you give no range, guests "
      "use the operator's own DHCP server.\n"
      "The network is available on each node whose launcher.conf names a bridge for it.\n"

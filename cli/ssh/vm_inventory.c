@@ -223,7 +223,8 @@ const struct cli_command vm_inventory_commands[] = {
     {"vm", "ssh-config", "", 0, 0, "print a configuration for ssh, scp and rsync",
      "The configuration defines a host NAME.tccp, with its address and host key, for each of "
      "your VMs that has a NIC. Save it, and include it in the first line of ~/.ssh/config. It "
-     "contains no secret, and an entry stays valid until its VM is deleted.\n"
+     "contains no secret, and an entry stays valid until its VM is deleted, is renamed or "
+     "changes networks.\n"
      "For VMs of which you hold the second key, pass --owner.\n"
      "Example:\n"
      "  tccpctl vm ssh-config >~/.ssh/tccp.conf",

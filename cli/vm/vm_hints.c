@@ -160,6 +160,11 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
     if (disk_prevents_start(vm)) {
         return vm_hint_to_run(vm, word);
     }
+    if (asked == ASKED(START) && vm->policy_number > 0) {
+        return hint_make("try again when a suitable node is available, or review the requirements "
+                         "and networks in `tccpctl vm policy show %s`",
+                         word);
+    }
     return hint_make("try again when a suitable node is available");
 }
 

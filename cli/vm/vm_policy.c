@@ -49,8 +49,8 @@ static enum exit_code coordinator_check(const struct cli *cli, const struct owne
     return vm->has_policy ? EXIT_DONE : report_refusal(cli, "read the VM's policy", &refusal);
 }
 
-enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
-                               const struct vm_settings *wanted)
+static enum exit_code settings_check(const struct cli *cli, const struct owned_vm *vm,
+                                     const struct vm_settings *wanted)
 {
     const char *lacking = launch_policy_beyond_format(&wanted->policy, vm->status->guest_version);
     struct refusal refusal;
@@ -75,6 +75,26 @@ enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
         return report(cli, EXIT_FAILED, "pass --yes if the user data is safe to run twice",
                       "new networks make cloud-init run the user data of %s again", vm->name);
     }
+    return EXIT_DONE;
+}
+
+/* Unlike at a launch this is no error, because an owner may have added a profile since. */
+static void profile_warn(const struct cli *cli, const struct owned_vm *vm,
+                         const struct vm_settings *wanted)
+{
+    if (health_policy_period_s(&wanted->policy.health, PROPERTY_RUNTIME) > 0 &&
+        health_policy_period_s(&vm->settings.policy.health, PROPERTY_RUNTIME) == 0 &&
+        digest_is_zero(&vm->request.manifest.kernel_profile)) {
+        note(cli, "warning: the image has no kernel profile, so runtime-integrity is unknown "
+                  "unless `tccpctl vm profile` adds one");
+    }
+}
+
+enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
+                               const struct vm_settings *wanted)
+{
+    CLI_TRY(settings_check(cli, vm, wanted));
+    profile_warn(cli, vm, wanted);
     return EXIT_DONE;
 }
 
@@ -173,7 +193,7 @@ enum exit_code vm_policy_change(const struct cli *cli, struct cli_session *sessi
 {
     OWN(policy_change) struct policy_change change = {0};
 
-    CLI_TRY(vm_policy_check(cli, vm, wanted));
+    CLI_TRY(settings_check(cli, vm, wanted));
     return change_send(cli, session, vm, wanted, highest_number(vm) + 1, &change);
 }
 
@@ -274,18 +294,6 @@ static enum exit_code base_find(const struct cli *cli, const struct cli_session 
     return EXIT_DONE;
 }
 
-/* Unlike at a launch this is no error, because an owner may have added a profile since. */
-static void profile_warn(const struct cli *cli, const struct owned_vm *vm,
-                         const struct vm_settings *wanted)
-{
-    if (health_policy_period_s(&wanted->policy.health, PROPERTY_RUNTIME) > 0 &&
-        health_policy_period_s(&vm->settings.policy.health, PROPERTY_RUNTIME) == 0 &&
-        digest_is_zero(&vm->request.manifest.kernel_profile)) {
-        note(cli, "warning: the image has no kernel profile, so runtime-integrity is unknown "
-                  "unless `tccpctl vm profile` adds one");
-    }
-}
-
 static enum exit_code vm_policy_set(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
@@ -310,7 +318,6 @@ static enum exit_code vm_policy_set(struct cli *cli)
                       what, vm_is_saved(vm.status) ? "suspended" : vm.status->state);
     }
     CLI_TRY(change_send(cli, session, &vm, wanted, base.number + 1, &change));
-    profile_warn(cli, &vm, wanted);
     value_set_bool(object, "changed", true);
     CLI_TRY(settings_show(cli, wanted, &change, object));
     note(cli, "the policy applies from the next start: `tccpctl vm start %s --wait`",

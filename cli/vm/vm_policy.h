@@ -4,7 +4,8 @@
 
 #include "cli/vm/vm_owner.h"
 
-/* Reports why the caller cannot give the VM these settings, even once it is stopped. */
+/* Reports why the caller cannot give the VM these settings, even once it is stopped, and warns of
+ * settings that would have no effect. */
 enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
                                const struct vm_settings *wanted);
 /* Signs and sends the change. The VM must be stopped by now. Prints nothing on standard output. */

@@ -60,6 +60,25 @@ apply_despite_kills() {
     applies "" site/web.vm
 }
 
+@test "a file sets the vTPM, tokens, suspension and the pause, and changes all but the vTPM" {
+    describe full 'vtpm = true' 'tokens = {"startup-integrity"}' 'attest-every = 1m' 'may-suspend = true' \
+        'may-migrate = true' 'max-pause = 500ms'
+    applies launch site/full.vm
+    vm_has full .vtpm
+    tccpctl vm policy show full -o json |
+        jq -e '.tokens == ["startup-integrity"] and .may_suspend and .max_pause == "500ms"'
+    sed -i /attest-every/d site/full.vm
+    applies "" site/full.vm
+    sed -i s/startup/runtime/ site/full.vm
+    run -0 tccpctl vm apply site/full.vm --restart --dry-run
+    [[ $output == *"no kernel profile"* ]]
+    describe full
+    refused 1 "vtpm differs" site/full.vm --restart
+    describe full 'vtpm = true'
+    applies "stop set-policy start" site/full.vm --restart
+    tccpctl vm policy show full -o json | jq -e '.tokens == [] and .may_suspend == false and .max_pause == "2s"'
+}
+
 @test "a q35 machine is restarted for a new disk" {
     tccpctl image seal raw --out site/q35 --vcpu 1 --memory 64M --machine q35
     echo 'name = modern  image = q35  disk = {"extra=1M"}  on-quarantine = stop' >site/modern.vm

@@ -88,6 +88,7 @@ dave() {
     vm_halt web
     shows '.max_pause == "5s" and .may_suspend and .require == ["zone=a,b"]' \
         vm policy set web --on-unhealthy cpu-availability=notify --max-pause 5s --may-suspend --require zone=a,b
+    fails_with "vm policy show web" customer vm start web
     shows '.on_unhealthy == ["startup-integrity=suspend:2"] and .require == [] and .may_migrate == false' \
         vm policy set web --on-unhealthy startup-integrity=suspend:2 --unset require --unset may-migrate
     printf 'on-unhealthy = {"startup-integrity=notify"}\r\n' >policy

@@ -1,6 +1,7 @@
 /* The pure parts of `vm apply`: its file reader, and its planner against a model of a VM. */
 #include "cli/apply/apply_survey.h"
 #include "cli/commands.h"
+#include "cli/vm/vm_launch.h"
 
 #include "tests/support/base/test.h"
 
@@ -72,6 +73,38 @@ TEST(every_repeatable_option_of_a_launch_is_a_list)
             (void)snprintf(line, sizeof line, "%s = {'/a', '/b'}", spec->name);
             (void)snprintf(expected, sizeof expected, "--%s=/a--%s=/b", spec->name, spec->name);
             assert_string_equal(read_as(line), expected);
+        }
+    }
+}
+
+static bool is_policy_option(const char *name)
+{
+    static const struct option_spec options[] = {VM_POLICY_OPTIONS};
+
+    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
+        if (strcmp(options[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A new option is a key at once, but a change of it goes unnoticed until apply_survey.c knows it.
+ */
+TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
+{
+    static const char compared[] = " name network allow ssh-key user-data hostname second-key "
+                                   "memory vcpu disk-size ephemeral vtpm ";
+    static const char launch_only[] = " again dry-run key-file leave-out location node validity ";
+
+    for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
+         spec++) {
+        char word[64];
+
+        (void)snprintf(word, sizeof word, " %s ", spec->name);
+        if (!is_policy_option(spec->name) && !strstr(compared, word) &&
+            !strstr(launch_only, word)) {
+            fail_msg("vm apply does not compare --%s", spec->name);
         }
     }
 }
