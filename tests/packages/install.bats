@@ -123,11 +123,13 @@ END
     local kept='/var/lib/tccp/{tcd/member,nodeagent/disks/1} /etc/tccp/{bundle.tccp,store-logins/carol}'
 
     inside "for file in $kept; do install -D /etc/passwd \$file; done"
-    inside 'dpkg --no-triggers --purge tccp-{web,cli,coordinator,nodeagent}'
+    inside 'touch /etc/tccp/tccp-placement.conf'
+    inside 'dpkg --no-triggers --purge tccp-{web,placement,cli,coordinator,nodeagent}'
     inside "for file in $kept; do test -s \$file; done"
     [ ! -e "$root/usr/sbin/tcd" ]
     refute compgen -G "$root/etc/tccp/*.conf"
     grep 'stop tcd.service' "$root/run/asked"
+    grep 'stop tccp-placement.service' "$root/run/asked"
 }
 
 @test "with another prefix, units and manual pages name the installed programs and the same configuration" {

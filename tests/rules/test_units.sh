@@ -30,7 +30,7 @@ has()
 for unit in "$built"/packaging/systemd/*.service; do
     name=$(basename "$unit")
     # The programs need not be installed for this.
-    sed -E 's/^(ExecStart=)[^ ]+/\1\/bin\/true/; /^Documentation=/d' "$unit" >"$scratch/$name"
+    sed -E 's/^(ExecStart=|ExecStopPost=)[^ ]+/\1\/bin\/true/; /^Documentation=/d' "$unit" >"$scratch/$name"
     problems=$(systemd-analyze verify --man=no "$scratch/$name" 2>&1 | grep -F "$name")
     if [ -z "$problems" ]; then
         result ok "${name}_is_well_formed"

@@ -180,7 +180,7 @@ perimeter_signed() {
     while read -a words; do
         [ "${words[0]-}" = tccpctl ] || continue
         line=${words[*]:1}
-        read -ra words <<<"${line%% [>&\"]*}"
+        read -ra words <<<"${line%% [|>&\"]*}"
         "$tccpctl" --help "${words[@]}" >/dev/null
     done < <(grep '^  ' all.help)
 }
