@@ -114,7 +114,8 @@ refused() {
     touch race
     bridge_start
     candidates_become n1.example second
-    [ "$(traits n1.example | jq -r '.traits | sort | join(" ")')" = "CUSTOM_TCCP_GOOD HW_CPU_X86_AVX HW_CPU_X86_SSE" ]
+    [ "$({ traits n1.example; traits second; } | jq -sr 'map(.traits) | max_by(length) | sort | join(" ")')" = \
+        "CUSTOM_TCCP_GOOD HW_CPU_X86_AVX HW_CPU_X86_SSE" ]
     refute grep cannot "$run/bridge.log"
 }
 
@@ -122,6 +123,19 @@ refused() {
     trait_add stranger CUSTOM_TCCP_GOOD
     candidates_become n1.example second
     [ "$(traits stranger | jq -r '.traits[]')" = HW_CPU_X86_AVX ]
+}
+
+@test "slow additions are spread over several updates, each of which can remove traits" {
+    process_signal bridge -TERM
+    candidates_become
+    process_end bridge
+    touch slow
+    skipped=$(wc -l <"$run/placement.log")
+    bridge_start
+    candidates_become n1.example second
+    rm slow
+    requests=$(tail -n "+$((skipped + 1))" "$run/placement.log" | grep -oE '"PUT /[a-z_]+/\S+ HTTP' | cut -d/ -f2 | xargs)
+    [[ $requests == *"resource_providers traits resource_providers"* ]]
 }
 
 @test "a host that measures unapproved software loses the trait, even if Placement was down then" {

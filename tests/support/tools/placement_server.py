@@ -1,11 +1,13 @@
 """placement_server.py DIRECTORY PORT: runs OpenStack Placement on loopback, with SQLite and without Keystone.
 
 If DIRECTORY/race exists, the next write of a provider's traits loses a race against one that adds HW_CPU_X86_SSE.
+While DIRECTORY/slow exists, each such write takes more than a second.
 """
 
 import json
 import os
 import sys
+import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from wsgiref.simple_server import make_server
@@ -28,7 +30,10 @@ placement = wsgi.init_application()
 
 def application(environ: dict, start_response: Callable) -> Iterable[bytes]:
     request = Request(environ)
-    if request.method == "PUT" and request.path.endswith("/traits") and (directory / "race").exists():
+    is_write = request.method == "PUT" and request.path.endswith("/traits")
+    if is_write and (directory / "slow").exists():
+        time.sleep(1)  # This is the tests' interval.
+    if is_write and (directory / "race").exists():
         (directory / "race").unlink()
         headers = {name: request.headers[name] for name in ("X-Auth-Token", "OpenStack-API-Version")}
         body = Request.blank(request.path, headers=headers).get_response(placement).json
