@@ -1,8 +1,5 @@
 #include "lib/base/time_text.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 enum { DAY_S = 86400 };
 
 static bool is_leap_year(unsigned year)
@@ -108,78 +105,10 @@ enum status time_parse(struct view text, uint64_t *ret_time_s)
     return STATUS_OK;
 }
 
-static const struct {
-    uint8_t letter;
-    unsigned seconds;
-} units[] = {{'d', DAY_S}, {'h', 3600}, {'m', 60}, {'s', 1}};
-
-enum status duration_parse(struct view text, uint64_t *ret_duration_s)
-{
-    struct reader reader = reader_of(text);
-    uint64_t number;
-    uint8_t letter;
-
-    if (text.size < 2 || text.size > 10) {
-        return STATUS_MALFORMED;
-    }
-    number = digits_read(&reader, text.size - 1);
-    letter = reader_u8(&reader);
-    for (size_t i = 0; reader_done(&reader) && i < ARRAY_SIZE(units); i++) {
-        if (units[i].letter == letter) {
-            *ret_duration_s = number * units[i].seconds;
-            return STATUS_OK;
-        }
-    }
-    return STATUS_MALFORMED;
-}
-
 struct time_shown time_show(uint64_t time_s)
 {
     struct time_shown shown = {""};
 
     time_print(time_s < TIME_TEXT_MAX_S ? time_s : TIME_TEXT_MAX_S, shown.text);
-    return shown;
-}
-
-struct time_shown duration_show(uint64_t duration_s)
-{
-    struct time_shown shown;
-    size_t i = 0;
-
-    while (duration_s % units[i].seconds != 0) {
-        i++;
-    }
-    (void)snprintf(shown.text, sizeof shown.text, "%" PRIu64 "%c", duration_s / units[i].seconds,
-                   units[i].letter);
-    return shown;
-}
-
-enum status duration_ms_parse(struct view text, uint64_t *ret_duration_ms)
-{
-    uint64_t duration_s;
-
-    if (text.size > 2 && text.size <= 10) {
-        struct reader reader = reader_of(text);
-        const uint64_t number = digits_read(&reader, text.size - 2);
-        const uint8_t prefix = reader_u8(&reader), unit = reader_u8(&reader);
-
-        if (reader_done(&reader) && prefix == 'm' && unit == 's') {
-            *ret_duration_ms = number;
-            return STATUS_OK;
-        }
-    }
-    TRY(duration_parse(text, &duration_s));
-    *ret_duration_ms = duration_s * 1000;
-    return STATUS_OK;
-}
-
-struct time_shown duration_ms_show(uint64_t duration_ms)
-{
-    struct time_shown shown;
-
-    if (duration_ms % 1000 == 0) {
-        return duration_show(duration_ms / 1000);
-    }
-    (void)snprintf(shown.text, sizeof shown.text, "%llums", (unsigned long long)duration_ms);
     return shown;
 }

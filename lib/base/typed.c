@@ -2,7 +2,6 @@
 
 #include "lib/base/character.h"
 #include "lib/base/format.h"
-#include "lib/base/time_text.h"
 
 static const char *const rules[] = {
     [TYPED_NAME] = "a name has 1 to 63 letters (a-z, A-Z), digits, '-', '_', '.', '@'",
@@ -72,22 +71,6 @@ bool typed_is_valid(enum typed_kind kind, const char *text, struct typed_fault *
     if ((kind == TYPED_NAME || kind == TYPED_MANIFEST_NAME) &&
         (count == 0 || count > NAME_LENGTH_MAX)) {
         return fault(ret_fault, "it has %zu characters; %s", count, rules[kind]);
-    }
-    return true;
-}
-
-bool typed_duration(const char *text, uint64_t min_s, uint64_t max_s, uint64_t *ret_duration_s,
-                    struct typed_fault *ret_fault)
-{
-    if (duration_parse(view_string(text), ret_duration_s) != STATUS_OK) {
-        return fault(ret_fault,
-                     "takes a duration such as 30s, not %.40s: one whole number, then s, m, h or d",
-                     text);
-    }
-    if (*ret_duration_s < min_s || *ret_duration_s > max_s) {
-        return fault(ret_fault, "takes a duration of at %s %s, not %s",
-                     *ret_duration_s < min_s ? "least" : "most",
-                     duration_show(*ret_duration_s < min_s ? min_s : max_s).text, text);
     }
     return true;
 }
