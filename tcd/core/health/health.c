@@ -157,7 +157,8 @@ void health_continue_boot(struct vm *vm, uint64_t former_start)
 
     if (baseline->start_generation != 0 && baseline->start_generation == former_start) {
         baseline->start_generation = vm->start_generation;
-        baseline->boot.reset_count = 0; /* The new QEMU counts from zero. */
+        /* As after a migration, the new QEMU knows nothing of a reset since the last scan. */
+        baseline->node = 0;
     }
     if (vm->health.exposed_generation != 0 && vm->health.exposed_generation >= former_start) {
         vm->health.exposed_generation = vm->start_generation;
