@@ -127,7 +127,8 @@ void disk_client_receive(struct disk_client *client, int fd, struct view key,
  * - SEAL then gives the memory its label, and makes it durable.
  * - FIND answers STATUS_NOT_FOUND unless the disk holds memory with the label.
  * - LOAD does the same, and then sends the memory to `fd`. Both work only before the first run.
- * A run gives up any transfer, and erases the memory.
+ * - DROP follows a run, and erases memory that was loaded.
+ * A run gives up a save, and erases any other memory.
  */
 void disk_client_memory(struct disk_client *client, const struct disk_request *request, int fd,
                         disk_on_answer on_answer, void *argument);

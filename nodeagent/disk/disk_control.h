@@ -44,6 +44,7 @@ enum disk_request_kind {
     DISK_REQUEST_MEMORY_SEAL,
     DISK_REQUEST_MEMORY_FIND,
     DISK_REQUEST_MEMORY_LOAD,
+    DISK_REQUEST_MEMORY_DROP,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);

@@ -159,6 +159,8 @@ void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *
     /* What a migration was to bring here is with its source still. */
     if (outcome == RECORD_FAILED && entry->record.migration != 0 && !entry->record.is_whole) {
         outcome = RECORD_NOT_MOVED;
+    } else if (outcome == RECORD_FAILED && entry_has_unused_memory(entry)) {
+        outcome = RECORD_ENDED;
     }
     if (record_end(&entry->record, outcome, "%s", detail)) {
         log_entry(entry, outcome == RECORD_FAILED ? LOG_WARNING : LOG_NOTICE, "vm-ends", detail);
@@ -248,6 +250,7 @@ void entry_let_run(struct vm_entry *entry)
     if (entry->disks && entry->needs_keys) {
         origins = disk_set_origin_keys(entry->disks);
     }
+    entry_use_memory(entry);
     vm_run(entry->qemu.handle, entry->needs_keys ? &keys : NULL, &origins, on_run, entry);
 }
 

@@ -14,7 +14,7 @@ static void on_disk_event(void *argument, enum disk_event event, const char *det
         entry_try_start(entry);
         return;
     case DISK_EVENT_STORED:
-        entry_find_memory(entry);
+        entry_prepare_memory(entry);
         vms_tell_opened(entry);
         entry_try_attach(entry);
         return;

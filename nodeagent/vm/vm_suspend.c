@@ -18,7 +18,13 @@
 
 enum { POLL_MS = 10, REPORT_MS = 500 };
 
-enum suspender_task { SUSPENDER_IDLE, SUSPENDER_FINDS, SUSPENDER_LOADS, SUSPENDER_SAVES };
+enum suspender_task {
+    SUSPENDER_IDLE,
+    SUSPENDER_FINDS,
+    SUSPENDER_LOADS,
+    SUSPENDER_AWAITS_RUN,
+    SUSPENDER_SAVES,
+};
 
 /* It is the argument of all callbacks, so that they can be cancelled together. */
 struct suspender {
@@ -209,6 +215,8 @@ static void on_frozen(void *argument, const struct launcher_reply *reply)
     }
     step_log(suspender, "memory-loaded");
     task_end(suspender);
+    suspender->task = SUSPENDER_AWAITS_RUN;
+    entry->saved_generation = suspender->generation;
     (void)record_move(&entry->record, RECORD_COMPLETED);
     (void)record_move(&entry->record, RECORD_DECIDED);
     vms_tell_opened(entry);
@@ -385,7 +393,9 @@ void entry_suspend(struct vm_entry *entry, uint64_t generation)
 
 void entry_suspend_for_shutdown(struct vm_entry *entry)
 {
-    if (entry->suspender && entry->suspender->at_shutdown) {
+    if (entry_has_unused_memory(entry)) {
+        entry_end(entry, RECORD_ENDED, "its host shut down before it could resume");
+    } else if (entry->suspender && entry->suspender->at_shutdown) {
         entry_suspend(entry, entry->grant_generation);
     }
 }
@@ -418,6 +428,7 @@ bool entry_awaits_memory(const struct vm_entry *entry)
 /* The coordinator answers with a new order, which asks for this memory. */
 static void start_again(struct vm_entry *entry, uint64_t saved_generation)
 {
+    task_end(entry->suspender);
     entry->saved_generation = saved_generation;
     entry_end(entry, RECORD_FAILED, "it has to start again, to load its saved memory");
 }
@@ -436,7 +447,7 @@ static void on_searched(void *argument, const struct disk_answer *answer)
     }
 }
 
-void entry_find_memory(struct vm_entry *entry)
+void entry_prepare_memory(struct vm_entry *entry)
 {
     if (has_task(entry, SUSPENDER_FINDS) && disk_set_is_stored(entry->disks)) {
         store_ask(entry->suspender, DISK_REQUEST_MEMORY_FIND, -1, on_searched);
@@ -447,6 +458,26 @@ void entry_load_memory(struct vm_entry *entry)
 {
     if (record_move(&entry->record, RECORD_EXPECTED)) {
         stream_begin(entry->suspender, DISK_REQUEST_MEMORY_LOAD);
+    }
+}
+
+bool entry_has_unused_memory(const struct vm_entry *entry)
+{
+    return has_task(entry, SUSPENDER_AWAITS_RUN);
+}
+
+void entry_use_memory(struct vm_entry *entry)
+{
+    struct disk_client *store = entry->suspender ? disk_set_memory_store(entry->disks) : NULL;
+
+    if (entry_has_unused_memory(entry)) {
+        step_log(entry->suspender, "memory-used");
+        entry->suspender->task = SUSPENDER_IDLE;
+        entry->saved_generation = 0;
+    }
+    /* An earlier agent may have loaded it. */
+    if (store) {
+        disk_client_ask(store, DISK_REQUEST_MEMORY_DROP, NULL, NULL);
     }
 }
 

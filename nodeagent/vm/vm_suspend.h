@@ -3,14 +3,16 @@
  *
  *     save   stop - settle - stream - release the data disks - seal - end the VM
  *     load   stream - freeze - report the disks as opened, and wait for the grant
+ *     run    mark the disks with the new writer - use the memory up - cont
  *
  * Invariants:
  * - The launcher has voided the grant before any memory is saved. Whatever fails afterwards, the
  *   guest runs again only under a newer grant, and that makes the saved memory worthless.
- * - The label binds the memory to that voided grant, to the machine and to the data disks'
- * contents.
+ * - The label binds the memory to that voided grant, the machine and the data disks' contents.
  * - A start does not report its disks as opened, and so gets no grant, until the memory is loaded
- * or is known not to be there.
+ *   or is known not to be there.
+ * - Loaded memory is reported as unused only by the agent that loaded it, and only if that agent
+ *   has never asked QEMU to run the guest.
  *
  * All functions do nothing for a VM that cannot be suspended.
  */
@@ -44,8 +46,12 @@ void entry_suspend_report_failure(struct vm_entry *entry);
 bool entry_resumes(const struct vm_entry *entry);
 bool entry_awaits_memory(const struct vm_entry *entry);
 /* Called when a store has opened. Ends the VM if its disk holds memory that was not expected. */
-void entry_find_memory(struct vm_entry *entry);
+void entry_prepare_memory(struct vm_entry *entry);
 /* Called when the QEMU of a VM that resumes has its disks. */
 void entry_load_memory(struct vm_entry *entry);
+/* Whether its memory is loaded and its guest has not run, so that its end leaves it suspended. */
+bool entry_has_unused_memory(const struct vm_entry *entry);
+/* Called before QEMU is asked to run the guest. */
+void entry_use_memory(struct vm_entry *entry);
 
 #endif

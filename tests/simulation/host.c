@@ -397,7 +397,7 @@ static void receive_grant(struct world *world, unsigned index, struct copy *copy
     copy->grant_generation = message->generation;
     copy->grant_registration = message->registration;
     copy->run_until_ms = world->hosts[index].lease_until_ms + world_patience_ms(message->vm);
-    if (copy->state == COPY_FROZEN) {
+    if (copy->state == COPY_FROZEN && !memory_stays_unused(world, index, message->vm)) {
         run(world, index, message->vm);
     }
 }

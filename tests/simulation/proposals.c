@@ -213,9 +213,10 @@ static void receive_report(struct world *world, struct replica *replica,
             vm->granted_generation == vm->generation) {
             tell(world, replica, MESSAGE_GRANT, vm, node);
         }
-        command.kind = suspension_may_be_found(vm, message->saved_generation)
-                           ? COMMAND_VM_MEMORY_FOUND
-                           : COMMAND_VM_STOPPED;
+        command.kind =
+            message->cause == STOP_FAILED && suspension_may_be_found(vm, message->saved_generation)
+                ? COMMAND_VM_MEMORY_FOUND
+                : COMMAND_VM_STOPPED;
         command.vm.saved_generation = message->saved_generation;
         command.vm.cause = message->cause;
         command.vm.seconds = second_states_of(message);

@@ -72,6 +72,19 @@ void memory_load(struct world *world, const struct message *order)
     }
 }
 
+bool memory_stays_unused(struct world *world, unsigned host, unsigned vm)
+{
+    struct copy *copy = &world->hosts[host].copies[vm];
+
+    if (copy->loaded_run == 0 || world->calm || world_draw(world, 4) != 0) {
+        return false;
+    }
+    copy->loaded_run = 0;
+    disks_flush(world, host, vm, true, copy->last);
+    copy_end(copy, STOP_ENDED, folder_of(world, host, vm)->disk.memory.generation);
+    return true;
+}
+
 void memory_runs(struct world *world, struct copy *copy, unsigned vm)
 {
     const uint64_t loaded_run = TAKE(copy->loaded_run);

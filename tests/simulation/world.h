@@ -443,6 +443,8 @@ void disk_turn_back(struct world *world, unsigned disk);
 void memory_save(struct world *world, unsigned host, unsigned vm);
 /* After disk_open(). It ends a copy that has not found what the order expects. */
 void memory_load(struct world *world, const struct message *order);
+/* Sometimes ends a copy that has loaded memory and has its grant, before its guest runs. */
+bool memory_stays_unused(struct world *world, unsigned host, unsigned vm);
 void memory_runs(struct world *world, struct copy *copy, unsigned vm);
 
 /* owner.c */

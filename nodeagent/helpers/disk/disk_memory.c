@@ -49,11 +49,30 @@ uint64_t disk_memory_store_limit(const struct disk_memory *memory)
 
 /* --- the head --- */
 
+enum status memory_head_parse(struct view block, struct memory_head *ret_head)
+{
+    struct reader reader = reader_of(block);
+    struct memory_head head = {0};
+
+    head.offset = reader_u64(&reader);
+    head.size = reader_u64(&reader);
+    reader_copy(&reader, head.label.bytes, sizeof head.label.bytes);
+    (void)reader_rest(&reader);
+    if (head.offset != 0 || head.size != 0 || !digest_is_zero(&head.label)) {
+        reader_require(&reader, head.offset % PIECE_SIZE == 0 && head.offset > DISK_IMAGE_OFFSET &&
+                                    head.offset <= STORE_SIZE_MAX &&
+                                    head.size <= STORE_SIZE_MAX - head.offset);
+    }
+    if (!reader_done(&reader)) {
+        return STATUS_MALFORMED;
+    }
+    *ret_head = head;
+    return STATUS_OK;
+}
+
 static enum status head_read(struct disk_memory *memory, struct refusal *ret_refusal)
 {
     uint8_t block[STORE_BLOCK_SIZE];
-    struct reader reader = reader_of(VIEW_OF_ARRAY(block));
-    struct memory_head head;
     enum status status;
 
     if (memory->knows_head) {
@@ -68,14 +87,7 @@ static enum status head_read(struct disk_memory *memory, struct refusal *ret_ref
                       "its record of saved memory was changed or damaged");
     }
     TRY(status);
-    head.offset = reader_u64(&reader);
-    head.size = reader_u64(&reader);
-    reader_copy(&reader, head.label.bytes, sizeof head.label.bytes);
-    if (head.offset % PIECE_SIZE != 0 || head.offset > STORE_SIZE_MAX ||
-        head.size > STORE_SIZE_MAX - head.offset) {
-        return STATUS_MALFORMED;
-    }
-    memory->head = head;
+    TRY(memory_head_parse(VIEW_OF_ARRAY(block), &memory->head));
     memory->knows_head = true;
     return STATUS_OK;
 }
@@ -121,7 +133,7 @@ enum status disk_memory_erase(struct disk_memory *memory)
     return STATUS_OK;
 }
 
-enum status disk_memory_drop(struct disk_memory *memory, struct refusal *ret_refusal)
+static enum status drop(struct disk_memory *memory, struct refusal *ret_refusal)
 {
     if (memory->capacity == 0) {
         return STATUS_OK;
@@ -134,11 +146,17 @@ enum status disk_memory_drop(struct disk_memory *memory, struct refusal *ret_ref
         return disk_memory_erase(memory);
     }
     if (!digest_is_zero(&memory->head.label)) {
-        /* The coordinator no longer names this label, so a full directory need not stop the guest.
-         */
+        /* The label is void anyway, so a full directory need not stop the guest. */
         (void)erase_piece(memory);
     }
     return STATUS_OK;
+}
+
+enum status disk_memory_run(struct disk_memory *memory, struct refusal *ret_refusal)
+{
+    const bool was_loaded = !memory->is_saving && memory->transfer.state == DISK_COPY_ARRIVED;
+
+    return was_loaded ? STATUS_OK : drop(memory, ret_refusal);
 }
 
 /* --- transfers --- */
@@ -318,6 +336,10 @@ enum status disk_memory_do(struct disk_memory *memory, const struct disk_request
     }
     if (request->kind == DISK_REQUEST_MEMORY_SEAL) {
         return seal(memory, &request->label);
+    }
+    if (request->kind == DISK_REQUEST_MEMORY_DROP) {
+        return disk_layer_may_write(memory->layer) ? drop(memory, &reply->refusal)
+                                                   : STATUS_NOT_READY;
     }
     TRY(find(memory, &request->label, &reply->refusal));
     return request->kind == DISK_REQUEST_MEMORY_LOAD ? transfer_begin(memory, fds[0], false)

@@ -5,7 +5,8 @@
  *
  * Invariants:
  * - The head has a label only while the whole stream is in the store.
- * - Loading writes nothing, so a resume can be attempted any number of times until its grant.
+ * - Memory that was loaded stays until the agent drops it, so a resume can be attempted any number
+ *   of times until the guest runs. The agent drops it before it lets the image grow.
  * - The head covers every block of the stream until that block is discarded. The image never grows
  *   into a range that the head covers, so erasing the stream cannot harm the guest's data.
  * - A failure does not close QEMU's socket. QEMU would otherwise reopen its disks without their
@@ -22,6 +23,9 @@ struct memory_head {
     uint64_t offset, size; /* bytes in the store; a size of 0 means that there is no stream */
     struct digest label;   /* zeroes: the stream is incomplete or used up */
 };
+
+/* Pure. STATUS_MALFORMED unless the head is empty, or names a range that a stream can have. */
+WARN_UNUSED enum status memory_head_parse(struct view block, struct memory_head *ret_head);
 
 struct disk_memory {
     struct disk_layer *layer;
@@ -47,8 +51,9 @@ uint64_t disk_memory_store_limit(const struct disk_memory *memory);
 WARN_UNUSED enum status disk_memory_do(struct disk_memory *memory,
                                        const struct disk_request *request, const int *fds,
                                        struct disk_reply *reply);
-/* The guest is about to run: removes the label, and begins to erase the stream. */
-WARN_UNUSED enum status disk_memory_drop(struct disk_memory *memory, struct refusal *ret_refusal);
+/* Called at each run. Unless the memory was just loaded, removes its label and begins to erase it.
+ */
+WARN_UNUSED enum status disk_memory_run(struct disk_memory *memory, struct refusal *ret_refusal);
 /* Completes that erasure now. */
 WARN_UNUSED enum status disk_memory_erase(struct disk_memory *memory);
 

@@ -189,7 +189,7 @@ static enum status run_do(struct disk_unit *unit, const struct disk_request *req
     }
     entropy_fill(salt, sizeof salt);
     TRY(disk_layer_run(unit->layer, request, salt, reply));
-    return disk_memory_drop(&unit->memory, &reply->refusal);
+    return disk_memory_run(&unit->memory, &reply->refusal);
 }
 
 static enum status copy_begin(struct disk_unit *unit, const struct disk_request *request,
@@ -267,6 +267,7 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
     case DISK_REQUEST_MEMORY_SEAL:
     case DISK_REQUEST_MEMORY_FIND:
     case DISK_REQUEST_MEMORY_LOAD:
+    case DISK_REQUEST_MEMORY_DROP:
         return disk_memory_do(&unit->memory, request, fds, reply);
     case DISK_REQUEST_LOOK:
         return STATUS_OK;

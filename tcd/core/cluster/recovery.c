@@ -253,6 +253,7 @@ static enum vm_state vm_find(struct registry *registry, struct vm *vm,
     }
     vm_hardware_adopt(registry, vm, &command->vm.hardware, known_generation(vm));
     disk_locate(registry, vm);
+    suspension_discard(vm);
     state_text(vm->detail, sizeof vm->detail, "");
     return VM_RESUMING;
 }

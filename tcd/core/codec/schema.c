@@ -133,7 +133,8 @@ static bool suspension_is_empty(const void *part)
     const struct vm_suspension *suspension = part;
 
     return suspension->phase == SUSPENSION_NONE && suspension->wake == WAKE_ON_REQUEST &&
-           suspension->largest_size == 0 && suspension->former_start == 0;
+           suspension->largest_size == 0 && suspension->former_start == 0 &&
+           suspension->former_grant == 0;
 }
 
 static bool baseline_is_empty(const void *baseline)

@@ -28,6 +28,11 @@ uint64_t suspension_generation(const struct vm *vm)
                : 0;
 }
 
+bool suspension_is_in_doubt(const struct registry *registry, const struct vm *vm)
+{
+    return suspension_is_saved(vm) && era_of(vm->granted_generation) < registry->perimeter.era;
+}
+
 bool suspension_ends_by_itself(const struct vm *vm)
 {
     return vm->state == VM_STOPPED && suspension_is_saved(vm) &&
@@ -166,13 +171,16 @@ enum refusal_code suspension_check_command(struct registry *registry, const stru
     };
     const struct digest *actor = &registry->command->actor;
 
-    if (suspension_is_saved(vm) && kind == COMMAND_RESTART_AUTHORIZED &&
-        era_of(vm->granted_generation) < registry->perimeter.era && !vm_is_owned_by(vm, actor)) {
+    if (kind == COMMAND_RESTART_AUTHORIZED && suspension_is_in_doubt(registry, vm) &&
+        !vm_is_owned_by(vm, actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "it was suspended before a recovery, so only an owner can resume it");
     }
     if (suspension_is_saved(vm) && conflicts[kind]) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is suspended to disk");
+    }
+    if (vm->suspension.former_grant != 0 && conflicts[kind]) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is being resumed");
     }
     /* An evacuation has no actor, and does not wait. */
     if (vm->suspension.phase == SUSPENSION_REQUESTED && conflicts[kind] && !digest_is_zero(actor)) {
@@ -181,14 +189,27 @@ enum refusal_code suspension_check_command(struct registry *registry, const stru
     return REFUSAL_NONE;
 }
 
+static bool grant_was_unused(const struct registry *registry, const struct vm *vm,
+                             enum stop_cause cause)
+{
+    return cause == STOP_ENDED && vm->suspension.former_grant != 0 &&
+           registry->command->vm.saved_generation == vm->suspension.former_grant &&
+           registry_node(registry, vm->owner.node)->standing == NODE_GOOD;
+}
+
 bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_cause cause)
 {
     const struct command *command = registry->command;
     struct vm_suspension *suspension = &vm->suspension;
 
+    if (grant_was_unused(registry, vm, cause)) {
+        vm->granted_generation = suspension->former_grant;
+        suspension->former_start = vm->start_generation;
+        phase_enter(registry, vm, SUSPENSION_SAVED, WAKE_ON_REQUEST);
+    }
     if (suspension_is_saved(vm)) {
         /* A resume that has failed would fail again, unless the cause was the loss of the node. */
-        if (cause != STOP_LOST || era_of(vm->granted_generation) < registry->perimeter.era) {
+        if (cause != STOP_LOST || suspension_is_in_doubt(registry, vm)) {
             suspension->wake = WAKE_ON_REQUEST;
         }
         return true;
@@ -219,6 +240,7 @@ void suspension_grant(struct registry *registry, struct vm *vm)
 {
     if (suspension_is_saved(vm)) {
         health_continue_boot(vm, vm->suspension.former_start);
+        vm->suspension.former_grant = vm->granted_generation;
     }
     if (vm->suspension.phase != SUSPENSION_REQUESTED) {
         phase_enter(registry, vm, SUSPENSION_NONE, WAKE_ON_REQUEST);
@@ -234,6 +256,7 @@ void suspension_discard(struct vm *vm)
     }
     if (suspension_is_supported(vm)) {
         vm->suspension.phase = SUSPENSION_DISCARDED;
+        vm->suspension.former_grant = 0;
         vm->suspension.wake = WAKE_ON_REQUEST;
     }
 }
@@ -244,7 +267,7 @@ void suspension_doubt(struct vm *vm)
         vm->suspension.wake = WAKE_ON_REQUEST;
         state_text(vm->detail, sizeof vm->detail,
                    "the coordinator was recovered, and may have forgotten a resume: only an owner "
-                   "can resume it");
+                   "can resume it, with --accept-replay");
     } else {
         suspension_discard(vm);
     }
@@ -266,6 +289,9 @@ static bool phase_fits_state(const struct vm *vm)
 
 void suspension_follow_state(struct vm *vm)
 {
+    if (vm->state != VM_LAUNCHING) {
+        vm->suspension.former_grant = 0;
+    }
     if (!phase_fits_state(vm)) {
         vm->suspension = (struct vm_suspension){.largest_size = vm->suspension.largest_size};
     }
@@ -276,6 +302,8 @@ bool suspension_is_consistent(const struct vm *vm)
     const struct vm_suspension *suspension = &vm->suspension;
 
     return phase_fits_state(vm) && suspension->size <= suspension->largest_size &&
+           (suspension->former_grant == 0 ||
+            (vm->state == VM_LAUNCHING && suspension->former_grant < vm->granted_generation)) &&
            (suspension_is_supported(vm) ||
             (suspension->phase == SUSPENSION_NONE && suspension->largest_size == 0));
 }

@@ -6,7 +6,8 @@
  * - Saved memory is labelled with the generation of the grant under which the guest last ran. Only
  *   memory with the VM's granted_generation may be loaded. A guest runs only under a new grant,
  *   which changes that number, so no saved memory is resumed twice.
- * - Until that grant, a resume that fails leaves the VM suspended.
+ * - Until that grant, a resume that fails leaves the VM suspended. The grant is taken back only if
+ *   its holder, in good standing, reports that the VM has ended and that the guest never ran.
  * - The CPUs, the memory size and the set of disks do not change while the memory is saved.
  */
 #ifndef TCCP_CORE_SUSPENSION_H
@@ -20,6 +21,8 @@ bool suspension_is_supported(const struct vm *vm);
 bool suspension_is_saved(const struct vm *vm);
 /* The label of the memory that its next start may load, or 0 if it has to boot. */
 uint64_t suspension_generation(const struct vm *vm);
+/* Whether it was suspended before a recovery, which may have forgotten a resume. */
+bool suspension_is_in_doubt(const struct registry *registry, const struct vm *vm);
 /* Whether the coordinator resumes it as soon as a node takes it. */
 bool suspension_ends_by_itself(const struct vm *vm);
 /* The id of a node that is shutting down and must not get the VM back, or 0. */

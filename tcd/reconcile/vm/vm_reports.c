@@ -208,7 +208,7 @@ static void take_end(struct vm_orders *orders, const struct vm *vm, const struct
     }
     vm_disks_take_end(vm, report, &command);
     command.vm.saved_generation = suspension_is_supported(vm) ? report->saved_generation : 0;
-    if (suspension_may_be_found(vm, report->saved_generation)) {
+    if (command.vm.cause == STOP_FAILED && suspension_may_be_found(vm, report->saved_generation)) {
         command.kind = COMMAND_VM_MEMORY_FOUND;
     }
     vm_orders_propose(orders, vm, node, &command);

@@ -96,7 +96,7 @@ TEST(memory_that_does_not_fit_the_node_is_not_saved)
     assert_string_equal(request_by(FIXTURE_ALICE, false), "no-placement");
 }
 
-TEST(the_grant_of_a_resume_uses_the_saved_memory_up)
+TEST(a_resume_uses_the_saved_memory_up)
 {
     const uint64_t label = suspend_on(ALONE);
 
@@ -108,6 +108,7 @@ TEST(the_grant_of_a_resume_uses_the_saved_memory_up)
     assert_int_equal(disk_order_of(&vm()->disk).saved_generation, label);
     assert_done(OF_VM(COMMAND_GRANT_ISSUED));
     assert_int_equal(fixture_node(&fixture, ALONE)->disk_taken, FIXTURE_DISK_SIZE);
+    assert_done(OF_VM(COMMAND_LAUNCHED));
 
     /* No checkpoint was made, so the files of the suspension would still open. */
     end_saved(label);
@@ -134,6 +135,61 @@ TEST(a_resume_that_fails_before_its_grant_leaves_the_vm_suspended)
     assert_true(suspension_is_saved(vm()));
     assert_int_equal(suspension_generation(vm()), label);
     assert_string_equal(pending_names(), "");
+}
+
+static struct command snapshot_command(void)
+{
+    struct command command = OF_VM(COMMAND_SNAPSHOT_REQUESTED);
+
+    (void)snprintf(command.vm.snapshot.text, sizeof command.vm.snapshot.text, "now");
+    return command;
+}
+
+static void grant_resume(void)
+{
+    assert_string_equal(start_on(ALONE), "none");
+    assert_done(opened(at(WRITTEN)));
+    assert_done(OF_VM(COMMAND_GRANT_ISSUED));
+}
+
+TEST(a_grant_under_which_the_guest_never_ran_is_taken_back)
+{
+    const uint64_t label = suspend_on(ALONE);
+
+    for (unsigned crashes = 0; crashes < 2; crashes++) {
+        grant_resume();
+        assert_verdict_as(FIXTURE_ALICE, snapshot_command(), "wrong-state");
+        end_saved(label);
+        assert_true(suspension_is_saved(vm()));
+        assert_int_equal(suspension_generation(vm()), label);
+        assert_int_equal(fixture_node(&fixture, ALONE)->disk_taken,
+                         FIXTURE_DISK_SIZE + vm()->memory_size);
+    }
+    grant_resume();
+    end_saved(label + 1);
+    assert_false(suspension_is_saved(vm()));
+}
+
+TEST(the_grant_of_a_node_that_is_lost_counts_as_used)
+{
+    const uint64_t label = suspend_on(ALONE);
+
+    grant_resume();
+    fence(ALONE);
+    fixture_register(&fixture, ALONE);
+    grant_resume();
+    end_saved(label);
+    assert_false(suspension_is_saved(vm()));
+}
+
+TEST(a_quarantined_node_cannot_give_its_grant_back)
+{
+    const uint64_t label = suspend_on(ALONE);
+
+    grant_resume();
+    assert_done(OF_NODE(COMMAND_NODE_QUARANTINED, ALONE));
+    end_saved(label);
+    assert_false(suspension_is_saved(vm()));
 }
 
 TEST(a_guest_whose_suspension_failed_runs_only_under_a_new_grant)
@@ -218,18 +274,48 @@ TEST(after_a_recovery_only_an_owner_resumes_it)
     assert_true(disk_order_of(&vm()->disk).must_resume);
 }
 
+TEST(a_copy_that_a_recovery_finds_has_used_the_memory_up)
+{
+    struct command located;
+
+    (void)suspend_on(ALONE);
+    assert_done(fixture_recovery(&fixture));
+    fixture_register(&fixture, ALONE);
+    located = OF_VM(COMMAND_VM_LOCATED);
+    located.vm.node = fixture_node(&fixture, ALONE)->id;
+    assert_done(located);
+    assert_int_equal(suspension_generation(vm()), 0);
+}
+
+static bool alarms(const struct kernel_baseline *seen)
+{
+    struct finding_names findings = {0};
+
+    (void)health_judge_boot(&vm()->health.baseline, seen, &findings);
+    return health_verdict_of(&findings, &(struct health_policy){0}) != VERDICT_HEALTHY;
+}
+
 TEST(a_resume_is_no_fresh_start_for_the_checks_of_its_kernel)
 {
     size_t cursor = 0;
+    struct kernel_baseline seen;
     struct vm *record;
 
     (void)suspend_on(ALONE);
     record = table_next(&fixture.registry->vms, &cursor);
     record->health.baseline.start_generation = record->start_generation;
+    record->health.baseline.node = record->owner.node;
     record->health.exposed_generation = record->start_generation;
-    assert_string_equal(start_on(ALONE), "none");
-    assert_done(opened(at(WRITTEN)));
-    assert_done(OF_VM(COMMAND_GRANT_ISSUED));
+    grant_resume();
+    end_saved(record->suspension.former_grant);
+    grant_resume();
+    seen = (struct kernel_baseline){.boot.constants = {{1}},
+                                    .start_generation = record->start_generation,
+                                    .node = record->owner.node};
+    assert_true(alarms(&seen));
+    /* The guest has rebooted between its last scan and the suspension. */
+    seen.boot.place.bytes[0] = 1;
+    assert_false(alarms(&seen));
     assert_int_equal(record->health.baseline.start_generation, record->start_generation);
     assert_int_equal(record->health.exposed_generation, record->start_generation);
     record->health = (struct vm_health){0};
