@@ -364,8 +364,9 @@ static enum exit_code vm_resume(struct cli *cli)
                             !vm_is_suspended(vm) && grace_s == 0)) {
         return vm_start_listed(cli, session, vm);
     }
-    if (option_is_set(cli, "node")) {
-        return report_usage(cli, "--node is only for a VM that is suspended to disk");
+    if (option_is_set(cli, "node") || option_is_set(cli, "accept-replay")) {
+        return report_usage(
+            cli, "--node and --accept-replay are only for a VM that is suspended to disk");
     }
     if (grace_s > 0) {
         CLI_TRY(grace_check_level(cli, session));
@@ -414,6 +415,9 @@ OPTIONS(vm_resume_options) = {
      "a grace period of up to 24h, in which the VM's policy does not respond"},
     {"node", 0, "NODE",
      "resume a VM from its disk on this node (default: the coordinator chooses)"},
+    {"accept-replay", 0, NULL,
+     "after a recovery of the coordinator, resume from memory that was saved before it; if the VM "
+     "has run since, the guest and its disks are rolled back"},
     IF_NEEDED_OPTION,
     OPTIONS_END,
 };

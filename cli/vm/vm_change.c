@@ -275,6 +275,7 @@ enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
     struct vm_subject subject;
 
     start.node = protobuf_string(node ? node : "");
+    start.accept_replay = option_is_set(cli, "accept-replay");
     if (option_is_set(cli, "if-needed") && is_started(vm, NULL)) {
         return started_show(cli, session, vm);
     }

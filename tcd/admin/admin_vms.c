@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "tcd/core/tenant/ownership.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
@@ -462,6 +463,13 @@ static void start_tried(void *argument, enum status status)
         refusal = refusal_make(
             REFUSAL_TICKET,
             "it was sealed to the keys of another epoch: launch the VM again from its image");
+    } else if (suspension_is_in_doubt(admin_registry(call->session->admin), vm) &&
+               !call->request->vm_start->accept_replay) {
+        refusal =
+            refusal_make(REFUSAL_WRONG_STATE,
+                         "the coordinator was recovered, and may have forgotten a resume. If the "
+                         "VM has not run since its suspension, an owner can use `tccpctl vm "
+                         "resume` with --accept-replay; `tccpctl vm stop` discards the memory");
     } else {
         demand = placement_demand_of(vm, NULL);
         destination =

@@ -1,13 +1,15 @@
 #!/usr/bin/env bats
 # Suspension to disk, with a Linux guest that has a secret in its memory and counts there and on a data disk.
-# The tests of this file build on each other: one VM lives through them.
+# The tests of this file build on each other: each VM lives through several.
 
 load_support()
 {
     bats_require_minimum_version 1.5.0
-    # shellcheck source=tests/system/support.bash
-    . "$TOP_SRCDIR/tests/system/support.bash"
-    perimeter_lease=60s perimeter_accelerator=tcg perimeter_exports=yes
+    # shellcheck source=tests/system/rotation.bash
+    . "$TOP_SRCDIR/tests/system/rotation.bash"
+    # shellcheck source=tests/system/cluster_backup.bash
+    . "$TOP_SRCDIR/tests/system/cluster_backup.bash"
+    perimeter_lease=30s perimeter_accelerator=tcg perimeter_exports=yes
 }
 
 # The secret is new at each boot. The guest stops counting if its data disk does not have what it last wrote there.
@@ -60,6 +62,11 @@ setup()
     cd "$perimeter" || return
 }
 
+teardown()
+{
+    [ -z "${immutable:-}" ] || chattr -i "$immutable"/0.*
+}
+
 long_test()
 {
     [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "only with TCCP_CHECK_LEVEL=all"
@@ -102,7 +109,7 @@ boots()
 # launch VM OPTION...
 launch()
 {
-    customer vm launch image --name "$1" --node n1 --user-data user-data --wait "${@:2}"
+    customer vm launch "${image:-image}" --name "$1" --node n1 --user-data user-data --wait "${@:2}"
     customer vm disk add "$1" data 16M --wait
     eventually 120 n1 -- counts_beyond "$1" 0
 }
@@ -197,9 +204,93 @@ uses_at_most()
     continues web
 }
 
-@test "vm stop discards the saved memory" {
+logs_again()
+{
+    tail -n +"$(($(<lines) + 1))" "$run/n1.log" | grep -E " ($1) "
+}
+
+# Leaves the coordinator frozen, after n1 has loaded the memory.
+resume_until_loaded()
+{
+    wc -l <"$run/n1.log" >lines
+    kill -STOP "$(process_pid n1)"
+    customer vm resume web --node n1
+    eventually 30 n1 -- logs_again vm-ordered
+    kill -STOP "$(process_pid tc1)"
+    kill -CONT "$(process_pid n1)"
+    eventually 60 n1 -- logs_again memory-loaded
+}
+
+# One disk that cannot be written holds the guest back, while the other one gets its new writer.
+@test "a resume that fails after its grant, but before the guest has run, keeps the memory" {
+    local keys
+
+    long_test
+    { chattr +i user-data && chattr -i user-data; } || skip "this file system has no immutable files"
+    customer vm suspend web --wait
+    for keys in shared/*/keys; do
+        resume_until_loaded
+        immutable=${keys%/*}
+        chattr +i "$immutable"/0.*
+        kill -CONT "$(process_pid tc1)"
+        eventually 30 n1 -- logs_again 'vm-does-not-run|vm-ends'
+        logs_again vm-granted
+        perimeter_qemus n1 | xargs -r kill -KILL || true # The agent may have ended it already.
+        eventually 30 tc1 n1 -- state_is web suspended
+        chattr -i "$immutable"/0.*
+    done
+    customer vm resume web --wait
+    continues web
+}
+
+@test "memory that was saved before a rotation of the seed resumes after it" {
     long_test
     customer vm suspend web --wait
+    epoch_sign 2
+    rotation_begin
+    perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-1.pem --yes
+    perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-2.pem --yes
+    rotation_complete
+    eventually 90 tc1 n1 -- perimeter_node_serves n1
+    eventually 90 tc1 n2 -- perimeter_node_serves n2
+    customer vm resume web --wait
+    continues web
+}
+
+@test "after a recovery of the coordinator, it resumes only if an owner accepts a replay" {
+    long_test
+    customer vm suspend web --wait
+    perimeter_ctl cluster backup saved
+    wipe tc1
+    perimeter_start tc1
+    is_ordered tc1 saved
+    restores tc1
+    eventually 90 tc1 n1 -- perimeter_node_serves n1
+    eventually 90 tc1 n2 -- perimeter_node_serves n2
+    fails_with --accept-replay customer vm resume web
+    fails_with --accept-replay customer vm start web
+    eventually 90 tc1 -- fails_with 'only an owner' perimeter_ctl vm resume web --accept-replay
+    customer vm resume web --accept-replay --wait
+    continues web
+}
+
+rescued_has_booted()
+{
+    customer vm log rescued | grep -a 'guest: ready, counting from [1-9]'
+}
+
+@test "a rescue recovers the disks of a suspended VM, without its memory" {
+    long_test
+    customer vm suspend web --wait
+    perimeter_tool vm rescue "$(files_of web)" --perimeter "$(<id)" --identity carol.key --image image --out rescued
+    customer vm import rescued --name rescued --wait
+    eventually 120 n1 n2 -- rescued_has_booted
+    customer vm stop rescued --force --wait
+    customer vm delete rescued --yes --erase-now
+}
+
+@test "vm stop discards the saved memory" {
+    long_test
     customer vm stop web --yes
     state_is web stopped
     customer vm export web backup
@@ -208,9 +299,13 @@ uses_at_most()
     remove web
 }
 
-@test "a drain suspends a VM that may not migrate, and it resumes when the node is uncordoned" {
+@test "a drain suspends a UEFI VM that may not migrate, and it resumes when the node is uncordoned" {
+    local demo=$TOP_BUILDDIR/tests/guest/demo
+
     long_test
-    launch fixed --may-suspend
+    customer image seal "$demo/disk.raw" --out uefi --kernel "$demo/kernel" --initrd "$demo/initrd" \
+        --append "$(<"$demo/cmdline")" --memory 256M --vcpu 1 --firmware uefi
+    image=uefi launch fixed --may-suspend
     [ "$(perimeter_json .suspended node drain n1)" = 1 ]
     state_is fixed suspended
     perimeter_ctl node uncordon n1
