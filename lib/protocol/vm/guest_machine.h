@@ -24,7 +24,7 @@ static inline bool guest_size_is_served(uint32_t vcpu_count, uint64_t memory_siz
            memory_size <= GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
 }
 
-#define GUEST_TPM_DEVICE "tpm-crb,tpmdev=tpm"
+#define GUEST_TPM_DEVICE "tpm-tis,tpmdev=tpm" /* A migration of tpm-crb can lose a response. */
 #define GUEST_TPM_PROGRAM "/usr/bin/swtpm"
 
 /* Two options of QEMU. */
