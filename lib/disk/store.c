@@ -172,7 +172,7 @@ enum status store_begin(struct store *store, uint64_t writer, const uint8_t salt
         TRY(store_write_head(store, &store->head));
         store->has_head = true;
     }
-    TRY(store_make_room(store, store_log_need(&mark)));
+    TRY(store_make_room(store, store_log_need(&mark), 0));
     TRY(store_append(store, &mark));
     TRY(store_flush(store));
     store->spent = store->log.history.sequence;

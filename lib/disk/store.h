@@ -17,6 +17,7 @@
 enum {
     STORE_BLOCK_SIZE = 4096, /* bytes; also what offsets, sizes and buffers of files align to */
     STORE_WRITE_SIZE_MAX = 1 << 20, /* bytes of one store_write() */
+    STORE_LOG_SIZE_USUAL = 32 << 20,
     STORE_KEY_SIZE = 32,
     STORE_SALT_SIZE = 16,
 };
@@ -101,6 +102,9 @@ void store_foresee_leaves(struct store *store, uint64_t offset, size_t size, boo
 /* After a crash it is there whole or not at all. One that fails (STATUS_FULL, STATUS_IO) costs no
  * other, and may be tried again. STATUS_DENIED: the store is not writing. */
 WARN_UNUSED enum status store_write(struct store *store, uint64_t offset, struct view data);
+/* While this is on, writes leave a sixteenth of the log free. If the log cannot be applied, as on a
+ * full file system, that room remains for the writes that are made with it off. */
+void store_keep_reserve(struct store *store, bool is_on);
 /*
  * Makes the whole chunks in this range read as zeroes, and leaves its other blocks as they are. It
  * is a write in every other respect, including the limit on its size. The files then need version 2

@@ -9,6 +9,8 @@
  */
 #include "lib/disk/store_internal.h"
 
+#include "lib/base/arithmetic.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -348,7 +350,7 @@ static bool round_is_due(const struct store_log *log)
            used.spares >= log->size.spares / BEGIN_AT_OTHERS;
 }
 
-enum status store_make_room(struct store *store, struct store_rings need)
+enum status store_make_room(struct store *store, struct store_rings need, uint64_t reserved_blocks)
 {
     const struct store_log *log = &store->log;
 
@@ -360,6 +362,8 @@ enum status store_make_room(struct store *store, struct store_rings need)
             return status;
         }
     }
+    need.blocks = min_u64(need.blocks + reserved_blocks, log->size.blocks);
+    need.entries = min_u64(need.entries + reserved_blocks, log->size.entries);
     while (!store_log_has_room(log, need)) {
         TRY(step(store, 1, true));
     }

@@ -41,6 +41,7 @@ struct store {
     uint8_t *buffer;           /* STORE_BUFFER_BLOCKS, aligned; holds nothing between calls */
     struct disk_state durable; /* what store_state() says */
     uint64_t spent;            /* the last sequence under which anything was encrypted */
+    uint64_t reserved_blocks;  /* of the log, which writes leave free */
     bool has_head;             /* the files are not empty */
     bool has_begun, is_broken;
     bool is_unsynced;         /* the log has records that no flush has covered */
@@ -91,7 +92,9 @@ WARN_UNUSED enum status store_read_versions(struct store *store,
 /* Writes and syncs it. */
 WARN_UNUSED enum status store_write_head(struct store *store, const struct store_head *head);
 /* Applies a part of the log that is in proportion to the entries that are needed, and more only if
- * that leaves no room. Fails only if there is none, or the store breaks. */
-WARN_UNUSED enum status store_make_room(struct store *store, struct store_rings need);
+ * that leaves no room for them and the reserve. Fails only if there is none, or the store breaks.
+ */
+WARN_UNUSED enum status store_make_room(struct store *store, struct store_rings need,
+                                        uint64_t reserved_blocks);
 
 #endif

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 enum {
-    USUAL_LOG_BLOCKS = 8192,
     /* After a short record the next headers are likely near, and one read brings many. */
     SHORT_RECORD_BLOCKS = 9,
     READ_AHEAD_BLOCKS = 64,
@@ -22,7 +21,7 @@ static struct view buffer_blocks(const struct store *store, size_t first, size_t
  * The buffer holds the heads' places. */
 static enum status take_as_empty(struct store *store, uint64_t log_size)
 {
-    uint64_t blocks = log_size == 0 ? USUAL_LOG_BLOCKS : log_size / STORE_BLOCK_SIZE;
+    uint64_t blocks = (log_size ?: STORE_LOG_SIZE_USUAL) / STORE_BLOCK_SIZE;
     struct store_layout layout;
 
     TRY(store->files.read(store->files.argument, STORE_FILE_LOG, 0, store->buffer,

@@ -9,6 +9,12 @@
 
 /* Blocks of the log that writes leave free, so that the next writers begin without applying it. */
 enum { MARK_RESERVE = 4 };
+enum { RESERVE_DIVISOR = 16 };
+
+void store_keep_reserve(struct store *store, bool is_on)
+{
+    store->reserved_blocks = is_on ? store->log.size.blocks / RESERVE_DIVISOR : 0;
+}
 
 /* STORE_NO_PLACE if none of the chunk's blocks was ever written. */
 static enum status find_chunk(struct store *store, uint64_t first_block, uint64_t *ret_place)
@@ -80,7 +86,7 @@ static enum status record_prepare(struct store *store, struct store_record *reco
     if (!store_log_can_hold(&store->log, need)) {
         return STATUS_TOO_LARGE;
     }
-    TRY(store_make_room(store, need));
+    TRY(store_make_room(store, need, store->reserved_blocks));
     block = record->first_block + record->lead_blocks;
     for (size_t i = 0; i < record->chunk_count; i++, block += store->log.layout.chunk_blocks) {
         TRY(find_chunk(store, block, &record->left[i]));

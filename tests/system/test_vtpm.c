@@ -179,20 +179,26 @@ TEST(a_record_of_a_wrong_size_ends_only_the_connection)
     }
 }
 
-TEST(a_change_that_cannot_be_stored_fails_and_the_tpm_returns_after_a_reset)
+TEST(on_a_full_file_system_changes_succeed_until_their_reserve_is_used_up)
 {
-    uint64_t count = 1;
+    static uint8_t blocks[8 * STORE_BLOCK_SIZE];
+    uint64_t count = 1, offset = 0;
     uint32_t result;
 
     assert_int_equal(unshare(CLONE_NEWNS), 0);
     assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
-    assert_int_equal(mount("tmpfs", folder, "tmpfs", 0, "size=8m"), 0);
+    assert_int_equal(mount("tmpfs", folder, "tmpfs", 0, "size=96m"), 0);
     is_mounted = true;
     boot_and_count_to_one();
     assert_false(shell("cat /dev/zero >ballast 2>/dev/null"));
+    test_store_greet(&tpm.store);
+    while (test_store_ask(&tpm.store, NBD_WRITE, offset, blocks, sizeof blocks) == 0) {
+        offset += sizeof blocks;
+    }
     while ((result = test_vtpm_command(&tpm, VTPM_COUNTER_INCREMENT)) == 0) {
         assert_true(++count < 2048);
     }
+    assert_true(count > 150);
     assert_int_equal(result, RC_FAILURE);
     assert_true(shell("rm ballast"));
     assert_int_equal(test_vtpm_power_on(&tpm), 0);
@@ -231,6 +237,23 @@ TEST(an_answered_change_has_been_flushed)
     assert_true(durable > recorded.sequence);
     checkpoint();
     assert_int_equal(recorded.sequence, durable);
+}
+
+/* The signal interrupts swtpm's rename, which it then repeats. */
+TEST(a_change_survives_a_fence_in_its_middle)
+{
+    boot_and_count_to_one();
+    assert_int_equal(kill(tpm.store.pid, SIGSTOP), 0);
+    test_vtpm_send(&tpm, VTPM_COUNTER_INCREMENT);
+    assert_true(stays_silent());
+    assert_int_equal(killpg(tpm.pid, SIGSTOP), 0);
+    assert_int_equal(kill(tpm.store.pid, SIGCONT), 0);
+    assert_true(stays_silent());
+    assert_int_equal(killpg(tpm.pid, SIGCONT), 0);
+    assert_int_equal(test_vtpm_receive(&tpm), 0);
+    increment(&tpm);
+    boot();
+    assert_int_equal(counter(&tpm), 3);
 }
 
 TEST(a_change_waits_while_the_disk_is_released)

@@ -235,6 +235,14 @@ void disk_files_overlap(struct disk_files *files)
     }
 }
 
+void disk_files_allocate_log(struct disk_files *files)
+{
+    if (fallocate(files->fds[STORE_FILE_LOG], FALLOC_FL_KEEP_SIZE, 0, STORE_LOG_SIZE_USUAL) != 0 &&
+        errno != EOPNOTSUPP) {
+        (void)failed(files, STORE_FILE_LOG, errno);
+    }
+}
+
 void disk_files_submit(struct disk_files *files)
 {
     if (files->queue) {

@@ -38,6 +38,9 @@ struct store_files disk_files_calls(struct disk_files *files);
  * much room that they should not fail. Where the kernel cannot do that, this changes nothing.
  */
 void disk_files_overlap(struct disk_files *files);
+/* Allocates the space of the whole log if the file system can, so that short writes still succeed
+ * when it is full. Neither the contents nor the length of the file change. */
+void disk_files_allocate_log(struct disk_files *files);
 /* As disk_queue_submit(). */
 void disk_files_submit(struct disk_files *files);
 /* As disk_queue_event_fd(); -1 if nothing happens in the background. */

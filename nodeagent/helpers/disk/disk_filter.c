@@ -29,6 +29,7 @@ static const struct limited_call limited_calls[] = {
     {SCMP_SYS(mprotect), 2, PROT_EXEC, 0},
     {SCMP_SYS(fcntl), 1, ALL_BITS, F_SETFL},
     {SCMP_SYS(fallocate), 1, ALL_BITS, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE},
+    {SCMP_SYS(fallocate), 1, ALL_BITS, FALLOC_FL_KEEP_SIZE},
     {SCMP_SYS(write), 0, ALL_BITS, STDERR_FILENO},
 };
 

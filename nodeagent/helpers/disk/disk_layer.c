@@ -32,6 +32,7 @@ struct disk_layer {
     bool is_closed;  /* the store is */
     bool may_write;  /* QEMU */
     bool has_run;    /* QEMU was allowed to write at some time */
+    bool has_tpm;
     struct problem problem;
 };
 
@@ -264,6 +265,11 @@ struct nbd_export disk_layer_export_variables(struct disk_layer *layer)
 
 /* --- the vTPM --- */
 
+void disk_layer_add_tpm(struct disk_layer *layer)
+{
+    layer->has_tpm = true;
+}
+
 enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size)
 {
     return store_read(layer->store, DISK_TPM_OFFSET, ret_data, size);
@@ -271,11 +277,15 @@ enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t
 
 enum status disk_layer_write_tpm(struct disk_layer *layer, struct view data)
 {
+    enum status status;
+
     if (!layer->may_write) {
         return layer->has_run ? STATUS_DENIED : STATUS_OK;
     }
-    TRY(store_write(layer->store, DISK_TPM_OFFSET, data));
-    return all_flush(layer);
+    store_keep_reserve(layer->store, false);
+    status = store_write(layer->store, DISK_TPM_OFFSET, data);
+    store_keep_reserve(layer->store, true);
+    return status == STATUS_OK ? store_flush(layer->store) : status;
 }
 
 bool disk_layer_is_on_hold(const struct disk_layer *layer)
@@ -429,6 +439,7 @@ enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *
     TRY(status);
     layer->limit = max_u64(layer->limit, disk_layer_limit(run->size));
     layer->may_write = layer->has_run = true;
+    store_keep_reserve(layer->store, layer->has_tpm);
     layer->problem.text = NULL;
     reply->state = store_state(layer->store);
     return STATUS_OK;

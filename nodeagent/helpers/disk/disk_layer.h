@@ -51,6 +51,8 @@ struct nbd_export disk_layer_export(struct disk_layer *layer);
  * it succeeds. One that fails is kept, and the disk takes no write or flush until the store has it.
  */
 struct nbd_export disk_layer_export_variables(struct disk_layer *layer);
+/* From the next run on, other writes leave room in the store's log for those of the vTPM. */
+void disk_layer_add_tpm(struct disk_layer *layer);
 /* The vTPM's part of the store, in whole blocks. A write is durable when it succeeds, except that
  * it is dropped before the first run (disk_tpm.h). */
 WARN_UNUSED enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size);

@@ -76,6 +76,7 @@ enum status disk_tpm_new(int fd, struct view secret, struct disk_layer *layer, c
         free(tpm);
         return status;
     }
+    disk_layer_add_tpm(layer);
     *ret_tpm = tpm;
     return STATUS_OK;
 }

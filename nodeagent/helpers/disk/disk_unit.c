@@ -239,6 +239,18 @@ static enum status cut_do(struct disk_unit *unit, struct disk_reply *reply)
     return STATUS_OK;
 }
 
+static enum status tpm_begin(struct disk_unit *unit, struct view secret,
+                             struct refusal *ret_refusal)
+{
+    if (unit->tpm || unit->tpm_fd < 0) {
+        return STATUS_CONFLICT;
+    }
+    TRY(disk_tpm_new(unit->tpm_fd, secret, unit->layer, unit->name, &unit->tpm, ret_refusal));
+    /* A guest can wait for room for its disk, but a TPM that cannot store its state fails. */
+    disk_files_allocate_log(&unit->files);
+    return STATUS_OK;
+}
+
 enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *request, const int *fds,
                          struct disk_reply *reply)
 {
@@ -257,10 +269,7 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
     case DISK_REQUEST_RECEIVE:
         return copy_begin(unit, request, fds);
     case DISK_REQUEST_TPM:
-        return unit->tpm || unit->tpm_fd < 0
-                   ? STATUS_CONFLICT
-                   : disk_tpm_new(unit->tpm_fd, request->key, unit->layer, unit->name, &unit->tpm,
-                                  &reply->refusal);
+        return tpm_begin(unit, request->key, &reply->refusal);
     case DISK_REQUEST_MEMORY_RESERVE:
     case DISK_REQUEST_MEMORY_SAVE:
     case DISK_REQUEST_MEMORY_WATCH:
