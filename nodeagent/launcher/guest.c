@@ -197,11 +197,11 @@ void guest_signal_process(const struct qemu_process *process, enum fence_signal 
         [FENCE_KILL] = SIGKILL,
     };
 
-    if (signal == FENCE_NO_SIGNAL) {
-        return;
+    /* swtpm is in the group of tccp-tpm. The first call fails once the pid could be another's. */
+    if (signal != FENCE_NO_SIGNAL &&
+        syscall(SYS_pidfd_send_signal, process->pidfd, numbers[signal], NULL, 0) == 0) {
+        (void)killpg(process->pid, numbers[signal]);
     }
-    /* Fails only for a process that has ended, and that is seen elsewhere. */
-    (void)syscall(SYS_pidfd_send_signal, process->pidfd, numbers[signal], NULL, 0);
 }
 
 void guest_signal(struct guest *guest, enum fence_signal signal)

@@ -123,7 +123,7 @@ uint64_t helper_process_tick(struct helper_process *helper, uint64_t now_ms)
 {
     uint64_t next_ms = UINT64_MAX;
 
-    if (helper->kind == HELPER_DISK) {
+    if (helper->kind != HELPER_MONITOR) {
         guest_signal_process(&helper->process,
                              fence_tick_disk(helper->fence, &helper->own, now_ms, &next_ms));
     }

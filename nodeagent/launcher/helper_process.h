@@ -16,7 +16,7 @@ enum helper_kind {
     HELPER_DISK,
     /* Can read its guest's memory. It is killed when QEMU has ended. */
     HELPER_MONITOR,
-    /* Needs no fence, for it reaches only QEMU and tccp-disk. It and QEMU end together. */
+    /* It is fenced like tccp-disk, and so is its swtpm. It and QEMU end together. */
     HELPER_TPM,
 };
 
