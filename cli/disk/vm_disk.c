@@ -119,8 +119,9 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
          disk->status->found_left_behind
              ? left_behind
              : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
-    if (disk->vm->vtpm && !*disk->name && found.sequence < remembered.sequence) {
-        vm_tpm_warn(cli, VTPM_RESTORED);
+    /* Even a state with more writes can be on another branch, such as one from before a restore. */
+    if (disk->vm->vtpm && !*disk->name) {
+        vm_tpm_warn(cli, VTPM_ACCEPTED);
     }
     if (disk->status->found_left_behind && disk->vm->n_second_disks) {
         note(&telling, "Its data disks revert with it: %s.", second_disk_names_of(disk->vm).text);

@@ -58,6 +58,8 @@ void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss)
             "volumes with a passphrase or a recovery key, and seal them again",
         [VTPM_RESTORED] = "the vTPM goes back with the boot disk. Keys that it has stored since "
                           "then are lost, even if a data disk needs them, and its counters go back",
+        [VTPM_ACCEPTED] = "the vTPM continues from that state too. Keys that are not in it are "
+                          "lost, even if a data disk needs them, and its counters can go back",
         [VTPM_DELETED] =
             "the vTPM is deleted with the VM. Data disks and backups that are sealed to "
             "it then open only with a passphrase or a recovery key",
@@ -180,9 +182,9 @@ const struct cli_command vm_tpm_commands[] = {
      NULL, vm_tpm_ca},
     {"vm", "tpm verify", "CA-FILE EK-FILE", 2, 2, "show which VM an EK certificate belongs to",
      "CA-FILE comes from `vm tpm ca`. EK-FILE is the certificate that the guest reads from NV "
-     "index "
-     "0x1c00002 (RSA) or 0x1c0000a (P-256). Both can be PEM or DER. The command works offline and "
-     "needs only the perimeter's id. It exits with status 3 if the verification fails.\n"
+     "index 0x1c00002 (RSA) or 0x1c0000a (P-256). Both can be PEM or DER. The command works "
+     "offline and needs only the perimeter's id. It exits with status 3 if the verification "
+     "fails.\n"
      "A certificate is public, so the guest also has to prove that it has the key, for example "
      "with tpm2_activatecredential.\n"
      "Example:\n"

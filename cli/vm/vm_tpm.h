@@ -10,7 +10,13 @@ enum exit_code vm_tpm_option_read(const struct cli *cli, bool had_vtpm, bool *re
 enum exit_code vm_tpm_launch_check(const struct cli *cli, struct cli_session *session,
                                    bool has_persistent_disk);
 
-enum vtpm_loss { VTPM_NOT_IN_BACKUP, VTPM_NOT_IMPORTED, VTPM_RESTORED, VTPM_DELETED };
+enum vtpm_loss {
+    VTPM_NOT_IN_BACKUP,
+    VTPM_NOT_IMPORTED,
+    VTPM_RESTORED,
+    VTPM_ACCEPTED,
+    VTPM_DELETED
+};
 /* Prints even with -q. */
 void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss);
 
