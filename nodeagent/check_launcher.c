@@ -20,6 +20,8 @@
 /* Less than this was probably meant as GiB. */
 enum { PLAUSIBLE_MEMORY_MIB = 256 };
 
+#define MAKE_UNREADABLE "dpkg-statoverride --force-statoverride-add --update --add root root 0711 "
+
 static void program_check(struct checkup *checkup, const char *path)
 {
     if (path && access(path, X_OK) != 0) {
@@ -53,8 +55,7 @@ static void qemu_check(struct checkup *checkup, const char *qemu)
         return;
     }
     if ((info.st_mode & (S_IROTH | S_IXOTH)) != S_IXOTH) {
-        const struct checkup_text fix = checkup_format(
-            "dpkg-statoverride --force-statoverride-add --update --add root root 0711 %s", qemu);
+        const struct checkup_text fix = checkup_format(MAKE_UNREADABLE "%s", qemu);
 
         if (info.st_mode & S_IXOTH) {
             checkup_warning(checkup, "qemu-readable",
@@ -68,6 +69,17 @@ static void qemu_check(struct checkup *checkup, const char *qemu)
         checkup_warning(checkup, "ovmf-missing",
                         "OVMF is not installed, so UEFI guests cannot run here",
                         "apt install ovmf && systemctl reload tccp-launcher");
+    }
+}
+
+static void swtpm_check(struct checkup *checkup)
+{
+    struct stat info;
+
+    if (stat(GUEST_TPM_PROGRAM, &info) == 0 && (info.st_mode & S_IROTH)) {
+        checkup_warning(checkup, "swtpm-readable",
+                        "swtpm's program is readable, so a vTPM's user could inspect its process",
+                        MAKE_UNREADABLE GUEST_TPM_PROGRAM);
     }
 }
 
@@ -166,6 +178,7 @@ void launcher_checkup(struct checkup *checkup, const struct launcher_config *con
     }
     programs_check(checkup, config);
     qemu_check(checkup, config->launcher.guests.qemu);
+    swtpm_check(checkup);
     kvm_check(checkup, config->accelerator, agent->development);
     networks_check(checkup, config->file);
     users_check(checkup, &config->launcher);

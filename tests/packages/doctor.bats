@@ -282,6 +282,11 @@ fixes() {
     fixes qemu-denied dpkg-statoverride
 }
 
+@test "swtpm's mode is too open" {
+    mistake 'chmod 755 /usr/bin/swtpm'
+    fixes swtpm-readable dpkg-statoverride
+}
+
 @test "KVM is required but missing" {
     setting launcher accelerator kvm
     finds kvm-missing 'enable virtualization'

@@ -92,6 +92,7 @@ hosts_configure()
         printf "%s = %s\n" perimeter $TCCP_PERIMETER agent "{\"/usr/sbin/nodeagent\"}" agent-user tccp \
             memory-mib-max 1024 >/etc/tccp/launcher.conf
         dpkg-statoverride --update --add root root 0711 /usr/bin/qemu-system-x86_64
+        dpkg-statoverride --update --add root root 0711 /usr/bin/swtpm
         systemctl enable --now tccp-launcher'
     wait_until 60 node_is_good
 }

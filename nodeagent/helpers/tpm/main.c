@@ -2,6 +2,7 @@
 #include "nodeagent/helpers/tpm/manufacture.h"
 #include "nodeagent/helpers/tpm/state_keeper.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
 #include "nodeagent/launcher/sandbox.h"
@@ -34,6 +35,16 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
     return ARGP_ERR_UNKNOWN;
 }
 
+/* swtpm can be dumped if its program is readable, and a core_pattern that is a pipe ignores
+ * RLIMIT_CORE. It inherits this filter, which keeps all memory out of such a dump. Only a process
+ * that can still be dumped may set it. */
+static void core_filter_clear(void)
+{
+    OWN(fd) int fd = open("/proc/self/coredump_filter", O_WRONLY | O_CLOEXEC);
+
+    (void)!write(fd, "0", 1);
+}
+
 static enum status run(const struct digest *vm, const char **step)
 {
     OWN(secret) struct secret secret = {0};
@@ -63,6 +74,7 @@ int main(int argc, char **argv)
     const char *step;
     enum status status;
 
+    core_filter_clear();
     if (daemon_harden(&hardening, NULL, error) != STATUS_OK) {
         (void)fprintf(stderr, "tccp-tpm: %s\n", error);
         return EXIT_FAILED;

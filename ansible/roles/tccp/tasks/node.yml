@@ -7,13 +7,14 @@
 - name: Install TCCP
   ansible.builtin.import_tasks: install.yml
 
-# Otherwise whoever becomes a VM's user could look into its processes. Updates of QEMU's package keep the mode.
-- name: Make QEMU's program unreadable
+# Otherwise whoever becomes a VM's user could look into its processes. Updates of the packages keep the mode.
+- name: Make the programs of QEMU and swtpm unreadable
   ansible.builtin.shell: >-
-    dpkg-statoverride --list /usr/bin/qemu-system-x86_64 ||
-    dpkg-statoverride --update --add root root 0711 /usr/bin/qemu-system-x86_64
-  register: tccp_qemu_mode
-  changed_when: not tccp_qemu_mode.stdout
+    dpkg-statoverride --list {{ item }} ||
+    dpkg-statoverride --update --add root root 0711 {{ item }}
+  loop: [/usr/bin/qemu-system-x86_64, /usr/bin/swtpm]
+  register: tccp_program_mode
+  changed_when: not tccp_program_mode.stdout
 
 # The package sets this at each boot. A node outside development starts no VM without it.
 - name: Turn off core dumps of QEMU
