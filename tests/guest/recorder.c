@@ -8,6 +8,10 @@
 
 #include <stdbool.h>
 
+#ifndef USES_TPM
+#define USES_TPM 0
+#endif
+
 /* The boot sector: it loads the 15 sectors behind it. */
 __asm__(".section .boot, \"ax\"\n"
         "xor %ax, %ax; mov %ax, %ds; mov %ax, %es; mov %ax, %ss; mov $0x7c00, %esp\n"
@@ -132,6 +136,83 @@ static void disk_do(enum request_kind kind, uint32_t sector)
     }
 }
 
+/* --- the TPM --- */
+
+enum { TIS_ACCESS = 0, TIS_STATUS = 0x18, TIS_FIFO = 0x24 };
+enum { TIS_REQUEST_USE = 2, TIS_HAS_DATA = 0x10, TIS_GO = 0x20, TIS_READY = 0x40 };
+enum { TPM_HEADER_SIZE = 10, TPM_COUNTER_END = 24 }; /* offsets in a response */
+
+/* The pointer is volatile too, because the assembler would cut a constant address to 16 bits.
+ * NOLINTNEXTLINE(performance-no-int-to-ptr): an emulated CPU reaches this even in real mode. */
+static volatile uint8_t *const volatile tis = (uint8_t *)0xfed40000;
+
+/* The owner's commands for a counter at the NV index 0x1000001, with an empty password. */
+#define TPM_HEAD(size, code) 0x80, 2, 0, 0, 0, size, 0, 0, 1, code, 0x40, 0, 0, 1
+#define TPM_INDEX 1, 0, 0, 1
+#define TPM_PASSWORD 0, 0, 0, 9, 0x40, 0, 0, 9, 0, 0, 0, 0, 0
+#define TPM_COUNTER_PUBLIC 0, 14, TPM_INDEX, 0, 0xb, 2, 2, 0, 0x12, 0, 0, 0, 8
+static const uint8_t nv_define[] = {TPM_HEAD(45, 0x2a), TPM_PASSWORD, 0, 0, TPM_COUNTER_PUBLIC};
+static const uint8_t nv_increment[] = {TPM_HEAD(31, 0x34), TPM_INDEX, TPM_PASSWORD};
+static const uint8_t nv_read[] = {TPM_HEAD(35, 0x4e), TPM_INDEX, TPM_PASSWORD, 0, 8, 0, 0};
+
+/* Returns the last four of the response's next bytes. */
+static uint32_t tpm_receive(unsigned size)
+{
+    uint32_t value = 0;
+
+    while (size-- > 0) {
+        value = value << 8 | tis[TIS_FIFO];
+    }
+    return value;
+}
+
+static bool tpm_do(const uint8_t *command, unsigned size)
+{
+    tis[TIS_ACCESS] = TIS_REQUEST_USE;
+    tis[TIS_STATUS] = TIS_READY;
+    for (unsigned i = 0; i < size; i++) {
+        tis[TIS_FIFO] = command[i];
+    }
+    tis[TIS_STATUS] = TIS_GO;
+    while (!(tis[TIS_STATUS] & TIS_HAS_DATA)) {
+        __asm__ volatile("hlt");
+    }
+    return tpm_receive(TPM_HEADER_SIZE) == 0;
+}
+
+/* A counter that was never incremented cannot be read. */
+static uint32_t counter_read(void)
+{
+    return tpm_do(nv_read, sizeof nv_read) ? tpm_receive(TPM_COUNTER_END - TPM_HEADER_SIZE) : 0;
+}
+
+/* A TPM fails when its processes are killed, just before its VM ends. So the guest only halts, and
+ * a test notices if it stays that way. */
+static void counter_advance(uint32_t expected)
+{
+    const uint32_t count = tpm_do(nv_increment, sizeof nv_increment) ? counter_read() : 0;
+
+    if (count == 0) {
+        __asm__ volatile("cli; hlt");
+    }
+    if (count != expected) {
+        memory->page.wrong = RECORDER_WRONG_COUNTER;
+    }
+}
+
+/* A record counts only when the TPM has counted it, so a lost increment shows as a lost record. */
+static uint32_t counter_check(uint32_t records)
+{
+    uint32_t count;
+
+    (void)tpm_do(nv_define, sizeof nv_define);
+    count = counter_read();
+    if (count != records && count + 1 != records) {
+        memory->page.wrong = RECORDER_WRONG_COUNTER;
+    }
+    return count;
+}
+
 /* --- records --- */
 
 static uint32_t sector_of(uint32_t number)
@@ -161,6 +242,9 @@ static void record_add(void)
     disk_do(REQUEST_WRITE, sector_of(number));
     disk_do(REQUEST_WRITE, HEAD_SECTOR);
     disk_do(REQUEST_FLUSH, HEAD_SECTOR);
+    if (USES_TPM) {
+        counter_advance(number);
+    }
     memory->page.flushed = number;
 }
 
@@ -215,7 +299,7 @@ _Noreturn void recorder_main(void)
     OUT(uint8_t, TIMER_COUNT, TIMER_20_MS >> 8);
     OUT(uint16_t, POWER_ENABLE, POWER_BUTTON);
     disk_open();
-    page->flushed = page->found = records_check();
+    page->flushed = page->found = USES_TPM ? counter_check(records_check()) : records_check();
     page->magic = RECORDER_MAGIC;
     while (true) {
         if (in(POWER_STATUS)&POWER_BUTTON) {

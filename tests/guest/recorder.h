@@ -11,7 +11,8 @@
 enum {
     RECORDER_PAGE_ADDRESS = 0x1000,
     RECORDER_MAGIC = 0x72656364,
-    RECORDER_RESTS = 1, /* in `asked`: answer without writing a record */
+    RECORDER_RESTS = 1,         /* in `asked`: answer without writing a record */
+    RECORDER_WRONG_COUNTER = 1, /* in `wrong`: the TPM's counter is not the number of records */
 };
 
 struct recorder_page {

@@ -19,7 +19,7 @@ setup_file() {
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 876000
     customer_user_make
-    "$TOP_SRCDIR/tests/guest/build-recorder" "$perimeter/raw"
+    "$TOP_SRCDIR/tests/guest/build-recorder" "$perimeter/raw" --tpm
     perimeter_step customer image seal "$perimeter/raw" --format raw --out "$perimeter/image" --vcpu 1 --memory 16M
 }
 
@@ -35,7 +35,9 @@ setup() {
 
 # runs PLACE FIRST: in a shell of their own, since bats makes each command too slow to hit a step.
 runs() {
-    "$TOP_SRCDIR/tests/system/suspend_fault_runs" "$1" "${TCCP_SEED:-$2}" $(((${TCCP_FAULT_RUNS:-200} + 1) / 2))
+    "$TOP_SRCDIR/tests/system/suspend_fault_runs" "$1" "${TCCP_SEED:-$2}" $(((${TCCP_FAULT_RUNS:-218} + 1) / 2)) |
+        sed -u 's/^/# /' >&3
+    return "${PIPESTATUS[0]}"
 }
 
 @test "on a shared disk there is one state of the memory, never two, whoever is killed at whatever step" {
@@ -44,5 +46,5 @@ runs() {
 
 @test "on a local disk there is one state of the memory, never two, whoever is killed at whatever step" {
     nodes_share no
-    runs local 100
+    runs local 109
 }
