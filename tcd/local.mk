@@ -75,6 +75,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/backup/backup_file.c %D%/backup/backup_file.h \
 	%D%/backup/backups.c %D%/backup/backups.h \
 	%D%/backup/catch_up.c %D%/backup/catch_up.h \
+	%D%/backup/handover_check.c %D%/backup/handover_check.h \
 	%D%/state/machine_snapshot.c %D%/state/machine_snapshot.h \
 	%D%/state/state_stream.c %D%/state/state_stream.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \

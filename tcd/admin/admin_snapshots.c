@@ -210,8 +210,8 @@ static void ticket_foreseen(void *argument, enum status status)
     struct refusal refusal;
 
     if (status != STATUS_OK) {
-        refusal = refusal_make(REFUSAL_TICKET, "it would not start again: it was sealed to the "
-                                               "keys of another epoch");
+        refusal = refusal_make(REFUSAL_TICKET,
+                               "it would not start again: the coordinator cannot open its ticket");
         admin_refuse(call, &refusal);
         return;
     }

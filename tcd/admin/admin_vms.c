@@ -460,9 +460,8 @@ static void start_tried(void *argument, enum status status)
     struct refusal refusal = {0};
 
     if (status != STATUS_OK || !vm) {
-        refusal = refusal_make(
-            REFUSAL_TICKET,
-            "it was sealed to the keys of another epoch: launch the VM again from its image");
+        refusal = refusal_make(REFUSAL_TICKET, "the coordinator cannot open its ticket: if that "
+                                               "persists, `tccpctl vm rescue` reads its disk");
     } else if (suspension_is_in_doubt(admin_registry(call->session->admin), vm) &&
                !call->request->vm_start->accept_replay) {
         refusal =

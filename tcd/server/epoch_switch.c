@@ -3,7 +3,6 @@
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
 #include "lib/perimeter/closed_members.h"
-#include "lib/protocol/wire/message.h"
 #include "lib/transport/timer.h"
 #include "tcd/keys/former_seeds.h"
 #include "tcd/server/lifecycle.h"
@@ -28,24 +27,6 @@ static uint64_t own_epoch(const struct tcd *tcd)
     return authority_scope(tcd->keyring.authority)->epoch;
 }
 
-bool successions_agree(const struct in_force *one, const struct in_force *other)
-{
-    OWN(message) Tccp__PerimeterBundle *left = NULL, *right = NULL;
-
-    /* The extension is the bundle without its manifest, and has been verified. */
-    left = tccp__perimeter_bundle__unpack(NULL, one->ca_extension.size, one->ca_extension.data);
-    right =
-        tccp__perimeter_bundle__unpack(NULL, other->ca_extension.size, other->ca_extension.data);
-    ASSERT(left && right);
-    for (size_t i = 0; i < left->n_successions && i < right->n_successions; i++) {
-        if (!view_equal(protobuf_view(left->successions[i]->document),
-                        protobuf_view(right->successions[i]->document))) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static enum status prepared_read(const struct tcd *tcd, uint64_t epoch,
                                  struct in_force **ret_prepared)
 {
@@ -66,7 +47,7 @@ static bool has_known_key_holders(const struct tcd *tcd, const struct in_force *
         seen->succession < prepared->bundle->seen.succession) {
         return false;
     }
-    return successions_agree(documents, tcd->consensus.kept);
+    return in_force_successions_agree(documents, tcd->consensus.kept);
 }
 
 void epoch_switch_follow(struct tcd *tcd, const struct in_force *documents)

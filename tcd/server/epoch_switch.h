@@ -30,9 +30,6 @@ struct epoch_file {
 };
 struct epoch_file epoch_file_of(const struct tcd *tcd, uint64_t epoch, const char *kind);
 
-/* Whether the successions that both have are the same. */
-bool successions_agree(const struct in_force *one, const struct in_force *other);
-
 /* Switches if these documents belong to a later epoch than the member's seed. */
 void epoch_switch_follow(struct tcd *tcd, const struct in_force *documents);
 void epoch_switch_tick(struct tcd *tcd, uint64_t now_ms);

@@ -13,13 +13,10 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/closed_members.h"
-#include "lib/perimeter/endorsement_request.h"
 #include "tcd/admin/change_check.h"
 #include "tcd/admin/rotation_check.h"
-#include "tcd/backup/backup_file.h"
-#include "tcd/backup/catch_up.h"
+#include "tcd/backup/handover_check.h"
 #include "tcd/core/cluster/rotation.h"
-#include "tcd/keys/former_seeds.h"
 #include "tcd/replication/replica_import.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/closed_member.h"
@@ -132,66 +129,6 @@ void admin_handover_give(struct admin_call *call)
 
 /* --- the successor --- */
 
-/* The last seed must be the one that wrote the backup. Otherwise the holder of an open epoch's seed
- * could invent one for a later, closed epoch, and so choose the keys of nodes' volumes. */
-static enum status state_open(const struct tcd *tcd, struct view former_seeds,
-                              const struct cluster_backup *backup, struct bytes *ret_state)
-{
-    OWN(authority) struct authority *last = NULL;
-    struct reader reader = reader_of(former_seeds);
-
-    reader_require(&reader, former_seeds.size <= FORMER_SEEDS_SIZE_MAX);
-    for (struct former_seed seed = {0}; former_seeds_next(&reader, &seed);) {
-        if (last) {
-            authority_free(TAKE(last));
-        }
-        TRY(former_seeds_open(former_seeds, tcd->keyring.authority, seed.epoch, &last));
-    }
-    if (reader.bad || !last || !authority_is_endorsed_by(last, backup->bundle)) {
-        return STATUS_UNTRUSTED;
-    }
-    return backup_file_open(backup, last, ret_state);
-}
-
-static enum status state_check(const struct registry *registry, const struct bundle *old,
-                               const struct bundle *next, struct refusal *ret_refusal)
-{
-    const struct perimeter *perimeter = registry_perimeter(registry);
-    const struct digest holders = founding_documents_digest(&old->root, next->manifest);
-    const struct digest own_holders = founding_documents_digest(&next->root, next->manifest);
-
-    if (!digest_equal(&holders, &own_holders) || perimeter->epoch != old->manifest->epoch ||
-        perimeter->manifest_version >= next->manifest->version ||
-        next->manifest->epoch - perimeter->epoch > EPOCH_STEP_MAX ||
-        perimeter->era > ERA_MAX - EPOCH_STEP_MAX) {
-        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
-                      "this member's bundle does not follow the coordinator's documents");
-    }
-    /* Such VMs and disks can share keys with a new VM whose proof shows the host profile. */
-    if (rotation_claims_closed_hosts(registry)) {
-        return closed_members_check(bytes_view(&perimeter->closed_members), old, ret_refusal);
-    }
-    return STATUS_OK;
-}
-
-/* The backup's header proves nothing about the successions inside its state. */
-static enum status key_holders_check(const struct tcd *tcd, const struct perimeter *perimeter,
-                                     const struct in_force *next, struct refusal *ret_refusal)
-{
-    struct in_force_documents documents = split_bundle_documents(&tcd->founding_parts);
-    OWN(in_force) struct in_force *of_state = NULL;
-
-    documents.root = bytes_view(&perimeter->root);
-    documents.successions = perimeter->successions;
-    documents.succession_count = perimeter->succession_count;
-    TRY(in_force_new(&documents, &tcd->config.perimeter_id, time_wall_s(), &of_state, ret_refusal));
-    return of_state->bundle->seen.succession == next->bundle->seen.succession &&
-                   successions_agree(of_state, next)
-               ? STATUS_OK
-               : refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
-                        "the state names other key holders than this member's bundle");
-}
-
 static enum status install(struct tcd *tcd, struct in_force *next,
                            const struct replica_import *import, struct refusal *ret_refusal)
 {
@@ -211,49 +148,13 @@ static enum status install(struct tcd *tcd, struct in_force *next,
     return lifecycle_run(tcd, next, import->raft_id, false, ret_refusal);
 }
 
-static enum status state_take(struct tcd *tcd, const Tccp__RotationStep *step,
-                              struct in_force *next, const struct cluster_backup *backup,
-                              struct refusal *ret_refusal)
-{
-    OWN(registry) struct registry *registry = NULL;
-    OWN(bytes) struct bytes state = {0};
-    const struct perimeter *perimeter;
-    struct replica_import import;
-
-    if (state_open(tcd, protobuf_view(step->sealed), backup, &state) != STATUS_OK) {
-        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
-                      "the state was not sealed for this member's seed");
-    }
-    TRY(registry_restore(bytes_view(&state), &registry));
-    TRY(state_check(registry, backup->bundle, next->bundle, ret_refusal));
-    perimeter = registry_perimeter(registry);
-    TRY(key_holders_check(tcd, perimeter, next, ret_refusal));
-    if (!step->rehearsal && (perimeter->successor.epoch != next->bundle->manifest->epoch ||
-                             !view_equal(bytes_view(&perimeter->successor.former_seeds),
-                                         protobuf_view(step->sealed)))) {
-        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
-                      "the state is from before the handover: run the command again");
-    }
-    /* A successor in a skipped epoch may have used its era before it was lost. */
-    import = (struct replica_import){
-        .raft_id = era_floor(perimeter->era + next->bundle->manifest->epoch - perimeter->epoch),
-        .state = bytes_view(&state),
-        .revision = registry_revision(registry),
-        .digest = registry_digest(registry)};
-    TRY(catch_up_rehearse(
-        &(struct catch_up){.bundle = next->bundle,
-                           .documents = split_bundle_documents(&tcd->founding_parts),
-                           .member = tcd->config.member,
-                           .order = next->bundle_digest},
-        registry, ret_refusal));
-    return step->rehearsal ? STATUS_OK : install(tcd, next, &import, ret_refusal);
-}
-
 static enum status take(struct tcd *tcd, const Tccp__RotationStep *step,
                         struct refusal *ret_refusal)
 {
     OWN(cluster_backup) struct cluster_backup backup = {0};
     OWN(in_force) struct in_force *next = NULL;
+    OWN(bytes) struct bytes state = {0};
+    struct replica_import import;
     struct digest manifest;
 
     if (!tcd->drive || tcd->phase != PHASE_AWAITING_ENDORSEMENT || !step->manifest ||
@@ -271,7 +172,15 @@ static enum status take(struct tcd *tcd, const Tccp__RotationStep *step,
     }
     TRY(cluster_backup_verify(restore_uploaded(tcd->restore), &tcd->config.perimeter_id, &backup,
                               ret_refusal));
-    return state_take(tcd, step, next, &backup, ret_refusal);
+    TRY(handover_check(
+        &(struct handover_successor){.member = tcd->config.member,
+                                     .authority = tcd->keyring.authority,
+                                     .in_force = next,
+                                     .documents = split_bundle_documents(&tcd->founding_parts),
+                                     .now_s = time_wall_s()},
+        &(struct handover_offer){&backup, protobuf_view(step->sealed), step->rehearsal}, &state,
+        &import, ret_refusal));
+    return step->rehearsal ? STATUS_OK : install(tcd, next, &import, ret_refusal);
 }
 
 void admin_handover_take(struct admin_call *call)

@@ -1,6 +1,7 @@
 #include "tcd/state/in_force.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/protocol/wire/message.h"
 #include "lib/protocol/wire/node_message.h"
 
 #include "proto/perimeter.pb-c.h"
@@ -212,6 +213,24 @@ struct in_force *in_force_hold(struct in_force *in_force)
 {
     in_force->references++;
     return in_force;
+}
+
+bool in_force_successions_agree(const struct in_force *one, const struct in_force *other)
+{
+    OWN(message) Tccp__PerimeterBundle *left = NULL, *right = NULL;
+
+    /* The extension is the bundle without its manifest, and has been verified. */
+    left = tccp__perimeter_bundle__unpack(NULL, one->ca_extension.size, one->ca_extension.data);
+    right =
+        tccp__perimeter_bundle__unpack(NULL, other->ca_extension.size, other->ca_extension.data);
+    ASSERT(left && right);
+    for (size_t i = 0; i < left->n_successions && i < right->n_successions; i++) {
+        if (!view_equal(protobuf_view(left->successions[i]->document),
+                        protobuf_view(right->successions[i]->document))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void in_force_release(struct in_force *in_force)

@@ -48,6 +48,8 @@ WARN_UNUSED enum status in_force_of_bundle(struct view bundle, const struct dige
 /* Do these documents come before `other` in the life of one seed? Endorsements decide first, then
  * manifests. Both must have an endorsement, valid or not. */
 bool in_force_is_older(const struct in_force *in_force, const struct in_force *other);
+/* Whether the successions that both have are the same. */
+bool in_force_successions_agree(const struct in_force *one, const struct in_force *other);
 /* Holds what was opened since, of the sets that its policies name. */
 void in_force_take_references(struct in_force *in_force, const struct reference_sets *sets);
 /*

@@ -132,6 +132,9 @@ TESTS += %D%/cli_vm.bats %D%/image_sources.bats
 TESTS += %D%/image_store.bats
 LONG_TESTS += %D%/image_store_faults.bats %D%/image_store_s3.bats
 
+check_PROGRAMS += tests/support/tools/seed_relay
+tests_support_tools_seed_relay_LDADD = $(LINK_CLI)
+
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/tools/vm_customer
 tests_support_tools_vm_customer_LDADD = $(LINK_CLI)

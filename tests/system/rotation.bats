@@ -83,6 +83,20 @@ disk_digests() {
     done
 }
 
+@test "a rotation is refused if the nodes could not all register within their lease" {
+    local ek
+
+    ek=$(perimeter_identity n1 ek)
+    seq -w 4000 | sed "s/.*/node x& {\n ek = ${ek%????????}0000&\n policy = $(perimeter_policy n1)\n}/" >>manifest
+    # Key holders sign only one manifest for each version, so these copies of their keys get new ledgers.
+    mkdir crowded
+    cp ete/key-[12].pem manifest crowded
+    for key in crowded/key-[12].pem; do
+        perimeter_tool ete sign crowded/manifest --root ete/perimeter.root --key "$key" --yes >/dev/null
+    done
+    fails_with "lease = 72s" perimeter_ctl cluster rotate crowded/manifest.signed
+}
+
 @test "a repeated request is for the same seed, and only operators get one" {
     run -5 customer cluster rotate manifest.signed
     rotation_begin
@@ -103,6 +117,23 @@ disk_digests() {
     power_cut tc3
     perimeter_start tc3
     eventually 30 tc3 -- has_epoch 1 tc3
+}
+
+# seed_relay CHANGE: takes the request of tc3, which still lacks the seed, to tc1.
+seed_relay() {
+    tool=$TOP_BUILDDIR/tests/support/tools/seed_relay perimeter_tool \
+        "$(cat id)" operator.key manifest.signed request.endorsement \
+        "127.0.0.1:$(perimeter_port tc3 3)" "127.0.0.1:$(perimeter_port tc1 3)" "$1"
+}
+
+@test "an operator who changes a member's request gets no seed" {
+    local change
+
+    eventually 30 tc1 tc3 -- seed_relay nothing
+    for change in recipient signature pcrs evidence tc2 nobody; do
+        fails_with "cannot get the seed" seed_relay $change
+    done
+    seed_relay nothing
 }
 
 @test "the seed changes, while no VM restarts and no disk is touched" {

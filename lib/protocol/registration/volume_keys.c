@@ -69,7 +69,8 @@ enum status volume_keys_open(struct view list, const struct scope *scope,
     TRY(epoch_find(list, scope->epoch, &sealed));
     TRY(sealing_info(SEALING_VOLUME, scope, &info));
     TRY(hpke_open(tk_kem, bytes_view(&info), (struct view){0}, sealed, &plaintext));
-    for (struct reader reader = reader_of(secret_view(&plaintext)); !reader_done(&reader);) {
+    for (struct reader reader = reader_of(secret_view(&plaintext));
+         keys.count == 0 || !reader_done(&reader);) {
         struct digest ek;
 
         reader_copy(&reader, ek.bytes, SHA256_SIZE);

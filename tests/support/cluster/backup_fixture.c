@@ -32,11 +32,11 @@ static void call_statistics(const struct consensus *consensus,
     *ret_statistics = (struct replica_statistics){.disk_free = member_of(consensus)->disk_free};
 }
 
-static struct bytes endorsement_make(const struct backup_member *member, uint64_t until_s)
+static struct bytes endorsement_make(const struct perimeter_test *perimeter,
+                                     const struct authority *authority, uint64_t until_s)
 {
-    const struct authority *authority = member->keyring.authority;
-    struct endorsement endorsement = {.perimeter_id = member->perimeter->root.id,
-                                      .epoch = 1,
+    struct endorsement endorsement = {.perimeter_id = perimeter->root.id,
+                                      .epoch = authority_scope(authority)->epoch,
                                       .not_before_s = until_s - ENDORSEMENT_VALIDITY_MAX_S,
                                       .not_after_s = until_s};
     OWN(bytes) struct bytes document = {0};
@@ -45,20 +45,29 @@ static struct bytes endorsement_make(const struct backup_member *member, uint64_
                                  protobuf_data(authority_tc_kem_point(authority)), &endorsement,
                                  NULL) == STATUS_OK);
     ASSERT(endorsement_build(&endorsement, &document) == STATUS_OK);
-    return perimeter_test_sign(member->perimeter, DOCUMENT_ENDORSEMENT, 1, bytes_view(&document),
-                               3);
+    return perimeter_test_sign(perimeter, DOCUMENT_ENDORSEMENT, endorsement.epoch,
+                               bytes_view(&document), 3);
 }
 
 struct in_force *backup_member_documents(const struct backup_member *member, uint64_t version,
                                          uint64_t endorsed_until_s)
 {
-    const struct perimeter_test *perimeter = member->perimeter;
-    OWN(bytes) struct bytes document = perimeter_test_manifest(perimeter, version, 1);
+    return backup_documents_of(member->perimeter, member->keyring.authority, version,
+                               endorsed_until_s);
+}
+
+struct in_force *backup_documents_of(const struct perimeter_test *perimeter,
+                                     const struct authority *authority, uint64_t version,
+                                     uint64_t endorsed_until_s)
+{
+    const uint64_t epoch = authority_scope(authority)->epoch;
+    OWN(bytes) struct bytes document = perimeter_test_manifest(perimeter, version, epoch);
     OWN(bytes)
-    struct bytes endorsement = endorsement_make(member, endorsed_until_s), manifest = {0};
+    struct bytes endorsement = endorsement_make(perimeter, authority, endorsed_until_s),
+                 manifest = {0};
     struct in_force *in_force;
 
-    manifest = perimeter_test_sign(perimeter, DOCUMENT_MANIFEST, 1, bytes_view(&document), 3);
+    manifest = perimeter_test_sign(perimeter, DOCUMENT_MANIFEST, epoch, bytes_view(&document), 3);
     ASSERT(in_force_new(&(struct in_force_documents){.root = bytes_view(&perimeter->root_bytes),
                                                      .manifest = bytes_view(&manifest),
                                                      .endorsement = bytes_view(&endorsement)},

@@ -26,6 +26,10 @@ void backup_member_stop(struct backup_member *member);
 /* Documents of epoch 1 that endorse the member's seed until this time. */
 struct in_force *backup_member_documents(const struct backup_member *member, uint64_t version,
                                          uint64_t endorsed_until_s);
+/* The same for any seed, in its epoch. */
+struct in_force *backup_documents_of(const struct perimeter_test *perimeter,
+                                     const struct authority *authority, uint64_t version,
+                                     uint64_t endorsed_until_s);
 /* Runs the loop until there is a backup of the current state, or a refusal. */
 WARN_UNUSED enum status backup_member_write(struct backup_member *member,
                                             struct stored_backup *ret_stored,
