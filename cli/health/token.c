@@ -125,22 +125,6 @@ static enum exit_code token_keys_run(struct cli *cli)
 
 /* --- token role --- */
 
-static enum exit_code policy_fetch(const struct cli *cli, struct cli_session *session,
-                                   const struct owned_vm *vm, struct launch_policy *ret_policy)
-{
-    static const char what[] = "get the VM's policy";
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
-    struct refusal refusal = {0};
-    enum status status;
-
-    get.vm = protobuf_data(digest_view(&vm->id));
-    CLI_TRY(
-        session_ask(session, SESSION_READ, what, ADMIN_REQUEST(vm_health_get, &get), &response));
-    status = launch_policy_parse(protobuf_view(response->vm_health->policy), ret_policy, &refusal);
-    return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
-}
-
 static void claim_require(struct value *claims, const char *set, const char *name)
 {
     char pointer[64];
@@ -176,8 +160,9 @@ static struct value *option_list(const struct cli *cli, const char *name)
 }
 
 static enum exit_code role_print(const struct cli *cli, const struct owned_vm *vm,
-                                 const struct health_policy *policy, bool is_development)
+                                 bool is_development)
 {
+    const struct health_policy *policy = &vm->settings.policy.health;
     const struct digest customer = sha256(bytes_view(&vm->request.guest->owners[0].key));
     OWN(value) struct value *role = value_object();
     struct value *claims;
@@ -185,7 +170,7 @@ static enum exit_code role_print(const struct cli *cli, const struct owned_vm *v
     value_set_string(role, "role_type", "jwt");
     value_set_string(role, "user_claim", "sub");
     value_set_string(role, "bound_subject",
-                     token_subject(&vm->scope.perimeter_id, &customer, vm->status->name).text);
+                     token_subject(&vm->scope.perimeter_id, &customer, vm->name).text);
     value_set(role, "bound_audiences", option_list(cli, "audience"));
     claims = value_child(role, "bound_claims");
     if (!option_is_set(cli, "by-name")) {
@@ -222,19 +207,17 @@ static enum exit_code token_role_run(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(bundle) struct bundle *bundle = NULL;
     OWN(owned_vm) struct owned_vm vm = {0};
-    struct launch_policy policy;
 
     CLI_TRY(audiences_check(cli));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &vm));
-    CLI_TRY(policy_fetch(cli, session, &vm, &policy));
-    if (!policy.health.token_needs || !token_name_is_valid(vm.status->name)) {
+    if (!vm.settings.policy.health.token_needs || !token_name_is_valid(vm.name)) {
         return report(cli, EXIT_FAILED,
-                      "its policy needs --tokens, and its name must not contain '@'",
-                      "%s gets no tokens", vm.status->name);
+                      "stop it, and run `tccpctl vm policy set VM --tokens runtime-integrity`",
+                      "%s gets no tokens", vm.name);
     }
     CLI_TRY(bundle_fetch(cli, session, &bundle));
-    return role_print(cli, &vm, &policy.health, bundle->manifest->development);
+    return role_print(cli, &vm, bundle->manifest->development);
 }
 
 /* --- the commands --- */
