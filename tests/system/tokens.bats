@@ -9,6 +9,8 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     # shellcheck source=tests/system/rotation.bash
     . "$TOP_SRCDIR/tests/system/rotation.bash"
+    # shellcheck source=tests/system/cluster_backup.bash
+    . "$TOP_SRCDIR/tests/system/cluster_backup.bash"
     # shellcheck source=tests/support/web.sh
     . "$TOP_SRCDIR/tests/support/web.sh"
     perimeter_lease=30s
@@ -64,8 +66,9 @@ dave() {
 
 # seal USER DIRECTORY [OPTION...]
 seal() {
-    perimeter_step "$1" image seal "$demo/disk.raw" --out "$2" --kernel "$demo/kernel" --memory 128M --vcpu 1 \
-        --initrd "$demo/initrd-tamper" --append "$(cat "$demo/cmdline") rdinit=/tamper-init tccp.quiet" "${@:3}"
+    perimeter_step "$1" image seal "$demo/disk.raw" --out "$2" --kernel "$demo/kernel" --memory "${memory:-128M}" \
+        --initrd "$demo/initrd-tamper" --append "$(cat "$demo/cmdline") rdinit=/tamper-init tccp.quiet" \
+        --vcpu 1 "${@:3}"
 }
 
 # launch USER DIRECTORY OPTION...: that user's VM "web".
@@ -73,6 +76,14 @@ launch() {
     "$1" vm launch "$2" --name web --node n1 --network lan --allow tcp/80 --user-data user-data --wait "${@:3}"
     "$1" vm get web -o json | jq -r '.addresses[0]' >"$1.address"
     user=$1 eventually 120 n1 -- in_guest true
+}
+
+# policy_change NODE OPTION...: restarts "web" there.
+policy_change() {
+    customer vm stop web --force --yes --wait
+    customer vm policy set web "${@:2}"
+    customer vm start web --node "$1" --wait
+    eventually 120 "$1" -- in_guest true
 }
 
 # in_guest COMMAND: has its output and its exit status.
@@ -107,6 +118,26 @@ is_welcome() {
 
 is_refused() {
     fails_with "$1" in_guest 'TCCP_TOKEN_TIMEOUT=0 tccp-token my-service'
+}
+
+has_no_guest() {
+    [ -z "$(perimeter_qemus "$1")" ]
+}
+
+# The next periodic check is minutes away, so only a check that the event itself causes can find the hook.
+is_checked_after() {
+    in_guest 'tamper syscall'
+    "$@"
+    eventually 60 n1 n2 -- in_guest true
+    run -3 in_guest 'tccp-token my-service'
+    in_guest 'tamper none'
+    customer vm attest web --property runtime-integrity --wait
+    is_welcome
+}
+
+suspend_and_resume() {
+    customer vm suspend web --wait --timeout 120s
+    customer vm resume web --wait --timeout 120s
 }
 
 # The same token, but with a later expiry.
@@ -144,7 +175,7 @@ metric_exceeds() {
 }
 
 @test "a healthy guest gets a token that jose verifies" {
-    launch customer image --tokens runtime-integrity --attest-every 5s --may-migrate --may-suspend
+    launch customer image --tokens runtime-integrity --attest-every 5s --may-migrate
     token=$(in_guest 'tccp-token https://a.example/b c29tZS1ub25jZQ')
     owner=$(perimeter_json '.[] | select(.name == "carol") | .key_id' user list)
     [ "$(claim "$token" .sub)" = "spiffe://$(cat id)/customer/$owner/vm/web" ]
@@ -195,7 +226,10 @@ metric_exceeds() {
     [ "$(customer token role web --owner dave.key.pub --audience a | jq -r .bound_subject)" = \
         "$(claim "$(cat daves.jwt)" .sub)" ]
     dave vm stop web --force --yes --wait
-    dave vm delete web --yes
+    # A role for a name that only his VM has would give him her secrets.
+    dave vm policy set web --name bait
+    fails_with --owner customer token role bait --audience my-service
+    dave vm delete bait --yes
 }
 
 @test "Vault gives a secret to that VM only" {
@@ -242,12 +276,17 @@ metric_exceeds() {
     is_welcome
 }
 
-@test "tokens continue after a migration, and after the agent was killed" {
+@test "after a migration, tokens come only through the destination, even if its agent is killed" {
     generation=$(claim "$(in_guest 'tccp-token a')" .tccp.generation)
     perimeter_ctl vm migrate web --node n1 --wait --timeout 120s
     eventually 30 n1 -- in_guest true
     [ "$(claim "$(in_guest 'tccp-token a')" .tccp.generation)" -gt "$generation" ]
-    kill -KILL "$(pgrep -P "$(process_pid n1)" -x nodeagent)"
+    eventually 30 n2 -- has_no_guest n2
+    agent=$(pgrep -P "$(process_pid n1)" -x nodeagent)
+    kill -STOP "$agent"
+    run is_refused "no reply"
+    kill -KILL "$agent"
+    [ "$status" = 0 ]
     is_welcome
 }
 
@@ -269,10 +308,10 @@ metric_exceeds() {
     eventually 30 tc1 tc2 tc3 -- cluster_is_whole
 }
 
-@test "tokens continue after a suspension to disk" {
-    customer vm suspend web --wait --timeout 120s
-    customer vm resume web --wait --timeout 120s
-    eventually 30 n1 n2 -- in_guest true
+@test "tokens continue after a reboot" {
+    in_guest 'touch /run/first-boot'
+    customer vm reboot web --wait --timeout 120s
+    eventually 120 n1 -- in_guest 'test ! -e /run/first-boot'
     is_welcome
 }
 
@@ -313,18 +352,53 @@ metric_exceeds() {
     fails_with "gets no tokens" customer token role former --audience a
 }
 
-@test "a later VM of the same name is accepted only by a role that follows the name" {
+@test "a policy change gives tokens to a VM that had no port, here with q35, UEFI and a vTPM" {
     customer vm delete former --yes
-    launch customer image --tokens runtime-integrity --on-unhealthy runtime-integrity=suspend
+    memory=256M seal customer modern --machine q35 --firmware uefi
+    launch customer modern --vtpm --may-migrate
+    refute in_guest 'ls /sys/class/virtio-ports/*'
+    policy_change n1 --tokens runtime-integrity --attest-every 5m
+    in_guest 'test -d /sys/firmware/efi'
+    [ "$(claim "$(in_guest 'tccp-token a')" .tccp.vm)" = "$(vm_id web)" ]
+}
+
+@test "a later VM of the same name is accepted only by a role that follows the name" {
     fails_with /tccp/vm is_welcome
     cp by-name.json role.json
     is_welcome
 }
 
+@test "the source's healthy verdict yields no token after a migration" {
+    is_checked_after perimeter_ctl vm migrate web --node n2 --wait --timeout 120s
+}
+
+@test "a healthy verdict from before a suspension to disk yields no token" {
+    is_checked_after suspend_and_resume
+}
+
+recover() {
+    local name
+
+    wipe tc1 tc2 tc3
+    for name in tc1 tc2 tc3; do
+        perimeter_start $name
+    done
+    is_ordered tc1 saved
+    restores tc1
+    all_is_well
+}
+
+@test "a healthy verdict in a backup yields no token after a recovery, and the key stays the same" {
+    perimeter_ctl cluster backup saved
+    is_checked_after recover
+}
+
 @test "a suspended VM gets no token when an owner resumes it to examine it" {
+    policy_change n2 --on-unhealthy runtime-integrity=suspend --unset may-migrate
+    is_welcome
     in_guest 'tamper syscall'
     run -3 customer vm attest web --property runtime-integrity --wait
-    eventually 30 n1 -- vm_is web paused
+    eventually 30 n2 -- vm_is web paused
     customer vm resume web --for 1h --wait
     run -3 in_guest 'tccp-token my-service'
     in_guest 'tamper none'
@@ -333,7 +407,7 @@ metric_exceeds() {
 }
 
 @test "a guest that still runs on a quarantined node gets no token" {
-    eventually 10 n1 -- perimeter_extend n1 7
-    eventually 30 n1 -- node_is n1 quarantined
+    eventually 10 n2 -- perimeter_extend n2 7
+    eventually 30 n2 -- node_is n2 quarantined
     run -2 in_guest 'TCCP_TOKEN_TIMEOUT=0 tccp-token my-service'
 }

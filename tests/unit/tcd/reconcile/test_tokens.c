@@ -7,6 +7,7 @@
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
 #include "tcd/core/health/health.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/token/token_issuer.h"
 #include "tcd/reconcile/token/token_rules.h"
 
@@ -233,6 +234,31 @@ TEST(no_token_from_the_moment_of_a_suspension_for_any_property)
 {
     judge(VM, PROPERTY_CPU, VERDICT_UNHEALTHY);
     assert_string_equal(ask(0, VM), "not-running");
+}
+
+TEST(no_token_after_a_suspension_to_disk_even_for_a_request_that_was_waiting)
+{
+    struct command command = fixture_storage(&world.core, 0, "nas", 0);
+    const struct vm *vm;
+
+    command.host_reported.guest_version = GUEST_VERSION_DISPLAY;
+    command.host_reported.health_version = fixture_node(&world.core, 0)->host.health_version;
+    fixture_must(&world.core, command);
+    command = launch_of(OTHER);
+    command.launch_authorized.guest.traits.version = GUEST_VERSION_DISPLAY;
+    command.launch_authorized.guest.traits.disk_lasts = true;
+    run_healthy(OTHER, command);
+    vm = fixture_vm(&world.core, OTHER);
+    request_send(0, OTHER, "vault");
+
+    command = fixture_vm_command(&world.core, COMMAND_VM_STOPPED, OTHER);
+    command.vm.cause = STOP_ENDED;
+    command.vm.disk = fixture_disk_state(vm->disk.state.writer, 1, true);
+    command.vm.saved_generation = vm->generation;
+    fixture_must(&world.core, command);
+    assert_true(suspension_is_saved(vm));
+    barrier_end(STATUS_OK);
+    assert_string_equal(world.result, "not-running");
 }
 
 TEST(no_token_from_a_leader_that_does_not_know_that_it_is_deposed)
