@@ -546,9 +546,10 @@ rule_no_assertion_is_ignored()
 
 rule_scripts_pass_shellcheck()
 {
-    local file
+    local file lint
 
+    lint=$(realpath "${BASH_SOURCE[0]%/*}/../../build-aux/lint-script")
     scripts | while read -r file; do
-        (cd "$top" && shellcheck -x -S warning -f gcc "$file")
+        (cd "$top" && "$lint" "$file" 2>&1)
     done
 }

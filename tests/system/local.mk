@@ -153,7 +153,8 @@ LONG_TESTS += %D%/disks.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/storage_marks.bats
 # Export, import and copy.
-TESTS += %D%/backups.bats %D%/discard.bats
+TESTS += %D%/backups.bats
+LONG_TESTS += %D%/discard.bats
 # Suspension to disk.
 TESTS += %D%/suspend.bats
 # The programs of the last release beside these.
@@ -181,7 +182,7 @@ tests_support_tools_boot_log_LDADD = $(LINK_DAEMON) $(LINK_ATTEST)
 TESTS += %D%/policy.bats
 LONG_TESTS += %D%/policy_evidence.bats
 # Logs larger than a message.
-TESTS += %D%/large_evidence.bats
+LONG_TESTS += %D%/large_evidence.bats
 LONG_TESTS += %D%/reappraisal.bats
 # The manual, on machines that are namespaces.
 TESTS += %D%/operations.bats
