@@ -48,6 +48,7 @@ static void fill(struct audit_store *store, uint64_t count)
             double took_s = -meter_now_s();
 
             must(audit_store_sync(store), "sync");
+            audit_store_write_back(store);
             took_s += meter_now_s();
             sync_s = MAX(sync_s, took_s);
         }

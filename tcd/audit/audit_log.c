@@ -3,7 +3,45 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <uv.h>
+
+enum { WRITEBACK_SIZE = 1024 * 1024 };
+
+/* Even starting a writeback waits for the file system, so it is kept off the event loop. */
+struct audit_writeback {
+    uv_work_t work;
+    struct audit_store *store;
+    struct audit_log *log; /* NULL if it was closed, and has left the store to be freed here. */
+};
+
+static void writeback_run(uv_work_t *work)
+{
+    audit_store_write_back(((struct audit_writeback *)work)->store);
+}
+
+static void writeback_done(uv_work_t *work, UNUSED int error)
+{
+    struct audit_writeback *writeback = (struct audit_writeback *)work;
+
+    if (writeback->log) {
+        writeback->log->writeback = NULL;
+    } else {
+        audit_store_free(writeback->store);
+    }
+    free(writeback);
+}
+
+static void writeback_start(struct audit_log *log)
+{
+    log->size_since_writeback = 0;
+    log->writeback = malloc(sizeof *log->writeback);
+    if (log->writeback) {
+        *log->writeback = (struct audit_writeback){.store = log->store, .log = log};
+        (void)uv_queue_work(log->config.loop, &log->writeback->work, writeback_run, writeback_done);
+    }
+}
 
 enum status audit_log_open(struct audit_log *log, const struct audit_log_config *config,
                            struct refusal *ret_refusal)
@@ -29,7 +67,10 @@ void audit_log_close(struct audit_log *log)
     if (log->repair) {
         audit_repair_free(log->repair);
     }
-    if (log->store) {
+    if (log->writeback) {
+        (void)!audit_store_flush(log->store);
+        log->writeback->log = NULL;
+    } else if (log->store) {
         audit_store_free(log->store);
     }
     audit_budget_free(&log->budget);
@@ -54,6 +95,10 @@ void audit_log_applied(struct audit_log *log, const struct command *command,
         halt_on_failure(
             log, audit_store_append(log->store, outcome->leaves[i], outcome->leaf_hashes[i]));
         audit_budget_spend(&log->budget, &command->actor, outcome->leaves[i].size, command->time_s);
+        log->size_since_writeback += outcome->leaves[i].size;
+    }
+    if (log->size_since_writeback >= WRITEBACK_SIZE && !log->writeback) {
+        writeback_start(log);
     }
 }
 

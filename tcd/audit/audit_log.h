@@ -28,6 +28,8 @@ struct audit_log {
     struct audit_store *store;
     struct audit_repair *repair;
     struct audit_budget budget;
+    struct audit_writeback *writeback; /* The one that is running, if any. */
+    size_t size_since_writeback;
 };
 
 WARN_UNUSED enum status audit_log_open(struct audit_log *log, const struct audit_log_config *config,

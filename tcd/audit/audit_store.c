@@ -159,6 +159,13 @@ enum status audit_store_sync_flushed(const struct audit_store *store)
                                                                                : STATUS_IO;
 }
 
+void audit_store_write_back(const struct audit_store *store)
+{
+    /* Entries are rarely read again, so those that are on the disk also leave the page cache. */
+    (void)posix_fadvise(store->entries.fd, 0, 0, POSIX_FADV_DONTNEED);
+    (void)sync_file_range(store->tree.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+}
+
 /* --- records and entries --- */
 
 static void records_load(struct audit_store *store, uint64_t first, uint64_t end)
@@ -236,17 +243,7 @@ enum status audit_store_append(struct audit_store *store, struct view entry,
     writer_view(&store->tree.buffer, VIEW_OF_ARRAY(location));
     audit_frontier_append(&store->frontier, 0, leaf_hash,
                           &(struct audit_visitor){buffer_node, &store->tree.buffer});
-    if (store->entries.buffer.size + store->tree.buffer.size >= FLUSH_SIZE) {
-        const uint64_t start = store->entries.offset;
-
-        TRY(audit_store_flush(store));
-        /* Starting the writeback now keeps audit_store_sync() short. That reports any error.
-         * Entries are rarely read again, so those that are on the disk leave the page cache. */
-        (void)posix_fadvise(store->entries.fd, (off_t)(start - MIN(start, BUFFER_SIZE_MAX)), 0,
-                            POSIX_FADV_DONTNEED);
-        (void)sync_file_range(store->tree.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-    }
-    return STATUS_OK;
+    return store->entries.buffer.size + store->tree.buffer.size >= FLUSH_SIZE ? audit_store_flush(store) : STATUS_OK;
 }
 
 /* --- filling in --- */

@@ -143,6 +143,9 @@ void activity_applied(struct activity *activity, const struct registry *registry
     if (counts) {
         count_items(activity->measures.values, command, outcome);
     }
+    if (!counts && event_is_routine(command->kind)) {
+        return;
+    }
     for (size_t i = 0; i < outcome->leaf_count; i++) {
         struct audit_entry entry;
         enum command_kind kind;

@@ -260,8 +260,8 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
     }
     text_make(ret_event, is_loss ? "lost" : kinds[kind].phrase, entry);
     ret_event->is_warning = is_loss || kinds[kind].weight == WARNING ||
-                            view_equal(audit_entry_text(entry, "verdict"),
-                                       view_string(health_verdict_name(VERDICT_UNHEALTHY)));
+(vm && view_equal(audit_entry_text(entry, "verdict"),
+                                       view_string(health_verdict_name(VERDICT_UNHEALTHY))));
     if (vm) {
         subject_set_vm(ret_event, registry, vm);
         text_add(ret_event, "; disk ", view_string(disk ? disk->name.text : ""));

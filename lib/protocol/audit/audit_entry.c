@@ -25,11 +25,42 @@ bool audit_fields_next(struct reader *fields, struct view *ret_name, struct view
     return !fields->bad;
 }
 
+static bool is_named(struct view name, const char *wanted)
+{
+    return name.size == strlen(wanted) && memcmp(name.data, wanted, name.size) == 0;
+}
+
+static uint64_t number_of_text(struct view text)
+{
+    uint64_t number = 0;
+
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] < '0' || text.data[i] > '9' ||
+            __builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, text.data[i] - '0', &number)) {
+            return 0;
+        }
+    }
+    return number;
+}
+
+static struct digest digest_of_text(struct view value)
+{
+    char text[HEX_SIZE(SHA256_SIZE)] = "";
+    struct digest digest;
+
+    if (value.size != sizeof text - 1) {
+        return (struct digest){{0}};
+    }
+    memcpy(text, value.data, value.size);
+    return hex_decode(text, digest.bytes, SHA256_SIZE) == STATUS_OK ? digest : (struct digest){{0}};
+}
+
 enum status audit_entry_parse(struct view bytes, struct audit_entry *ret_entry)
 {
     struct reader reader = reader_of(bytes);
     struct audit_entry entry = {.index = 0};
-    struct view name, value;
+    struct view name, value, vm = {0}, previous = {0};
 
     reader_require(&reader, bytes.size <= AUDIT_ENTRY_SIZE_MAX);
     reader_require(&reader, view_equal(read_field(&reader), view_string("tccp-audit-leaf")));
@@ -43,12 +74,17 @@ enum status audit_entry_parse(struct view bytes, struct audit_entry *ret_entry)
     entry.actor = reader_sized32(&reader, SHA256_SIZE);
     entry.fields = (struct view){reader.at, reader.left};
     while (audit_fields_next(&reader, &name, &value)) {
+        if (!vm.data && is_named(name, "vm")) {
+            vm = value;
+        } else if (!previous.data && is_named(name, "previous")) {
+            previous = value;
+        }
     }
     if (!reader_done(&reader)) {
         return STATUS_MALFORMED;
     }
-    entry.vm = audit_entry_digest(&entry, "vm");
-    entry.previous = audit_entry_number(&entry, "previous");
+    entry.vm = digest_of_text(vm);
+    entry.previous = number_of_text(previous);
     *ret_entry = entry;
     /* Links point backwards, so following them always ends. */
     return entry.previous == 0 || entry.previous < entry.index ? STATUS_OK : STATUS_MALFORMED;
@@ -61,7 +97,7 @@ struct view audit_entry_text(const struct audit_entry *entry, const char *name)
     struct view found, value;
 
     while (audit_fields_next(&fields, &found, &value)) {
-        if (view_equal(found, wanted)) {
+        if (found.size == wanted.size && view_equal(found, wanted)) {
             return value;
         }
     }
@@ -70,30 +106,12 @@ struct view audit_entry_text(const struct audit_entry *entry, const char *name)
 
 uint64_t audit_entry_number(const struct audit_entry *entry, const char *name)
 {
-    const struct view text = audit_entry_text(entry, name);
-    uint64_t number = 0;
-
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' ||
-            __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, text.data[i] - '0', &number)) {
-            return 0;
-        }
-    }
-    return number;
+    return number_of_text(audit_entry_text(entry, name));
 }
 
 struct digest audit_entry_digest(const struct audit_entry *entry, const char *name)
 {
-    const struct view value = audit_entry_text(entry, name);
-    char text[HEX_SIZE(SHA256_SIZE)] = "";
-    struct digest digest;
-
-    if (value.size != sizeof text - 1) {
-        return (struct digest){{0}};
-    }
-    memcpy(text, value.data, value.size);
-    return hex_decode(text, digest.bytes, SHA256_SIZE) == STATUS_OK ? digest : (struct digest){{0}};
+    return digest_of_text(audit_entry_text(entry, name));
 }
 
 /* A refused request has the same kind as an accepted one, but it names no VM. */
