@@ -148,6 +148,7 @@ nodeagent_libvm_a_SOURCES = \
 	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
 	%D%/qemu/drive.c %D%/qemu/drive.h \
 	%D%/qemu/memory_stream.c %D%/qemu/memory_stream.h \
+	%D%/qemu/preallocation.c %D%/qemu/preallocation.h \
 	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
 	%D%/qemu/power.c %D%/qemu/power.h \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \

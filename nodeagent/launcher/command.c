@@ -66,9 +66,11 @@ static void add_machine(struct qemu_command *command, enum accelerator accelerat
                board->options,
                board->flash_code ? ",pflash0=flash-code,pflash1=flash-variables" : "");
     add_option(command, "-m", "%uM", machine->memory_mib);
+    /* Without the alignment, QEMU could not map the huge pages that a resume allocates. */
     add_option(command, "-object",
-               "memory-backend-file,id=ram,size=%uM,mem-path=/proc/self/fd/%d,share=on",
-               machine->memory_mib, QEMU_FD_MEMORY);
+               "memory-backend-file,id=ram,size=%uM,mem-path=/proc/self/fd/%d,share=on%s",
+               machine->memory_mib, QEMU_FD_MEMORY,
+               guest_format_has(machine->version, FEATURE_SUSPEND) ? ",align=2M" : "");
     add_option(command, "-smp", "%u,sockets=1,cores=%u,threads=1", machine->vcpus, machine->vcpus);
     if (accelerator == ACCELERATOR_TCG && machine->vcpus == 1) {
         /* QEMU emulates a single CPU without its memory barriers: the thread that serves disks

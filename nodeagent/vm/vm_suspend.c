@@ -10,6 +10,7 @@
 #include "nodeagent/host/resources.h"
 #include "nodeagent/migration/migration_steps.h"
 #include "nodeagent/qemu/memory_stream.h"
+#include "nodeagent/qemu/preallocation.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -35,6 +36,7 @@ struct suspender {
     char failure[RECORD_DETAIL_SIZE]; /* of the save at that generation */
 
     struct timer *timer;
+    struct preallocation *preallocation;
     struct qmp_script *script;
     int qemu_fd; /* QEMU's end of the stream, until the engine has accepted the other */
     struct disk_copy transfer;
@@ -60,6 +62,7 @@ static void task_end(struct suspender *suspender)
 
     suspender->task = SUSPENDER_IDLE;
     timer_stop(suspender->timer);
+    preallocation_free(TAKE(suspender->preallocation));
     qmp_script_cancel(TAKE(suspender->script));
     fd_close(&suspender->qemu_fd);
     launcher_client_forget(entry->vms->launcher, suspender);
@@ -451,6 +454,8 @@ void entry_prepare_memory(struct vm_entry *entry)
 {
     if (has_task(entry, SUSPENDER_FINDS) && disk_set_is_stored(entry->disks)) {
         store_ask(entry->suspender, DISK_REQUEST_MEMORY_FIND, -1, on_searched);
+    } else if (entry_resumes(entry) && !entry->suspender->preallocation) {
+        entry->suspender->preallocation = preallocation_start(entry->vms->worker, entry->memory_fd);
     }
 }
 

@@ -45,7 +45,8 @@ void entry_suspend_report_failure(struct vm_entry *entry);
 /* Whether QEMU has to wait for saved memory instead of booting. */
 bool entry_resumes(const struct vm_entry *entry);
 bool entry_awaits_memory(const struct vm_entry *entry);
-/* Called when a store has opened. Ends the VM if its disk holds memory that was not expected. */
+/* Called when a store has opened. A resume begins to allocate its memory. Any other start ends if
+ * its disk holds memory that was not expected. */
 void entry_prepare_memory(struct vm_entry *entry);
 /* Called when the QEMU of a VM that resumes has its disks. */
 void entry_load_memory(struct vm_entry *entry);
