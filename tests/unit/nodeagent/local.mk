@@ -13,6 +13,7 @@ UNIT_VM = \
 	tests/unit/nodeagent/migration/test_migration_steps \
 	tests/unit/nodeagent/qemu/test_boot_watch \
 	tests/unit/nodeagent/qemu/test_power_steps \
+	tests/unit/nodeagent/qemu/test_preallocation \
 	tests/unit/nodeagent/qmp/test_qmp \
 	tests/unit/nodeagent/qmp/test_qmp_message
 check_PROGRAMS += $(UNIT_VM)
@@ -85,6 +86,7 @@ tests_unit_nodeagent_migration_test_migration_port_LDADD = tests/support/libnett
 tests_unit_nodeagent_launcher_test_settings_LDADD = $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_boot_watch_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_power_steps_LDADD = $(LINK_VM) $(LINK_TEST)
+tests_unit_nodeagent_qemu_test_preallocation_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_resources_LDADD = $(LINK_VMS) $(LINK_TEST)
 
 UNIT_PORT = tests/unit/nodeagent/port/test_dhcp_message tests/unit/nodeagent/port/test_port_message
