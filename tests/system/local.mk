@@ -90,7 +90,7 @@ check_PROGRAMS += tests/system/test_vtpm
 TESTS += tests/system/test_vtpm
 tests_system_test_vtpm_SOURCES = %D%/test_vtpm.c $(VTPM_WORLD)
 tests_system_test_vtpm_LDADD = $(LINK_DISK_WORLD)
-LONG_TESTS += %D%/vtpm.bats %D%/vtpm_debian.bats
+LONG_TESTS += %D%/vtpm.bats %D%/vtpm_debian.bats %D%/vtpm_recovery.bats
 tests/system/vtpm_debian.log: TEST_LIMIT_S = 5400
 
 # The agent's VMs under a real launcher; the test plays the coordinator.

@@ -85,3 +85,25 @@ helper_of()
     [ "$2" != swtpm ] || parent=$(helper_of "$1" tccp-tpm) || return
     pgrep -nP "$parent" -x "$2"
 }
+
+fetch()
+{
+    in_guest "$1" "base64 $2" | base64 -d >"$1.$2"
+}
+
+ek_fetch()
+{
+    in_guest "$1" 'tpm2 nvread 0x1c00002 -o ek.der'
+    fetch "$1" ek.der
+}
+
+# As somebody who has nothing but the perimeter's id.
+verify()
+{
+    env -i "HOME=$BATS_TEST_TMPDIR" "$TOP_BUILDDIR/cli/tccpctl" vm tpm verify --perimeter "${pinned:-$(cat id)}" "$@"
+}
+
+files()
+{
+    echo n?/state/disks/"$(vm_id "$1")"
+}

@@ -6,8 +6,6 @@
 
 # shellcheck source=tests/system/vtpm.bash
 . "$TOP_SRCDIR/tests/system/vtpm.bash"
-# shellcheck source=tests/system/rotation.bash
-. "$TOP_SRCDIR/tests/system/rotation.bash"
 
 PCRS=sha256:0,2,4,7
 MARK=kept-only-in-the-tpm
@@ -16,20 +14,6 @@ setup_file() {
     [ "$(id -u)" = 0 ] || return 0
     perimeter_unshared=yes vtpm_perimeter 931000
     vtpm_seal image --memory 160M
-}
-
-fetch() {
-    in_guest "$1" "base64 $2" | base64 -d >"$1.$2"
-}
-
-ek_fetch() {
-    in_guest "$1" 'tpm2 nvread 0x1c00002 -o ek.der'
-    fetch "$1" ek.der
-}
-
-# As somebody who has nothing but the perimeter's id.
-verify() {
-    env -i "HOME=$BATS_TEST_TMPDIR" "$TOP_BUILDDIR/cli/tccpctl" vm tpm verify --perimeter "${pinned:-$(cat id)}" "$@"
 }
 
 # with_volume NAME KEY-COMMAND SCRIPT
@@ -47,8 +31,31 @@ unlocks() {
     with_volume "$1" "${2:-tpm2 unseal -c 0x81000100 -p pcr:$PCRS}" 'head -c 8 /dev/mapper/vault | grep -q treasure'
 }
 
-files() {
-    echo n?/state/disks/"$(vm_id "$1")"
+has_a_command_waiting() {
+    nsenter -t "$(perimeter_qemus "$1")" -n ss -Hx | awk '$3 == 31 { found = 1 } END { exit !found }'
+}
+
+is_silent() {
+    patience_s=5 in_guest safe true && return 1
+    return 0
+}
+
+# counts_during NODE COMMAND...: the TPM answers an increment only after the command has made QEMU pause the guest.
+counts_during() {
+    local swtpm
+
+    swtpm=$(helper_of "$1" swtpm)
+    kill -STOP "$swtpm"
+    in_guest safe 'rm -f /run/counted; (value=$(count) || value=failed; echo $value >/run/counted) >/dev/null &'
+    eventually 30 "$1" -- has_a_command_waiting "$1"
+    "${@:2}"
+    eventually 120 n1 n2 -- is_silent
+    kill -CONT "$swtpm"
+}
+
+has_counted() {
+    eventually 60 n1 n2 -- in_guest safe 'test -s /run/counted'
+    in_guest safe "cat /run/counted; grep -qx $1 /run/counted"
 }
 
 @test "a vTPM needs a persistent disk" {
@@ -69,6 +76,13 @@ files() {
     grep -qP '^CapBnd:\t0+$' "/proc/$pid/status"
     [ "$(grep -c : "/proc/$pid/net/dev")" -lt "$(grep -c : /proc/net/dev)" ]
     [ ! -e "/proc/$pid/root$perimeter" ]
+    grep -qx 00000000 "/proc/$pid/coredump_filter"
+}
+
+# A scan has QEMU save the state of all devices.
+@test "a scan of the guest's kernel works beside the TPM" {
+    customer vm attest safe --property runtime-integrity --wait
+    in_guest safe 'tpm2 pcrread sha256:0'
 }
 
 @test "both EK certificates chain to the perimeter's id, and name the VM" {
@@ -173,6 +187,19 @@ files() {
     unlocks safe
 }
 
+@test "a command that is running during a migration or a suspension gets its response" {
+    counts_during n2 customer vm migrate safe --node n1
+    eventually 60 n1 n2 -- vm_is safe running
+    [ "$(perimeter_json .node vm get safe)" = n1 ]
+    has_counted 5
+    counts_during n1 customer vm suspend safe
+    eventually 60 n1 -- vm_is safe suspended
+    run -1 grep -rlaF $MARK tc? n? run
+    customer vm resume safe --wait
+    has_counted 6
+    unlocks safe
+}
+
 @test "a copy gets a new vTPM with two warnings, and opens the volume only with the recovery key" {
     run -0 customer vm copy safe twin -q --wait --user-data "$TOP_SRCDIR/tests/guest/tpm-shell"
     [[ $output == *"the vTPM is NOT in the backup"*"does NOT have the keys of the original's vTPM"* ]]
@@ -197,23 +224,10 @@ files() {
     cp -a at-three "$place"
     run -3 customer vm start safe --wait
     [[ $output == *disk-older* ]]
+    run ! customer vm disk accept safe -q </dev/null
+    [[ $output == *"the vTPM continues from that state too"* ]]
     rm -r "$place"
     mv latest "$place"
-}
-
-@test "after a rotation the same EK has a new chain, and the old chain is refused" {
-    epoch_sign 2
-    rotation_begin
-    perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-1.pem --yes
-    perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-2.pem --yes
-    rotation_complete
-    eventually 60 tc1 tc2 tc3 -- has_epoch 2 tc1 tc2 tc3
-    eventually 60 n1 -- node_is n1 live
-    eventually 60 n2 -- node_is n2 live
-    customer vm tpm ca safe >ca-2.pem
-    [ "$(verify ca-2.pem safe.rsa.der -o json | jq .epoch)" = 2 ]
-    run -3 verify ca.pem safe.rsa.der
-    [[ $output == *old-epoch* ]]
 }
 
 @test "a restore warns, takes the counter back, and keeps the TPM's identity" {
@@ -226,18 +240,6 @@ files() {
     ek_fetch safe
     cmp safe.ek.der safe.rsa.der
     customer vm stop safe --force --wait
-}
-
-@test "a rescue, an import and a deletion warn too" {
-    run -0 perimeter_tool vm rescue "$(files safe)" --image image --out rescued -q --perimeter "$(cat id)" --identity carol.key
-    [[ $output == *"the vTPM is NOT in the backup"* ]]
-    run -0 customer vm import rescued --name plain --no-vtpm -q
-    [[ $output == *"does NOT have the keys"* ]]
-    run customer vm tpm ca plain
-    [[ $status != 0 && $output == *"plain has no vTPM"* ]]
-    customer vm stop plain --force --wait
-    run -0 customer vm delete safe --yes -q
-    [[ $output == *"the vTPM is deleted with the VM"* ]]
 }
 
 @test "UEFI measures the state of Secure Boot into it" {
