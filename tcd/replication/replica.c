@@ -21,7 +21,9 @@ enum {
     QUEUE_MAX_DEFAULT = 65536,
     CONNECT_RETRY_MS = 100,
     CATCH_UP_ROUND_MS = 30000, /* a whole snapshot comes in the first one */
-    BATCH_TARGET_SIZE = 1024 * 1024,
+    /* Every member applies an entry without a break. A larger command has an entry to itself. */
+    BATCH_TARGET_SIZE = 96 * 1024,
+    BATCH_COMMAND_COUNT_MAX = 256,
     TALK_INTERVAL_MS = 900, /* looked at every DISK_CHECK_INTERVAL_MS */
     HANDLE_COUNT = 4,
 };
@@ -235,7 +237,7 @@ static void batch_start(struct replica *replica)
 
     round_begin(replica, ROUND_BATCH);
     replica->batch_began_us = time_monotonic_us();
-    while (replica->waiting.first && round->proposals.count < ENTRY_COMMAND_MAX &&
+    while (replica->waiting.first && round->proposals.count < BATCH_COMMAND_COUNT_MAX &&
            (round->proposals.count == 0 ||
             entry_size(round->proposals.count + 1, size + replica->waiting.first->size) <=
                 BATCH_TARGET_SIZE)) {
@@ -307,6 +309,7 @@ static void turn(struct replica *replica)
     if (replica->is_closing || !replica->is_started) {
         return;
     }
+    replica_writer_resume(replica);
     messages_flush(replica);
     if (replica->postponed.is_due || replica->raft.state != RAFT_FOLLOWER) {
         replica_apply_postponed(replica);

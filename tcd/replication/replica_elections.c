@@ -27,6 +27,9 @@ static void on_message(struct raft_io *io, struct raft_message *message)
     const bool acknowledges =
         message->type == RAFT_APPEND_ENTRIES_RESULT && message->append_entries_result.rejected == 0;
 
+    if (replica_writer_defer(replica, message)) {
+        return;
+    }
     if (message->type == RAFT_REQUEST_VOTE && leader_is_overdue(replica)) {
         message->request_vote.disrupt_leader = true;
     }

@@ -78,6 +78,7 @@ struct replica_writer {
     struct worker *worker;                               /* NULL before the first snapshot */
     struct snapshot_job *job;                            /* NULL unless a snapshot is being taken */
     __typeof__(((struct raft_io *)0)->snapshot_put) put; /* of the next lower layer */
+    struct deferred_install *deferred; /* NULL unless the leader's snapshot waits for the job */
 };
 
 struct replica {
@@ -185,6 +186,9 @@ struct raft_fsm replica_fsm(struct replica *replica);
 void replica_watch_writer(struct replica *replica);
 WARN_UNUSED enum status replica_writer_begin(struct replica *replica);
 void replica_writer_end(struct replica *replica);
+/* Returns true if it has kept the message, which replica_writer_resume() then delivers. */
+bool replica_writer_defer(struct replica *replica, const struct raft_message *message);
+void replica_writer_resume(struct replica *replica);
 /* Call it after raft_close(). */
 void replica_writer_close(struct replica *replica);
 struct snapshot_checksum {

@@ -6,9 +6,12 @@
  * - The state and its position are fixed on the loop, when libraft asks for the snapshot.
  * - libraft takes one snapshot at a time, and keeps the log until its request is answered.
  * - libraft accepts no failure as that answer, except when it closes. So a failure is fatal.
+ * - libraft gets no snapshot from the leader while it takes its own, because 0.22.1 would crash
+ *   when its own is complete. To raft, the deferred message is only a late one.
  */
 #include "tcd/replication/replica_internal.h"
 
+#include "lib/base/log.h"
 #include "lib/daemon/worker.h"
 
 #include <stdlib.h>
@@ -169,6 +172,50 @@ void replica_writer_end(struct replica *replica)
     }
 }
 
+struct deferred_install {
+    struct raft_message message;
+    char address[]; /* The message's own is valid only as long as its connection. */
+};
+
+static void deferred_drop(struct replica_writer *writer)
+{
+    if (writer->deferred) {
+        raft_configuration_close(&writer->deferred->message.install_snapshot.conf);
+        raft_free(writer->deferred->message.install_snapshot.data.base);
+        free(TAKE(writer->deferred));
+    }
+}
+
+bool replica_writer_defer(struct replica *replica, const struct raft_message *message)
+{
+    struct deferred_install *deferred;
+    size_t size;
+
+    if (message->type != RAFT_INSTALL_SNAPSHOT || !replica->writer.job || replica->is_closing) {
+        return false;
+    }
+    size = strlen(message->server_address) + 1;
+    deferred = malloc(sizeof *deferred + size);
+    if (!deferred) {
+        replica_fatal(replica, REPLICA_FAULT_LOG, "out of memory");
+    }
+    deferred->message = *message;
+    deferred->message.server_address = memcpy(deferred->address, message->server_address, size);
+    deferred_drop(&replica->writer);
+    replica->writer.deferred = deferred;
+    log_event(LOG_INFO, "snapshot-deferred", "index=%llu",
+              (unsigned long long)message->install_snapshot.last_index);
+    return true;
+}
+
+void replica_writer_resume(struct replica *replica)
+{
+    if (replica->writer.deferred && !replica->writer.job) {
+        replica_deliver(replica, &replica->writer.deferred->message);
+        free(TAKE(replica->writer.deferred));
+    }
+}
+
 void replica_writer_close(struct replica *replica)
 {
     const struct snapshot_job *job = replica->writer.job;
@@ -176,6 +223,7 @@ void replica_writer_close(struct replica *replica)
     if (job && job->state.cancel) {
         job->state.cancel(job->state.owner);
     }
+    deferred_drop(&replica->writer);
     worker_close(TAKE(replica->writer.worker));
 }
 

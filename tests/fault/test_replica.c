@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -242,6 +243,44 @@ TEST(a_vote_reaches_a_member_that_has_restarted)
     cluster_free(cluster);
 }
 
+/* Commits continue during a snapshot, so their number does not determine that of the snapshots. */
+static void commit_until_snapshots(struct cluster *cluster, unsigned member, unsigned count)
+{
+    const double until_s = now_s() + 3 * WAIT_MS / 1e3;
+
+    do {
+        const unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
+
+        assert_true(leader < MEMBERS && now_s() < until_s);
+        assert_true(cluster_wait(cluster, cluster_propose(cluster, leader, 2000), WAIT_MS));
+        assert_true(member_ask_status(cluster, member, WAIT_MS));
+    } while (cluster->members[member].status.snapshots < count);
+}
+
+TEST(a_member_survives_a_snapshot_that_arrives_while_it_takes_its_own)
+{
+    static const char *const options[] = {"trace=1", "snapshot_bytes=100000", "trailing_bytes=1000",
+                                          "election_timeout_ms=2000", NULL};
+    struct cluster *cluster = cluster_running(MEMBERS, options);
+    const unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
+    const unsigned follower = (leader + 1) % MEMBERS;
+    const int gate = open(cluster->members[follower].directory, O_RDONLY | O_CLOEXEC);
+
+    assert_int_equal(flock(gate, LOCK_EX), 0);
+    commit_until_snapshots(cluster, follower, 1);
+    member_signal(cluster, follower, SIGSTOP);
+    commit_until_snapshots(cluster, leader, 8);
+    member_signal(cluster, follower, SIGCONT);
+    /* The leader's snapshot arrives, and must have no effect yet. */
+    cluster_listen(cluster, 1000);
+    assert_true(member_ask_status(cluster, follower, WAIT_MS));
+    assert_int_equal(cluster->members[follower].status.restored, 0);
+    assert_int_equal(close(gate), 0);
+    assert_consistent(cluster);
+    assert_true(cluster->members[follower].status.restored >= 1);
+    cluster_free(cluster);
+}
+
 TEST(a_member_that_lags_far_behind_gets_a_snapshot)
 {
     static const char *const options[] = {"trace=1", "snapshot_bytes=100000", "trailing_bytes=1000",
@@ -251,13 +290,7 @@ TEST(a_member_that_lags_far_behind_gets_a_snapshot)
     unsigned follower = (leader + 1) % MEMBERS;
 
     member_kill(cluster, follower);
-    for (unsigned i = 0; i < 400; i++) {
-        size_t operation = cluster_propose(cluster, leader, 2000);
-
-        assert_true(cluster_wait(cluster, operation, WAIT_MS));
-    }
-    assert_true(member_ask_status(cluster, leader, WAIT_MS));
-    assert_true(cluster->members[leader].status.snapshots >= 5);
+    commit_until_snapshots(cluster, leader, 5);
     member_start(cluster, follower, NULL);
     cluster_load(cluster, 500);
     assert_consistent(cluster);

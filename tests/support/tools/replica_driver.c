@@ -9,6 +9,7 @@
  * election_timeout_ms=N, heartbeat_timeout_ms=N, state_bytes=N (of a snapshot, 256 KiB),
  * name=PREFIX (of acceptable certificates, followed by the raft id; default "member"), trace=1
  * (says what is applied: applied REVISION TAG), macs=1 (authenticates its files).
+ * A snapshot is not completed while another process has a flock() on DIRECTORY.
  *
  *   propose TAG SIZE   -> done TAG STATUS REVISION
  *   read TAG           -> read TAG STATUS REVISION
@@ -20,6 +21,7 @@
  *
  *   Events: ready, leads TERM, follows TERM, fatal REASON DETAIL
  */
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
@@ -33,6 +35,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -42,7 +45,7 @@ struct driver {
     uv_loop_t loop;
     uv_pipe_t input;
     struct replica *replica;
-    const char *name_prefix;
+    const char *name_prefix, *directory;
     bool is_traced;
     size_t state_size;
     uint64_t revision;
@@ -109,6 +112,14 @@ static enum status machine_snapshot(void *context, struct replica_snapshot *ret_
     *ret_snapshot = (struct replica_snapshot){
         .part_count = 1, .parts = &kept->part, .owner = kept, .release = free};
     return STATUS_OK;
+}
+
+static enum status machine_sync(void *context)
+{
+    const struct driver *driver = context;
+    OWN(fd) int fd = open(driver->directory, O_RDONLY | O_CLOEXEC);
+
+    return TEMP_FAILURE_RETRY(flock(fd, LOCK_SH)) == 0 ? STATUS_OK : STATUS_IO;
 }
 
 static enum status machine_restore(void *context, struct view snapshot)
@@ -393,7 +404,7 @@ int main(int argc, char **argv)
     }
     credentials = credentials_load(argv[5]);
     config.loop = &driver.loop;
-    config.directory = argv[1];
+    config.directory = driver.directory = argv[1];
     config.raft_id = strtoull(argv[2], NULL, 10);
     config.address = argv[3];
     config.listen_address = argv[4];
@@ -405,6 +416,7 @@ int main(int argc, char **argv)
                                               .apply = machine_apply,
                                               .snapshot = machine_snapshot,
                                               .restore = machine_restore,
+                                              .sync = machine_sync,
                                               .position = machine_position};
     config.callbacks = (struct replica_callbacks){on_leadership, on_fatal, &driver};
     config.snapshot_bytes = option(argc - 6, argv + 6, "snapshot_bytes");

@@ -104,7 +104,7 @@ TEST(commands_are_grouped_and_keep_their_order)
     }
     replica_statistics(fixture->replica, &statistics);
     assert_int_equal(statistics.commands_proposed, COUNT);
-    assert_true(statistics.entries_proposed < 10);
+    assert_in_range(statistics.entries_proposed, COUNT / 256, 9);
     assert_int_equal(fixture->applied_with_slot, COUNT);
     fixture_free(fixture);
 }
