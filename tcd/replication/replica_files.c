@@ -1,5 +1,6 @@
 #include "tcd/replication/replica_internal.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/daemon/file.h"
 #include "tcd/replication/segment.h"
 
@@ -12,7 +13,7 @@
 #include <unistd.h>
 
 #define FILE_SIZE_MAX ((size_t)8 * 1024 * 1024 * 1024)
-enum { FILE_NAME_SIZE = 96, PATH_SIZE = 1200 };
+enum { FILE_NAME_SIZE = 96, PATH_SIZE = 1200, PIECE_SIZE = 64 * 1024 };
 
 /* In the order in which libraft reads them. */
 enum file_kind { FILE_SNAPSHOT, FILE_CLOSED_SEGMENT, FILE_OPEN_SEGMENT };
@@ -180,23 +181,48 @@ static enum status metadata_check(struct raft_folder *folder)
 
 /* --- the last snapshot --- */
 
+/* Like folder_read(), but in pieces: fresh memory for a large state would slow down each start. */
+static enum status folder_sum(const struct raft_folder *folder, const char *name,
+                              struct content_sum *sum)
+{
+    uint8_t piece[PIECE_SIZE];
+    char path[PATH_SIZE];
+    OWN(fd) int fd = -1;
+    ssize_t size = -1;
+
+    (void)snprintf(path, sizeof path, "%.1000s/%s", folder->directory, name);
+    fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) {
+        return STATUS_NOT_FOUND;
+    }
+    while (fd >= 0 && sum->size <= FILE_SIZE_MAX &&
+           (size = fd_read_all(fd, piece, sizeof piece)) > 0) {
+        content_sum_add(sum, (struct view){piece, (size_t)size});
+    }
+    if (size != 0) {
+        (void)snprintf(folder->error, REPLICA_ERROR_SIZE, "%.400s: cannot be read: %s", path,
+                       strerror(size < 0 ? errno : EFBIG));
+        return STATUS_IO;
+    }
+    return STATUS_OK;
+}
+
 static enum status snapshot_check(struct raft_folder *folder, const struct raft_file *file)
 {
     const struct witness_snapshot *known =
         witness_snapshot(&folder->witness, file->numbers[0], file->numbers[1]);
-    OWN(bytes) struct bytes meta = {0}, content = {0};
+    OWN(bytes) struct bytes meta = {0};
     struct content_sum sum = {0};
     char name[FILE_NAME_SIZE];
 
     (void)snprintf(name, sizeof name, "%.*s", (int)(strlen(file->name) - strlen(".meta")),
                    file->name);
-    TRY(folder_read(folder, name, &content));
+    TRY(folder_sum(folder, name, &sum));
     TRY(folder_read(folder, file->name, &meta));
     if (raft_snapshot_meta_parse(bytes_view(&meta)) != STATUS_OK) {
         return damaged(folder, file->name, "its checksum does not hold");
     }
-    content_sum_add(&sum, bytes_view(&content));
-    if (known && (content.size != known->size || content_sum_end(&sum) != known->sum)) {
+    if (known && (sum.size != known->size || content_sum_end(&sum) != known->sum)) {
         return damaged(folder, name, "the state in it is not the one that was written");
     }
     folder->last_index = file->numbers[1];
