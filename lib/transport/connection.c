@@ -290,6 +290,11 @@ static void input_take(struct connection *connection, struct view bytes)
 void connection_handshake(struct connection *connection)
 {
     if (connection->phase == PHASE_HANDSHAKE) {
+        /* The wait in our queue was not the peer's fault. */
+        if (connection->handshake_turns++ == 0) {
+            (void)uv_timer_start(&connection->timer, on_timer,
+                                 connection->limits.handshake_timeout_ms, 0);
+        }
         input_take(connection, (struct view){NULL, 0});
         reading_update(connection);
     }
@@ -316,6 +321,9 @@ static void input_arrived(struct connection *connection, struct view bytes)
         input_take(connection, bytes);
         break;
     case PHASE_OPEN:
+        if (connection->listener && listener_turn_is_over(connection->listener)) {
+            turn_end(connection);
+        }
         input_take(connection, bytes);
         break;
     case PHASE_CONNECTING:
@@ -534,16 +542,24 @@ bool connection_is_congested(const struct connection *connection)
 
 void connection_schedule(struct connection *connection)
 {
-    if (connection->phase != PHASE_GONE) {
+    if (connection->phase == PHASE_GONE) {
+        return;
+    }
+    if (connection->listener && !connection->listener->is_closing) {
+        listener_schedule(connection->listener, connection);
+    } else {
         (void)uv_idle_start(&connection->work, on_work);
     }
 }
 
 static void on_work(uv_idle_t *idle)
 {
-    struct connection *connection = idle->data;
-
     (void)uv_idle_stop(idle);
+    connection_work(idle->data);
+}
+
+void connection_work(struct connection *connection)
+{
     connection->turn_size = 0;
     connection->is_turn_over = false;
     if (connection->is_new) {
@@ -576,7 +592,10 @@ static void on_timer(uv_timer_t *timer)
         dial_timed_out(connection);
         break;
     case PHASE_HANDSHAKE:
-        connection_drop(connection, STATUS_TIMEOUT, "the TLS handshake timed out");
+        /* Its first turn starts the timer again. */
+        if (!connection->is_waiting || connection->handshake_turns > 0) {
+            connection_drop(connection, STATUS_TIMEOUT, "the TLS handshake timed out");
+        }
         break;
     case PHASE_OPEN:
         /* Whom we do not listen to cannot be blamed for silence. */

@@ -4,6 +4,7 @@
 
 #include "lib/transport/connection.h"
 
+#include <sys/queue.h>
 #include <uv.h>
 
 enum connection_phase {
@@ -35,6 +36,7 @@ struct connection {
     struct listener *listener;          /* NULL: dialed */
     struct connection *next, *previous; /* of the listener: the one that came before, and after */
     struct connection *waiting_next;    /* of those whose handshake waits for its turn */
+    STAILQ_ENTRY(connection) ready;     /* in the listener's queue, if is_ready */
     struct dial *dial;                  /* while connecting */
 
     struct tls *tls; /* NULL: unix socket */
@@ -43,8 +45,9 @@ struct connection {
     size_t plain_capacity;
     size_t writing_size; /* bytes handed to libuv and not written yet */
     unsigned pauses;
+    unsigned handshake_turns; /* that its listener has given it */
     bool is_reading, is_congested, was_congested, is_shut_down, has_eof, is_new, is_reported,
-        is_waiting, is_recognised;
+        is_waiting, is_ready, is_recognised;
     bool is_turn_over; /* nothing is read or delivered until the next one */
     size_t turn_size;  /* read since its last turn */
     uint64_t heard_ms; /* uv_now() of the last byte from the peer */
@@ -71,8 +74,10 @@ struct listener {
     void (*on_socket)(void *argument, int fd);
     struct connection *connections; /* the newest first */
     struct connection *stranger;    /* none older is a stranger; NULL: there is none */
-    uv_idle_t turn;                 /* runs while handshakes wait */
+    uv_idle_t turn;                 /* runs while either queue has connections */
     struct connection *waiting_first, **waiting_end;
+    STAILQ_HEAD(, connection) ready; /* They wait for connection_work(). */
+    size_t ready_count;
     uint64_t turn_ms, turn_end_ns; /* see listener_turn_is_over() */
     struct address address;
     uint64_t full_logged_ms;
@@ -90,6 +95,7 @@ WARN_UNUSED enum status connection_new(uv_loop_t *loop, bool is_unix,
 void connection_start(struct connection *connection);
 /* Ask for a turn of connection_work() before the loop waits again. */
 void connection_schedule(struct connection *connection);
+void connection_work(struct connection *connection);
 
 /* Sends what is queued, then ends for this reason. The first reason counts. */
 PRINTF_LIKE(3, 4)
@@ -107,8 +113,10 @@ void connection_part_done(struct connection *connection);
  * when it is its turn. */
 void listener_wait_turn(struct listener *listener, struct connection *connection);
 void connection_handshake(struct connection *connection);
-/* Whether the input of all its connections together has kept the loop for long enough. Each gets
- * one step further in any case. */
+/* Queues an accepted connection for connection_work(). However many there are, the queue is served
+ * for a bounded time in each turn of the loop. */
+void listener_schedule(struct listener *listener, struct connection *connection);
+/* Whether the input of its connections has kept the loop for long enough. */
 bool listener_turn_is_over(struct listener *listener);
 /* The listener forgets a connection. */
 void listener_forget(struct listener *listener, struct connection *connection);

@@ -8,6 +8,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -17,6 +18,10 @@ enum { BACKLOG = 1024, CONNECTION_MAX_DEFAULT = 1024, FULL_LOG_INTERVAL_MS = 100
 /* So long do handshakes, which cost signatures, and all other input go on before the loop's other
  * work has its turn. */
 enum { HANDSHAKE_SLICE_NS = 5 * 1000 * 1000, INPUT_SLICE_NS = 2 * 1000 * 1000 };
+/* The connections in the queue share a slice, but in no more parts than this. */
+enum { INPUT_SHARE_COUNT_MAX = 16 };
+
+enum { PRIORITY_TURN_COUNT_MAX = 3 }; /* of one handshake, whose flights may come in pieces */
 
 static void maybe_closed(struct listener *listener)
 {
@@ -39,15 +44,13 @@ static struct connection *waiting_pop(struct listener *listener)
     listener->waiting_first = connection->waiting_next;
     if (!listener->waiting_first) {
         listener->waiting_end = &listener->waiting_first;
-        (void)uv_idle_stop(&listener->turn);
     }
     connection->is_waiting = false;
     return connection;
 }
 
-static void on_turn(uv_idle_t *turn)
+static void handshakes_serve(struct listener *listener)
 {
-    struct listener *listener = turn->data;
     uint64_t until_ns = uv_hrtime() + HANDSHAKE_SLICE_NS;
 
     do {
@@ -58,15 +61,76 @@ static void on_turn(uv_idle_t *turn)
     } while (listener->waiting_first && uv_hrtime() < until_ns);
 }
 
+static void ready_pop(struct listener *listener, void (*serve)(struct connection *connection))
+{
+    struct connection *connection = STAILQ_FIRST(&listener->ready);
+
+    STAILQ_REMOVE_HEAD(&listener->ready, ready);
+    listener->ready_count--;
+    connection->is_ready = false;
+    if (connection->phase != PHASE_GONE) {
+        serve(connection);
+    }
+    connection_release(connection);
+}
+
+/* A connection that is queued again meanwhile waits for the next turn. */
+static void ready_serve(struct listener *listener)
+{
+    uint64_t now_ns = uv_hrtime();
+    const uint64_t until_ns = now_ns + INPUT_SLICE_NS;
+
+    for (size_t left = listener->ready_count;
+         left > 0 && listener->ready_count > 0 && now_ns < until_ns; left--) {
+        listener->turn_ms = uv_now(listener->loop);
+        listener->turn_end_ns =
+            now_ns + INPUT_SLICE_NS / MIN(listener->ready_count, INPUT_SHARE_COUNT_MAX);
+        ready_pop(listener, connection_work);
+        now_ns = uv_hrtime();
+    }
+    listener->turn_ms = 0; /* New input has a slice of its own. */
+}
+
+static void on_turn(uv_idle_t *turn)
+{
+    struct listener *listener = turn->data;
+
+    if (listener->waiting_first) {
+        handshakes_serve(listener);
+    }
+    ready_serve(listener);
+    if (!listener->waiting_first && listener->ready_count == 0) {
+        (void)uv_idle_stop(turn);
+    }
+}
+
+void listener_schedule(struct listener *listener, struct connection *connection)
+{
+    if (!connection->is_ready) {
+        connection_hold(connection)->is_ready = true;
+        STAILQ_INSERT_TAIL(&listener->ready, connection, ready);
+        listener->ready_count++;
+        (void)uv_idle_start(&listener->turn, on_turn);
+    }
+}
+
+/* A handshake that has begun goes first. Under overload, it would otherwise time out in the queue,
+ * and all time would go into halves of handshakes. A peer that trickles loses that right. */
 void listener_wait_turn(struct listener *listener, struct connection *connection)
 {
+    const bool has_priority =
+        connection->handshake_turns > 0 && connection->handshake_turns <= PRIORITY_TURN_COUNT_MAX;
+    struct connection **place = has_priority ? &listener->waiting_first : listener->waiting_end;
+
     if (connection->is_waiting) {
         return;
     }
     connection->is_waiting = true;
-    connection->waiting_next = NULL;
-    *listener->waiting_end = connection_hold(connection);
-    listener->waiting_end = &connection->waiting_next;
+    connection->waiting_next = *place;
+    *place = connection_hold(connection);
+    if (!connection->waiting_next) {
+        listener->waiting_end = &connection->waiting_next;
+    }
     (void)uv_idle_start(&listener->turn, on_turn);
 }
 
@@ -339,6 +403,7 @@ enum status listener_open(const struct listener_config *config, struct listener 
     listener->argument = config->argument;
     listener->on_socket = config->on_socket;
     listener->waiting_end = &listener->waiting_first;
+    STAILQ_INIT(&listener->ready);
     error = listener->address.is_unix ? unix_bind(listener, config->unix_mode) : tcp_bind(listener);
     if (error == 0) {
         listener->socket.handle.data = listener->turn.data = listener;
@@ -397,6 +462,10 @@ void listener_close(struct listener *listener, void (*on_closed)(void *argument)
     uv_close(&listener->socket.handle, on_listener_closed);
     if (listener->turn.data) {
         uv_close((uv_handle_t *)&listener->turn, on_listener_closed);
+    }
+    /* From now on, each connection takes its turns by itself. */
+    while (listener->ready_count > 0) {
+        ready_pop(listener, connection_schedule);
     }
     for (struct connection *connection = listener->connections; connection;
          connection = connection->next) {

@@ -26,14 +26,17 @@ struct fixture {
     struct sockaddr_in name;
     int fds[PEER_COUNT];
     struct tls *tls[PEER_COUNT];
-    unsigned frames;
+    unsigned frames, opened_count;
     bool has_heard_all;
 };
 
 static void on_open(struct connection *connection, void *argument,
                     const struct connection_peer *peer)
 {
-    (void)connection, (void)argument, (void)peer;
+    struct fixture *fixture = argument;
+
+    (void)connection, (void)peer;
+    fixture->opened_count++;
 }
 
 static void on_frame(struct connection *connection, void *argument, struct view frame)
@@ -109,6 +112,7 @@ static void peers_say_hello(struct fixture *fixture)
         assert_ok(tls_feed(fixture->tls[i], (struct view){0}));
         hello = tls_output(fixture->tls[i]);
         assert_int_equal(write(fixture->fds[i], hello.data, hello.size), hello.size);
+        tls_output_sent(fixture->tls[i], hello.size);
     }
 }
 
@@ -155,6 +159,29 @@ static bool is_answered(int fd)
     char byte;
 
     return poll(&waiting, 1, 0) == 1 && recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
+}
+
+TEST(a_handshake_that_has_begun_goes_before_new_ones)
+{
+    struct fixture *fixture = *state;
+    uint8_t answer[4096];
+    struct view rest;
+    ssize_t size;
+
+    peers_say_hello(fixture);
+    while (!is_answered(fixture->fds[0])) {
+        (void)uv_run(&fixture->loop, UV_RUN_ONCE);
+    }
+    size = read(fixture->fds[0], answer, sizeof answer);
+    assert_true(size > 0);
+    assert_ok(tls_feed(fixture->tls[0], (struct view){answer, (size_t)size}));
+    rest = tls_output(fixture->tls[0]);
+    assert_int_equal(write(fixture->fds[0], rest.data, rest.size), rest.size);
+    while (fixture->opened_count == 0) {
+        (void)uv_run(&fixture->loop, UV_RUN_ONCE);
+    }
+    assert_true(answered_count(fixture) < PEER_COUNT - 1);
+    peers_end(fixture);
 }
 
 TEST(handshakes_of_peers_that_went_are_forgotten)

@@ -216,9 +216,9 @@ TEST(an_adopted_socket_serves_like_an_accepted_one)
 
 TEST(peers_that_make_work_leave_turns_to_the_others)
 {
-    /* Each may have one frame delivered, and all together what fits into 2 ms; a turn of the loop
-     * delivers before it waits and afterwards. */
-    enum { PEERS = 10, COUNT = 100, WORK_US = 200, TURN_MAX = 2 * (PEERS + 2000 / WORK_US + 1) };
+    /* The bound does not depend on the number of peers. A turn has 2 ms for new input and 2 ms for
+     * the queue, which the last peer's share may exceed. */
+    enum { PEERS = 50, COUNT = 20, WORK_US = 200, TURN_MAX = 3 * (2000 / WORK_US + 1) };
     struct fixture *fixture = fixture_new();
     static struct end ends[PEERS];
     size_t most = 0;
