@@ -13,6 +13,7 @@
 
 enum {
     STEP_PAUSE_MS = 4,
+    LEADER_PAUSE_FACTOR = 16, /* times a check's duration; the leader's nodes are more urgent */
     PASS_PAUSE_MS = 200,
     RETRY_BASE_MS = 2000,
     RETRY_MAX_MS = 5 * 60 * 1000,
@@ -305,6 +306,9 @@ static void on_timer(void *argument)
         repair->pass.tree = audit_store_tree(repair->config.store);
     } else if (!span_is_empty(repair->unchecked)) {
         check_step(repair);
+        if (consensus_leads(repair->config.consensus)) {
+            pause_ms += LEADER_PAUSE_FACTOR * MIN(time_boot_ms() - now_ms, STEP_PAUSE_MS);
+        }
     } else if (!span_is_empty(repair->missing)) {
         pause_ms = repair->pass_due_ms - now_ms;
     } else {

@@ -144,6 +144,11 @@ const struct vm *registry_node_vm_next(const struct registry *registry, uint64_t
 
 /* --- by id --- */
 
+bool registry_disk_seek(const struct registry *registry, struct view id, size_t *ret_cursor)
+{
+    return id.size == SHA256_SIZE && table_seek(&registry->disks, id.data, ret_cursor);
+}
+
 bool registry_vm_seek(const struct registry *registry, struct view id, size_t *ret_cursor)
 {
     return id.size == SHA256_SIZE && table_seek(&registry->vms, id.data, ret_cursor);

@@ -21,8 +21,9 @@ const struct disk *registry_node_disk_next(const struct registry *registry, uint
 const struct vm *registry_node_vm_next(const struct registry *registry, uint64_t node,
                                        size_t *cursor);
 
-/* These set the cursor of registry_vm_next() or registry_second_disk_next() behind that id. They
- * return false if there is no such record. */
+/* These set the cursor of the matching registry_..._next() behind that id. They return false if
+ * there is no such record. */
+bool registry_disk_seek(const struct registry *registry, struct view id, size_t *ret_cursor);
 bool registry_vm_seek(const struct registry *registry, struct view id, size_t *ret_cursor);
 bool registry_second_disk_seek(const struct registry *registry, struct view id, size_t *ret_cursor);
 

@@ -14,10 +14,16 @@ enum status credentials_identify(const struct credentials *credentials, struct v
                                  uint64_t now_s, struct certificate *ret_certificate,
                                  struct refusal *ret_refusal)
 {
+    const struct digest digest = sha256(certificate);
     struct refusal bare = {0};
 
     if (certificate.size == 0) {
         *ret_certificate = (struct certificate){.role = ROLE_NONE};
+        return STATUS_OK;
+    }
+    if (now_s == credentials->last_peer.at_s &&
+        digest_equal(&digest, &credentials->last_peer.digest)) {
+        *ret_certificate = credentials->last_peer.content;
         return STATUS_OK;
     }
     if (certificate_check(certificate, credentials->tc_sign, &credentials->scope, now_s,
@@ -37,10 +43,16 @@ enum status credentials_identify(const struct credentials *credentials, struct v
 static enum status verify_api_peer(void *argument, const struct view *chain, size_t count,
                                    struct refusal *ret_refusal)
 {
+    struct credentials *credentials = argument;
+    const uint64_t now_s = time_wall_s();
     struct certificate certificate;
 
     (void)count;
-    return credentials_identify(argument, chain[0], time_wall_s(), &certificate, ret_refusal);
+    TRY(credentials_identify(credentials, chain[0], now_s, &certificate, ret_refusal));
+    credentials->last_peer.digest = sha256(chain[0]);
+    credentials->last_peer.at_s = now_s;
+    credentials->last_peer.content = certificate;
+    return STATUS_OK;
 }
 
 static void later_epoch_note(struct credentials *credentials, const struct view *chain,

@@ -30,6 +30,12 @@ struct credentials {
     struct tls_context *admin_client; /* for requests to another member */
     struct endorsement later_epoch;   /* that a member has shown; its epoch is 0 if none has */
     struct credentials *previous;     /* that these replaced: kept until the end */
+    /* The certificate that the last handshake accepted. Its session asks about it right away. */
+    struct {
+        struct digest digest;
+        uint64_t at_s;
+        struct certificate content;
+    } last_peer;
 };
 void credentials_free(struct credentials *credentials);
 DEFINE_OWN_POINTER(credentials, credentials_free)

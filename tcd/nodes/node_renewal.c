@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* In one command: far below what a command may be long. */
-enum { BATCH_RENEWAL_COUNT_MAX = 2048 };
+/* In one command, which is applied and answered without a break. */
+enum { BATCH_RENEWAL_COUNT_MAX = 256 };
 
 /* When all nodes have to be appraised again, those with long logs are asked one after the other. */
 enum {

@@ -3,6 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
+#include "tcd/core/index.h"
 #include "tcd/nodes/node_session.h"
 
 #include <stdlib.h>
@@ -18,6 +19,8 @@ enum {
     /* Of evidence that is too large for one message: on its way or being appraised, which takes
      * twice as much. */
     EVIDENCE_BUDGET_SIZE = 128 << 20,
+    /* In one tick. That is enough for 10,000 nodes with leases of 5 s. */
+    CHALLENGE_COUNT_MAX = 1536,
 };
 
 static enum status identify(struct node_session *session,
@@ -568,12 +571,23 @@ void node_server_leadership(struct node_server *server, bool leads)
     }
 }
 
+static bool last_command_changed_nodes(const struct registry *registry)
+{
+    const struct record_change *change;
+    uint64_t cursor;
+    bool has_changed = !registry_changes_since(registry, registry_revision(registry) - 1, &cursor);
+
+    while (!has_changed && (change = registry_change_next(registry, &cursor))) {
+        has_changed = change->node != 0;
+    }
+    return has_changed;
+}
+
 void node_server_applied(struct node_server *server, const struct command *command,
                          const struct outcome *outcome)
 {
     if (outcome->verdict == REFUSAL_NONE && command->kind != COMMAND_RENEWAL_BATCH &&
-        command->kind != COMMAND_AUDIT_NOTE && command->kind != COMMAND_SESSION_OPENED &&
-        command->kind != COMMAND_REFERENCE_CHUNK) {
+        last_command_changed_nodes(node_server_registry(server))) {
         server->registrations_moved = true;
     }
 }
@@ -627,13 +641,16 @@ void node_server_expire(struct node_server *server, uint64_t now_ms)
 
 void node_server_tick(struct node_server *server, uint64_t now_ms)
 {
+    unsigned challenge_count = 0;
+
     end_what_ended(server);
     node_tap_tick(server, now_ms);
     for (struct node_session *session = server->sessions, *next; session; session = next) {
         next = session->next;
         if (session->connection && session->state == NODE_SESSION_LIVE &&
-            now_ms >= session->challenge_due_ms) {
+            now_ms >= session->challenge_due_ms && challenge_count < CHALLENGE_COUNT_MAX) {
             node_renewal_challenge(session);
+            challenge_count += session->state != NODE_SESSION_LIVE;
         } else if (session->connection && session->state == NODE_SESSION_HELD &&
                    !session->has_job &&
                    !server->vms.needs_connection(server->vms.argument, session->registration_id)) {

@@ -9,7 +9,8 @@
 #include <sys/param.h>
 
 enum {
-    SLICE_MS = 12,       /* for each of the three agendas, in one tick */
+    SLICE_MS = 12, /* for the changes and for each of the three agendas, in one tick */
+    RUSH_SLICE_MS = 2,
     SLICE_COUNT_MIN = 8, /* A process that was preempted still makes progress. */
     SEARCH_COUNT_MAX = 64,
     RESEND_AT_ONCE_COUNT_MAX = 64,
@@ -30,6 +31,7 @@ void schedule_clear(struct schedule *schedule)
     agenda_clear(&schedule->searches);
     agenda_clear(&schedule->resends);
     schedule->revision = 0;
+    schedule->is_sweeping = false;
 }
 
 void schedule_visit(struct schedule *schedule, const struct digest *id, uint64_t due_ms)
@@ -39,8 +41,7 @@ void schedule_visit(struct schedule *schedule, const struct digest *id, uint64_t
 
 void schedule_resend(struct schedule *schedule, const struct vm *vm)
 {
-    if (schedule->resent_count < RESEND_AT_ONCE_COUNT_MAX) {
-        schedule->resent_count++;
+    if (schedule->resend_count++ < RESEND_AT_ONCE_COUNT_MAX && !schedule->is_rush) {
         schedule->callbacks.resend(schedule->callbacks.argument, vm);
     } else {
         /* The later a VM has changed, the likelier it is that a message about it was lost. */
@@ -97,21 +98,47 @@ static void follow_changes(struct schedule *schedule, const struct registry *reg
                            uint64_t now_ms)
 {
     const uint64_t due_ms = now_ms - MIN(now_ms, HEAD_START_MS);
+    const uint64_t until_ms = schedule->callbacks.now_ms() + SLICE_MS;
     const struct record_change *change;
-    const struct disk *disk;
     uint64_t changes;
 
     if (!registry_changes_since(registry, schedule->revision, &changes)) {
-        for (size_t cursor = 0; (disk = registry_disk_next(registry, &cursor));) {
-            schedule_visit(schedule, &disk->id, now_ms);
-        }
+        schedule->wants_sweep = true;
+        schedule->revision = registry_revision(registry);
         return;
     }
     while ((change = registry_change_next(registry, &changes))) {
+        /* The next tick can continue only between two commands. */
+        if (change->revision != schedule->revision && schedule->callbacks.now_ms() >= until_ms) {
+            return;
+        }
+        schedule->revision = change->revision;
         if (change->node != 0) {
             follow_node(schedule, registry, change->node, due_ms);
         } else {
             schedule_visit(schedule, &change->disk, due_ms);
+        }
+    }
+}
+
+/* A cursor does not survive changes to its table. If the last id was purged, this starts over. */
+static void sweep(struct schedule *schedule, const struct registry *registry, uint64_t now_ms)
+{
+    size_t cursor = 0;
+
+    /* Starting over for each new reason could keep a sweep from ever reaching the end. */
+    if (!schedule->is_sweeping) {
+        schedule->is_sweeping = TAKE(schedule->wants_sweep);
+        schedule->swept = (struct digest){{0}};
+    }
+    (void)registry_disk_seek(registry, digest_view(&schedule->swept), &cursor);
+    for (unsigned i = 0; schedule->is_sweeping && i < SCHEDULE_SWEEP_COUNT_MAX; i++) {
+        const struct disk *disk = registry_disk_next(registry, &cursor);
+
+        schedule->is_sweeping = disk != NULL;
+        if (disk) {
+            schedule->swept = disk->id;
+            schedule_visit(schedule, &disk->id, now_ms);
         }
     }
 }
@@ -132,7 +159,8 @@ static struct slice slice_begin(const struct schedule *schedule, struct agenda *
     return (struct slice){.agenda = agenda,
                           .pass = agenda_begin(agenda, due),
                           .now_ms = schedule->callbacks.now_ms,
-                          .until_ms = schedule->callbacks.now_ms() + SLICE_MS};
+                          .until_ms = schedule->callbacks.now_ms() +
+                                      (schedule->is_rush ? RUSH_SLICE_MS : SLICE_MS)};
 }
 
 static bool slice_next(struct slice *slice, struct digest *ret_id)
@@ -159,8 +187,9 @@ void schedule_tick(struct schedule *schedule, const struct registry *registry, u
     struct slice slice;
     struct digest id;
 
+    schedule->is_rush = TAKE(schedule->resend_count) > RESEND_AT_ONCE_COUNT_MAX;
     follow_changes(schedule, registry, now_ms);
-    schedule->revision = registry_revision(registry);
+    sweep(schedule, registry, now_ms);
 
     slice = slice_begin(schedule, &schedule->visits, now_ms);
     while (slice_next(&slice, &id)) {
@@ -180,5 +209,4 @@ void schedule_tick(struct schedule *schedule, const struct registry *registry, u
             schedule->callbacks.resend(schedule->callbacks.argument, vm);
         }
     }
-    schedule->resent_count = 0;
 }

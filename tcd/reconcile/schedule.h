@@ -8,12 +8,15 @@
  * - It is visited again when its visit asks for that, and at every tick while its work depends on
  *   anything else, such as another node.
  * - A tick works for a bounded time. Changed records come first, and the others take turns.
+ * - That time is shorter while many nodes reconnect, because their leases cannot wait.
  */
 #ifndef TCCP_TCD_SCHEDULE_H
 #define TCCP_TCD_SCHEDULE_H
 
 #include "tcd/core/registry.h"
 #include "tcd/reconcile/agenda.h"
+
+enum { SCHEDULE_SWEEP_COUNT_MAX = 4096 }; /* in one tick */
 
 struct schedule_callbacks {
     /* The id is that of a VM or a data disk, which may have been purged. Returns when the next
@@ -27,10 +30,14 @@ struct schedule_callbacks {
 struct schedule {
     struct schedule_callbacks callbacks;
     uint64_t revision; /* up to which changes were followed */
+    /* A sweep schedules a visit to everything, over several ticks. */
+    bool is_sweeping, wants_sweep;
+    struct digest swept; /* the last id so far, or zero */
     struct agenda visits;
     struct agenda searches; /* visits that look at all nodes */
     struct agenda resends;
-    unsigned resent_count; /* since the last tick */
+    unsigned resend_count; /* that were asked for since the last tick */
+    bool is_rush;          /* Many nodes reconnected before the last tick. */
 };
 
 void schedule_init(struct schedule *schedule, const struct schedule_callbacks *callbacks);

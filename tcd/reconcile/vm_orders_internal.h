@@ -118,6 +118,7 @@ struct vm_orders {
     struct table disks; /* of struct disk_news */
     struct schedule schedule;
     struct agenda notes;    /* disks with a checkpoint that the state does not have yet */
+    bool is_noting;         /* A batch of those has been proposed, and is not decided yet. */
     struct agenda restarts; /* VMs that wait until another one's restart is decided */
     struct table unknown;   /* of struct unknown_vm */
     uint64_t now_ms;        /* of the last tick */

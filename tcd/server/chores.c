@@ -5,6 +5,9 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/keys/credentials.h"
 
+/* In one tick. A node ends its own lease on time, so a late expiry only delays its replacement. */
+enum { EXPIRY_COUNT_MAX = 1024 };
+
 static void expiry_done(void *argument, enum status status, const struct outcome *outcome)
 {
     (void)argument;
@@ -21,7 +24,9 @@ static void expire_leases(struct chores *chores, uint64_t now_ms)
     struct lease_expiry expiry;
     size_t cursor = 0;
 
-    while (leases_next_expired(chores->leases, now_ms, &cursor, &expiry)) {
+    for (unsigned i = 0;
+         i < EXPIRY_COUNT_MAX && leases_next_expired(chores->leases, now_ms, &cursor, &expiry);
+         i++) {
         const struct node *node = registry_node_by_registration(registry, expiry.registration);
         struct command command = {.kind = COMMAND_LEASE_EXPIRED};
 

@@ -20,6 +20,7 @@ enum {
     DISK_NOTES_SIZE_MAX = DISK_NOTE_COUNT_MAX * 128, /* bytes of one DiskNotes */
     ERASE_AGAIN_MS = 5000,
     PROPOSE_AGAIN_MS = 1000,
+    BATCH_NOTE_COUNT_MAX = 256,
 };
 
 struct disk_news *vm_disks_news(struct vm_orders *orders, const struct disk *disk)
@@ -355,31 +356,53 @@ void vm_orders_disk_notes(struct vm_orders *orders, const struct node *node, str
     }
 }
 
-/* A note is kept until the state has it, or has no use for it. A tick proposes one batch at most,
- * because every member applies a batch without a break. */
+struct note_batch {
+    struct vm_orders *orders;
+    unsigned count;
+    struct disk_note notes[BATCH_NOTE_COUNT_MAX];
+};
+
+static void notes_decided(void *argument, enum status status, const struct outcome *outcome)
+{
+    struct note_batch *batch = argument;
+    struct vm_orders *orders = batch->orders;
+    const bool is_applied = status == STATUS_OK && outcome->verdict == REFUSAL_NONE;
+
+    for (unsigned i = 0; !is_applied && i < batch->count; i++) {
+        agenda_add(&orders->notes, &batch->notes[i].disk, orders->now_ms + PROPOSE_AGAIN_MS);
+    }
+    free(batch);
+    orders->is_noting = false;
+    if (is_applied) {
+        vm_disks_tick(orders);
+    }
+}
+
+/* A note is kept until the state has it, or has no use for it. Every member applies a batch without
+ * a break, so batches are small, and each waits for the previous one. */
 void vm_disks_tick(struct vm_orders *orders)
 {
     const struct agenda_pass pass = agenda_begin(&orders->notes, orders->now_ms);
-    struct command batch = {.kind = COMMAND_DISKS_NOTED};
+    struct note_batch *batch = NULL;
     struct digest id;
 
-    while (batch.disks_noted.count < CORE_DISK_NOTE_COUNT_MAX &&
-           agenda_pop(&orders->notes, pass, &id)) {
+    for (unsigned i = 0;
+         i < BATCH_NOTE_COUNT_MAX && !orders->is_noting && agenda_pop(&orders->notes, pass, &id);
+         i++) {
         const struct disk_news *news = table_find(&orders->disks, &id);
 
-        if (!news || disk_check_note(vm_orders_registry(orders), &news->note) != REFUSAL_NONE) {
-            continue;
+        if (news && disk_check_note(vm_orders_registry(orders), &news->note) == REFUSAL_NONE) {
+            batch = batch ?: calloc(1, sizeof *batch);
+            ASSERT(batch);
+            batch->notes[batch->count++] = news->note;
         }
-        if (!batch.disks_noted.items) {
-            batch.disks_noted.items =
-                reallocarray(NULL, CORE_DISK_NOTE_COUNT_MAX, sizeof news->note);
-            ASSERT(batch.disks_noted.items);
-        }
-        batch.disks_noted.items[batch.disks_noted.count++] = news->note;
-        agenda_add(&orders->notes, &id, orders->now_ms + PROPOSE_AGAIN_MS);
     }
-    if (batch.disks_noted.count > 0) {
-        consensus_propose(orders->config.consensus, &batch, vm_orders_ignore_outcome, NULL);
+    if (batch) {
+        struct command command = {.kind = COMMAND_DISKS_NOTED,
+                                  .disks_noted = {.count = batch->count, .items = batch->notes}};
+
+        batch->orders = orders;
+        orders->is_noting = true;
+        consensus_propose(orders->config.consensus, &command, notes_decided, batch);
     }
-    free(batch.disks_noted.items);
 }

@@ -336,12 +336,17 @@ static bool is_settled(const struct vm *vm, const struct node *node)
 static void look_pursue(struct vm_orders *orders, const struct vm *vm, struct health_news *news)
 {
     const struct node *node = registry_node(vm_orders_registry(orders), vm->owner.node);
+    const bool can_ask =
+        is_settled(vm, node) && node_link_reaches(&orders->config.nodes, node->registration.id);
 
+    /* A busy leader may get here late, and must not blame a node that it has never asked. */
+    if (can_ask && news->told_ms == 0 &&
+        orders->now_ms + ORDER_AGAIN_MS > news->begun_ms + ANSWER_PATIENCE_MS) {
+        news->begun_ms = orders->now_ms + ORDER_AGAIN_MS - ANSWER_PATIENCE_MS;
+    }
     if (!order_fill(node, &news->look) || orders->now_ms > news->begun_ms + ANSWER_PATIENCE_MS) {
         conclude(orders, vm, news, NULL);
-    } else if (is_settled(vm, node) &&
-               node_link_reaches(&orders->config.nodes, node->registration.id) &&
-               vm_orders_is_due(orders, &news->told_ms, ORDER_AGAIN_MS)) {
+    } else if (can_ask && vm_orders_is_due(orders, &news->told_ms, ORDER_AGAIN_MS)) {
         order_send(orders, &news->look.order);
     }
 }

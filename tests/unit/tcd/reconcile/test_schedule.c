@@ -138,6 +138,20 @@ TEST(slow_visits_are_spread_over_ticks_and_a_change_overtakes_them)
     stop();
 }
 
+TEST(a_new_leader_schedules_its_first_visits_over_several_ticks)
+{
+    start();
+    for (unsigned vm = VM_COUNT; vm < SCHEDULE_SWEEP_COUNT_MAX + 3; vm++) {
+        fixture_must(&world.core, fixture_launch(&world.core, vm, vm % NODE_COUNT));
+    }
+    schedule_clear(&world.schedule);
+    assert_int_equal(tick(), SCHEDULE_SWEEP_COUNT_MAX);
+    assert_int_equal(tick(), 3);
+    assert_true(came_first(SCHEDULE_SWEEP_COUNT_MAX));
+    assert_int_equal(tick(), 0);
+    stop();
+}
+
 TEST(a_flood_of_resends_is_spread_and_the_latest_change_comes_first)
 {
     struct command launch;

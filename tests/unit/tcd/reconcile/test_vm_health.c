@@ -242,6 +242,19 @@ TEST(silence_is_unknown_and_a_new_leader_looks_at_once)
     assert_int_equal(watch(PROPERTY_RUNTIME)->last.verdict, VERDICT_UNKNOWN);
 }
 
+TEST(a_late_leader_asks_a_node_before_it_concludes_that_there_is_no_answer)
+{
+    settle();
+    vm_orders_restart(world.leader.orders, world.now_ms);
+    world.leader.nodes_are_away = true;
+    assert_int_equal(orders_after(SOON_MS), 0);
+    world.leader.nodes_are_away = false;
+    assert_int_equal(orders_after(31000), 1);
+    assert_int_equal(watch(PROPERTY_RUNTIME)->last.verdict, VERDICT_HEALTHY);
+    assert_int_equal(orders_after(3000), 0);
+    assert_int_equal(watch(PROPERTY_RUNTIME)->last.verdict, VERDICT_UNKNOWN);
+}
+
 TEST(a_bad_node_and_an_old_one_are_not_asked)
 {
     struct command quarantine = fixture_node_command(&world.core, COMMAND_NODE_QUARANTINED, 0);
