@@ -69,6 +69,8 @@ struct cli_session {
     enum refusal_code answered;          /* the refusal that was the answer */
     struct refusal said;                 /* all of it */
     const struct session_stream *stream; /* in the place of a question; NULL: none */
+    void (*overlapped)(void *argument);
+    void *overlapped_argument;
 
     /* For changes. */
     uint64_t server_session, number;
@@ -542,6 +544,12 @@ struct uv_loop_s *session_loop(struct cli_session *session)
 
 /* --- asking --- */
 
+void session_overlap(struct cli_session *session, void (*work)(void *argument), void *argument)
+{
+    session->overlapped = work;
+    session->overlapped_argument = argument;
+}
+
 /* Sends the packed question and runs the loop until it is answered. */
 static enum exit_code ask(struct cli_session *session, enum session_kind kind,
                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
@@ -558,6 +566,10 @@ static enum exit_code ask(struct cli_session *session, enum session_kind kind,
     session->answer = NULL;
     session->answered = REFUSAL_NONE;
     send_question(session);
+    if (session->overlapped) {
+        (void)uv_run(&session->loop, UV_RUN_NOWAIT); /* This writes the question. */
+        TAKE(session->overlapped)(session->overlapped_argument);
+    }
     run_until_done(session);
     bytes_free(&session->question);
     *ret_response = session->answer;

@@ -75,6 +75,9 @@ void session_begin_anew(struct cli_session *session);
  * failure. */
 void session_heed_interruptions(struct cli_session *session, bool heeds);
 
+/* The next session_ask() calls work() once, while the coordinator prepares its answer. */
+void session_overlap(struct cli_session *session, void (*work)(void *argument), void *argument);
+
 /* Opens a session, calls session_ask() and closes the session. */
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
                         Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response);

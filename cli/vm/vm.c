@@ -170,9 +170,18 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     return object;
 }
 
-static void rows_add(struct output_rows *rows, const struct name_scope *scope,
-                     const Tccp__VmsReply *vms)
+struct vm_page {
+    struct output_rows *rows;
+    const struct name_scope *scope;
+    const Tccp__VmsReply *vms;
+};
+
+static void rows_add(void *argument)
 {
+    const struct vm_page *page = argument;
+    struct output_rows *rows = page->rows;
+    const struct name_scope *scope = page->scope;
+    const Tccp__VmsReply *vms = page->vms;
     const bool has_deleted = option_is_set(rows->cli, "all");
     struct answer_plan plan;
 
@@ -202,12 +211,16 @@ enum exit_code vm_list(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     /* A failure must not leave half a list. Only a table is printed at its end, so the other
      * formats need all pages first. */
-    CLI_TRY(rows.table ? vms_ask_next(session, &page) : vms_ask(cli, session, &page));
+    CLI_TRY(rows.table ? vms_ask_page(session, (ProtobufCBinaryData){0}, &page)
+                       : vms_ask(cli, session, &page));
     CLI_TRY(name_scope_read(cli, session, &scope));
-    while (page) {
-        rows_add(&rows, &scope, page->vms);
-        CLI_TRY(vms_ask_next(session, &page));
+    while (page->vms->has_more && page->vms->n_vms > 0) {
+        OWN(admin_response) Tccp__AdminResponse *last = TAKE(page);
+
+        session_overlap(session, rows_add, &(struct vm_page){&rows, &scope, last->vms});
+        CLI_TRY(vms_ask_page(session, last->vms->vms[last->vms->n_vms - 1]->vm, &page));
     }
+    rows_add(&(struct vm_page){&rows, &scope, page->vms});
     rows.table = TAKE(unprinted);
     return output_rows_end(&rows);
 }

@@ -45,8 +45,9 @@ const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
 /* Sends the request for each page of the list, and joins the answers. */
 enum exit_code vms_ask_pages(const struct cli *cli, struct cli_session *session, Tccp__VmsList list,
                              Tccp__AdminResponse **ret_response);
-/* Replaces a page of all VMs by the next one, or by NULL after the last. Start with NULL. */
-enum exit_code vms_ask_next(struct cli_session *session, Tccp__AdminResponse **page);
+/* One page of all VMs. `after` is the last id of the previous page, or empty. */
+enum exit_code vms_ask_page(struct cli_session *session, ProtobufCBinaryData after,
+                            Tccp__AdminResponse **ret_page);
 /* All that the caller may see. */
 enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
                        Tccp__AdminResponse **ret_response);

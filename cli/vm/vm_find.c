@@ -18,17 +18,13 @@ static enum exit_code vms_ask_after(struct cli_session *session, Tccp__VmsList l
                        ret_response);
 }
 
-enum exit_code vms_ask_next(struct cli_session *session, Tccp__AdminResponse **page)
+enum exit_code vms_ask_page(struct cli_session *session, ProtobufCBinaryData after,
+                            Tccp__AdminResponse **ret_page)
 {
-    OWN(admin_response) Tccp__AdminResponse *last = TAKE(*page);
     Tccp__VmsList list = TCCP__VMS_LIST__INIT;
 
-    if (last && (!last->vms->has_more || last->vms->n_vms == 0)) {
-        return EXIT_DONE;
-    }
     list.knows_owners = true;
-    return vms_ask_after(session, list,
-                         last ? last->vms->vms[last->vms->n_vms - 1]->vm : list.after, page);
+    return vms_ask_after(session, list, after, ret_page);
 }
 
 /* Moves the VMs of `more` to the end of `vms`. */
