@@ -31,8 +31,24 @@ static _Noreturn void die(const char *what)
 
 /* --- the registration --- */
 
+/* Half of all real nodes ask a follower first, which costs the leader nothing. Here those
+ * handshakes would run on the leader's cores, so hosts with VMs tell each other of a new leader. */
+static void leader_share(const struct fleet *fleet, const char *address)
+{
+    for (size_t i = 0; i < fleet->count; i++) {
+        const struct fleet_host *host = &fleet->hosts[i];
+
+        if (host->state == HOST_CONNECTING && host->vms) {
+            (void)client_redirect(host->client, address);
+        }
+    }
+}
+
 static void lease_given(struct fleet_host *host, uint64_t lease_ms)
 {
+    if (strcmp(host->fleet->leader, client_address(host->client)) != 0) {
+        leader_share(host->fleet, client_address(host->client));
+    }
     host->lease_until_ms = host->challenged_at_ms + lease_ms;
     client_set_spread(host->client,
                       renewal_return_spread_ms(host->fleet->bundle->manifest->node_count),
@@ -425,7 +441,9 @@ static void on_frame(struct client *client, void *argument, struct view frame)
     } else if (message->kind == TCCP__NODE_MESSAGE_KIND__NOT_LEADER) {
         take_not_leader(host, payload);
     } else if (host->manner != FLEET_HOSTING ||
-               fleet_vms_take(host, message->kind, payload) != STATUS_OK) {
+               (fleet_vms_take(host, message->kind, payload) != STATUS_OK &&
+                host->fleet->counts.leases_lost == 0)) {
+        /* Hosts that have lost their leases cannot take their VMs back. */
         die("a message out of order");
     }
     node_message_free(message);
@@ -478,13 +496,15 @@ void fleet_host_open(struct fleet_host *host, enum fleet_manner manner)
     };
 
     host->manner = manner;
-    /* Benchmarks with VMs do not measure registrations, so they spare the manifest's transfer. */
-    if (manner == FLEET_HOSTING) {
-        host->bundle = fleet->bundle_digest;
-    }
     host->is_awaited = true;
     host->state = HOST_CONNECTING;
     ASSERT(!host->client && client_open(&config, &host->client) == STATUS_OK);
+    /* Benchmarks with VMs do not measure registrations, so they spare the manifest's transfer and
+     * the search for the leader. */
+    if (manner == FLEET_HOSTING) {
+        host->bundle = fleet->bundle_digest;
+        (void)client_redirect(host->client, fleet->leader);
+    }
 }
 
 void fleet_host_close(struct fleet_host *host)

@@ -29,7 +29,7 @@ bench_by_hand_LDADD = $(LINK_VM) $(LINK_PROTOCOL)
 bench_watch_SOURCES = %D%/watch.c %D%/sign_of_life.c %D%/sign_of_life.h
 
 FLEET_FILES = %D%/fleet.c %D%/fleet.h %D%/fleet_host.c %D%/fleet_host.h %D%/fleet_vms.c \
-	%D%/fleet_tokens.c %D%/soft_node.c %D%/soft_node.h
+	%D%/fleet_certificates.c %D%/fleet_tokens.c %D%/soft_node.c %D%/soft_node.h
 
 # bench/renewal: see its head
 check_PROGRAMS += bench/agents
@@ -87,8 +87,7 @@ bench_vm_hosts_LDADD = $(bench_agents_LDADD)
 check_PROGRAMS += bench/probed_tcd
 bench_probed_tcd_SOURCES = %D%/probed_tcd.c %D%/vm_copies.h $(tcd_tcd_SOURCES)
 bench_probed_tcd_CPPFLAGS = $(tcd_tcd_CPPFLAGS)
-bench_probed_tcd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=uv_run,--wrap=vm_orders_tick \
-	-Wl,--wrap=replica_open,--wrap=raft_set_snapshot_threshold
+bench_probed_tcd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=uv_run,--wrap=vm_orders_tick
 bench_probed_tcd_LDADD = $(tcd_tcd_LDADD)
 
 # bench/image_store: see its head

@@ -1,64 +1,41 @@
 /*
- * The members of bench/scale: all of tcd, with three additions that the linker's --wrap puts in.
+ * The members of bench/scale: all of tcd, with two additions that the linker's --wrap puts in.
  *
- * - A long turn of the event loop is printed as `turn WALL_MS CPU_MS`. Idle time does not count.
+ * - A long turn of the event loop is printed as `turn WALL_MS CPU_MS PAGE_FAULTS END_S`. Idle time
+ *   does not count. END_S finds the turn in a profile from `perf record -k CLOCK_MONOTONIC`.
  * - Once the perimeter's only VM runs, the leader commits copies of it (vm_copies.h), each with a
  *   persistent disk, and subscribes to the health of one VM on each node. That takes a tenth of the
  *   CPU time of real launches. It prints `copied`, and reconciles again once a file `go` exists.
- * - All members share a few cores, unlike real ones. So they have the election timeout of closed
- *   members, and take a snapshot only when a file `snapshot.PID` appears.
  */
 #include "bench/vm_copies.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
-#include <raft.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 #include <uv.h>
 
-enum { TURN_SHOWN_MS = 3, NODES_AT_ONCE = 128, HEALTH_PERIOD_S = 30, ELECTION_TIMEOUT_MS = 1000 };
+enum { TURN_SHOWN_MS = 3, NODES_AT_ONCE = 128, HEALTH_PERIOD_S = 30 };
 
 int real_run(uv_loop_t *loop, uv_run_mode mode) __asm__("__real_uv_run");
 int probed_run(uv_loop_t *loop, uv_run_mode mode) __asm__("__wrap_uv_run");
 void real_tick(struct vm_orders *orders, uint64_t now_ms) __asm__("__real_vm_orders_tick");
 void copying_tick(struct vm_orders *orders, uint64_t now_ms) __asm__("__wrap_vm_orders_tick");
 
-__typeof__(replica_open) real_open __asm__("__real_replica_open");
-__typeof__(replica_open) patient_open __asm__("__wrap_replica_open");
-void real_threshold(struct raft *raft,
-                    unsigned count) __asm__("__real_raft_set_snapshot_threshold");
-void gated_threshold(struct raft *raft,
-                     unsigned count) __asm__("__wrap_raft_set_snapshot_threshold");
-
-/* --- shared cores --- */
-
-enum status patient_open(const struct replica_config *config, struct replica **ret_replica,
-                         char ret_error[REPLICA_ERROR_SIZE])
-{
-    struct replica_config patient = *config;
-
-    patient.election_timeout_ms = ELECTION_TIMEOUT_MS;
-    patient.snapshot_bytes = 1;
-    return real_open(&patient, ret_replica, ret_error);
-}
-
-/* A count of 1 asks for a snapshot now. */
-void gated_threshold(struct raft *raft, unsigned count)
-{
-    char gate[sizeof "snapshot.-2147483648"];
-
-    (void)snprintf(gate, sizeof gate, "snapshot.%d", (int)getpid());
-    if (count > 1 || (access(gate, F_OK) == 0 && unlink(gate) == 0)) {
-        real_threshold(raft, count);
-    }
-}
-
 /* --- turns of the loop --- */
 
 static double busy_ms(uv_loop_t *loop)
 {
     return (double)(uv_hrtime() - uv_metrics_idle_time(loop)) / 1e6;
+}
+
+static long fault_count(void)
+{
+    struct rusage usage;
+
+    ASSERT(getrusage(RUSAGE_THREAD, &usage) == 0);
+    return usage.ru_minflt;
 }
 
 static double cpu_ms(void)
@@ -72,13 +49,17 @@ static double cpu_ms(void)
 static void on_turn(uv_prepare_t *prepare)
 {
     static double last_busy, last_cpu;
+    static long last_faults;
+    const long faults = fault_count();
     const double busy = busy_ms(prepare->loop), cpu = cpu_ms();
 
     if (last_busy > 0 && busy - last_busy >= TURN_SHOWN_MS) {
-        (void)fprintf(stderr, "turn %.0f %.0f\n", busy - last_busy, cpu - last_cpu);
+        (void)fprintf(stderr, "turn %.0f %.0f %ld %.4f\n", busy - last_busy, cpu - last_cpu,
+                      faults - last_faults, (double)uv_hrtime() / 1e9);
     }
     last_busy = busy;
     last_cpu = cpu;
+    last_faults = faults;
 }
 
 int probed_run(uv_loop_t *loop, uv_run_mode mode)
