@@ -259,6 +259,13 @@ static enum exit_code audit_list(struct cli *cli)
     rows = output_rows_begin(cli, audit_entry_columns());
     reading.rows = &rows;
     listed = list_selected(cli, &reading);
+    /* Only the coordinator knows all kinds, so a misspelled one cannot be refused here. */
+    if (listed == EXIT_DONE && rows.count == 0 && option_value(cli, "kind")) {
+        note(
+            cli,
+            "warning: no entry has the kind %s; check its spelling against the list without --kind",
+            option_value(cli, "kind"));
+    }
     printed = output_rows_end(&rows);
     return listed != EXIT_DONE ? listed : printed;
 }

@@ -251,7 +251,9 @@ static enum exit_code order_bring(const struct cli *cli, const char *path)
 
     CLI_TRY(order_send(cli, path, &order));
     CLI_TRY(era_wait(cli, &order));
-    note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.");
+    note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.\n"
+              "A backup has no audit entries: if you used one, run `tccpctl audit import` with "
+              "your last export.");
     return recovery_show(cli, object, &order);
 }
 

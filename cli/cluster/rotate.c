@@ -19,6 +19,8 @@
 #include <time.h>
 
 #define HINT_REPEAT "check `tccpctl cluster members`, and run the same command again"
+#define HINT_RAISE                                                                                 \
+    "raise `epoch` and `version` in the manifest, have it signed, and begin with --out"
 
 enum { POLL_MS = 100 };
 
@@ -27,6 +29,7 @@ struct rotate {
     struct cli_session *session; /* With the coordinator that runs. */
     Tccp__RotationStep step;     /* It owns the two documents. */
     struct manifest *manifest;
+    struct digest seed; /* The one that is endorsed. */
     struct bytes statement;
 };
 
@@ -153,6 +156,20 @@ static enum exit_code request_write(struct rotate *rotate)
 
 /* --- the end of the second run --- */
 
+/* A run with the wrong files also finds its epoch in force, and must not pass for a rotation. */
+static enum exit_code outcome_check(const struct rotate *rotate, uint64_t manifest_version,
+                                    const struct cluster_trust *trust)
+{
+    const struct digest in_use = trust ? endorsement_seed(&trust->endorsement) : rotate->seed;
+
+    if (manifest_version < rotate->manifest->version || !digest_equal(&in_use, &rotate->seed)) {
+        return report(rotate->cli, EXIT_FAILED, HINT_RAISE,
+                      "the seed has not changed: epoch %" PRIu64 " had already begun",
+                      rotate->manifest->epoch);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code epoch_await(const struct rotate *rotate, struct cli_session *session,
                                   uint64_t era)
 {
@@ -177,6 +194,7 @@ static enum exit_code epoch_await(const struct rotate *rotate, struct cli_sessio
         if (response->status->epoch >= rotate->manifest->epoch && response->status->era >= era &&
             *response->status->leader &&
             (!trust || trust->endorsement.epoch >= rotate->manifest->epoch)) {
+            CLI_TRY(outcome_check(rotate, response->status->manifest_version, trust));
             value_set_number(object, "epoch", response->status->epoch);
             value_set_number(object, "manifest_version", response->status->manifest_version);
             value_set_string(object, "leader", response->status->leader);
@@ -184,8 +202,10 @@ static enum exit_code epoch_await(const struct rotate *rotate, struct cli_sessio
         }
     }
     note(rotate->cli,
-         "The new seed is in use. Fetch a backup now with `tccpctl cluster backup FILE`.\nWhoever "
-         "has the old seed can still open older VMs, until their owners copy them.");
+         "The seed of epoch %" PRIu64
+         " is in use. Fetch a backup now with `tccpctl cluster backup FILE`.\nWhoever "
+         "has the old seed can still open older VMs, until their owners copy them.",
+         rotate->manifest->epoch);
     return output_object(rotate->cli, object, columns);
 }
 
@@ -202,6 +222,7 @@ static enum exit_code member_prepare(const struct rotate *rotate, const Tccp__Me
     if (member->raft_id == 0 || member == *holder) {
         return EXIT_DONE;
     }
+    note(rotate->cli, "asking %s ...", member->name);
     CLI_TRY(member_ask(rotate->cli, member, ADMIN_REQUEST(rotation_prepare, &step), &asked));
     step.seed_request = asked->rotation->seed_request;
     if (step.seed_request && !*holder) {
@@ -254,6 +275,9 @@ static enum exit_code rotate_in_place(const struct rotate *rotate)
                               ADMIN_REQUEST(perimeter_preview, &apply), &effect));
         CLI_TRY(session_ask(rotate->session, SESSION_CHANGE, "rotate the seed",
                             ADMIN_REQUEST(perimeter_apply, &apply), &done));
+    } else {
+        note(rotate->cli, "warning: epoch %" PRIu64 " began before this run, which changes nothing",
+             rotate->manifest->epoch);
     }
     return epoch_await(rotate, rotate->session, 0);
 }
@@ -333,6 +357,27 @@ static enum exit_code hand_over(const struct rotate *rotate, const char *to)
 
 /* --- the command --- */
 
+static enum exit_code endorsement_load(struct rotate *rotate, const char *path)
+{
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct endorsement endorsement;
+    enum status status;
+
+    CLI_TRY(signed_document_load(rotate->cli, path, &rotate->step.endorsement));
+    status = endorsement_parse(protobuf_view(rotate->step.endorsement->document), &endorsement,
+                               &refusal);
+    if (status == STATUS_OK && endorsement.epoch != rotate->manifest->epoch) {
+        status = refuse(&refusal, REFUSAL_EPOCH_MISMATCH,
+                        "it is for epoch %" PRIu64 ", and the manifest for epoch %" PRIu64,
+                        endorsement.epoch, rotate->manifest->epoch);
+    }
+    if (status != STATUS_OK) {
+        return report_about(rotate->cli, "use", path, status, &refusal);
+    }
+    rotate->seed = endorsement_seed(&endorsement);
+    return EXIT_DONE;
+}
+
 static enum exit_code documents_load(struct rotate *rotate)
 {
     const struct cli *cli = rotate->cli;
@@ -347,10 +392,14 @@ static enum exit_code documents_load(struct rotate *rotate)
     if (status != STATUS_OK) {
         return report_about(cli, "read", argument_at(cli, 0), status, &refusal);
     }
+    if (rotate->manifest->epoch == 1) {
+        return report(cli, EXIT_FAILED, HINT_RAISE,
+                      "%s is of the first epoch, so it asks for no new seed", argument_at(cli, 0));
+    }
     if (!endorsement) {
         return EXIT_DONE;
     }
-    CLI_TRY(signed_document_load(cli, endorsement, &rotate->step.endorsement));
+    CLI_TRY(endorsement_load(rotate, endorsement));
     (void)snprintf(path, sizeof path, "%s" CLOSED_MEMBERS_SUFFIX, endorsement);
     return file_exists(path) ? file_load(cli, path, CLOSED_MEMBERS_SIZE_MAX, &rotate->statement)
                              : EXIT_DONE;

@@ -42,7 +42,8 @@ enum exit_code signed_document_load(const struct cli *cli, const char *path,
     (void)snprintf(what, sizeof what, "read %s", path);
     status = is_text(bytes_view(&bytes))
                  ? refuse(&refusal, REFUSAL_MALFORMED,
-                          "an unsigned text: sign it with `tccpctl ete sign`")
+                          "it is not signed: sign a manifest with `tccpctl ete sign`, and a "
+                          "request with `tccpctl ete endorse`")
                  : signed_document_parse(bytes_view(&bytes), ret_document, &refusal);
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
 }

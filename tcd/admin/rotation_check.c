@@ -8,6 +8,7 @@
 #include "tcd/keys/former_seeds.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 struct digest rotation_id(const struct bundle *next)
 {
@@ -39,9 +40,10 @@ enum status rotation_check_state(const struct admin *admin, const struct manifes
     if (next->epoch <= perimeter->epoch || next->epoch - perimeter->epoch > EPOCH_STEP_MAX ||
         next->version <= perimeter->manifest_version) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
-                      "have the key holders sign a manifest with `epoch = %" PRIu64
-                      "` and a version above %" PRIu64,
-                      perimeter->epoch + 1, perimeter->manifest_version);
+                      "epoch %" PRIu64 " is in use: for a new seed, have the key holders sign a "
+                      "manifest with `epoch = %" PRIu64 "` and a version above %" PRIu64,
+                      perimeter->epoch, perimeter->epoch + 1,
+                      MAX(next->version, perimeter->manifest_version));
     }
     if (perimeter->former_seeds.size >= FORMER_SEEDS_SIZE_MAX) {
         return refuse(ret_refusal, REFUSAL_LIMIT, "a perimeter can have %d rotations",

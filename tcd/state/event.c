@@ -72,7 +72,7 @@ static const struct {
 };
 
 /* The fields that are shown with their names, and those that are shown as they are. */
-static const char *const named_fields[] = {"version", "level",  "role",  "cordoned",
+static const char *const named_fields[] = {"version", "epoch",  "level", "role", "cordoned",
                                            "vcpus",   "period", "allow", NULL};
 static const char *const bare_fields[] = {"snapshot", "property", "verdict", "response", "reason",
                                           "cause",    "detail",   "text",    NULL};
@@ -260,8 +260,8 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
     }
     text_make(ret_event, is_loss ? "lost" : kinds[kind].phrase, entry);
     ret_event->is_warning = is_loss || kinds[kind].weight == WARNING ||
-(vm && view_equal(audit_entry_text(entry, "verdict"),
-                                       view_string(health_verdict_name(VERDICT_UNHEALTHY))));
+                            (vm && view_equal(audit_entry_text(entry, "verdict"),
+                                              view_string(health_verdict_name(VERDICT_UNHEALTHY))));
     if (vm) {
         subject_set_vm(ret_event, registry, vm);
         text_add(ret_event, "; disk ", view_string(disk ? disk->name.text : ""));

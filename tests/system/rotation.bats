@@ -67,7 +67,17 @@ disk_digests() {
     find n2/state -path "*$(vm_id db)*" -type f -exec sha256sum {} + | sort | grep .
 }
 
+draft_sign() {
+    local key
+
+    rm -f draft/manifest.signed
+    for key in draft/key-[12].pem; do
+        perimeter_tool ete sign draft/manifest --root ete/perimeter.root --key "$key" --yes >/dev/null
+    done
+}
+
 @test "a rotation waits for the upgrade of members and nodes" {
+    cp manifest.signed manifest.first
     epoch_sign 2
     fails_with "does not know this request" rotation_begin
     for name in tc1 tc2 tc3; do
@@ -89,12 +99,10 @@ disk_digests() {
     ek=$(perimeter_identity n1 ek)
     seq -w 4000 | sed "s/.*/node x& {\n ek = ${ek%????????}0000&\n policy = $(perimeter_policy n1)\n}/" >>manifest
     # Key holders sign only one manifest for each version, so these copies of their keys get new ledgers.
-    mkdir crowded
-    cp ete/key-[12].pem manifest crowded
-    for key in crowded/key-[12].pem; do
-        perimeter_tool ete sign crowded/manifest --root ete/perimeter.root --key "$key" --yes >/dev/null
-    done
-    fails_with "lease = 72s" perimeter_ctl cluster rotate crowded/manifest.signed
+    mkdir draft
+    cp ete/key-[12].pem manifest draft
+    draft_sign
+    fails_with "lease = 72s" perimeter_ctl cluster rotate draft/manifest.signed
 }
 
 @test "a repeated request is for the same seed, and only operators get one" {
@@ -149,6 +157,16 @@ seed_relay() {
     perimeter_logged n1 "the coordinator has a new seed"
     refute perimeter_logged n1 "the lease is over"
     rotation_complete
+}
+
+@test "files that begin no new epoch do not pass for a rotation" {
+    fails_with "first epoch" perimeter_ctl cluster rotate manifest.first --endorsement request.endorsement
+    sed -i 's/^    version = .*/    version = 3/' draft/manifest
+    draft_sign
+    fails_with "seed has not changed" perimeter_ctl cluster rotate draft/manifest.signed --endorsement request.endorsement
+    sed -i 's/^    version = .*/    version = 4/; s/^    epoch = .*/    epoch = 3/' draft/manifest
+    draft_sign
+    fails_with "it is for epoch 2" perimeter_ctl cluster rotate draft/manifest.signed --endorsement request.endorsement
 }
 
 @test "an older VM's proof verifies offline, whether it is from before or after" {
