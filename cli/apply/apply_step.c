@@ -158,7 +158,7 @@ enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey
     OWN(launch_record) struct launch_record record = {.name = ""};
     char name[NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
     char path[IMAGE_PATH_SIZE], proof[IMAGE_PATH_SIZE];
-    struct hex_digest id = hex_digest(&survey->vm.id);
+    const struct hex_digest id = hex_digest(&survey->vm.id);
     const char *subject;
     struct cli launch;
 
@@ -168,7 +168,6 @@ enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey
     if (file_exists(path) && !file_exists(proof)) {
         CLI_TRY(launch_record_load(cli, path, &record));
     }
-    id.text[NAME_LENGTH_MAX] = '\0'; /* `vm proof get` treats a longer word as a path. */
     subject = digest_equal(&record.vm, &survey->vm.id) ? path : id.text;
     CLI_TRY(apply_launch_line(cli, survey->file, &launch));
     return step(cli, (struct apply_command){"proof",

@@ -409,8 +409,11 @@ enum exit_code vm_proof(struct cli *cli)
     }
     if (strcmp(verb, "get") == 0 && cli->argument_count == 2) {
         const char *word = argument_at(cli, 1);
+        struct digest id;
+        /* A whole id is longer than any name. */
+        const bool is_id = hex_decode(word, id.bytes, sizeof id.bytes) == STATUS_OK;
 
-        return suffix_length(word) == 0 && typed_is_valid(TYPED_NAME, word, NULL)
+        return is_id || (suffix_length(word) == 0 && typed_is_valid(TYPED_NAME, word, NULL))
                    ? proof_get_by_name(cli)
                    : proof_get(cli);
     }
