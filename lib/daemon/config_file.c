@@ -163,6 +163,12 @@ static enum status stumble(const char *path, const char *text, const char *at, c
     return error_of(STATUS_MALFORMED, path, line, ret_error, "%s %s", what, why);
 }
 
+/* The quote tells it from an IPv6 address. */
+static bool is_json_list(const char *at)
+{
+    return *at == '[' && strspn(at + 1 + strspn(at + 1, " \t\n"), "\"'") > 0;
+}
+
 /*
  * Blanks comments (`#` or `//` to the end of the line, and C's): libconfuse counts lines wrongly
  * after them. It would also take no-break spaces and curly quotes for parts of a word.
@@ -201,6 +207,9 @@ static enum status text_prepare(const char *path, char *text, char *ret_error)
             for (; at < end + 2; at++) {
                 *at = *at == '\n' ? '\n' : ' ';
             }
+        } else if (begins_token && is_json_list(at)) {
+            return stumble(path, text, at, "a list", "needs braces, as in {\"a\", \"b\"}",
+                           ret_error);
         } else {
             struct reader rest = reader_of((struct view){(uint8_t *)at, (size_t)(text_end - at)});
             uint32_t character = character_read(&rest);

@@ -50,6 +50,13 @@ TEST(a_mistake_is_refused_with_its_line)
     }
 }
 
+TEST(a_list_in_square_brackets_is_explained)
+{
+    assert_non_null(strstr(read_as("network = [\"lan\"]"), ":3: a list needs braces"));
+    assert_non_null(strstr(read_as("network = [\n  'lan',\n]"), ":3: a list needs braces"));
+    assert_string_equal(read_as("node = [::1]"), "--node=[::1]");
+}
+
 TEST(paths_are_relative_to_the_file)
 {
     assert_string_equal(read_as("ssh-key = {'a', '/b'}"), "--ssh-key=site/a--ssh-key=/b");
