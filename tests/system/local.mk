@@ -18,7 +18,7 @@ TESTS += %D%/audit.bats
 LONG_TESTS += %D%/audit_faults.bats %D%/audit_upgrade.bats
 TESTS += %D%/owners.bats %D%/certificates.bats
 TESTS += %D%/vm_policy.bats
-LONG_TESTS += %D%/vm_policy_life.bats
+LONG_TESTS += %D%/vm_policy_life.bats %D%/vm_policy_faults.bats
 # An endorsement that expires, and the procedures of docs/operate/emergencies.md.
 TESTS += %D%/expiry.bats
 LONG_TESTS += %D%/emergencies.bats

@@ -348,7 +348,7 @@ metric_exceeds() {
     fails_with runtime-integrity present 8001 "$token"
     mv first-role.json role.json
     customer vm stop former --force --yes --wait
-    customer vm policy set former --tokens none --unset attest-every
+    customer vm policy set former --tokens none
     fails_with "gets no tokens" customer token role former --audience a
 }
 
