@@ -7,8 +7,6 @@
 #include <string.h>
 #include <uv.h>
 
-enum { WRITEBACK_SIZE = 1024 * 1024 };
-
 /* Even starting a writeback waits for the file system, so it is kept off the event loop. */
 struct audit_writeback {
     uv_work_t work;
@@ -97,7 +95,7 @@ void audit_log_applied(struct audit_log *log, const struct command *command,
         audit_budget_spend(&log->budget, &command->actor, outcome->leaves[i].size, command->time_s);
         log->size_since_writeback += outcome->leaves[i].size;
     }
-    if (log->size_since_writeback >= WRITEBACK_SIZE && !log->writeback) {
+    if (log->size_since_writeback >= AUDIT_WRITEBACK_SIZE && !log->writeback) {
         writeback_start(log);
     }
 }

@@ -243,7 +243,9 @@ enum status audit_store_append(struct audit_store *store, struct view entry,
     writer_view(&store->tree.buffer, VIEW_OF_ARRAY(location));
     audit_frontier_append(&store->frontier, 0, leaf_hash,
                           &(struct audit_visitor){buffer_node, &store->tree.buffer});
-    return store->entries.buffer.size + store->tree.buffer.size >= FLUSH_SIZE ? audit_store_flush(store) : STATUS_OK;
+    return store->entries.buffer.size + store->tree.buffer.size >= FLUSH_SIZE
+               ? audit_store_flush(store)
+               : STATUS_OK;
 }
 
 /* --- filling in --- */

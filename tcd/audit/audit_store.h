@@ -15,6 +15,9 @@
 
 struct audit_store;
 
+/* audit_store_write_back() is due after this many bytes of entries. */
+enum { AUDIT_WRITEBACK_SIZE = 1024 * 1024 };
+
 /* The log as it was at some size. Only the store's own functions make one. */
 struct audit_tree {
     uint64_t size;
