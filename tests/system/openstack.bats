@@ -134,7 +134,8 @@ refused() {
     bridge_start
     candidates_become n1.example second
     rm slow
-    requests=$(tail -n "+$((skipped + 1))" "$run/placement.log" | grep -oE '"PUT /[a-z_]+/\S+ HTTP' | cut -d/ -f2 | xargs)
+    requests=$(tail -n "+$((skipped + 1))" "$run/placement.log" |
+        grep -oE '"PUT /[a-z_]+/\S+ HTTP' | cut -d/ -f2 | xargs)
     [[ $requests == *"resource_providers traits resource_providers"* ]]
 }
 
