@@ -1,4 +1,5 @@
 /* Saved memory is resumed at most once, and is kept until then. */
+#include "tcd/core/health/health.h"
 #include "tcd/core/vm/suspension.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
@@ -319,4 +320,23 @@ TEST(a_resume_is_no_fresh_start_for_the_checks_of_its_kernel)
     assert_int_equal(record->health.baseline.start_generation, record->start_generation);
     assert_int_equal(record->health.exposed_generation, record->start_generation);
     record->health = (struct vm_health){0};
+}
+
+TEST(a_resume_does_not_clear_the_finding_that_its_kernel_has_moved)
+{
+    struct health_watch watch = {.property = PROPERTY_RUNTIME};
+    struct vm record = {
+        .start_generation = 3,
+        .owner.node = 2,
+        .health = {.watch_count = 1,
+                   .watches = &watch,
+                   .baseline = {.boot.reset_count = 1, .start_generation = 1, .node = 1}}};
+    const struct kernel_baseline seen = {
+        .boot = {.place = {{1}}, .constants = {{1}}}, .start_generation = 3, .node = 2};
+    struct finding_names findings = {0};
+
+    finding_names_note(&watch.last.findings, FOUND_KERNEL_MOVED);
+    health_continue_boot(&record, 1);
+    (void)health_judge_boot(&record.health.baseline, &seen, &findings);
+    assert_true(finding_names_have(&findings, FOUND_KERNEL_MOVED));
 }
