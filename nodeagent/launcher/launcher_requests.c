@@ -187,7 +187,7 @@ void launcher_collect_helper(struct launcher *launcher, int fd)
         /* Nothing could bring its PCRs back, and it could neither migrate nor be suspended. */
         if (helper->kind == HELPER_TPM && guest && helper->fence == &guest->fence) {
             guest->lost_tpm = true;
-            guest_signal_process(&guest->process, FENCE_KILL);
+            guest_signal_process(&guest->process, fence_destroy(&guest->fence));
         }
         *at = helper->next;
         launcher->slot_users[helper->uid_slot]--;
