@@ -92,7 +92,8 @@ dave() {
     shows '.on_unhealthy == ["startup-integrity=suspend:2"] and .require == [] and .may_migrate == false' \
         vm policy set web --on-unhealthy startup-integrity=suspend:2 --unset require --unset may-migrate
     printf 'on-unhealthy = {"startup-integrity=notify"}\r\n' >policy
-    shows '.after == "5m" and .may_restart and .may_suspend == false' vm policy set web --policy policy
+    fails_with "must stay 7m" customer vm policy set web --policy policy
+    shows '.max_pause == "2s" and .may_restart and .may_suspend == false' vm policy set web --policy policy --after 7m
 }
 
 @test "only the first owner changes the name and the tokens" {

@@ -35,7 +35,7 @@ setup() {
 }
 
 change() {
-    customer vm policy set "$vm" --name "web$number" --after "$((number + 600))s" --timeout 60s
+    customer vm policy set "$vm" --name "web$number" --max-pause "$((number + 100))ms" --timeout 60s
 }
 
 is_changed() {

@@ -1,5 +1,6 @@
 #include "lib/protocol/vm/policy_change.h"
 
+#include "lib/base/time_text.h"
 #include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
@@ -79,6 +80,14 @@ static enum status check_policy_step(const struct launch_policy *from,
         (to->needs_host_profile && !from->needs_host_profile)) {
         return refuse(refusal, REFUSAL_POLICY_CHANGE,
                       "whether a VM needs the host profile is fixed at its launch");
+    }
+    /* The coordinator waits this long for a copy that it cannot reach. After a recovery it may not
+     * know under which change that copy runs, so all changes must agree, or the VM could run twice.
+     */
+    if (to->after_ms != from->after_ms) {
+        return refuse(refusal, REFUSAL_POLICY_CHANGE,
+                      "--after is fixed at its launch, and must stay %s",
+                      duration_show(from->after_ms / 1000).text);
     }
     if (by_second_owner && from->health.token_needs != to->health.token_needs) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,

@@ -321,6 +321,16 @@ TEST(the_host_profile_cannot_be_dropped)
                    refusal, REFUSAL_POLICY_CHANGE);
 }
 
+TEST(the_fence_delay_neither_rises_nor_falls)
+{
+    world.wanted.policy.after_ms = world.launched.policy.after_ms + 1000;
+    sign(&world.keys->by_customer);
+    assert_members_say(REFUSAL_POLICY_CHANGE);
+    world.wanted.policy.after_ms = world.launched.policy.after_ms - 1000;
+    sign(&world.keys->by_customer);
+    assert_members_say(REFUSAL_POLICY_CHANGE);
+}
+
 TEST(the_second_owner_changes_neither_name_nor_tokens)
 {
     world.step.by_second_owner = true;
