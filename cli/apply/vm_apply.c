@@ -11,8 +11,8 @@
 #include "cli/commands.h"
 #include "cli/common/files.h"
 #include "cli/common/output.h"
-#include "cli/vm/policy_settings.h"
 #include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_policy.h"
 #include "cli/vm/vm_suspend.h"
 
 #include <stdlib.h>
@@ -165,28 +165,6 @@ static void item_finish(const struct cli *cli, struct apply_job *job, struct app
     }
 }
 
-/* A key that is missing from the file resets its setting, which should surprise nobody. */
-static void policy_changes_note(const struct cli *cli, const struct apply_survey *survey)
-{
-    OWN(value) struct value *actual = value_object();
-    OWN(value) struct value *wanted = value_object();
-    struct column settings[POLICY_SETTING_COUNT];
-
-    policy_settings_describe(&survey->vm.settings.policy, actual, settings);
-    policy_settings_describe(&survey->settings.policy, wanted, settings);
-    for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
-        char *from = value_text(value_get(actual, settings[i].key));
-        char *to = value_text(value_get(wanted, settings[i].key));
-
-        if (strcmp(from, to) != 0) {
-            note(cli, "%s: %s is %s, and the file asks for %s", survey->file->name,
-                 settings[i].title, *from ? from : "none", *to ? to : "none");
-        }
-        free(from);
-        free(to);
-    }
-}
-
 static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
                                 struct apply_item *item)
 {
@@ -196,8 +174,8 @@ static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(apply_survey_make(cli, session, &item->file, &survey));
-    if (survey.difference.policy) {
-        policy_changes_note(cli, &survey);
+    if (survey.vm.status) {
+        vm_settings_note_changes(cli, &survey.vm.settings, &survey.settings);
     }
     CLI_TRY(plan_make(cli, &survey, &plan));
     for (unsigned i = 0; i < plan.count; i++) {

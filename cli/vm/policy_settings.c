@@ -152,8 +152,10 @@ static enum exit_code unset_apply(const struct cli *cli, struct launch_policy *p
 
     for (size_t i = 0; (option = option_value_at(cli, "unset", i)); i++) {
         if (!setting_reset(policy, option)) {
-            return report_usage(cli, "--unset takes a setting, such as may-migrate, not %s",
-                                option);
+            return report(cli, EXIT_USAGE,
+                          "`tccpctl vm policy show` lists the settings, from require on; "
+                          "--no-network removes the NICs",
+                          "--unset takes a setting, such as may-migrate, not %s", option);
         }
         if (option_is_set(cli, option) || option_is_set(cli, "policy")) {
             return report_usage(cli, "--unset %s and --%s exclude each other", option,

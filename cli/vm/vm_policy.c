@@ -15,6 +15,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static const char what[] = "change the VM";
 
@@ -199,6 +200,48 @@ enum exit_code vm_policy_change(const struct cli *cli, struct cli_session *sessi
 
 /* --- the commands --- */
 
+static void settings_describe(const struct vm_settings *settings, struct value *object,
+                              struct column ret_policy_columns[POLICY_SETTING_COUNT])
+{
+    struct value *networks = value_list();
+
+    for (unsigned i = 0; i < settings->network_count; i++) {
+        value_add(networks, value_string(settings->networks[i]));
+    }
+    value_set_string(object, "name", settings->name);
+    value_set(object, "networks", networks);
+    policy_settings_describe(&settings->policy, object, ret_policy_columns);
+}
+
+void vm_settings_note_changes(const struct cli *cli, const struct vm_settings *from,
+                              const struct vm_settings *to)
+{
+    enum { OWN_COLUMN_COUNT = 2 };
+    struct column columns[OWN_COLUMN_COUNT + POLICY_SETTING_COUNT] = {{"name", "name", 0},
+                                                                      {"network", "networks", 0}};
+    OWN(value) struct value *before = value_object();
+    OWN(value) struct value *after = value_object();
+
+    settings_describe(from, before, columns + OWN_COLUMN_COUNT);
+    settings_describe(to, after, columns + OWN_COLUMN_COUNT);
+    for (size_t i = 0; i < ARRAY_SIZE(columns); i++) {
+        char *old_text = value_text(value_get(before, columns[i].key));
+        char *new_text = value_text(value_get(after, columns[i].key));
+
+        if (strcmp(old_text, new_text) != 0) {
+            note(cli, "%s: %s: %s -> %s", from->name, columns[i].title,
+                 *old_text ? old_text : "none", *new_text ? new_text : "none");
+        }
+        free(old_text);
+        free(new_text);
+    }
+    if (from->policy.health.token_needs && to->policy.health.token_needs &&
+        strcmp(from->name, to->name) != 0) {
+        note(cli, "warning: a new name changes the subject of the VM's tokens, so update the "
+                  "services that accept them");
+    }
+}
+
 /* `object` may have keys already that only JSON and YAML show. */
 static enum exit_code settings_show(const struct cli *cli, const struct vm_settings *settings,
                                     const struct policy_change *change, struct value *object)
@@ -211,18 +254,12 @@ static enum exit_code settings_show(const struct cli *cli, const struct vm_setti
     };
     const bool is_changed = change->version.number > 0;
     const char *signer = change->by_second_owner ? "second-owner" : "first-owner";
-    struct value *networks = value_list();
 
-    for (unsigned i = 0; i < settings->network_count; i++) {
-        value_add(networks, value_string(settings->networks[i]));
-    }
-    value_set_string(object, "name", settings->name);
+    settings_describe(settings, object, columns + OWN_COLUMN_COUNT);
     value_set_number(object, "policy_number", change->version.number);
     value_set_string(object, "signed_by", is_changed ? signer : NULL);
     value_set(object, "policy_change",
               is_changed ? value_hex(digest_view(&change->version.digest)) : value_null());
-    value_set(object, "networks", networks);
-    policy_settings_describe(&settings->policy, object, columns + OWN_COLUMN_COUNT);
     return output_object(cli, object, columns);
 }
 
@@ -320,6 +357,7 @@ static enum exit_code vm_policy_set(struct cli *cli)
     CLI_TRY(change_send(cli, session, &vm, wanted, base.number + 1, &change));
     value_set_bool(object, "changed", true);
     CLI_TRY(settings_show(cli, wanted, &change, object));
+    vm_settings_note_changes(cli, &vm.settings, wanted);
     note(cli, "the policy applies from the next start: `tccpctl vm start %s --wait`",
          is_second_owner(&vm) ? vm_argument(cli).text : wanted->name);
     return EXIT_DONE;

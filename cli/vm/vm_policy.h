@@ -12,6 +12,10 @@ enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
 enum exit_code vm_policy_change(const struct cli *cli, struct cli_session *session,
                                 const struct owned_vm *vm, const struct vm_settings *wanted);
 
+/* Prints a note for each setting that differs, because a file also resets what it leaves out. */
+void vm_settings_note_changes(const struct cli *cli, const struct vm_settings *from,
+                              const struct vm_settings *to);
+
 /* If the caller knows of a change, the first checks that the coordinator still has it, and the
  * second waits for the node's proof that the VM runs under it. */
 enum exit_code vm_policy_before_start(const struct cli *cli, struct cli_session *session,

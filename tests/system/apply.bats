@@ -84,7 +84,8 @@ web() {
     describe www 'former-name = "web"' 'user-data = "user-data"' 'network = {"lan", "bakc"}' 'memory = "96M"' \
         'may-migrate = true'
     refused 1 "--restart" site/www.vm
-    refused 1 "may-migrate is no, and the file asks for yes" site/www.vm --dry-run
+    refused 1 "may-migrate: no -> yes" site/www.vm --dry-run
+    refused 1 "name: web -> www" site/www.vm --dry-run
     refused 4 "no network bakc" site/www.vm --restart
     sed -i s/bakc/back/ site/www.vm
     refused 1 "--yes" site/www.vm --restart

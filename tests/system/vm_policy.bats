@@ -103,7 +103,8 @@ dave() {
     run -5 dave vm policy set "$id" --name shop
     run -5 dave vm policy set "$id" --tokens startup-integrity
     run -64 customer vm policy set web --name a@b --tokens startup-integrity
-    customer vm policy set web --name shop --tokens startup-integrity
+    run -0 customer vm policy set web --name shop --tokens startup-integrity
+    [[ $output == *"tokens: none -> startup-integrity"* && $output != *subject* ]]
     dave vm policy set "$id" --may-revert
     shows '.signed_by == "second-owner" and .may_revert and .tokens == ["startup-integrity"]' vm policy show shop
     run -4 customer vm get web
@@ -149,6 +150,9 @@ dave() {
 
 @test "the settings that qualify rules and tokens end with them" {
     vm_halt twin
+    run -0 customer vm policy set twin --name double
+    [[ $output == *"changes the subject"* ]]
+    customer vm policy set double --name twin
     shows '.attest_every == "2m" and .unknown_is_bad == false' vm policy set twin --unset on-unhealthy
     run -64 customer vm policy set twin --tokens none --attest-every 2m
     shows '.attest_every == "1m" and .tokens == []' vm policy set twin --tokens none
