@@ -61,9 +61,9 @@ enum {
 enum phase { PHASE_FLAGS, PHASE_OPTION_HEAD, PHASE_OPTION, PHASE_REQUEST };
 
 struct request {
-    uint16_t flags, command;
     uint64_t cookie, offset;
     uint32_t size;
+    uint16_t flags, command;
 };
 
 struct nbd_session {
@@ -465,17 +465,18 @@ void nbd_session_sent(struct nbd_session *session, size_t size)
 
 enum status nbd_session_new(const struct nbd_export *export, struct nbd_session **ret_session)
 {
-    OWN(nbd_session) struct nbd_session *session = calloc(1, sizeof *session);
+    struct nbd_session *session = calloc(1, sizeof *session);
 
     if (!session || !(session->input = malloc(INPUT_SIZE)) ||
         !(session->output = malloc(OUTPUT_SIZE))) {
+        nbd_session_free(session);
         return STATUS_NO_MEMORY;
     }
     session->export = *export;
     put(session, MAGIC_GREETING, 8);
     put(session, MAGIC_OPTION, 8);
     put(session, HANDSHAKE_FIXED_NEWSTYLE | HANDSHAKE_NO_ZEROES, 2);
-    *ret_session = TAKE(session);
+    *ret_session = session;
     return STATUS_OK;
 }
 
