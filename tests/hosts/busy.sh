@@ -5,7 +5,8 @@
 #   busy_host_boot NUMBER [QEMU OPTION...]  switches host 1 or 2 on, with all that is in $perimeter/software-NUMBER
 #   busy_hosts_admit                        waits until both are nodes
 #   busy_launch NAME [OPTION...]            launches the guest on n1, and waits until it writes
-#   busy_round HOST                         prints the highest round that a guest has reached there
+#   busy_round HOST                         prints the round of the guest that runs there, once it has changed
+#   busy_is_intact HOST                     whether that guest runs through its memory, and misses no write
 # shellcheck shell=bash disable=SC2154,SC2034  # The variables are shared with the caller and perimeter.sh.
 
 # shellcheck source=tests/hosts/image.sh
@@ -76,20 +77,35 @@ busy_hosts_admit()
     done
 }
 
-busy_round()
+busy_rounds_in_memory()
 {
-    host_memory "$1" 'busy: round [0-9]{7}' | sort | tail -n 1 | cut -d' ' -f3
+    host_memory "$1" 'busy: round [0-9]{7}' | cut -d' ' -f3
 }
 
-# busy_has_passed HOST ROUND
-busy_has_passed()
+# busy_new_round HOST ROUNDS
+busy_new_round()
 {
-    [ "0$(busy_round "$1")" -gt "$2" ]
+    local round
+
+    round=$(busy_rounds_in_memory "$1" | grep -vxF -e "$2" -e 1000000 | sed -n 1p)
+    [ -n "$round" ] && echo "$round"
+}
+
+# The host's memory also holds the last rounds of the guests that have ended.
+busy_round()
+{
+    wait_until 120 busy_new_round "$1" "$(busy_rounds_in_memory "$1")"
+}
+
+# A whole round lies between two changes.
+busy_is_intact()
+{
+    busy_round "$1" >/dev/null && busy_round "$1" >/dev/null && ! host_remembers "$1" 'lost writes: 1'
 }
 
 busy_launch()
 {
     perimeter_step customer vm launch "$perimeter/image" --name "$@" --node n1 --location file:///images \
         --may-migrate --wait --timeout 200s
-    eventually 120 n1 -- busy_has_passed n1 1000002
+    busy_is_intact n1
 }

@@ -38,8 +38,8 @@ teardown() {
 speed_on() {
     local begun before
 
-    begun=$(date +%s%3N)
     before=$(busy_round "$1")
+    begun=$(date +%s%3N)
     sleep 3 # The speed is measured over this time.
     echo $((($(busy_round "$1") - before) * 60000 / ($(date +%s%3N) - begun)))
 }
@@ -65,11 +65,11 @@ is_faster() {
 
 @test "with a longer max-pause it is throttled, moves, and has lost no write" {
     customer vm stop web --force --wait
-    customer vm policy set web --max-pause 10s
+    customer vm policy set web --max-pause 20s
     customer vm start web --wait
+    busy_is_intact n1
     customer vm migrate web --wait --timeout 400s -o json >"$perimeter/moved"
     jq -e '.migration_progress | .throttle_percent >= 50 and .pass > 2 and .bytes_per_second > 0' "$perimeter/moved"
     [ "$(perimeter_json .node vm get web)" = n2 ]
-    eventually 60 n2 -- busy_has_passed n2 $(($(busy_round n2) + 3))
-    refute host_remembers n2 'lost writes: 1'
+    busy_is_intact n2
 }
