@@ -11,6 +11,7 @@ enum {
     /* The rest of a pause is for the devices, the disks and the coordinator's decision. */
     TRANSFER_PERCENT_OF_PAUSE = 75,
     SHRUNK_PERCENT = 75, /* of the smallest pass so far: a pass below that is progress */
+    SHORT_PASS_MS = 20,  /* Another pass after one so short would save too little. */
 };
 
 /* The first pause is QEMU's default. It rises when the throttle's own sleeps become as long. */
@@ -42,6 +43,7 @@ void convergence_start(struct convergence *convergence, uint32_t max_pause_ms, u
         .newer.at_ms = now_ms,
         .advanced_ms = now_ms,
         .smallest_pass_size = TRANSFER_SIZE_MAX,
+        .smallest_fitting_size = TRANSFER_SIZE_MAX,
     };
 }
 
@@ -72,9 +74,27 @@ static bool has_highest_limits(const struct convergence *convergence)
            convergence->limits.pause_ms == highest.pause_ms;
 }
 
+static bool has_shrunk(uint64_t pass_size, uint64_t smallest_size)
+{
+    return pass_size < smallest_size * SHRUNK_PERCENT / 100;
+}
+
+/* The pass fits into the allowed pause, but a throttle that works makes the next one shorter still.
+ * It may also be longer, so that is not risked when the limits cannot rise any more. */
+static enum convergence_verdict fitting_pass_judge(struct convergence *convergence,
+                                                   uint64_t pass_size, uint64_t transfer_ms)
+{
+    if (convergence->sample.throttle_percent == 0 || transfer_ms <= SHORT_PASS_MS || has_highest_limits(convergence) ||
+        !has_shrunk(pass_size, convergence->smallest_fitting_size)) {
+        return CONVERGENCE_PAUSE;
+    }
+    convergence->smallest_fitting_size = pass_size;
+    return CONVERGENCE_COPY;
+}
+
 static enum convergence_verdict trial_judge(struct convergence *convergence, uint64_t pass_size)
 {
-    if (pass_size < convergence->smallest_pass_size * SHRUNK_PERCENT / 100) {
+    if (has_shrunk(pass_size, convergence->smallest_pass_size)) {
         convergence->smallest_pass_size = pass_size;
         convergence->failed_trials = 0;
         return CONVERGENCE_COPY;
@@ -113,7 +133,7 @@ enum convergence_verdict convergence_decide(struct convergence *convergence,
     convergence->needed_pause_ms =
         min_u64(transfer_ms, UINT32_MAX) * 100 / TRANSFER_PERCENT_OF_PAUSE;
     if (convergence->needed_pause_ms <= convergence->limits.pause_ms) {
-        return CONVERGENCE_PAUSE;
+        return fitting_pass_judge(convergence, pass_size, transfer_ms);
     }
     /* The size is checked too, because QEMU may count a pass before the last one is complete. */
     if (now_ms < convergence->trial_until_ms ||

@@ -55,6 +55,7 @@ struct convergence {
         uint64_t at_ms, delivered_size;
     } older, newer;
     uint64_t advanced_ms;
+    uint64_t smallest_fitting_size; /* of the passes for which the guest could have been paused */
     /* A trial lasts for at least one whole pass, and shows whether the limits have an effect. */
     uint64_t trial_until_ms, trial_until_size, smallest_pass_size;
     bool trial_is_throttled;

@@ -83,6 +83,19 @@ TEST(a_guest_that_the_link_keeps_up_with_is_not_throttled)
     assert_in_range(end.bytes_per_s, 98 * MEGABYTE, 100 * MEGABYTE);
 }
 
+TEST(the_pause_is_put_off_only_while_a_throttle_shrinks_the_passes)
+{
+    struct convergence end;
+
+    assert_int_equal(migrate(&(struct workload){500, 300, 100, 2000, false}, &end),
+                     CONVERGENCE_PAUSE);
+    assert_in_range(end.needed_pause_ms, 0, 60);
+    /* This guest rewrites the same 40 MB in every pass. */
+    assert_int_equal(migrate(&(struct workload){40, 1000, 100, 2000, true}, &end),
+                     CONVERGENCE_PAUSE);
+    assert_int_equal(end.limits.pause_ms, 600);
+}
+
 TEST(a_busy_guest_is_throttled_no_more_than_it_needs)
 {
     struct convergence end;
