@@ -136,7 +136,7 @@ host_evidence()
     local name=$1 folder=$2 lines
 
     lines=$(grep -ac '^host: ' "$run/$name.log")
-    host_say "$name" evidence && wait_until 60 host_has_said "$name" "$lines" || return 1
+    host_say "$name" evidence && wait_until "$host_boot_s" host_has_said "$name" "$lines" || return 1
     grep -a '^host: ' "$run/$name.log" | tail -n 1 | grep -q 'evidence written' && mkdir -p "$folder" &&
         tar -xmf "$perimeter/$name/answers" -C "$folder" --no-same-owner
 }
