@@ -84,7 +84,8 @@ static bool has_shrunk(uint64_t pass_size, uint64_t smallest_size)
 static enum convergence_verdict fitting_pass_judge(struct convergence *convergence,
                                                    uint64_t pass_size, uint64_t transfer_ms)
 {
-    if (convergence->sample.throttle_percent == 0 || transfer_ms <= SHORT_PASS_MS || has_highest_limits(convergence) ||
+    if (convergence->sample.throttle_percent == 0 || transfer_ms <= SHORT_PASS_MS ||
+        has_highest_limits(convergence) ||
         !has_shrunk(pass_size, convergence->smallest_fitting_size)) {
         return CONVERGENCE_PAUSE;
     }

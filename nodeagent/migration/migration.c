@@ -52,7 +52,8 @@ enum {
     DOWNTIME_LIMIT_MS = 1,   /* so that we stop the guest, not QEMU */
     PROGRESS_INTERVAL_MS = 500,
     COUNTED_PAGE_SIZE = 4096,
-    UNSENT_SIZE_MAX = 128 * 1024,
+    UNSENT_MS = 10, /* What waits in the socket keeps the link busy for about so long. */
+    UNSENT_SIZE_MIN = 16 * 1024,
 };
 #define BANDWIDTH_MAX INT64_C(10000000000) /* bytes a second: no limit */
 
@@ -214,6 +215,17 @@ static struct transfer_sample sample_read(const struct qmp_value *value, int soc
     };
 }
 
+/* Otherwise megabytes could wait in the socket, and lengthen the pause on a slow link. */
+static void unsent_size_limit(const struct migration *migration)
+{
+    const uint64_t wanted = migration->steps.convergence.bytes_per_s / 1000 * UNSENT_MS;
+    const int size = (int)min_u64(max_u64(wanted, UNSENT_SIZE_MIN), INT32_MAX);
+
+    if (migration->request.side == SIDE_SOURCE && !migration->request.stops_first) {
+        (void)setsockopt(migration->socket_fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &size, sizeof size);
+    }
+}
+
 static void status_done(void *argument, const struct qmp_reply *reply)
 {
     struct migration *migration = argument;
@@ -228,6 +240,7 @@ static void status_done(void *argument, const struct qmp_reply *reply)
     input.state = name ? migration_state_of_name(name) : MIGRATION_STATE_NONE;
     input.sample = sample_read(reply->value, migration->socket_fd);
     input.reason = qmp_value_string(reply->value, "error-desc");
+    unsent_size_limit(migration);
     take(migration, &input);
 }
 
@@ -328,11 +341,14 @@ static struct qmp_script *script_prepare(const struct migration *migration)
     return script;
 }
 
-static struct qmp_script *script_clean_up(void)
+static struct qmp_script *script_clean_up(const struct migration *migration)
 {
     struct qmp_script *script = qmp_script_new(COMMAND_TIMEOUT_MS);
 
-    qmp_script_add_cleanup(script, "closefd", qmp_arguments_of("fdname", SOCKET_NAME));
+    /* A complete migration has consumed the socket, and its guest waits for each command. */
+    if (!migration->steps.is_complete) {
+        qmp_script_add_cleanup(script, "closefd", qmp_arguments_of("fdname", SOCKET_NAME));
+    }
     qmp_script_add_cleanup(script, "migrate-set-parameters", qmp_arguments_of("tls-creds", ""));
     qmp_script_add_cleanup(script, "object-del", qmp_arguments_of("id", CREDENTIALS));
     return script;
@@ -450,7 +466,7 @@ static void migration_do(struct migration *migration, enum migration_action acti
         if (migration->steps.is_failing) {
             hang_up(migration);
         }
-        run_script(migration, script_clean_up());
+        run_script(migration, script_clean_up(migration));
         break;
     case MIGRATION_FREEZE:
         ask_launcher(migration, LAUNCHER_FREEZE);
@@ -535,12 +551,8 @@ enum status migration_start(struct uv_loop_s *loop, const struct migration_reque
     migration->qmp = vm_qmp(request->vm);
     migration->on_finished = on_finished;
     migration->argument = argument;
-    if (!request->stops_first) {
-        /* Otherwise megabytes could wait in the socket, and lengthen the pause on a slow link. */
-        (void)setsockopt(socket_fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){UNSENT_SIZE_MAX},
-                         sizeof(int));
-    }
     migration->socket_fd = fd_take(&socket_fd);
+    unsent_size_limit(migration);
     migration_do(migration, migration_steps_start(&migration->steps, request->side,
                                                   request->stops_first, request->max_pause_ms,
                                                   request->lifetime_ms, time_boot_ms()));

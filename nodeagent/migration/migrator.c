@@ -16,6 +16,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 /* From the ticket on; kept until the next one, so that a repeated ticket is answered as the first
@@ -38,6 +39,7 @@ struct vm_move {
     unsigned releases_asked;
     uint32_t max_pause_ms; /* 0: the leader is of a release that knows neither this nor progress */
     bool is_complete;      /* this side is frozen, with all of the state */
+    bool has_resumed;      /* the guest has run here since then */
     bool is_over;          /* nothing more is done for it */
     char failure[MIGRATION_REASON_SIZE]; /* why nothing comes of it; "" */
 };
@@ -207,8 +209,13 @@ void migrator_stop(struct migrator *migrator, const char *reason)
 
 void migrator_on_event(struct migrator *migrator, const char *name, const struct qmp_value *data)
 {
-    if (migrator->move && migrator->move->migration) {
-        migration_on_event(migrator->move->migration, name, data);
+    struct vm_move *move = migrator->move;
+
+    if (move && move->migration) {
+        migration_on_event(move->migration, name, data);
+    } else if (move && move->is_complete && !move->has_resumed && strcmp(name, "RESUME") == 0) {
+        move->has_resumed = true;
+        log_move(migrator, LOG_INFO, "migration-resumes", "");
     }
 }
 
