@@ -153,12 +153,25 @@ static enum exit_code begin(const struct cli *cli, struct cli_session *session,
 {
     Tccp__VmMigrate message = TCCP__VM_MIGRATE__INIT;
     const char *node = option_value(cli, "node");
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    const Tccp__VmStatus *vm;
 
     message.node = protobuf_string(node ? node : "");
     migrate->argument = vm_argument(cli);
     migrate->begun_ms = time_boot_ms();
-    CLI_TRY(vm_change(cli, session, "migrate the VM", ADMIN_REQUEST(vm_migrate, &message),
-                      &message.vm, &migrate->subject, ret_response));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    /* The coordinator would only say that it finds no further node. */
+    if (vm->migration != 0) {
+        char hint[sizeof(struct scoped_name) + 80];
+
+        (void)snprintf(hint, sizeof hint, "`tccpctl vm get %s -o wide` shows its progress",
+                       migrate->argument.text);
+        return report(cli, EXIT_FAILED, hint, "cannot migrate the VM: %s is already migrating",
+                      vm->name);
+    }
+    CLI_TRY(vm_change_listed(cli, session, "migrate the VM", vm,
+                             ADMIN_REQUEST(vm_migrate, &message), &message.vm, &migrate->subject,
+                             ret_response));
     migrate->done = (*ret_response)->done;
     migrate->migration = migrate->done->id;
     (void)snprintf(migrate->node, sizeof migrate->node, "%s", migrate->done->name);

@@ -91,12 +91,8 @@ struct vm_subject {
 enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp__VmStatus *vm,
                              struct vm_subject *ret_subject);
 
-/* Changes the VM that the first argument names. `request` is whole but for the VM's id, which goes
+/* Changes a VM that has been looked up. `request` is whole but for the VM's id, which goes
  * to `id`, a field of it. The response is Done. */
-enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
-                         Tccp__AdminRequest *request, ProtobufCBinaryData *id,
-                         struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
-/* The same of one that was looked up. */
 enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *session,
                                 const char *what, const Tccp__VmStatus *vm,
                                 Tccp__AdminRequest *request, ProtobufCBinaryData *id,

@@ -43,17 +43,6 @@ enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *sessi
     return vm_ask(cli, session, SESSION_CHANGE, what, vm, request, ret_response);
 }
 
-enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
-                         Tccp__AdminRequest *request, ProtobufCBinaryData *id,
-                         struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
-{
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    const Tccp__VmStatus *vm;
-
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
-    return vm_change_listed(cli, session, what, vm, request, id, ret_subject, ret_response);
-}
-
 enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
 {
     static const struct column columns[] = {{NULL, NULL, 0}};

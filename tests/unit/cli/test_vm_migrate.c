@@ -255,6 +255,18 @@ TEST(a_vm_without_an_id_is_not_asked_for)
     assert_int_equal(member.count, 1);
 }
 
+TEST(a_vm_that_is_already_migrating_is_not_asked_for)
+{
+    struct story story = STORY(MIGRATING);
+    struct member member;
+    struct said said;
+
+    story.has_begun = true;
+    migrate(&story, WAITS, &said, &member);
+    expect_failure(&said, EXIT_FAILED, "web is already migrating");
+    assert_int_equal(member.count, 1);
+}
+
 TEST(a_refusal_is_told_and_nothing_waited_for)
 {
     static const struct {
