@@ -156,12 +156,19 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
     if (code == REFUSAL_DISK_UNREACHABLE) {
         return report_refusal(cli, what, session_refusal_said(session));
     }
-    return report_refusal_with(
-        cli, "take a snapshot for the export", session_refusal_said(session),
-        vm_is_saved(copies->at[0].disk->vm)
-            ? "run `tccpctl vm resume` first, or export an existing snapshot with --snapshot"
-            : "use --snapshot to export an existing snapshot instead: `tccpctl vm "
-              "snapshot list` shows them");
+    if (vm_is_saved(copies->at[0].disk->vm)) {
+        char hint[512];
+
+        (void)snprintf(
+            hint, sizeof hint,
+            "run `tccpctl vm resume %s` first, or export an existing snapshot with --snapshot",
+            vm_argument(cli).text);
+        return report_refusal_with(cli, "take a snapshot for the export",
+                                   session_refusal_said(session), hint);
+    }
+    return report_refusal_with(cli, "take a snapshot for the export", session_refusal_said(session),
+                               "use --snapshot to export an existing snapshot instead: `tccpctl vm "
+                               "snapshot list` shows them");
 }
 
 static enum exit_code report_deleted(const struct cli *cli, const struct export_copies *copies)

@@ -334,7 +334,8 @@ static const char *policy_advice(const struct drain *drain)
     for (size_t i = 0; i < drain->count; i++) {
         if (drain->vms[i].state == DRAIN_LEFT && drain->vms[i].is_forbidden) {
             return ". While a VM is stopped, its owner can let later drains move it: `tccpctl vm "
-                   "policy set NAME --may-migrate`";
+                   "policy set NAME --may-migrate`, or suspend it: --may-suspend. An owner can "
+                   "also run `tccpctl vm suspend NAME` now";
         }
     }
     return "";

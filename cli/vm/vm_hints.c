@@ -124,6 +124,10 @@ static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
     if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
         return vm_hint_to_run(vm, word);
     }
+    if (asked == ASKED(RESUME) && vm_is_in(vm, WIRE_VM_RUNNING) && !vm->stop_pending &&
+        !vm_is_suspended(vm)) {
+        return hint_make("it is already running; with --if-needed, this is not an error");
+    }
     switch (need) {
     case NEED_RUNNING:
         return vm_hint_to_run(vm, word);
@@ -160,7 +164,7 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
     if (disk_prevents_start(vm)) {
         return vm_hint_to_run(vm, word);
     }
-    if (asked == ASKED(START) && vm->policy_number > 0) {
+    if (asked == ASKED(START) && vm->policy_number > 0 && !vm_is_saved(vm)) {
         return hint_make("try again when a suitable node is available, or review the requirements "
                          "and networks in `tccpctl vm policy show %s`",
                          word);

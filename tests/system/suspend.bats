@@ -156,7 +156,7 @@ uses_at_most()
         [[ $output == *'vm resume web'* ]]
     done
     run ! customer vm export web backup
-    [[ $output == *'vm resume'* ]]
+    [[ $output == *'vm resume web'* ]]
     run ! customer vm stop web
     [[ $output == *--yes* ]]
     customer vm suspend web --if-needed
@@ -308,6 +308,7 @@ rescued_has_booted()
     image=uefi launch fixed --may-suspend
     [ "$(perimeter_json .suspended node drain n1)" = 1 ]
     state_is fixed suspended
+    customer vm get fixed -o json | grep 'resumes by itself'
     perimeter_ctl node uncordon n1
     continues fixed
 }

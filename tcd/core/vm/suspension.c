@@ -221,6 +221,10 @@ bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_caus
         ownership_note_action(registry, vm, ACTION_SUSPEND);
         suspension->wake = WAKE_AFTER_SHUTDOWN;
     }
+    if (suspension->wake != WAKE_ON_REQUEST) {
+        state_text(vm->detail, sizeof vm->detail,
+                   "its host is under maintenance; it resumes by itself when a node is available");
+    }
     phase_enter(registry, vm, SUSPENSION_SAVED, suspension->wake);
     return true;
 }
