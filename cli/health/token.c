@@ -212,9 +212,13 @@ static enum exit_code token_role_run(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &vm));
     if (!vm.settings.policy.health.token_needs || !token_name_is_valid(vm.name)) {
-        return report(cli, EXIT_FAILED,
-                      "stop it, and run `tccpctl vm policy set VM --tokens runtime-integrity`",
-                      "%s gets no tokens", vm.name);
+        char hint[256];
+
+        (void)snprintf(hint, sizeof hint,
+                       "while it is stopped, run `tccpctl vm policy set %s --tokens "
+                       "runtime-integrity`",
+                       argument_at(cli, 0));
+        return report(cli, EXIT_FAILED, hint, "%s gets no tokens", vm.name);
     }
     CLI_TRY(bundle_fetch(cli, session, &bundle));
     return role_print(cli, &vm, bundle->manifest->development);

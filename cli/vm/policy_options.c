@@ -269,6 +269,10 @@ static enum exit_code combination_check(const struct cli *cli, const struct laun
     if (health->rule_count == 0 && health->counts_unknown) {
         return report_usage(cli, "unknown-is-bad needs a rule of on-unhealthy");
     }
+    if (health->token_needs && health->period_s > HEALTH_TOKEN_PERIOD_MAX_S) {
+        note(cli, "warning: despite attest-every, the properties of tokens are checked every %dm",
+             HEALTH_TOKEN_PERIOD_MAX_S / 60);
+    }
     return EXIT_DONE;
 }
 

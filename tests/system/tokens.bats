@@ -158,7 +158,8 @@ metric_exceeds() {
 @test "a launch that could never get a token is refused" {
     run -64 customer vm launch image --name web --tokens kernel
     [[ $output == *'no property "kernel"'* ]]
-    run -64 customer vm launch image --name web@home --tokens startup-integrity
+    run -64 customer vm launch image --name web@home --tokens startup-integrity --attest-every 10m
+    [[ $output == *"are checked every 5m"* ]]
     seal customer plain --no-kernel-profile
     fails_with "needs a kernel profile" customer vm launch plain --name web --tokens runtime-integrity
 }
