@@ -95,18 +95,27 @@ candidates_become() {
 # refused SED-SCRIPT WORDS
 refused() {
     sed "$1" bridge.conf >wrong.conf
-    run -64 tccp-placement --config wrong.conf --clear
+    run -64 env "HOME=$perimeter" timeout 60 tccp-placement --config wrong.conf
     [[ $output == "cannot use wrong.conf: "*"$2"* ]]
 }
 
 @test "a wrong configuration is refused, without quoting a secret" {
     refused '/^perimeter/d' 'perimeter is missing'
+    refused 's/^perimeter = /&x/' 'is not a valid perimeter id'
+    refused 's/auditor.key/missing.key/' 'cannot open'
+    [[ $output != *'{'* ]]
     refused 's/^interval = 1/interval = 0/' 'interval must be'
     refused 's/^interval.*/trait = HW_CPU_X86_AVX/' 'trait must be'
     refused 's/^token/tokken/' 'unknown key in [placement]: tokken'
     refused 's/second/\xe9/' 'not UTF-8'
     refused 's/^token.*/password hunter2/' 'line 12'
     [[ $output != *hunter2* ]]
+}
+
+@test "an HTTP error names its URL" {
+    sed "s|:$PORT|&/wrong|" bridge.conf >wrong.conf
+    run -1 tccp-placement --config wrong.conf --clear
+    [[ $output == *"http://127.0.0.1:$PORT/wrong/"* ]]
 }
 
 @test "only good nodes are candidates, and a concurrent write of other traits is kept" {
