@@ -26,16 +26,23 @@ setup_file() {
     vm_stop web
 }
 
-@test "a VM has a vTPM there, which keeps its state through a stop" {
-    # TPM2_ReadClock tells how often the TPM was started. Its manufacture was the first time.
+@test "a VM has a vTPM there, which keeps its state through a suspension and a stop" {
+    # TPM2_ReadClock tells how often the TPM was started. Its manufacture was the first time. A resume does not count.
     cat >user-data <<'END'
 #!/bin/sh
 exec 3<>/dev/tpmrm0
-echo 80010000000a00000181 | xxd -r -p >&3
-echo "tpm: starts $(dd bs=64 count=1 <&3 2>/dev/null | xxd -p -c 64 | cut -c 53-60)"
+for line in $(seq 1000); do
+    echo 80010000000a00000181 | xxd -r -p >&3
+    echo "tpm: starts $(dd bs=64 count=1 <&3 2>/dev/null | xxd -p -c 64 | cut -c 53-60), line $line"
+    sleep 5 # The nested guest must leave its host some time.
+done
 END
     closed_launch safe --vtpm --user-data user-data
     closed_eventually closed_guest_shows safe 'tpm: starts 00000002'
+    carol vm suspend safe --wait --timeout "${closed_patience_s}s"
+    carol vm resume safe --wait --timeout "${closed_patience_s}s"
+    next=$(carol vm log safe | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
+    closed_eventually closed_guest_shows safe "tpm: starts 00000002, line $next"
     vm_stop safe
     carol vm start safe --wait --timeout "${closed_patience_s}s"
     closed_eventually closed_guest_shows safe 'tpm: starts 00000003'
