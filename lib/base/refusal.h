@@ -60,7 +60,7 @@ enum refusal_cause {
       "the perimeter's keys are older than those seen before", "")                                 \
     X(EPOCH_MISMATCH, "epoch-mismatch", UNTRUSTED, ASKER,                                          \
       "the documents are for different epochs",                                                    \
-      "apply a manifest and an endorsement of one epoch together")                                 \
+      "check for a file from before a rotation, and use its counterpart of the later epoch")       \
     X(MANIFEST_EXPIRED, "manifest-expired", UNTRUSTED, ASKER, "the manifest has expired",          \
       "have its next version signed (`tccpctl ete sign`), and use or apply that one")              \
     X(NOT_YET_VALID, "not-yet-valid", UNTRUSTED, ASKER, "the document is not valid yet",           \
@@ -74,7 +74,8 @@ enum refusal_cause {
       "raise `version` in the manifest")                                                           \
     X(EPOCH_ENDORSED, "epoch-endorsed", UNTRUSTED, ASKER,                                          \
       "another seed has already been endorsed for this epoch",                                     \
-      "endorse a request from the running coordinator: `tccpctl cluster request`")                 \
+      "endorse a request from the running coordinator (`tccpctl cluster request`); if a "          \
+      "rotation has lost its new seed, skip that epoch")                                           \
     X(ERA_BEGUN, "era-begun", UNTRUSTED, ASKER,                                                    \
       "this key has ordered another recovery into this era",                                       \
       "give --era with the next number, but only if that recovery was not carried out or its "     \
@@ -235,8 +236,8 @@ enum refusal_cause {
     /* documents that would end a coordinator that runs */                                         \
     X(OTHER_SEED, "other-seed", FAILED, ASKER,                                                     \
       "the documents are not for the running coordinator's seed, and would stop it permanently",   \
-      "keep `epoch` in the manifest; `tccpctl cluster request` asks for an endorsement of the "    \
-      "seed that is in use")                                                                       \
+      "for a new seed, use `tccpctl cluster rotate`; otherwise keep `epoch` in the manifest, and " \
+      "have a `tccpctl cluster request` endorsed")                                                 \
     X(MEMBERS_DROPPED, "members-dropped", FAILED, ASKER,                                           \
       "the manifest drops more than half of the members at once, and would stop the coordinator",  \
       "drop or replace them one by one, each with a manifest of its own; `tccpctl cluster "        \
