@@ -59,7 +59,7 @@ uint32_t health_judge_cpu(uint32_t percent, const struct health_policy *policy,
 }
 
 /* Each QEMU counts its own resets. One that the source of a migration saw after the last look shows
- * only in the kernel's place. */
+ * only in the kernel's place, unless the kernel was already known to have moved there. */
 static bool was_reset(const struct kernel_baseline *before, const struct kernel_baseline *seen)
 {
     const bool count_differs = seen->boot.reset_count != before->boot.reset_count;
@@ -70,7 +70,8 @@ static bool was_reset(const struct kernel_baseline *before, const struct kernel_
     if (seen->node == before->node && seen->last_migration == before->last_migration) {
         return count_differs;
     }
-    return !digest_equal(&seen->boot.place, &before->boot.place) ||
+    return (!digest_equal(&seen->boot.place, &before->boot.place) &&
+            !digest_equal(&seen->boot.place, &before->boot.constants)) ||
            (seen->boot.reset_count > 0 && (count_differs || seen->node != before->node));
 }
 
@@ -90,12 +91,15 @@ struct kernel_baseline health_judge_boot(const struct kernel_baseline *baseline,
     if (was_reset(baseline, seen)) {
         return next;
     }
+    next.boot.place = baseline->boot.place;
+    next.boot.constants = baseline->boot.constants;
     if (!digest_equal(&seen->boot.place, &baseline->boot.place)) {
         finding_names_note(findings, FOUND_KERNEL_MOVED);
+        /* The replaced kernel's constants are of no more use, so their field remembers the new
+         * place. A leader of an earlier release still finds that the kernel has moved. */
+        next.boot.constants = seen->boot.place;
     } else if (!digest_equal(&seen->boot.constants, &baseline->boot.constants)) {
         finding_names_note(findings, FOUND_CONSTANTS_CHANGED);
     }
-    next.boot.place = baseline->boot.place;
-    next.boot.constants = baseline->boot.constants;
     return next;
 }

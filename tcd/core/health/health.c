@@ -156,16 +156,9 @@ void health_continue_boot(struct vm *vm, uint64_t former_start)
     struct kernel_baseline *baseline = &vm->health.baseline;
 
     if (baseline->start_generation != 0 && baseline->start_generation == former_start) {
-        const struct health_watch *watch = watch_find(vm, PROPERTY_RUNTIME);
-        const bool has_moved =
-            watch && finding_names_have(&watch->last.findings, FOUND_KERNEL_MOVED);
-
         baseline->start_generation = vm->start_generation;
-        baseline->last_migration = vm->last_migration;
-        baseline->boot.reset_count = 0;
-        /* The new QEMU knows nothing of a reset since the last scan. So a kernel in a new place
-         * counts as rebooted, as on another node, unless that scan had already found it moved. */
-        baseline->node = has_moved ? vm->owner.node : 0;
+        /* As after a migration, the new QEMU knows nothing of a reset since the last scan. */
+        baseline->node = 0;
     }
     if (vm->health.exposed_generation != 0 && vm->health.exposed_generation >= former_start) {
         vm->health.exposed_generation = vm->start_generation;

@@ -89,7 +89,7 @@ TEST(a_share_of_the_cpus_is_judged_exactly_and_told_coarsely)
 static struct kernel_baseline boot_of(uint8_t place, uint8_t constants, uint64_t reset_count)
 {
     return (struct kernel_baseline){
-        {reset_count, {{place}}, {{constants}}}, .start_generation = 1, .node = 1};
+        {reset_count, {{place}}, {{0, constants}}}, .start_generation = 1, .node = 1};
 }
 
 static struct kernel_baseline moved(struct kernel_baseline boot, uint64_t node, uint64_t migration)

@@ -322,21 +322,23 @@ TEST(a_resume_is_no_fresh_start_for_the_checks_of_its_kernel)
     record->health = (struct vm_health){0};
 }
 
-TEST(a_resume_does_not_clear_the_finding_that_its_kernel_has_moved)
+TEST(neither_a_resume_nor_a_migration_clears_the_finding_that_the_kernel_has_moved)
 {
-    struct health_watch watch = {.property = PROPERTY_RUNTIME};
-    struct vm record = {
-        .start_generation = 3,
-        .owner.node = 2,
-        .health = {.watch_count = 1,
-                   .watches = &watch,
-                   .baseline = {.boot.reset_count = 1, .start_generation = 1, .node = 1}}};
-    const struct kernel_baseline seen = {
-        .boot = {.place = {{1}}, .constants = {{1}}}, .start_generation = 3, .node = 2};
-    struct finding_names findings = {0};
+    struct vm record = {.start_generation = 3,
+                        .health.baseline = {.start_generation = 1, .node = 1}};
+    struct kernel_baseline seen = {
+        .boot = {.place = {{1}}, .constants = {{2}}}, .start_generation = 1, .node = 1};
 
-    finding_names_note(&watch.last.findings, FOUND_KERNEL_MOVED);
-    health_continue_boot(&record, 1);
-    (void)health_judge_boot(&record.health.baseline, &seen, &findings);
-    assert_true(finding_names_have(&findings, FOUND_KERNEL_MOVED));
+    for (unsigned scan = 0; scan < 3; scan++) {
+        struct finding_names findings = {0};
+
+        if (scan == 1) {
+            health_continue_boot(&record, 1);
+            seen.start_generation = 3;
+        } else if (scan == 2) {
+            seen.node = seen.last_migration = 2;
+        }
+        record.health.baseline = health_judge_boot(&record.health.baseline, &seen, &findings);
+        assert_true(finding_names_have(&findings, FOUND_KERNEL_MOVED));
+    }
 }
