@@ -200,7 +200,8 @@ TEST(answers_that_may_be_large_are_given_one_by_one)
 TEST(changes_go_on_together_up_to_a_limit)
 {
     const struct wire *wire = wire_new(&world.wires);
-    const unsigned references = wire->near->references;
+    /* The listener's queue has a reference of its own. */
+    const unsigned references = wire->near->references - wire->near->is_ready;
     struct api_session *session = connect_as(ALICE, wire);
 
     while (wire->near->pauses == 0) {
@@ -213,5 +214,5 @@ TEST(changes_go_on_together_up_to_a_limit)
     while (world.call_count > 0) {
         answer_last();
     }
-    assert_int_equal(wire->near->references, references);
+    assert_int_equal(wire->near->references - wire->near->is_ready, references);
 }
