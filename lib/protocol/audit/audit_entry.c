@@ -34,7 +34,7 @@ static uint64_t number_of_text(struct view text)
 {
     uint64_t number = 0;
 
-    for (size_t i = 0; i < text.size; i++) {
+    for (size_t i = 0; text.data && i < text.size; i++) {
         if (text.data[i] < '0' || text.data[i] > '9' ||
             __builtin_mul_overflow(number, 10, &number) ||
             __builtin_add_overflow(number, text.data[i] - '0', &number)) {
@@ -49,7 +49,7 @@ static struct digest digest_of_text(struct view value)
     char text[HEX_SIZE(SHA256_SIZE)] = "";
     struct digest digest;
 
-    if (value.size != sizeof text - 1) {
+    if (!value.data || value.size != sizeof text - 1) {
         return (struct digest){{0}};
     }
     memcpy(text, value.data, value.size);
