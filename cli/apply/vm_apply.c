@@ -80,17 +80,11 @@ static enum exit_code files_read(const struct cli *cli, struct apply_job *job)
 
 static enum exit_code level_check(const struct cli *cli)
 {
-    static const char what[] = "apply the files";
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-    const struct refusal refusal =
-        refusal_make(REFUSAL_LEVEL, "`vm apply` needs command level %d", APPLY_LEVEL);
+    OWN(cli_session) struct cli_session *session = NULL;
 
-    CLI_TRY(ask_once(cli, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
-    return response->status->level >= APPLY_LEVEL
-               ? EXIT_DONE
-               : report_refusal_with(cli, what, &refusal,
-                                     "use `tccpctl vm launch`, or ask the operator to upgrade");
+    CLI_TRY(cli_session_open(cli, false, &session));
+    return session_require_level(session, "apply the files", APPLY_LEVEL, "`vm apply` needs",
+                                 "use `tccpctl vm launch`, or ask the operator to upgrade");
 }
 
 static enum exit_code plan_make(const struct cli *cli, const struct apply_survey *survey,

@@ -630,6 +630,20 @@ enum exit_code session_ask(struct cli_session *session, enum session_kind kind, 
     return EXIT_DONE;
 }
 
+enum exit_code session_require_level(struct cli_session *session, const char *what, unsigned level,
+                                     const char *who_needs, const char *hint)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+    const struct refusal refusal =
+        refusal_make(REFUSAL_LEVEL, "%s command level %u", who_needs, level);
+
+    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    return response->status->level >= level
+               ? EXIT_DONE
+               : report_refusal_with(session->cli, what, &refusal, hint);
+}
+
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
                         Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {

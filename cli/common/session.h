@@ -78,6 +78,10 @@ void session_heed_interruptions(struct cli_session *session, bool heeds);
 /* The next session_ask() calls work() once, while the coordinator prepares its answer. */
 void session_overlap(struct cli_session *session, void (*work)(void *argument), void *argument);
 
+/* Fails with "cannot WHAT: ... WHO_NEEDS command level N" if the perimeter is below that level. */
+enum exit_code session_require_level(struct cli_session *session, const char *what, unsigned level,
+                                     const char *who_needs, const char *hint);
+
 /* Opens a session, calls session_ask() and closes the session. */
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
                         Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response);

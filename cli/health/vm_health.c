@@ -326,21 +326,12 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
 }
 
 /* A leader of an earlier release would ignore the grace period, and resume the VM without it. */
-static enum exit_code grace_check_level(const struct cli *cli, struct cli_session *session)
+static enum exit_code grace_check_level(struct cli_session *session)
 {
     enum { GRACE_LEVEL = 7 };
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-    struct refusal refusal;
 
-    CLI_TRY(session_ask(session, SESSION_READ, "resume the VM", ADMIN_REQUEST(status, &status),
-                        &response));
-    if (response->status->level >= GRACE_LEVEL) {
-        return EXIT_DONE;
-    }
-    refusal = refusal_make(REFUSAL_LEVEL, "--for needs command level %d", GRACE_LEVEL);
-    return report_refusal_with(cli, "resume the VM", &refusal,
-                               "`tccpctl vm resume` works without it");
+    return session_require_level(session, "resume the VM", GRACE_LEVEL, "--for needs",
+                                 "`tccpctl vm resume` works without it");
 }
 
 static enum exit_code vm_resume(struct cli *cli)
@@ -369,7 +360,7 @@ static enum exit_code vm_resume(struct cli *cli)
             cli, "--node and --accept-replay are only for a VM that is suspended to disk");
     }
     if (grace_s > 0) {
-        CLI_TRY(grace_check_level(cli, session));
+        CLI_TRY(grace_check_level(session));
     }
     CLI_TRY(vm_change_listed(cli, session, "resume the VM", vm, ADMIN_REQUEST(vm_resume, &resume),
                              &resume.vm, &subject, &response));

@@ -36,37 +36,22 @@ enum exit_code launch_name_check(const struct cli *cli, struct cli_session *sess
     return EXIT_DONE;
 }
 
-static enum exit_code level_check(const struct cli *cli, struct cli_session *session,
-                                  unsigned level, const char *who_needs, const char *hint)
-{
-    static const char what[] = "launch the VM";
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-    struct refusal refusal;
-
-    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
-    if (response->status->level >= level) {
-        return EXIT_DONE;
-    }
-    refusal = refusal_make(REFUSAL_LEVEL, "%s command level %u", who_needs, level);
-    return report_refusal_with(cli, what, &refusal, hint);
-}
-
 enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session)
 {
     if (!option_is_set(cli, "memory") && !option_is_set(cli, "vcpu")) {
         return EXIT_DONE;
     }
-    return level_check(cli, session, SIZE_LEVEL, "--memory and --vcpu need",
-                       "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
+    return session_require_level(
+        session, "launch the VM", SIZE_LEVEL, "--memory and --vcpu need",
+        "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
 }
 
-enum exit_code launch_pause_check(const struct cli *cli, struct cli_session *session,
-                                  uint32_t max_pause_ms)
+enum exit_code launch_pause_check(struct cli_session *session, uint32_t max_pause_ms)
 {
-    return max_pause_ms == 0 ? EXIT_DONE
-                             : level_check(cli, session, PAUSE_LEVEL, "--max-pause needs",
-                                           "leave it out, or ask the operator to upgrade");
+    return max_pause_ms == 0
+               ? EXIT_DONE
+               : session_require_level(session, "launch the VM", PAUSE_LEVEL, "--max-pause needs",
+                                       "leave it out, or ask the operator to upgrade");
 }
 
 enum exit_code launch_tokens_check(const struct cli *cli, const struct health_policy *policy,

@@ -11,8 +11,7 @@
 enum exit_code launch_name_check(const struct cli *cli, struct cli_session *session);
 
 /* Earlier members would only call a ticket with this bound malformed. */
-enum exit_code launch_pause_check(const struct cli *cli, struct cli_session *session,
-                                  uint32_t max_pause_ms);
+enum exit_code launch_pause_check(struct cli_session *session, uint32_t max_pause_ms);
 
 /* If --memory or --vcpu is given, every member honours it: earlier ones would silently launch a VM
  * of the image's size. */

@@ -214,7 +214,7 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
     CLI_TRY(launch_size_check(cli, launch->session));
-    CLI_TRY(launch_pause_check(cli, launch->session, launch->policy.max_pause_ms));
+    CLI_TRY(launch_pause_check(launch->session, launch->policy.max_pause_ms));
     if (launch->has_vtpm) {
         CLI_TRY(vm_tpm_launch_check(cli, launch->session, launch->disk.lasts));
     }

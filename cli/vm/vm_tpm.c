@@ -28,11 +28,6 @@ enum exit_code vm_tpm_option_read(const struct cli *cli, bool had_vtpm, bool *re
 enum exit_code vm_tpm_launch_check(const struct cli *cli, struct cli_session *session,
                                    bool has_persistent_disk)
 {
-    static const char what[] = "launch the VM";
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-    struct refusal refusal;
-
     if (!has_persistent_disk) {
         return report_usage(cli, "a vTPM keeps its state on a persistent disk: %s, or %s",
                             option_is_set(cli, "ephemeral") ? "leave out --ephemeral"
@@ -40,12 +35,8 @@ enum exit_code vm_tpm_launch_check(const struct cli *cli, struct cli_session *se
                             option_is_set(cli, "vtpm") ? "leave out --vtpm" : "pass --no-vtpm");
     }
     /* Older members would ignore the field, and launch the VM without a TPM. */
-    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
-    if (response->status->level >= VTPM_LEVEL) {
-        return EXIT_DONE;
-    }
-    refusal = refusal_make(REFUSAL_LEVEL, "a vTPM needs command level %d", VTPM_LEVEL);
-    return report_refusal_with(cli, what, &refusal, "ask the operator to upgrade the perimeter");
+    return session_require_level(session, "launch the VM", VTPM_LEVEL, "a vTPM needs",
+                                 "ask the operator to upgrade the perimeter");
 }
 
 void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss)
