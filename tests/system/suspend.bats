@@ -20,7 +20,8 @@ user_data_make()
 # tccp.quiet
 disk=/dev/disk/by-id/virtio-data secret=$(cat /proc/sys/kernel/random/uuid) count=0
 yes "$secret" | head -c 1048576 >/run/secret
-while [ ! -b $disk ]; do usleep 200000; done
+while [ ! -b $disk ]; do usleep 200000; done # The disk is attached after the launch.
+# The pause paces the ticks, and lets a suspension fall between a write and its check.
 while echo $count | dd of=$disk conv=sync oflag=direct 2>/dev/null && usleep 500000 &&
     [ "$(dd if=$disk count=1 iflag=direct 2>/dev/null | head -n 1)" = $count ]; do
     count=$((count + 1))

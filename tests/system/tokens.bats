@@ -52,9 +52,9 @@ setup() {
     cd "$perimeter" || return
 }
 
-# bats shows the verdicts if a test has failed. Not every test leaves that VM.
+# bats shows the verdicts if a test has failed.
 teardown() {
-    customer vm health web || true
+    customer vm health web || true # Not every test leaves that VM.
 }
 
 dave() {

@@ -90,6 +90,13 @@ TEST(a_vm_of_a_released_format_is_not_suspended_and_its_orders_stay_as_they_were
     assert_int_equal(disk_order_of(&vm()->disk).memory_size, 0);
 }
 
+TEST(a_quarantined_node_is_not_asked_to_save_memory)
+{
+    run_with(ALONE, false);
+    assert_done(OF_NODE(COMMAND_NODE_QUARANTINED, ALONE));
+    assert_string_equal(request_by(FIXTURE_ALICE, false), "wrong-state");
+}
+
 TEST(memory_that_does_not_fit_the_node_is_not_saved)
 {
     run_with(ALONE, false);

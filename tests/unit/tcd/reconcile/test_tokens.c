@@ -224,6 +224,16 @@ TEST(no_token_after_a_quarantine)
     assert_string_equal(ask(0, VM), "node-not-good");
 }
 
+TEST(no_token_claims_a_trait_that_the_node_lacks)
+{
+    struct vm *vm = editable(fixture_vm(&world.core, VM));
+
+    vm->policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    assert_string_equal(ask(0, VM), "node-not-good");
+    vm->policy.health.host_traits = 0;
+    assert_string_equal(ask(0, VM), "ok");
+}
+
 TEST(no_token_after_the_lease_has_expired)
 {
     fixture_expire(&world.core, 0);

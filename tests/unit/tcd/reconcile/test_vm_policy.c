@@ -352,6 +352,43 @@ TEST(the_second_owner_cannot_forge_the_first_owners_rename)
     assert_all_say(REFUSAL_BAD_SIGNATURE);
 }
 
+TEST(the_second_owner_cannot_base_a_rename_on_a_change_of_their_own)
+{
+    world.wanted.name[0] = 'd';
+    world.step.by_second_owner = true;
+    sign(&world.keys->by_peer);
+    second_owner_follows();
+    world.previous.by_second_owner = false;
+    sign(&world.keys->by_peer);
+    assert_all_say(REFUSAL_NOT_AUTHORIZED);
+}
+
+TEST(the_second_owner_cannot_pass_over_a_change_of_the_first)
+{
+    sign(&world.keys->by_customer);
+    assert_members_say(REFUSAL_NONE);
+    world.step.number++;
+    world.step.by_second_owner = true;
+    sign(&world.keys->by_peer);
+    assert_int_equal(leader_answers(&world.change, FIXTURE_BOB), REFUSAL_STALE_VERSION);
+}
+
+TEST(a_vm_with_one_owner_accepts_no_change_by_a_second)
+{
+    OWN(launch_request) struct launch_request request = {0};
+    struct refusal refusal;
+    enum status status;
+
+    world.step.by_second_owner = true;
+    sign(&world.keys->by_peer);
+    assert_ok(launch_request_parse(bytes_view(&vm()->request), &request, NULL));
+    request.guest->owner_count = 1;
+    status = policy_change_authenticate(&world.change, &request, &world.step.perimeter_id,
+                                        &world.step.vm, &refusal);
+    request.guest->owner_count = 2;
+    assert_refused(status, refusal, REFUSAL_NOT_AUTHORIZED);
+}
+
 TEST(the_second_owner_keeps_the_first_owners_rename)
 {
     world.wanted.name[0] = 'd';
