@@ -509,6 +509,10 @@ static enum status raft_set_up(struct replica *replica, char *ret_error)
     replica->raft.data = replica;
     raft_set_election_timeout(&replica->raft, config->election_timeout_ms);
     raft_set_heartbeat_timeout(&replica->raft, config->heartbeat_timeout_ms);
+    /* Once the leader has a newer snapshot than the one it sent, libraft ignores the member's
+     * answers until this timeout. Asking again early costs nothing, because replica_snapshots.c
+     * decides what is sent. */
+    raft_set_install_snapshot_timeout(&replica->raft, config->election_timeout_ms);
     raft_set_pre_vote(&replica->raft, true);
     raft_set_max_catch_up_round_duration(&replica->raft, CATCH_UP_ROUND_MS);
     raft_set_snapshot_threshold(&replica->raft, UINT_MAX);

@@ -244,17 +244,25 @@ TEST(a_vote_reaches_a_member_that_has_restarted)
 }
 
 /* Commits continue during a snapshot, so their number does not determine that of the snapshots. */
-static void commit_until_snapshots(struct cluster *cluster, unsigned member, unsigned count)
+static void commit_for_snapshots(struct cluster *cluster, unsigned member, unsigned count)
 {
     const double until_s = now_s() + 3 * WAIT_MS / 1e3;
+    uint64_t wanted;
 
+    assert_true(member_ask_status(cluster, member, WAIT_MS));
+    wanted = cluster->members[member].status.snapshots + count;
     do {
         const unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
 
-        assert_true(leader < MEMBERS && now_s() < until_s);
+        assert_true(leader < MEMBERS);
+        if (now_s() > until_s) {
+            fail_msg("member %u has taken %llu snapshots at revision %llu", member + 1,
+                     cluster->members[member].status.snapshots,
+                     cluster->members[member].status.revision);
+        }
         assert_true(cluster_wait(cluster, cluster_propose(cluster, leader, 2000), WAIT_MS));
         assert_true(member_ask_status(cluster, member, WAIT_MS));
-    } while (cluster->members[member].status.snapshots < count);
+    } while (cluster->members[member].status.snapshots < wanted);
 }
 
 TEST(a_member_survives_a_snapshot_that_arrives_while_it_takes_its_own)
@@ -265,19 +273,23 @@ TEST(a_member_survives_a_snapshot_that_arrives_while_it_takes_its_own)
     const unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
     const unsigned follower = (leader + 1) % MEMBERS;
     const int gate = open(cluster->members[follower].directory, O_RDONLY | O_CLOEXEC);
+    uint64_t restored;
 
     assert_int_equal(flock(gate, LOCK_EX), 0);
-    commit_until_snapshots(cluster, follower, 1);
+    commit_for_snapshots(cluster, follower, 1);
+    restored = cluster->members[follower].status.restored;
     member_signal(cluster, follower, SIGSTOP);
-    commit_until_snapshots(cluster, leader, 8);
+    commit_for_snapshots(cluster, leader, 5);
     member_signal(cluster, follower, SIGCONT);
     /* The leader's snapshot arrives, and must have no effect yet. */
     cluster_listen(cluster, 1000);
     assert_true(member_ask_status(cluster, follower, WAIT_MS));
-    assert_int_equal(cluster->members[follower].status.restored, 0);
+    assert_int_equal(cluster->members[follower].status.restored, restored);
+    /* By the time it has an effect, the leader has newer ones, and must send the latest. */
+    commit_for_snapshots(cluster, leader, 2);
     assert_int_equal(close(gate), 0);
     assert_consistent(cluster);
-    assert_true(cluster->members[follower].status.restored >= 1);
+    assert_true(cluster->members[follower].status.restored > restored);
     cluster_free(cluster);
 }
 
@@ -290,7 +302,7 @@ TEST(a_member_that_lags_far_behind_gets_a_snapshot)
     unsigned follower = (leader + 1) % MEMBERS;
 
     member_kill(cluster, follower);
-    commit_until_snapshots(cluster, leader, 5);
+    commit_for_snapshots(cluster, leader, 5);
     member_start(cluster, follower, NULL);
     cluster_load(cluster, 500);
     assert_consistent(cluster);
