@@ -15,6 +15,7 @@
 
 enum {
     PIECE_SIZE = STORE_WRITE_SIZE_MAX,
+    READ_AHEAD_SIZE = 2 * PIECE_SIZE,
     /* Besides the pages, a stream has 8 bytes for each of them, video memory and firmware. */
     PAGE_OVERHEAD_DIVISOR = 256,
     DEVICES_SIZE = 64 << 20,
@@ -252,12 +253,10 @@ static enum status piece_load(struct disk_memory *memory)
     const uint64_t offset = memory->head.offset + memory->transfer.copied_size;
     const uint64_t left = memory->head.size - memory->transfer.copied_size;
 
-    /* The drive reads the next piece meanwhile. Reads have to be announced in their order. */
-    if (offset == memory->head.offset) {
-        store_foresee(store_of(memory), offset, PIECE_SIZE);
-    }
-    if (left > PIECE_SIZE) {
-        store_foresee(store_of(memory), offset + PIECE_SIZE, PIECE_SIZE);
+    /* The drive reads the next pieces meanwhile. Reads have to be announced in their order. */
+    for (uint64_t ahead = offset == memory->head.offset ? 0 : READ_AHEAD_SIZE;
+         ahead <= READ_AHEAD_SIZE && ahead < left; ahead += PIECE_SIZE) {
+        store_foresee(store_of(memory), offset + ahead, PIECE_SIZE);
     }
     TRY(store_read(store_of(memory), offset, memory->buffer.data, PIECE_SIZE));
     memory->filled_size = (size_t)min_u64(left, PIECE_SIZE);
