@@ -1,5 +1,7 @@
 #include "lib/daemon/worker.h"
 
+#include "lib/base/descriptor.h"
+
 #include <limits.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -213,6 +215,31 @@ enum status worker_submit_long(struct worker *worker, void (*work)(void *argumen
                                void (*done)(void *argument), void *argument)
 {
     return submit(worker, true, work, done, argument);
+}
+
+static void closing_work(void *argument)
+{
+    fd_close(argument);
+}
+
+static void closing_done(void *argument)
+{
+    fd_close(argument); /* The work may never have run. */
+    free(argument);
+}
+
+void worker_close_fd(struct worker *worker, int *fd)
+{
+    int *taken = *fd >= 0 ? malloc(sizeof *taken) : NULL;
+
+    if (!taken) {
+        fd_close(fd);
+        return;
+    }
+    *taken = fd_take(fd);
+    if (worker_submit(worker, closing_work, closing_done, taken) != STATUS_OK) {
+        closing_done(taken);
+    }
 }
 
 size_t worker_load(const struct worker *worker)

@@ -32,6 +32,9 @@ WARN_UNUSED enum status worker_submit(struct worker *worker, void (*work)(void *
  */
 WARN_UNUSED enum status worker_submit_long(struct worker *worker, void (*work)(void *argument),
                                            void (*done)(void *argument), void *argument);
+/* Closes a descriptor whose closing may take long, and sets it to -1. If the worker
+ * takes no job, the caller's thread does it. */
+void worker_close_fd(struct worker *worker, int *fd);
 size_t worker_load(const struct worker *worker);
 
 /* Waits for the jobs that run, runs done() of every job (those that never ran included, so that

@@ -175,7 +175,7 @@ void guest_free(struct guest *guest)
     fd_close(&guest->process.pidfd);
     fd_close(&guest->process.output);
     fd_close(&guest->qmp_fd);
-    fd_close(&guest->memory_fd);
+    guest_memory_close(guest->memory_fd);
     fd_close(&guest->secrets_fd);
     fd_close(&guest->console_fd);
     fd_close(&guest->notes_fd);

@@ -3,10 +3,13 @@
 #include "lib/base/descriptor.h"
 
 #include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum status guest_memory_new(uint32_t size_mib, uid_t uid, gid_t gid, int *ret_fd,
@@ -27,6 +30,25 @@ enum status guest_memory_new(uint32_t size_mib, uid_t uid, gid_t gid, int *ret_f
     *ret_fd = fd_take(&fd);
     *ret_readable_fd = fd_take(&readable_fd);
     return STATUS_OK;
+}
+
+void guest_memory_close(int fd)
+{
+    const long pid =
+        fd < 0 ? -1 : syscall(SYS_clone, CLONE_FILES | GUEST_MEMORY_SIGNAL, 0, 0, 0, 0);
+
+    if (pid == 0) {
+        _exit(close(fd));
+    } else if (pid < 0) {
+        fd_close(&fd);
+    }
+}
+
+void guest_memory_reap(int wait_options)
+{
+    while (waitpid(-1, NULL, (int)__WCLONE | wait_options) > 0) {
+        /* __WCLONE leaves out all other children, because they end with SIGCHLD. */
+    }
 }
 
 enum status secrets_folder_new(uid_t writer, gid_t reader, int *ret_fd)

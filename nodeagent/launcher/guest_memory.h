@@ -7,6 +7,7 @@
 
 #include "lib/base/status.h"
 
+#include <signal.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -14,6 +15,11 @@
  * one that can only read, for tccp-monitor. */
 WARN_UNUSED enum status guest_memory_new(uint32_t size_mib, uid_t uid, gid_t gid, int *ret_fd,
                                          int *ret_readable_fd);
+/* The last close frees the memory, which takes seconds for a large VM. So that no other VM's fence
+ * waits, a child does it. That child ends with GUEST_MEMORY_SIGNAL, and must then be reaped. */
+enum { GUEST_MEMORY_SIGNAL = SIGURG };
+void guest_memory_close(int fd);
+void guest_memory_reap(int wait_options);
 
 /*
  * An empty folder in memory, close-on-exec: a file system of its own that is mounted nowhere and

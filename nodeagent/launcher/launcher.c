@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
+#include "nodeagent/launcher/guest_memory.h"
 
 #include <errno.h>
 #include <linux/perf_event.h>
@@ -11,6 +12,7 @@
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -167,7 +169,9 @@ static void on_signal(struct launcher *launcher)
     if (read(launcher->signal_fd, &info, sizeof info) != (ssize_t)sizeof info) {
         return;
     }
-    if (info.ssi_signo == SIGHUP) {
+    if (info.ssi_signo == GUEST_MEMORY_SIGNAL) {
+        guest_memory_reap(WNOHANG);
+    } else if (info.ssi_signo == SIGHUP) {
         log_event(LOG_NOTICE, "agent-replaced", "pid=%d", (int)launcher->agent.pid);
         child_replace(&launcher->agent);
         child_replace(&launcher->port);
@@ -238,6 +242,7 @@ static enum status launcher_open(struct launcher *launcher)
     (void)sigaddset(&signals, SIGTERM);
     (void)sigaddset(&signals, SIGINT);
     (void)sigaddset(&signals, SIGHUP);
+    (void)sigaddset(&signals, GUEST_MEMORY_SIGNAL);
     if (sigprocmask(SIG_BLOCK, &signals, NULL) != 0 || signal(SIGPIPE, SIG_IGN) == SIG_ERR) {
         return STATUS_IO;
     }
@@ -282,6 +287,7 @@ static void launcher_free(struct launcher *launcher)
     }
     /* Last: no card is without its filter. */
     child_stop(&launcher->port, CHILD_PATIENCE_MS);
+    guest_memory_reap(0);
     channel_message_free(&launcher->message);
     (void)close(launcher->agent.port_fd);
     (void)close(launcher->port.port_fd);

@@ -97,7 +97,7 @@ void preallocation_free(struct preallocation *preallocation)
     if (preallocation && preallocation->is_submitted) {
         preallocation->is_abandoned = true;
     } else if (preallocation) {
-        fd_close(&preallocation->fd);
+        worker_close_fd(preallocation->worker, &preallocation->fd);
         free(preallocation);
     }
 }

@@ -46,7 +46,8 @@ static void monitor_drop(struct vm_entry *entry)
     health_checker_free(TAKE(entry->health));
     vm_close(TAKE(entry->qemu.handle));
     fd_close(&entry->qmp_fd);
-    fd_close(&entry->memory_fd);
+    /* If QEMU has already ended, this frees all of its memory, and no renewal may wait for that. */
+    worker_close_fd(entry->vms->memory_worker, &entry->memory_fd);
     fd_close(&entry->secrets_fd);
 }
 

@@ -455,7 +455,8 @@ void entry_prepare_memory(struct vm_entry *entry)
     if (has_task(entry, SUSPENDER_FINDS) && disk_set_is_stored(entry->disks)) {
         store_ask(entry->suspender, DISK_REQUEST_MEMORY_FIND, -1, on_searched);
     } else if (entry_resumes(entry) && !entry->suspender->preallocation) {
-        entry->suspender->preallocation = preallocation_start(entry->vms->worker, entry->memory_fd);
+        entry->suspender->preallocation =
+            preallocation_start(entry->vms->memory_worker, entry->memory_fd);
     }
 }
 

@@ -17,6 +17,8 @@
 #include <unistd.h>
 
 enum {
+    MEMORY_THREADS = 2,
+    MEMORY_QUEUE_MAX = 1024,
     REMOVAL_THREADS = 2,
     REMOVAL_QUEUE_MAX = 256,
     COMMAND_SIZE_MAX = 8192 + SECOND_DISK_COUNT_MAX * DISK_ORIGIN_SIZE_MAX, /* bytes */
@@ -665,6 +667,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         return STATUS_NO_MEMORY;
     }
     TRY(worker_open(config->loop, REMOVAL_THREADS, REMOVAL_QUEUE_MAX, &vms->worker));
+    TRY(worker_open(config->loop, MEMORY_THREADS, MEMORY_QUEUE_MAX, &vms->memory_worker));
     TRY(consoles_new(
         &(struct consoles_config){config->loop, console_send, console_identity, &vms->config},
         &vms->consoles));
@@ -696,6 +699,7 @@ void vms_close(struct vms *vms)
     while ((entry = table_first(&vms->table))) {
         entry_forget(entry);
     }
+    worker_close(vms->memory_worker);
     port_client_free(vms->cards);
     consoles_free(vms->consoles);
     health_service_free(vms->health);

@@ -35,8 +35,10 @@ struct vms {
     struct launcher_client *launcher; /* NULL: there is none */
     struct image_jobs *image_jobs;    /* with a launcher */
     struct worker *worker;            /* removes shared overlays, does tasks of disks */
-    struct migration_port *port;      /* NULL: this node takes no migrations */
-    struct port_client *cards;        /* NULL: this node has no networks */
+    /* It allocates and frees guest memory. The other one may wait for storage that hangs. */
+    struct worker *memory_worker;
+    struct migration_port *port; /* NULL: this node takes no migrations */
+    struct port_client *cards;   /* NULL: this node has no networks */
     struct consoles *consoles;
     struct health_service *health;
     struct disk_service *disks;

@@ -14,6 +14,7 @@ UNIT_VM = \
 	tests/unit/nodeagent/qemu/test_boot_watch \
 	tests/unit/nodeagent/qemu/test_power_steps \
 	tests/unit/nodeagent/qemu/test_preallocation \
+	tests/unit/nodeagent/launcher/test_slow_close \
 	tests/unit/nodeagent/qmp/test_qmp \
 	tests/unit/nodeagent/qmp/test_qmp_message
 check_PROGRAMS += $(UNIT_VM)
@@ -87,6 +88,7 @@ tests_unit_nodeagent_launcher_test_settings_LDADD = $(LINK_LAUNCHER_PROGRAM) $(L
 tests_unit_nodeagent_qemu_test_boot_watch_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_power_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_preallocation_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_launcher_test_slow_close_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_resources_LDADD = $(LINK_VMS) $(LINK_TEST)
 
 UNIT_PORT = tests/unit/nodeagent/port/test_dhcp_message tests/unit/nodeagent/port/test_port_message
