@@ -71,11 +71,48 @@ static const struct {
     [COMMAND_DISK_INHERITED] = {NULL, ROUTINE},
 };
 
-/* The fields that are shown with their names, and those that are shown as they are. */
-static const char *const named_fields[] = {"version", "epoch",  "level", "role", "cordoned",
-                                           "vcpus",   "period", "allow", NULL};
-static const char *const bare_fields[] = {"snapshot", "property", "verdict", "response", "reason",
-                                          "cause",    "detail",   "text",    NULL};
+/* Of the subjects that an entry has, the first in this order is that of its event. */
+enum event_subject {
+    ABOUT_VM,
+    ABOUT_DISK,
+    ABOUT_NODE,
+    ABOUT_MEMBER,
+    ABOUT_USER,
+    ABOUT_NETWORK,
+    ABOUT_CUSTOMER,
+    ABOUT_COUNT
+};
+
+/* The subjects come first. Names are padded with zeroes, so that each compares as one word. */
+enum { FIELD_NAME_LENGTH_MAX = 8 };
+static const struct {
+    char name[FIELD_NAME_LENGTH_MAX + 1];
+    const char *label; /* The text shows it before the value. */
+} known_fields[] = {
+    [ABOUT_VM] = {"vm", NULL},
+    [ABOUT_DISK] = {"disk", NULL},
+    [ABOUT_NODE] = {"node", NULL},
+    [ABOUT_MEMBER] = {"member", NULL},
+    [ABOUT_USER] = {"user", NULL},
+    [ABOUT_NETWORK] = {"network", NULL},
+    [ABOUT_CUSTOMER] = {"customer", NULL},
+    {"snapshot", NULL},
+    {"property", NULL},
+    {"verdict", NULL},
+    {"response", NULL},
+    {"reason", NULL},
+    {"cause", NULL},
+    {"detail", NULL},
+    {"text", NULL},
+    {"version", "manifest version"},
+    {"epoch", "epoch"},
+    {"level", "level"},
+    {"role", "role"},
+    {"cordoned", "cordoned"},
+    {"vcpus", "vcpus"},
+    {"period", "period"},
+    {"allow", "allow"},
+};
 
 enum command_kind event_command_of(const struct audit_entry *entry, enum command_kind cause)
 {
@@ -128,20 +165,25 @@ static void text_add(struct cluster_event *event, const char *separator, struct 
     memcpy(event->text + used, more.data, size);
 }
 
-/* The place of a field's name in the list. This runs for each field of each entry on each member,
- * so it looks at the first letter before it measures a name. */
-static const char *const *find_name(struct view name, const char *const *names)
+static size_t field_find(struct view name)
 {
-    for (; name.size > 0 && *names; names++) {
-        if ((uint8_t) * *names == name.data[0] && view_equal(name, view_string(*names))) {
-            return names;
-        }
+    char padded[FIELD_NAME_LENGTH_MAX] = {0};
+    size_t i = 0;
+
+    if (name.size == 0 || name.size > sizeof padded) {
+        return ARRAY_SIZE(known_fields);
     }
-    return NULL;
+    memcpy(padded, name.data, name.size);
+    while (i < ARRAY_SIZE(known_fields) &&
+           memcmp(padded, known_fields[i].name, sizeof padded) != 0) {
+        i++;
+    }
+    return i;
 }
 
-static void text_make(struct cluster_event *event, const char *phrase,
-                      const struct audit_entry *entry)
+/* Every member does this for every entry, so one pass makes the text and finds the subjects. */
+static void fields_read(struct cluster_event *event, const char *phrase,
+                        const struct audit_entry *entry, struct view subjects[ABOUT_COUNT])
 {
     struct reader fields = reader_of(entry->fields);
     const char *separator = ": ";
@@ -152,13 +194,15 @@ static void text_make(struct cluster_event *event, const char *phrase,
         *at = ' ';
     }
     while (audit_fields_next(&fields, &name, &value)) {
-        if (value.size > 0 && find_name(name, named_fields)) {
-            text_add(event, separator,
-                     view_equal(name, view_string("version")) ? view_string("manifest version")
-                                                              : name);
-            text_add(event, " ", value);
-            separator = ", ";
-        } else if (value.size > 0 && find_name(name, bare_fields)) {
+        const size_t field = field_find(name);
+
+        if (field < ABOUT_COUNT) {
+            subjects[field] = subjects[field].size > 0 ? subjects[field] : value;
+        } else if (field < ARRAY_SIZE(known_fields) && value.size > 0) {
+            if (known_fields[field].label) {
+                text_add(event, separator, view_string(known_fields[field].label));
+                separator = " ";
+            }
             text_add(event, separator, value);
             separator = ", ";
         }
@@ -198,25 +242,19 @@ static void subject_set_disk(struct cluster_event *event, const struct disk *dis
 }
 
 static void subject_set_other(struct cluster_event *event, const struct registry *registry,
-                              const struct audit_entry *entry)
+                              const struct audit_entry *entry,
+                              const struct view subjects[ABOUT_COUNT])
 {
-    /* Of those that the entry has, the first in this list is the subject. */
-    static const char *const types[] = {"vm", "disk", "node", "member", "user", "network", NULL};
-    const char *const *best = NULL;
-    struct reader fields = reader_of(entry->fields);
-    struct view name, value;
     struct digest customer;
 
-    while (audit_fields_next(&fields, &name, &value)) {
-        const char *const *type = find_name(name, types);
-
-        if (type && value.size > 0 && (!best || type < best)) {
-            best = type;
-            event->subject_type = *type;
-            event->subject = name_of(value);
+    for (enum event_subject about = ABOUT_VM; about < ABOUT_CUSTOMER; about++) {
+        if (subjects[about].size > 0) {
+            event->subject_type = known_fields[about].name;
+            event->subject = name_of(subjects[about]);
+            return;
         }
     }
-    if (best) {
+    if (subjects[ABOUT_CUSTOMER].size == 0) {
         return;
     }
     customer = audit_entry_digest(entry, "customer");
@@ -230,13 +268,10 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
                       enum command_kind kind, enum refusal_code verdict,
                       struct cluster_event *ret_event)
 {
-    const struct digest disk_id = audit_entry_digest(entry, "disk");
-    /* These entries list all disks that were closed, but are not about one of them. */
-    const struct disk *disk = kind == COMMAND_VM_STOPPED || kind == COMMAND_MIGRATION_DONE
-                                  ? NULL
-                                  : registry_second_disk(registry, &disk_id);
-    const struct vm *vm = registry_vm(registry, &entry->vm);
+    const struct vm *vm = digest_is_zero(&entry->vm) ? NULL : registry_vm(registry, &entry->vm);
     const bool is_loss = kind == COMMAND_VM_STOPPED && vm && vm->state == VM_LOST;
+    struct view subjects[ABOUT_COUNT] = {{0}};
+    const struct disk *disk = NULL;
     struct digest actor;
 
     *ret_event = (struct cluster_event){
@@ -258,7 +293,14 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
         text_add(ret_event, ": ", audit_entry_text(entry, "detail"));
         return;
     }
-    text_make(ret_event, is_loss ? "lost" : kinds[kind].phrase, entry);
+    fields_read(ret_event, is_loss ? "lost" : kinds[kind].phrase, entry, subjects);
+    /* These two kinds list all disks that were closed, but are not about one of them. */
+    if (subjects[ABOUT_DISK].size > 0 && kind != COMMAND_VM_STOPPED &&
+        kind != COMMAND_MIGRATION_DONE) {
+        const struct digest id = audit_entry_digest(entry, "disk");
+
+        disk = registry_second_disk(registry, &id);
+    }
     ret_event->is_warning = is_loss || kinds[kind].weight == WARNING ||
                             (vm && view_equal(audit_entry_text(entry, "verdict"),
                                               view_string(health_verdict_name(VERDICT_UNHEALTHY))));
@@ -268,7 +310,7 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
     } else if (disk) {
         subject_set_disk(ret_event, disk);
     } else {
-        subject_set_other(ret_event, registry, entry);
+        subject_set_other(ret_event, registry, entry, subjects);
     }
 }
 
