@@ -45,6 +45,7 @@ static void fill(struct audit_store *store, uint64_t count)
             audit_store_append(store, VIEW_OF_ARRAY(entry), merkle_leaf_hash(VIEW_OF_ARRAY(entry))),
             "append");
         if (i % (AUDIT_WRITEBACK_SIZE / ENTRY_SIZE) == 0) {
+            audit_store_hand_over(store);
             audit_store_write_back(store);
         }
         if (i % SNAPSHOT_INTERVAL == 0 || i == count) {

@@ -7,7 +7,8 @@
 #include <string.h>
 #include <uv.h>
 
-/* Even starting a writeback waits for the file system, so it is kept off the event loop. */
+/* Writing to the page cache and starting a writeback both take time, so they are kept off the event
+ * loop. */
 struct audit_writeback {
     uv_work_t work;
     struct audit_store *store;
@@ -37,6 +38,7 @@ static void writeback_start(struct audit_log *log)
     log->writeback = malloc(sizeof *log->writeback);
     if (log->writeback) {
         *log->writeback = (struct audit_writeback){.store = log->store, .log = log};
+        audit_store_hand_over(log->store);
         (void)uv_queue_work(log->config.loop, &log->writeback->work, writeback_run, writeback_done);
     }
 }

@@ -4,6 +4,7 @@
 #include "lib/base/fields.h"
 #include "lib/daemon/file.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -11,7 +12,8 @@ enum {
     /* A location is an entry's offset, followed by LENGTH_BITS of its length. */
     LOCATION_SIZE = 8,
     LENGTH_BITS = 17,
-    FLUSH_SIZE = 256 * 1024,
+    /* The caller writes only if its other thread has fallen this far behind. */
+    FLUSH_SIZE = 4 * AUDIT_WRITEBACK_SIZE,
     BUFFER_SIZE_MAX = 16 * 1024 * 1024,
     RECORDS_SIZE_MAX =
         AUDIT_SLICE_COUNT_MAX * (LOCATION_SIZE + 2 * SHA256_SIZE) + AUDIT_HEIGHT_MAX * SHA256_SIZE,
@@ -21,6 +23,10 @@ struct log_file {
     int fd;
     uint64_t offset; /* The buffer belongs here. */
     struct writer buffer;
+    /* An earlier buffer, which any thread may write while it holds the lock. */
+    pthread_mutex_t lock;
+    uint64_t handed_offset;
+    struct writer handed;
 };
 
 struct audit_store {
@@ -60,10 +66,16 @@ static void read_at(const struct log_file *file, uint64_t offset, size_t size, u
 
 static enum status write_at(const struct log_file *file, uint64_t offset, struct view data)
 {
-    if (lseek(file->fd, (off_t)offset, SEEK_SET) >= 0 && fd_write_all(file->fd, data)) {
-        return STATUS_OK;
+    for (size_t done = 0; done < data.size;) {
+        const ssize_t count = TEMP_FAILURE_RETRY(
+            pwrite(file->fd, data.data + done, data.size - done, (off_t)(offset + done)));
+
+        if (count <= 0) {
+            return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
+        }
+        done += (size_t)count;
     }
-    return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
+    return STATUS_OK;
 }
 
 /* Checking an intact log must not rewrite it. */
@@ -79,7 +91,6 @@ static enum status log_file_open(int directory, const char *name, struct log_fil
 {
     struct stat info;
 
-    ret_file->buffer = writer_new(BUFFER_SIZE_MAX);
     ret_file->fd = fd_open_regular(directory, name, O_RDWR | O_CREAT | O_NOFOLLOW);
     if (ret_file->fd < 0 || fstat(ret_file->fd, &info) != 0) {
         return STATUS_IO;
@@ -88,9 +99,38 @@ static enum status log_file_open(int directory, const char *name, struct log_fil
     return STATUS_OK;
 }
 
+static void log_file_hand_over(struct log_file *file)
+{
+    (void)pthread_mutex_lock(&file->lock);
+    if (file->handed.size == 0 && file->buffer.status == STATUS_OK) {
+        const struct writer empty = file->handed;
+
+        file->handed = file->buffer;
+        file->handed_offset = file->offset;
+        file->buffer = empty;
+        file->offset += file->handed.size;
+    }
+    (void)pthread_mutex_unlock(&file->lock);
+}
+
+static enum status log_file_write_handed(struct log_file *file)
+{
+    enum status status;
+
+    (void)pthread_mutex_lock(&file->lock);
+    status =
+        write_at(file, file->handed_offset, (struct view){file->handed.data, file->handed.size});
+    if (status == STATUS_OK) {
+        file->handed.size = 0;
+    }
+    (void)pthread_mutex_unlock(&file->lock);
+    return status;
+}
+
 static enum status log_file_flush(struct log_file *file)
 {
     TRY(file->buffer.status);
+    TRY(log_file_write_handed(file));
     if (file->buffer.size > 0) {
         TRY(write_at(file, file->offset, (struct view){file->buffer.data, file->buffer.size}));
         file->offset += TAKE(file->buffer.size);
@@ -102,7 +142,10 @@ static enum status files_open(struct audit_store *store, const char *directory)
 {
     OWN(fd) int fd = -1;
 
-    store->entries.fd = store->tree.fd = -1;
+    store->entries = store->tree = (struct log_file){.fd = -1,
+                                                     .buffer = writer_new(BUFFER_SIZE_MAX),
+                                                     .lock = PTHREAD_MUTEX_INITIALIZER,
+                                                     .handed = writer_new(BUFFER_SIZE_MAX)};
     TRY(file_make_folder(directory));
     fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) {
@@ -136,6 +179,7 @@ void audit_store_free(struct audit_store *store)
     for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
         (void)log_file_flush(files[i]);
         writer_free(&files[i]->buffer);
+        writer_free(&files[i]->handed);
         fd_close(&files[i]->fd);
     }
     free(store);
@@ -159,8 +203,17 @@ enum status audit_store_sync_flushed(const struct audit_store *store)
                                                                                : STATUS_IO;
 }
 
-void audit_store_write_back(const struct audit_store *store)
+void audit_store_hand_over(struct audit_store *store)
 {
+    log_file_hand_over(&store->entries);
+    log_file_hand_over(&store->tree);
+}
+
+void audit_store_write_back(struct audit_store *store)
+{
+    if (log_file_write_handed(&store->entries) == STATUS_OK) {
+        (void)log_file_write_handed(&store->tree);
+    }
     /* Entries are rarely read again, so those that are on the disk also leave the page cache. */
     (void)posix_fadvise(store->entries.fd, 0, 0, POSIX_FADV_DONTNEED);
     (void)sync_file_range(store->tree.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
@@ -217,6 +270,10 @@ enum status audit_store_restore(struct audit_store *store, const struct merkle_f
     store->frontier = *frontier;
     store->tree.offset = record_offset(frontier->size);
     store->tree.buffer.size = 0;
+    /* If the flush failed, older records must not land on these hashes later. */
+    (void)pthread_mutex_lock(&store->tree.lock);
+    store->tree.handed.size = 0;
+    (void)pthread_mutex_unlock(&store->tree.lock);
     /* These hashes prove all later entries, even if every earlier one is lost. */
     for (struct audit_node node = {0}; audit_node_next(&node, frontier->size); peak++) {
         TRY(tree_update(store, node_offset(node), digest_view(peak)));

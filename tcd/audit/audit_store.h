@@ -44,9 +44,11 @@ WARN_UNUSED enum status audit_store_flush(struct audit_store *store);
 WARN_UNUSED enum status audit_store_sync(struct audit_store *store);
 /* Makes durable what was flushed before. Any thread may call it. */
 WARN_UNUSED enum status audit_store_sync_flushed(const struct audit_store *store);
-/* Starts writing to the drive what was flushed before, which keeps the next sync short. That sync
- * reports any error. Any thread may call it. */
-void audit_store_write_back(const struct audit_store *store);
+/* Leaves what is buffered to audit_store_write_back(), or to a flush if that comes first. */
+void audit_store_hand_over(struct audit_store *store);
+/* Writes what was handed over, and starts writing the files to the drive, which keeps the next sync
+ * short. The next flush or sync reports any error. Any thread may call it. */
+void audit_store_write_back(struct audit_store *store);
 /* Writes whatever the files lack of a slice. STATUS_UNTRUSTED if it is not of this tree. */
 WARN_UNUSED enum status audit_store_put(struct audit_store *store, const struct audit_tree *tree,
                                         const struct audit_slice *slice);

@@ -3,6 +3,10 @@
 #include "tcd/audit/audit_budget.h"
 #include "tests/unit/tcd/audit/store_fixture.h"
 
+#include <pthread.h>
+#include <signal.h>
+#include <sys/resource.h>
+
 static struct hex_short text_of(const char *history, uint64_t index)
 {
     const struct digest digest =
@@ -25,7 +29,7 @@ static struct merkle_frontier frontier_of(uint64_t size)
     return frontier;
 }
 
-static void grow(const struct stored *stored, const char *history, uint64_t size)
+static void append_until(const struct stored *stored, const char *history, uint64_t size)
 {
     for (uint64_t i = audit_store_tree(stored->store).size; i < size; i++) {
         const struct hex_short text = text_of(history, i);
@@ -33,6 +37,11 @@ static void grow(const struct stored *stored, const char *history, uint64_t size
         assert_ok(audit_store_append(stored->store, view_string(text.text),
                                      merkle_leaf_hash(view_string(text.text))));
     }
+}
+
+static void grow(const struct stored *stored, const char *history, uint64_t size)
+{
+    append_until(stored, history, size);
     assert_ok(audit_store_flush(stored->store));
 }
 
@@ -217,6 +226,47 @@ TEST(entries_after_a_foreign_snapshot_are_proved_at_once_and_the_hole_is_filled_
         assert_ok(copy(&other, &own, first, first + 250));
     }
     assert_int_equal(count_readable(&own, 1), 2100);
+}
+
+static void *write_back(void *store)
+{
+    audit_store_write_back(store);
+    return NULL;
+}
+
+TEST(entries_can_be_appended_and_read_while_another_thread_writes)
+{
+    OWN(stored) struct stored own = stored_new();
+
+    for (uint64_t size = 10; size <= 500; size += 10) {
+        pthread_t thread;
+
+        append_until(&own, "true", size - 3);
+        audit_store_hand_over(own.store);
+        assert_int_equal(pthread_create(&thread, NULL, write_back, own.store), 0);
+        append_until(&own, "true", size);
+        assert_int_equal(count_readable(&own, size), size);
+        assert_int_equal(pthread_join(thread, NULL), 0);
+    }
+}
+
+TEST(a_flush_reports_and_later_completes_a_writeback_that_failed)
+{
+    OWN(stored) struct stored own = stored_new();
+    struct rlimit limit;
+    enum status status;
+
+    append_until(&own, "true", 20);
+    audit_store_hand_over(own.store);
+    assert_true(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &limit) == 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){100, limit.rlim_max}), 0);
+    audit_store_write_back(own.store);
+    status = audit_store_flush(own.store);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    assert_status(status, STATUS_IO);
+    append_until(&own, "true", 30);
+    audit_store_hand_over(own.store);
+    assert_int_equal(count_readable(&own, 1), 30);
 }
 
 TEST(the_largest_entries_come_in_shorter_slices)
