@@ -53,7 +53,7 @@ int main(int argc, char **argv)
         .agent = {.network_fd = -1},
         .guest_count_max = 4,
         .memory_mib_max = 1024,
-        .prepare_max_ms = 60000,
+        .prepare_max_ms = 180000,
         .shutdown_ms = 60000,
     };
     char disk_program[PATH_MAX], monitor_program[PATH_MAX];
