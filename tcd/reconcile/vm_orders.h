@@ -51,8 +51,8 @@ void vm_orders_restart(struct vm_orders *orders, uint64_t now_ms);
 void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
                        enum order_purpose purpose);
 
-/* Can the VM's key still be released at all? STATUS_UNTRUSTED where its ticket was sealed to the
- * keys of another epoch. Before a decision that would be of no use then. */
+/* Can the VM's key still be released at all? STATUS_UNTRUSTED where its ticket was sealed to a
+ * seed that the coordinator no longer has. Ask before a decision that would be of no use then. */
 typedef void (*ticket_tried)(void *argument, enum status status);
 void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
                           void *argument);

@@ -21,7 +21,7 @@ static struct {
     struct policy_change previous, change;
     struct policy_step step;
     enum refusal_code answer;
-    bool has_sent_key;
+    bool has_sent_key, migrates;
 } world;
 
 static const struct vm *vm(void)
@@ -184,7 +184,11 @@ static bool releases_key(void)
 
     record->policy_change = world.change.bytes;
     world.has_sent_key = false;
-    vm_orders_release(world.leader.orders, &record->id, ORDER_LAUNCH);
+    record->peer.node = world.migrates ? record->owner.node : 0;
+    record->migration = world.migrates;
+    vm_orders_release(world.leader.orders, &record->id,
+                      world.migrates ? ORDER_MIGRATE : ORDER_LAUNCH);
+    record->peer.node = record->migration = 0;
     record->policy_change = stored;
     return world.has_sent_key;
 }
@@ -309,6 +313,17 @@ TEST(a_release_goes_by_the_signed_policy_and_not_by_the_states_copy)
     world.wanted.policy.rules[0] = (struct policy_rule){"zone", 1, {"even"}};
     sign(&world.keys->by_customer);
     assert_true(releases_key());
+}
+
+TEST(a_destination_gets_the_key_only_if_the_signed_policy_allows_migration)
+{
+    world.migrates = true;
+    assert_false(releases_key());
+    sign(&world.keys->by_customer);
+    assert_true(releases_key());
+    world.wanted.policy.may_migrate = false;
+    sign(&world.keys->by_customer);
+    assert_false(releases_key());
 }
 
 TEST(the_host_profile_cannot_be_dropped)
