@@ -347,6 +347,8 @@ static enum exit_code hand_over(const struct rotate *rotate, const char *to)
              "%s can continue this state. If this command is interrupted from now on, run it again "
              "at once: no lease is renewed until it ends.",
              to);
+        note(cli, "A VM that is in the middle of `vm suspend` or `vm resume` would lose its saved "
+                  "memory. Check `tccpctl vm list` first.");
         CLI_TRY(confirm(cli, "Stop the present members for good"));
         CLI_TRY(state_carry(rotate, successor, audit_path, &era));
     }
