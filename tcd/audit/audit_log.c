@@ -39,6 +39,7 @@ static void writeback_start(struct audit_log *log)
     if (log->writeback) {
         *log->writeback = (struct audit_writeback){.store = log->store, .log = log};
         audit_store_hand_over(log->store);
+        log->skips_tick = true;
         (void)uv_queue_work(log->config.loop, &log->writeback->work, writeback_run, writeback_done);
     }
 }
@@ -114,7 +115,9 @@ void audit_log_restored(struct audit_log *log)
 
 void audit_log_tick(struct audit_log *log)
 {
-    halt_on_failure(log, audit_store_flush(log->store));
+    if (!TAKE(log->skips_tick)) {
+        halt_on_failure(log, audit_store_flush(log->store));
+    }
 }
 
 enum status audit_log_flush(struct audit_log *log)

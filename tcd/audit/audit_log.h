@@ -30,6 +30,7 @@ struct audit_log {
     struct audit_budget budget;
     struct audit_writeback *writeback; /* The one that is running, if any. */
     size_t size_since_writeback;
+    bool skips_tick; /* While writebacks follow each other, the loop need not write. */
 };
 
 WARN_UNUSED enum status audit_log_open(struct audit_log *log, const struct audit_log_config *config,
