@@ -250,6 +250,16 @@ TEST(entries_can_be_appended_and_read_while_another_thread_writes)
     }
 }
 
+/* Returns the former limit. */
+static struct rlimit file_size_limit(rlim_t size)
+{
+    struct rlimit limit = {0};
+
+    assert_true(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &limit) == 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){size, limit.rlim_max}), 0);
+    return limit;
+}
+
 TEST(a_flush_reports_and_later_completes_a_writeback_that_failed)
 {
     OWN(stored) struct stored own = stored_new();
@@ -258,8 +268,7 @@ TEST(a_flush_reports_and_later_completes_a_writeback_that_failed)
 
     append_until(&own, "true", 20);
     audit_store_hand_over(own.store);
-    assert_true(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &limit) == 0);
-    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){100, limit.rlim_max}), 0);
+    limit = file_size_limit(100);
     audit_store_write_back(own.store);
     status = audit_store_flush(own.store);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
@@ -267,6 +276,24 @@ TEST(a_flush_reports_and_later_completes_a_writeback_that_failed)
     append_until(&own, "true", 30);
     audit_store_hand_over(own.store);
     assert_int_equal(count_readable(&own, 1), 30);
+}
+
+TEST(records_that_could_not_be_written_never_overwrite_a_restored_frontier)
+{
+    OWN(stored) struct stored own = stored_new();
+    const struct merkle_frontier frontier = frontier_of(4);
+    struct rlimit limit;
+    enum status status;
+
+    append_until(&own, "false", 20);
+    audit_store_hand_over(own.store);
+    /* The frontier fits, but the records do not. */
+    limit = file_size_limit(1000);
+    status = audit_store_restore(own.store, &frontier);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    assert_status(status, STATUS_IO);
+    grow(&own, "true", 8);
+    assert_int_equal(count_readable(&own, 1), 4);
 }
 
 TEST(the_largest_entries_come_in_shorter_slices)
