@@ -175,7 +175,6 @@ void guest_free(struct guest *guest)
     fd_close(&guest->process.pidfd);
     fd_close(&guest->process.output);
     fd_close(&guest->qmp_fd);
-    guest_memory_close(guest->memory_fd);
     fd_close(&guest->secrets_fd);
     fd_close(&guest->console_fd);
     fd_close(&guest->notes_fd);
@@ -185,6 +184,7 @@ void guest_free(struct guest *guest)
     fd_close(&guest->witness_fd);
     fd_close(&guest->tpm_fd);
     fd_close(&guest->tpm_state_fd);
+    guest_memory_close(guest->memory_fd);
     free(guest);
 }
 

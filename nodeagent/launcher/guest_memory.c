@@ -9,7 +9,6 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum status guest_memory_new(uint32_t size_mib, uid_t uid, gid_t gid, int *ret_fd,
@@ -34,11 +33,13 @@ enum status guest_memory_new(uint32_t size_mib, uid_t uid, gid_t gid, int *ret_f
 
 void guest_memory_close(int fd)
 {
-    const long pid =
-        fd < 0 ? -1 : syscall(SYS_clone, CLONE_FILES | GUEST_MEMORY_SIGNAL, 0, 0, 0, 0);
+    const long pid = syscall(SYS_clone, CLONE_FILES | GUEST_MEMORY_SIGNAL, 0, 0, 0, 0);
 
     if (pid == 0) {
-        _exit(close(fd));
+        /* A mapping holds the memory, because no descriptor may outlive a launcher that dies. */
+        void *page = mmap(NULL, 1, PROT_NONE, MAP_SHARED, fd, 0);
+
+        _exit(close(fd) || close_range(0, ~0U, CLOSE_RANGE_UNSHARE) || munmap(page, 1));
     } else if (pid < 0) {
         fd_close(&fd);
     }

@@ -9,7 +9,7 @@
 
 #include <signal.h>
 #include <stdint.h>
-#include <sys/types.h>
+#include <sys/wait.h>
 
 /* Openable by `uid` alone. Both descriptors are close-on-exec and the caller's: one for QEMU, and
  * one that can only read, for tccp-monitor. */

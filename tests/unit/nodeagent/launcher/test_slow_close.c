@@ -51,6 +51,31 @@ TEST(the_launcher_closes_in_a_child_and_reaps_no_other)
     assert_int_equal(waitpid(-1, NULL, __WALL | WNOHANG), -1);
 }
 
+/* A starting QEMU learns from its socket that the launcher has died. */
+TEST(that_child_keeps_no_other_descriptor_of_a_dead_launcher_open)
+{
+    int listener, ends[2], fd = lingering_socket(&listener);
+    char byte = 0;
+    pid_t launcher;
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    launcher = fork();
+    if (launcher == 0) {
+        fd_close(&listener);
+        if (read(ends[1], &byte, 1) == 1) {
+            guest_memory_close(fd);
+        }
+        _exit(0);
+    }
+    fd_close(&fd);
+    fd_close(&ends[1]);
+    assert_int_equal(write(ends[0], &byte, 1), 1);
+    assert_int_equal(read(ends[0], &byte, 1), 0);
+    assert_int_equal(waitpid(launcher, NULL, 0), launcher);
+    fd_close(&ends[0]);
+    fd_close(&listener);
+}
+
 TEST(the_agent_closes_on_a_thread_unless_the_queue_is_full)
 {
     int listener, fd = lingering_socket(&listener);
