@@ -270,7 +270,7 @@ static void input_take(struct connection *connection, struct view bytes)
     } else {
         status = tls_feed(connection->tls, bytes);
     }
-    if (connection->phase == PHASE_HANDSHAKE && connection->tls) {
+    if (connection->phase == PHASE_HANDSHAKE) {
         connection_flush(connection);
     }
     if (connection->phase == PHASE_CLOSING || connection->phase == PHASE_GONE) {
@@ -314,7 +314,7 @@ static void input_arrived(struct connection *connection, struct view bytes)
 {
     switch (connection->phase) {
     case PHASE_HANDSHAKE:
-        if (connection->listener && connection->tls) {
+        if (connection->listener) {
             handshake_keep(connection, bytes);
             break;
         }
@@ -562,10 +562,6 @@ void connection_work(struct connection *connection)
 {
     connection->turn_size = 0;
     connection->is_turn_over = false;
-    if (connection->is_new) {
-        connection->is_new = false;
-        opened(connection);
-    }
     if (connection->phase == PHASE_OPEN) {
         input_process(connection);
     }
@@ -631,8 +627,7 @@ void connection_start(struct connection *connection)
     if (connection->tls) {
         input_take(connection, (struct view){NULL, 0});
     } else {
-        connection->is_new = true;
-        connection_schedule(connection);
+        opened(connection);
     }
     reading_update(connection);
 }

@@ -9,7 +9,7 @@
 
 enum connection_phase {
     PHASE_CONNECTING, /* dialing: name, TCP */
-    PHASE_HANDSHAKE,
+    PHASE_HANDSHAKE,  /* only with TLS */
     PHASE_OPEN,
     PHASE_CLOSING, /* sends what is left, reads and discards */
     PHASE_GONE,    /* handles are being closed */
@@ -46,8 +46,8 @@ struct connection {
     size_t writing_size; /* bytes handed to libuv and not written yet */
     unsigned pauses;
     unsigned handshake_turns; /* that its listener has given it */
-    bool is_reading, is_congested, was_congested, is_shut_down, has_eof, is_new, is_reported,
-        is_waiting, is_ready, is_recognised;
+    bool is_reading, is_congested, was_congested, is_shut_down, has_eof, is_reported, is_waiting,
+        is_ready, is_recognised;
     bool is_turn_over; /* nothing is read or delivered until the next one */
     size_t turn_size;  /* read since its last turn */
     uint64_t heard_ms; /* uv_now() of the last byte from the peer */
@@ -91,9 +91,11 @@ WARN_UNUSED enum status connection_new(uv_loop_t *loop, bool is_unix,
                                        const struct connection_limits *limits,
                                        const struct connection_callbacks *callbacks, void *argument,
                                        struct connection **ret_connection);
-/* The socket is connected: begin the handshake, or open at once on a unix socket. */
+/* The socket is connected: begin the handshake, or open at once on a unix socket. That calls
+ * on_open, so only a callback of the loop may do it. */
 void connection_start(struct connection *connection);
-/* Ask for a turn of connection_work() before the loop waits again. */
+/* Asks for a call of connection_work(). If the listener is busy, input and the end of file may
+ * arrive before it. */
 void connection_schedule(struct connection *connection);
 void connection_work(struct connection *connection);
 

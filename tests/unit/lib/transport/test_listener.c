@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 TESTS_HAVE(.before_all = make_credentials, .after_all = free_credentials);
@@ -293,6 +294,69 @@ TEST(a_new_certificate_serves_new_connections)
     assert_true(view_equal(connection_peer(fixture->client.connection)->certificate,
                            bytes_view(&renewed.certificate)));
     fixture_free(fixture);
+}
+
+/* Longer than the listener's slice, so that all other connections wait for a later turn. */
+enum { SLOW_STEP_MS = 3 };
+
+static void open_slowly(UNUSED struct connection *connection, UNUSED void *argument,
+                        UNUSED const struct connection_peer *peer)
+{
+    uv_sleep(SLOW_STEP_MS);
+}
+
+static void answer_slowly_and_close(struct connection *connection, UNUSED void *argument,
+                                    struct view frame)
+{
+    uv_sleep(SLOW_STEP_MS);
+    assert_ok(connection_send(connection, frame));
+    connection_close(connection);
+}
+
+static void count_close(UNUSED struct connection *connection, void *argument,
+                        UNUSED enum status reason, UNUSED const char *detail)
+{
+    struct end *server = &((struct fixture *)argument)->server;
+
+    server->has_enough = ++server->frames == server->frames_wanted;
+}
+
+/* Each client sends its request and its end of file before the listener has a turn for it. */
+TEST(a_busy_unix_socket_answers_clients_that_do_not_wait)
+{
+    enum { PEERS = 8 };
+    struct fixture *fixture = fixture_new();
+    char folder[] = "/tmp/tccp-test-XXXXXX", address[64];
+    struct sockaddr_un name = {.sun_family = AF_UNIX};
+    uint8_t frame[FRAME_HEADER_SIZE + 1] = {0};
+    int fds[PEERS];
+
+    assert_non_null(mkdtemp(folder));
+    (void)snprintf(address, sizeof address, "unix:%s/socket", folder);
+    (void)snprintf(name.sun_path, sizeof name.sun_path, "%s/socket", folder);
+    fixture->config.tls = NULL;
+    fixture->config.address = address;
+    fixture->config.limits.close_timeout_ms = WAIT_MS;
+    fixture->config.callbacks =
+        (struct connection_callbacks){open_slowly, answer_slowly_and_close, NULL, count_close};
+    fixture->server.frames_wanted = PEERS;
+    fixture_listen(fixture);
+    frame_header(1, frame);
+    for (unsigned i = 0; i < PEERS; i++) {
+        fds[i] = socket(AF_UNIX, SOCK_STREAM, 0);
+        frame[FRAME_HEADER_SIZE] = (uint8_t)i;
+        assert_int_equal(connect(fds[i], (struct sockaddr *)&name, sizeof name), 0);
+        assert_int_equal(write(fds[i], frame, sizeof frame), sizeof frame);
+        assert_int_equal(shutdown(fds[i], SHUT_WR), 0);
+    }
+    assert_true(loop_until(&fixture->loop, &fixture->server.has_enough, WAIT_MS));
+    for (unsigned i = 0; i < PEERS; i++) {
+        assert_int_equal(read(fds[i], frame, sizeof frame), sizeof frame);
+        assert_int_equal(frame[FRAME_HEADER_SIZE], i);
+        assert_int_equal(close(fds[i]), 0);
+    }
+    fixture_free(fixture);
+    assert_int_equal(rmdir(folder), 0);
 }
 
 TEST(a_unix_socket_tells_the_peer_and_keeps_others_out)
