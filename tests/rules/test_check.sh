@@ -60,6 +60,9 @@ is what_a_failed_program_said_is_shown_without_what_passed \
 not ok 2 two
 FAIL: bad 2 - two
 #   expected: 3"
+is the_summary_says_why_a_program_failed "$(cd "$scratch" && awk -f "$top/build-aux/count-results" <<<bad)" "1 1 0
+not ok: FAIL: bad 2 - two
+#   expected: 3"
 
 # --- cores ---
 
