@@ -117,6 +117,7 @@ struct vm_wait {
     enum exit_code (*look)(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over);
     void *argument;
     bool takes_end;        /* a VM that has ended is looked at like any other */
+    bool outlasts_restart; /* it can still happen after an automatic restart */
     bool takes_suspension; /* it can happen while the VM is suspended for its health */
 };
 

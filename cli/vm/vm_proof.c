@@ -243,6 +243,7 @@ enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                        .hint = "`tccpctl vm proof get --wait` resumes waiting",
                        .look = look,
                        .argument = &question,
+                       .outlasts_restart = true,
                    });
 }
 

@@ -119,6 +119,9 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     }
     sight_update(cli, wait, vm, sight);
     progress_show(cli, session, vm, sight);
+    if (vm->restart_pending && wait->outlasts_restart) {
+        return EXIT_DONE;
+    }
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(cli, name, vm, sight);
     }
@@ -218,9 +221,12 @@ enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
                                  const struct vm_subject *subject, const char *hint)
 {
     vm_wait_patiently(cli, session);
-    return vm_wait(
-        cli, session,
-        &(struct vm_wait){.subject = subject, .until = "runs", .hint = hint, .look = look_for_run});
+    return vm_wait(cli, session,
+                   &(struct vm_wait){.subject = subject,
+                                     .until = "runs",
+                                     .hint = hint,
+                                     .look = look_for_run,
+                                     .outlasts_restart = true});
 }
 
 static bool is_at_rest(const Tccp__VmStatus *vm)

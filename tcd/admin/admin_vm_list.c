@@ -338,6 +338,7 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         }
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);
+            item->restart_pending = vm_orders_is_restarting(call->session->admin->vm_orders, vm);
         }
         if (vm_has_setup(vm)) {
             fill_guest(call, &survey, item, vm, parts->cards.pointers + parts->card_count);

@@ -421,14 +421,36 @@ static void restart_tried(void *argument, enum status status)
     vm_orders_propose(restart.orders, vm, node, &command);
 }
 
+static bool restart_may_begin(const struct vm_orders *orders, const struct vm *vm,
+                              const struct node *node)
+{
+    const struct order_state *state = table_find(&orders->table, &vm->id);
+
+    return (!state || orders->now_ms >= state->restart_at_ms || suspension_is_saved(vm)) &&
+           node_link_reaches(&orders->config.nodes, node->registration.id);
+}
+
+bool vm_orders_is_restarting(const struct vm_orders *orders, const struct vm *vm)
+{
+    struct pending pending[PENDING_COUNT_MAX];
+    const size_t count =
+        vm->state == VM_LOST ? pending_of_vm(vm_orders_registry(orders), vm, pending) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (pending[i].kind == PENDING_RESTART) {
+            return restart_may_begin(orders, vm, pending[i].node);
+        }
+    }
+    return false;
+}
+
 /* One after the other: where the next one goes depends on where this one went. */
 static void restart(struct vm_orders *orders, struct order_state *state, const struct vm *vm,
                     const struct node *node)
 {
     struct restart *restart;
 
-    if ((orders->now_ms < state->restart_at_ms && !suspension_is_saved(vm)) ||
-        !node_link_reaches(&orders->config.nodes, node->registration.id)) {
+    if (!restart_may_begin(orders, vm, node)) {
         return;
     }
     if (orders->restarted_ms != 0 && orders->now_ms - orders->restarted_ms < RESTART_PATIENCE_MS) {

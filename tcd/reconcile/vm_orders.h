@@ -66,6 +66,10 @@ WARN_UNUSED enum status vm_orders_vtpm_ca(const struct vm_orders *orders, const 
  * often it comes. */
 void vm_orders_resumed(struct vm_orders *orders, const struct node *node);
 
+/* Whether the VM is lost, and its automatic restart waits neither for a node nor for a delay. This
+ * may look at all nodes. */
+bool vm_orders_is_restarting(const struct vm_orders *orders, const struct vm *vm);
+
 /* Is a node that is quarantined or revoked still to be told something about its VMs, by their
  * policies? Its connection is kept so long. */
 bool vm_orders_obliges(const struct vm_orders *orders, uint64_t registration);

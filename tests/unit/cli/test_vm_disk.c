@@ -21,6 +21,7 @@ struct sight {
     bool is_ephemeral; /* as any VM of a member that knows no lasting disks */
     uint64_t found;    /* its sequence; 0: none */
     uint64_t guest_size;
+    bool restart_pending;
 };
 
 struct story {
@@ -52,6 +53,7 @@ static void list(const struct sight *sight, struct connection *connection,
     vm.customer = world_user_id();
     vm.state = protobuf_string(sight->state);
     vm.detail = protobuf_string(sight->detail ? sight->detail : "");
+    vm.restart_pending = sight->restart_pending;
     if (!sight->is_ephemeral) {
         vm.disk_size = 2 * GIB;
         vm.disk_lasts = true;
@@ -223,6 +225,15 @@ TEST(a_start_whose_disk_is_refused_ends_with_that_refusal)
 
         expect(&story, "start", NULL, cases[i].exit_code, cases[i].text);
     }
+}
+
+TEST(a_start_is_awaited_through_an_automatic_restart)
+{
+    struct story story = {.before = {"stopped"},
+                          .after = {{"lost", .restart_pending = true}, {"running"}}};
+
+    expect(&story, "start", NULL, EXIT_DONE, "starts from its disk");
+    assert_int_equal(story.looks, 2);
 }
 
 TEST(stop_and_start_say_what_becomes_of_each_kind_of_disk)

@@ -84,7 +84,11 @@ TEST(a_vm_that_breaks_its_nodes_rests_between_its_starts)
     fixture_grant(&fixture.core, 1);
     do_vm(&fixture, COMMAND_LAUNCHED);
     for (unsigned lost = 1; lost <= 3; lost++) {
+        const struct vm *vm = fixture_vm(&fixture.core, 1);
+
+        assert_false(vm_orders_is_restarting(fixture.leader.orders, vm));
         lose(&fixture);
+        assert_int_equal(vm_orders_is_restarting(fixture.leader.orders, vm), lost == 1);
         /* The first time at once; then half a minute to a minute later, then twice that. */
         if (lost > 1) {
             assert_int_equal(restarts_after(&fixture, (lost - 1) * MINUTE_MS / 2 - 5000), lost - 1);
