@@ -187,7 +187,7 @@ is_limited() {
         perimeter_tool ete endorse rotation --manifest manifest.signed --key "ete/key-$key.pem" --yes
     done
     as operator cluster rotate manifest.signed --endorsement rotation.endorsement --yes --timeout 120s
-    eventually 60 n1 tc1 -- as carol vm start db --wait
+    eventually 60 n1 tc1 -- as carol vm start db --if-needed --wait
     [ "$(field carol '[.complete, .epoch, .releases[0, -1].epoch]' audit verify db --since epoch-1.audit)" = '[true,2,1,2]' ]
     [ "$(offline audit verify --file epoch-1.audit -o json | jq -c '[.complete, .epoch]')" = '[true,1]' ]
     log_is_complete

@@ -157,7 +157,7 @@ source_has_vm() {
         is_new=no
     else
         # Whatever took the VM along, its disk is one that the next store takes.
-        eventually 30 n1 n2 -- customer vm start "$vm" --wait --timeout 60s
+        eventually 30 n1 n2 -- customer vm start "$vm" --if-needed --wait --timeout 60s
     fi
     source_node=$(perimeter_json .node vm get "$vm")
     destination_node=n1

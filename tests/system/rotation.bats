@@ -32,6 +32,7 @@ setup_file() {
     done
     perimeter_bootstrap
     perimeter_enroll
+    eventually 30 tc1 -- level_is_final
     ln -s "$old/nodeagent/nodeagent" agent
     for name in n1 n2; do
         perimeter_vm_uid=$((870000 + 1000 * ${name#n})) perimeter_launcher $name

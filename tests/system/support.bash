@@ -121,6 +121,15 @@ cluster_is_whole()
     [ "$(perimeter_json '[.[] | select(.role == "voter")] | length' cluster members)" = 3 ] && leader >/dev/null
 }
 
+# A new cluster of a release raises its level one step at a time. The first release reports none.
+level_is_final()
+{
+    local known
+
+    known=$(perimeter_json '[.[].level // 1] | max' cluster members)
+    [ -n "$known" ] && [ "$(perimeter_json '.level // 1' status)" = "$known" ]
+}
+
 # Is it what is expected? 2: nobody said what it is.
 shown_is()
 {

@@ -46,6 +46,7 @@ setup_file() {
     done
     perimeter_bootstrap
     perimeter_enroll
+    eventually 30 tc1 -- level_is_final
     perimeter_start n1
     # The agent of the last release under the launcher of today.
     programs=$today perimeter_start n2
@@ -265,8 +266,11 @@ snapshots_are() {
     needs_disks_and_health
     customer vm stop db --wait
     process_end n1
+    # The node still has its lease, but never gets this order. When it is back, the VM is lost for the moment until its
+    # automatic restart.
+    customer vm start db
     perimeter_start n1
-    eventually 60 n1 tc1 -- customer vm start db --wait
+    eventually 60 n1 tc1 -- vm_is db running
     guest_says db "this is boot 2."
     guest_says db "the data disk had '1'."
     customer vm stop db --force --wait

@@ -61,7 +61,7 @@ is_stopped() {
     verify ca-3.pem safe.rsa.der
     verify ca-2.pem safe.rsa.der
     customer vm stop safe --wait
-    eventually 120 n1 tc1 -- customer vm start safe --wait
+    eventually 120 n1 tc1 -- customer vm start safe --if-needed --wait
     guest_await safe
     [ "$(in_guest safe count)" = 3 ]
     ek_fetch safe
