@@ -45,7 +45,14 @@ void connection_drop(struct connection *connection, enum status reason, const ch
 
 static void on_close_timer(uv_timer_t *timer)
 {
-    drop(timer->data);
+    struct connection *connection = timer->data;
+
+    /* The wait in our own queue is not the peer's fault. One turn there ends this state. */
+    if (connection->is_ready && !connection->is_shut_down && connection->writing_size == 0) {
+        (void)uv_timer_start(timer, on_close_timer, connection->limits.close_timeout_ms, 0);
+    } else {
+        drop(connection);
+    }
 }
 
 void connection_end(struct connection *connection, enum status reason, const char *format, ...)

@@ -359,6 +359,21 @@ TEST(a_busy_unix_socket_answers_clients_that_do_not_wait)
     assert_int_equal(rmdir(folder), 0);
 }
 
+TEST(the_wait_for_a_turn_does_not_cost_a_closing_connection_its_last_frame)
+{
+    struct fixture *fixture = fixture_new();
+
+    fixture->config.limits.close_timeout_ms = 1;
+    fixture_listen(fixture);
+    connect_both(fixture);
+    assert_ok(connection_send(fixture->server.connection, view_string("\1")));
+    connection_close(fixture->server.connection);
+    uv_sleep(SLOW_STEP_MS);
+    assert_true(loop_until(&fixture->loop, &fixture->client.is_closed, WAIT_MS));
+    assert_int_equal(fixture->client.frames, 1);
+    fixture_free(fixture);
+}
+
 TEST(a_unix_socket_tells_the_peer_and_keeps_others_out)
 {
     struct fixture *fixture = fixture_new();
