@@ -397,6 +397,17 @@ session_is_empty() {
     clear c3
 }
 
+@test "an ephemeral VM is restarted when its node comes back without it before the fence" {
+    customer vm launch "$perimeter/image" --name c4 --node n2 --ephemeral --may-restart --after 1h -o json \
+        --timeout 20s 3>&- | jq -r .vm >"$perimeter/c4.id"
+    eventually 20 n2 tc1 tc2 tc3 -- runs_once c4
+    process_signal n2 -KILL
+    node_comes_back n2
+    eventually 60 n1 n2 tc1 tc2 tc3 -- runs_once c4
+    [[ $(vm c4 detail) == *"came back without it" ]]
+    clear c4
+}
+
 # --- requests on their way ---
 
 @test "leader after leader is killed while VMs are launched: no answered launch is lost, each VM runs once" {

@@ -277,10 +277,6 @@ bool disk_stopped(const struct registry *registry, struct vm *vm, const struct n
         found->writer <= disk_generation(refused)) {
         refused->found = *found;
     }
-    /* This registration has shown its inventory: the next start need not wait for another. */
-    if (vm_disk_lasts(vm) && command->vm.cause == STOP_LOST) {
-        vm->owner.registration = node->registration.id;
-    }
     return has_closed;
 }
 

@@ -374,6 +374,11 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
         state_text(vm->detail, sizeof vm->detail, registry_response_cause(vm, node).text);
     }
     has_closed = disk_stopped(registry, vm, node, command);
+    /* This registration has shown its inventory, so a restart need not wait for another. */
+    if (command->vm.cause == STOP_LOST &&
+        (vm_disk_lasts(vm) || registry_level(registry) >= LEVEL_CRASH_RESTART)) {
+        vm->owner.registration = node->registration.id;
+    }
     decide_end(registry, vm, command->vm.cause);
     guest_stopped(registry, vm, node, command);
     audit_text(registry, "detail", vm->detail);

@@ -665,6 +665,22 @@ TEST(a_vm_that_is_lost_with_its_node_starts_anew_by_its_policy)
     fixture_stop(&fixture);
 }
 
+TEST(an_ephemeral_vm_restarts_if_its_node_returns_without_it_before_the_fence)
+{
+    struct fixture fixture;
+    struct command command;
+
+    start(&fixture);
+    fixture_raise_level(fixture.registry);
+    fixture_run(&fixture, 1, 0);
+    fixture_register(&fixture, 0);
+    command = fixture_vm_command(&fixture, COMMAND_VM_STOPPED, 1);
+    command.vm.cause = STOP_LOST;
+    assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
+    assert_true(pending_is_to_restart(fixture.registry, fixture_vm(&fixture, 1)));
+    fixture_stop(&fixture);
+}
+
 TEST(a_vm_does_not_start_anew_by_itself)
 {
     /* why not */
