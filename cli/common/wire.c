@@ -164,6 +164,14 @@ enum wire_cause wire_cause_of(const struct refusal *refusal)
     if (refusal->code == REFUSAL_TICKET && strcmp(detail, "policy") == 0) {
         return WIRE_CAUSE_POLICY_UNKNOWN;
     }
+    if ((refusal->code == REFUSAL_WRONG_STATE &&
+         (strcmp(detail, "an earlier copy is still to be destroyed") == 0 ||
+          strcmp(detail, "its node is just being granted it") == 0)) ||
+        (refusal->code == REFUSAL_NO_PLACEMENT &&
+         strstr(detail, "still to erase an earlier copy of its disk")) ||
+        (refusal->code == REFUSAL_REGISTRATION && strstr(detail, " was replaced"))) {
+        return WIRE_CAUSE_TRANSIENT;
+    }
     return WIRE_CAUSE_OTHER;
 }
 

@@ -5,6 +5,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #define ASKED(kind) TCCP__ADMIN_REQUEST__KIND_VM_##kind
 
@@ -188,12 +189,37 @@ struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
     return hint_make("%s", refusal_hint(refusal->code));
 }
 
+/* A script's next command can arrive before the nodes have cleaned up after its last one. The
+ * pauses add up to at most half of --timeout, so that a lasting refusal is still reported as such.
+ */
+static enum exit_code ask_with_retries(const struct cli *cli, struct cli_session *session,
+                                       enum session_kind kind, const char *what,
+                                       Tccp__AdminRequest *request,
+                                       Tccp__AdminResponse **ret_response)
+{
+    enum { PAUSE_FIRST_MS = 50, PAUSE_LAST_MS = 3200 };
+
+    for (unsigned pause_ms = PAUSE_FIRST_MS;; pause_ms *= 2) {
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+        const enum exit_code exit_code = session_ask(session, kind, what, request, &response);
+
+        if (session_refusal(session) == REFUSAL_NONE ||
+            wire_cause_of(session_refusal_said(session)) != WIRE_CAUSE_TRANSIENT ||
+            pause_ms > PAUSE_LAST_MS || 4 * pause_ms > cli->timeout_s * 1000) {
+            *ret_response = TAKE(response);
+            return exit_code;
+        }
+        (void)usleep(pause_ms * 1000);
+    }
+}
+
 enum exit_code vm_ask(const struct cli *cli, struct cli_session *session, enum session_kind kind,
                       const char *what, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
                       Tccp__AdminResponse **ret_response)
 {
     const bool caller_reports = session_keep_refusals(session, true);
-    const enum exit_code exit_code = session_ask(session, kind, what, request, ret_response);
+    const enum exit_code exit_code =
+        ask_with_retries(cli, session, kind, what, request, ret_response);
     const struct refusal *refusal = session_refusal_said(session);
 
     session_keep_refusals(session, caller_reports);

@@ -26,6 +26,7 @@ struct sight {
 
 struct story {
     struct sight before, after[2]; /* the change; the last one that is there goes on for ever */
+    const char *refusal, *refusal_detail; /* of the first request for a change */
     /* The member's own, until it has ended. */
     unsigned changes, looks;
     uint64_t asked_size;
@@ -86,6 +87,10 @@ static void tell(struct member *member, struct connection *connection,
         list(story->changes ? &story->after[story->looks++ > 0 && story->after[1].state]
                             : &story->before,
              connection, request);
+        return;
+    }
+    if (story->refusal) {
+        member_refuse(connection, request, TAKE(story->refusal), story->refusal_detail);
         return;
     }
     story->changes++;
@@ -224,6 +229,30 @@ TEST(a_start_whose_disk_is_refused_ends_with_that_refusal)
         struct story story = {.before = {"stopped"}, .after = {{"launching"}, cases[i].end}};
 
         expect(&story, "start", NULL, cases[i].exit_code, cases[i].text);
+    }
+}
+
+TEST(a_start_is_repeated_only_after_a_transient_refusal)
+{
+    static const struct {
+        enum refusal_code code;
+        const char *detail;
+        unsigned changes;
+    } cases[] = {
+        {REFUSAL_WRONG_STATE, "an earlier copy is still to be destroyed", 1},
+        {REFUSAL_REGISTRATION, "registration 13 was replaced", 1},
+        {REFUSAL_WRONG_STATE, "the VM is running", 0},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct story story = {.before = {"stopped"},
+                              .after = {{"running"}},
+                              .refusal = refusal_name(cases[i].code),
+                              .refusal_detail = cases[i].detail};
+
+        expect(&story, "start", NULL, cases[i].changes ? EXIT_DONE : EXIT_FAILED,
+               cases[i].changes ? "starts from its disk" : cases[i].detail);
+        assert_int_equal(story.changes, cases[i].changes);
     }
 }
 
