@@ -599,6 +599,7 @@ has_no_snapshots() {
     process_signal n1 -KILL
     process_end n1
     rm -r n1/state/images
+    eventually 60 tc1 tc2 tc3 -- node_is n1 expired
     perimeter_start n1
     eventually 60 n1 tc1 tc2 tc3 -- perimeter_node_serves n1
     refused 1 "its disk data: image-digest" vm import broken --name spoilt --node n1 --wait

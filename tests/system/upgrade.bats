@@ -55,7 +55,7 @@ setup_file() {
     eventually 30 n2 tc1 -- node_is n2 live
     perimeter_json '[.[] | "\(.name) \(.registration)"] | sort | .[]' node list >"$perimeter/registrations"
     # The first release does not report its level.
-    programs=$last perimeter_json '.level // 1' status >"$perimeter/level"
+    programs=$last perimeter_json '[.[].level // 1] | max' cluster members >"$perimeter/level"
 }
 
 teardown_file() {

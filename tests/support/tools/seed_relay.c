@@ -14,14 +14,23 @@
 #include "lib/protocol/wire/message.h"
 
 #include <string.h>
+#include <unistd.h>
 
 static enum exit_code ask(const struct cli *cli, const char *address, const char *what,
                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     OWN(cli_session) struct cli_session *session = NULL;
+    enum exit_code exit_code;
 
     CLI_TRY(cli_session_open_at(cli, address, &session));
-    return session_ask(session, SESSION_READ, what, request, ret_response);
+    /* During an election a member is not ready, which says nothing about the request. */
+    session_set_waiting(session, "the member did not become ready", "");
+    while ((exit_code = session_ask(session, SESSION_READ, what, request, ret_response)) ==
+               EXIT_NOT_READY &&
+           session_refusal(session) == REFUSAL_NOT_READY) {
+        (void)usleep(100 * 1000);
+    }
+    return exit_code;
 }
 
 static void request_change(Tccp__SeedRequest *request, char *change)

@@ -111,8 +111,11 @@ static void on_progress(void *argument, const struct convergence *progress, bool
 {
     struct side *side = argument;
 
-    side->progress = *progress;
-    side->is_throttled = progress->sample.throttle_percent > 0;
+    /* QEMU stops throttling at the end, and a slow machine reports that too. */
+    if (!side->is_paused) {
+        side->progress = *progress;
+        side->is_throttled = progress->sample.throttle_percent > 0;
+    }
     side->is_paused = is_paused;
 }
 
