@@ -2,6 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
+#include "lib/transport/timer.h"
 #include "tcd/core/codec/level.h"
 
 #include <stdio.h>
@@ -46,14 +47,42 @@ static enum status held_store(struct levels *levels, uint32_t level)
     TRY(path_of(levels, path));
     TRY(file_replace(path, view_string(text)));
     levels->held = level;
+    levels->is_provisional = false;
     return STATUS_OK;
+}
+
+/* A member that has just started passes through earlier levels while it applies its log. */
+static bool level_is_known(const struct levels *levels, uint64_t now_ms)
+{
+    const uint64_t leader = consensus_leader(levels->consensus);
+    const struct peer_report *report = peer_report(peers_find(levels->peers, leader), now_ms);
+    struct replica_statistics own;
+
+    if (leader == 0) {
+        return false;
+    }
+    consensus_statistics(levels->consensus, &own);
+    return consensus_leads(levels->consensus) ||
+           (own.applied_index > 0 &&
+            own.applied_index >= (report ? report->last_index : own.last_index));
 }
 
 enum status levels_hold(struct levels *levels)
 {
-    TRY(held_store(levels, registry_level(consensus_registry(levels->consensus))));
+    const bool is_known = level_is_known(levels, time_boot_ms());
+
+    TRY(held_store(levels, is_known ? registry_level(consensus_registry(levels->consensus))
+                                    : LEVEL_LATEST));
+    levels->is_provisional = !is_known;
     log_event(LOG_NOTICE, "level-held", "level=%u", levels->held);
     return STATUS_OK;
+}
+
+void levels_settle(struct levels *levels, uint64_t now_ms)
+{
+    if (levels->is_provisional && level_is_known(levels, now_ms)) {
+        (void)!levels_hold(levels); /* After a failure, the wider hold stays until the next tick. */
+    }
 }
 
 enum status levels_release(struct levels *levels)
@@ -67,7 +96,7 @@ enum status levels_release(struct levels *levels)
 
 bool levels_is_held(const struct levels *levels)
 {
-    return levels->held == registry_level(consensus_registry(levels->consensus));
+    return levels->held >= registry_level(consensus_registry(levels->consensus));
 }
 
 static bool anybody_holds(const struct levels *levels, uint64_t now_ms)

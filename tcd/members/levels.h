@@ -12,7 +12,8 @@ struct levels {
     const struct consensus *consensus;
     const struct peers *peers;
     const char *state_directory;
-    uint32_t held; /* the level that this member holds; 0: none. Only levels.c writes it. */
+    uint32_t held;       /* the level that this member holds; 0: none. Only levels.c writes it. */
+    bool is_provisional; /* It holds all levels until it knows which one is in use. */
 };
 
 /*
@@ -22,6 +23,8 @@ struct levels {
 WARN_UNUSED enum status levels_hold(struct levels *levels);
 WARN_UNUSED enum status levels_release(struct levels *levels);
 bool levels_is_held(const struct levels *levels);
+/* Every few hundred milliseconds, on every member: narrows a provisional hold when it can. */
+void levels_settle(struct levels *levels, uint64_t now_ms);
 /* When the member starts. STATUS_OK also where nothing was held. */
 WARN_UNUSED enum status levels_load(struct levels *levels);
 

@@ -257,6 +257,7 @@ static void on_tick(void *argument)
     addresses_tick(tcd, time_boot_ms());
     own_pcrs_tick(&tcd->own_pcrs, tcd->host, tcd_registry(tcd));
     leadership_tick(&tcd->leadership, time_boot_ms());
+    levels_settle(&tcd->levels, time_boot_ms());
     survivor_tick(tcd);
     epoch_switch_tick(tcd, time_boot_ms());
     backups_tick(tcd->backups, time_boot_ms());

@@ -121,3 +121,33 @@ TEST(whoever_holds_it_keeps_it_where_it_is_over_a_restart)
     fixture_raise_level(world.fixture.registry);
     assert_false(levels_is_held(&world.levels));
 }
+
+static uint64_t no_leader(UNUSED const struct consensus *consensus)
+{
+    return 0;
+}
+
+TEST(a_hold_right_after_a_start_applies_to_the_level_that_the_log_reaches)
+{
+    const struct consensus_calls *running = world.leader.consensus.calls;
+    struct consensus_calls starting = *running;
+    struct command raise = {.kind = COMMAND_LEVEL_RAISED, .level_raised = {LEVEL_FIRST + 1}};
+
+    starting.leader = no_leader;
+    world.leader.consensus.calls = &starting;
+    assert_ok(levels_hold(&world.levels));
+    levels_settle(&world.levels, NOW_MS);
+    assert_int_equal(fixture_do(&world.fixture, &raise), REFUSAL_NONE);
+    assert_true(levels_is_held(&world.levels));
+    world.leader.consensus.calls = running;
+    levels_settle(&world.levels, NOW_MS);
+    assert_true(levels_is_held(&world.levels));
+    fixture_raise_level(world.fixture.registry);
+    assert_false(levels_is_held(&world.levels));
+}
+
+TEST(a_restarted_member_reports_its_hold_while_it_applies_earlier_levels)
+{
+    world.levels.held = LEVEL_LATEST - 1;
+    assert_true(levels_is_held(&world.levels));
+}
