@@ -3,6 +3,8 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <glob.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +30,43 @@ void test_add(struct CMUnitTest test)
     }
     tests[test_count++] = test;
 }
+
+#ifdef __SANITIZE_ADDRESS__
+static size_t busy_thread_count(void)
+{
+    glob_t threads = {0};
+    size_t count = 0;
+
+    (void)glob("/proc/self/task/*/stat", 0, NULL, &threads);
+    for (size_t i = 0; i < threads.gl_pathc; i++) {
+        FILE *file = fopen(threads.gl_pathv[i], "re");
+        char state;
+
+        if (file) {
+            count += fscanf(file, "%*[^)]) %c", &state) == 1 && (state == 'R' || state == 'D');
+            (void)fclose(file);
+        }
+    }
+    globfree(&threads);
+    return count;
+}
+
+/* Unlike glibc's allocator, that of GCC 12's AddressSanitizer is not locked around fork(). The
+ * child hangs if another thread was allocating, as each one does when it starts. */
+static void await_other_threads(void)
+{
+    enum { PATIENCE_MS = 5000 };
+
+    for (unsigned waited_ms = 0; waited_ms < PATIENCE_MS && busy_thread_count() > 1; waited_ms++) {
+        (void)usleep(1000);
+    }
+}
+
+__attribute__((constructor)) static void guard_forks(void)
+{
+    (void)pthread_atfork(await_other_threads, NULL, NULL);
+}
+#endif
 
 int main(int argc, char **argv)
 {
