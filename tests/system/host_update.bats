@@ -105,6 +105,10 @@ update_killed_at() {
     hosted_fails 3 'would refuse n1' update n1 --image node-3.efi
     manifest 4 "pcr 7 = $perimeter_pcr_zero"
     apply
+    # A node takes no VM until it has been appraised under the new policy.
+    for name in n1 n2; do
+        eventually 60 $name -- customer vm launch image --name probe --node $name --dry-run
+    done
 }
 
 @test "the update stops at a VM that cannot move, and names it" {
