@@ -95,6 +95,7 @@ static const struct answer_rule vm_rules[] = {
     {"launch_policy", .show = SHOW_NEVER},
     {"forgotten_policy_number", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
+    {"restart_pending", .show = SHOW_NEVER},
     {0},
 };
 

@@ -156,8 +156,8 @@ void admin_level_hold(struct admin_call *call)
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct levels *levels = call->session->admin->levels;
-    enum status status =
-        call->request->level_hold->release ? levels_release(levels) : levels_hold(levels);
+    enum status status = call->request->level_hold->release ? levels_release(levels)
+                                                            : levels_hold(levels, time_boot_ms());
 
     if (status != STATUS_OK) {
         admin_fail(call, status);

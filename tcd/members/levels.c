@@ -2,7 +2,6 @@
 
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
-#include "lib/transport/timer.h"
 #include "tcd/core/codec/level.h"
 
 #include <stdio.h>
@@ -67,9 +66,9 @@ static bool level_is_known(const struct levels *levels, uint64_t now_ms)
             own.applied_index >= (report ? report->last_index : own.last_index));
 }
 
-enum status levels_hold(struct levels *levels)
+enum status levels_hold(struct levels *levels, uint64_t now_ms)
 {
-    const bool is_known = level_is_known(levels, time_boot_ms());
+    const bool is_known = level_is_known(levels, now_ms);
 
     TRY(held_store(levels, is_known ? registry_level(consensus_registry(levels->consensus))
                                     : LEVEL_LATEST));
@@ -81,7 +80,8 @@ enum status levels_hold(struct levels *levels)
 void levels_settle(struct levels *levels, uint64_t now_ms)
 {
     if (levels->is_provisional && level_is_known(levels, now_ms)) {
-        (void)!levels_hold(levels); /* After a failure, the wider hold stays until the next tick. */
+        /* After a failure, the wider hold stays until the next tick. */
+        (void)!levels_hold(levels, now_ms);
     }
 }
 

@@ -20,7 +20,7 @@ struct levels {
  * An operator may want a way back to the last release: a member that was asked to holds the level
  * where it is, over its restarts, and says so to the others. The next level is not held.
  */
-WARN_UNUSED enum status levels_hold(struct levels *levels);
+WARN_UNUSED enum status levels_hold(struct levels *levels, uint64_t now_ms);
 WARN_UNUSED enum status levels_release(struct levels *levels);
 bool levels_is_held(const struct levels *levels);
 /* Every few hundred milliseconds, on every member: narrows a provisional hold when it can. */

@@ -101,6 +101,7 @@ leader_and_agent_restart() {
     eventually 20 n1 -- node_renewed_after n1 "$(perimeter_json .renewal node get n1)"
     vm_is web lost
     [[ $(customer vm get web) == *"starts again by itself"* ]]
+    [ "$(web 'has("restart_pending")')" = false ]
     customer vm start web --wait
 }
 

@@ -112,7 +112,7 @@ TEST(whoever_holds_it_keeps_it_where_it_is_over_a_restart)
     says(LEVEL_LATEST, true);
     assert_int_equal(tick(), 0);
     says(LEVEL_LATEST, false);
-    assert_ok(levels_hold(&world.levels));
+    assert_ok(levels_hold(&world.levels, NOW_MS));
     assert_int_equal(tick(), 0);
     world.levels.held = 0;
     assert_ok(levels_load(&world.levels));
@@ -135,7 +135,7 @@ TEST(a_hold_right_after_a_start_applies_to_the_level_that_the_log_reaches)
 
     starting.leader = no_leader;
     world.leader.consensus.calls = &starting;
-    assert_ok(levels_hold(&world.levels));
+    assert_ok(levels_hold(&world.levels, NOW_MS));
     levels_settle(&world.levels, NOW_MS);
     assert_int_equal(fixture_do(&world.fixture, &raise), REFUSAL_NONE);
     assert_true(levels_is_held(&world.levels));
@@ -144,6 +144,40 @@ TEST(a_hold_right_after_a_start_applies_to_the_level_that_the_log_reaches)
     assert_true(levels_is_held(&world.levels));
     fixture_raise_level(world.fixture.registry);
     assert_false(levels_is_held(&world.levels));
+}
+
+static uint64_t other_leads(UNUSED const struct consensus *consensus)
+{
+    return 2;
+}
+
+static bool does_not_lead(UNUSED const struct consensus *consensus)
+{
+    return false;
+}
+
+static void has_applied_its_log(UNUSED const struct consensus *consensus,
+                                struct replica_statistics *ret_statistics)
+{
+    *ret_statistics = (struct replica_statistics){.applied_index = 10, .last_index = 10};
+}
+
+TEST(a_follower_holds_all_levels_until_it_has_caught_up_with_the_leader)
+{
+    static struct consensus_calls following;
+
+    following = *world.leader.consensus.calls;
+    following.leader = other_leads;
+    following.is_leader = does_not_lead;
+    following.statistics = has_applied_its_log;
+    world.leader.consensus.calls = &following;
+    says(LEVEL_LATEST, false);
+    world.peers.peers[0].report.last_index = 11;
+    assert_ok(levels_hold(&world.levels, NOW_MS));
+    assert_int_equal(world.levels.held, LEVEL_LATEST);
+    world.peers.peers[0].report.last_index = 10;
+    levels_settle(&world.levels, NOW_MS);
+    assert_int_equal(world.levels.held, LEVEL_FIRST);
 }
 
 TEST(a_restarted_member_reports_its_hold_while_it_applies_earlier_levels)
