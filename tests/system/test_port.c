@@ -338,7 +338,7 @@ TEST(a_card_works_without_tccp_port_and_its_successor_takes_over)
     test_vm_allow(vm, "all", 1);
     test_node_start_port(world->nodes);
     test_vm_wait_for_allow(vm, 2);
-    assert_true(frame_passes(vm, wire, &to_web));
+    PORT_WAIT(world, frame_passes(vm, wire, &to_web));
     assert_false(frame_passes(vm, wire, &to_ssh));
 }
 

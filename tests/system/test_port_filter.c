@@ -211,12 +211,15 @@ static const struct claim {
 static struct test_vm *vm_make(struct port_world *world, unsigned kind)
 {
     struct guest_card card = kind == BOTH ? test_card_with_ip6(10) : test_card(10);
+    struct test_vm *vm;
 
     card.is_open = kind == OPEN4;
     if (kind == BARE) {
         card.ip4 = (struct card_address){0};
     }
-    return test_vm_make(&world->nodes[0], card, ALLOW);
+    vm = test_vm_make(&world->nodes[0], card, ALLOW);
+    frames_remove_queue(world, test_vm_name(vm, CARD_TAP).text);
+    return vm;
 }
 
 static unsigned claims_broken(const struct test_vm *vm, int wire, unsigned kind, bool is_told)
@@ -283,7 +286,7 @@ TEST(a_guest_with_too_many_udp_peers_still_sends)
 
     for (unsigned port = 1000; port <= 0x4fff; port++) {
         (void)snprintf(body, sizeof body, UDP("9c41", "%04x"), port);
-        assert_true(frame_passes(vm, wire, &(struct frame_shape)OUT4(17, body)));
+        PORT_WAIT(*state, frame_passes(vm, wire, &(struct frame_shape)OUT4(17, body)));
     }
     assert_true(frame_passes(vm, wire, &(struct frame_shape)IN4(17, UDP("03e8", "9c41"))));
     assert_false(frame_passes(vm, wire, &(struct frame_shape)IN4(17, UDP("4fff", "9c41"))));

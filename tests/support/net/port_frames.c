@@ -81,6 +81,11 @@ static struct writer frame_of(const struct frame_shape *shape)
     return frame;
 }
 
+void frames_remove_queue(struct port_world *world, const char *device)
+{
+    PORT_RUN(world, world->home, "tc qdisc replace dev %s root noqueue", device);
+}
+
 int frames_wire(struct port_world *world)
 {
     const int wire = port_world_tap(world, world->home, "wire");
@@ -90,6 +95,7 @@ int frames_wire(struct port_world *world)
         world, world->home,
         "ip link set wire master br0 up; for name in /proc/sys/net/bridge/bridge-nf-call-*; do "
         "[ ! -e $name ] || echo 0 >$name; done");
+    frames_remove_queue(world, "wire");
     return wire;
 }
 

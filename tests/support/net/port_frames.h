@@ -27,13 +27,16 @@ struct frame_shape {
     const char *body;
 };
 
+/* A frame waits in a device's queue while another CPU sends there, for example for IPv6's timers.
+ */
+void frames_remove_queue(struct port_world *world, const char *device);
 /* A tap on br0, for the host outside. */
 int frames_wire(struct port_world *world);
 /* Returns whether the tap took it: one that is down does not. */
 bool frame_send(const struct test_vm *vm, int wire, const struct frame_shape *shape);
 /* Whether the frame that was sent has come out; reads all that waits. */
 bool frame_has_come(const struct test_vm *vm, int wire, const struct frame_shape *shape);
-/* Both. Without a rate, the kernel has passed a frame on when write() returns. */
+/* Both. Without a rate or a queue, the kernel has passed a frame on when write() returns. */
 bool frame_passes(const struct test_vm *vm, int wire, const struct frame_shape *shape);
 
 #endif
