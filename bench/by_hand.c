@@ -184,7 +184,8 @@ static void on_done(void *argument, enum status status, const char *error)
 
 static struct vm_keys keys_of(const struct by_hand *hand)
 {
-    return (struct vm_keys){secret_view(&hand->image_key), secret_view(&hand->overlay_key)};
+    return (struct vm_keys){.base = secret_view(&hand->image_key),
+                            .overlay = secret_view(&hand->overlay_key)};
 }
 
 /* With its disk, its CPUs stopped. */
@@ -238,7 +239,7 @@ static void machine_run(struct by_hand *hand, struct machine *machine, bool was_
     const struct vm_keys keys = keys_of(hand);
 
     machine->is_done = false;
-    vm_run(machine->vm, was_moved ? &keys : NULL, &(struct vm_origin_keys){0}, on_done, machine);
+    vm_run(machine->vm, was_moved ? &keys : NULL, on_done, machine);
     wait_for(hand, &machine->is_done, "that the guest runs");
 }
 

@@ -305,6 +305,9 @@ static struct qmp_script *script_prepare(const struct migration *migration)
     /* What an earlier attempt may have left. */
     qmp_script_add_cleanup(script, "object-del", qmp_arguments_of("id", CREDENTIALS));
     qmp_script_add_cleanup(script, "closefd", qmp_arguments_of("fdname", SOCKET_NAME));
+    if (is_source) {
+        vm_script_lend_keys(migration->request.vm, script, &migration->request.disk_keys);
+    }
 
     arguments = qmp_arguments_of("qom-type", "tls-creds-psk");
     qmp_arguments_string(arguments, "id", CREDENTIALS);
@@ -351,6 +354,9 @@ static struct qmp_script *script_clean_up(const struct migration *migration)
     }
     qmp_script_add_cleanup(script, "migrate-set-parameters", qmp_arguments_of("tls-creds", ""));
     qmp_script_add_cleanup(script, "object-del", qmp_arguments_of("id", CREDENTIALS));
+    if (migration->request.side == SIDE_SOURCE && !migration->steps.is_settled) {
+        vm_script_take_back_keys(script);
+    }
     return script;
 }
 
@@ -556,6 +562,7 @@ enum status migration_start(struct uv_loop_s *loop, const struct migration_reque
     migration_do(migration, migration_steps_start(&migration->steps, request->side,
                                                   request->stops_first, request->max_pause_ms,
                                                   request->lifetime_ms, time_boot_ms()));
+    migration->request.disk_keys = (struct vm_keys){0}; /* The first action has copied them. */
     *ret_migration = migration;
     return STATUS_OK;
 }

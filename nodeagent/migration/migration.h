@@ -30,6 +30,8 @@ struct migration_request {
     /* The rest is for a source. migration_steps_start() explains the first two. */
     bool stops_first;
     uint32_t max_pause_ms;
+    struct vm_keys
+        disk_keys; /* QEMU keeps them until the end, or until vm_run() if it ends frozen. */
     /* These get the argument of on_finished, and must not free the migration. */
     void (*on_progress)(void *argument, const struct convergence *progress, bool is_paused);
     void (*on_giving_up)(void *argument, const char *reason); /* on_finished follows */

@@ -377,6 +377,7 @@ static enum status transfer_start(struct migrator *migrator)
         .lifetime_ms = move->until_ms > now_ms ? move->until_ms - now_ms : 0,
         .stops_first = !vm_tracks_memory(migrator->config.qemu->handle),
         .max_pause_ms = move->max_pause_ms ? move->max_pause_ms : POLICY_PAUSE_MS_MAX,
+        .disk_keys = migrator->config.disk_keys(migrator->config.argument),
         .on_progress = on_progress,
         .on_giving_up = on_giving_up,
     };

@@ -57,6 +57,7 @@ struct migrator_config {
     struct vm_record *record;
     const struct qemu_session *qemu;
     struct migrating_vm (*describe)(void *argument);
+    struct vm_keys (*disk_keys)(void *argument);
     void (*on_event)(void *argument, enum migrator_event event, const char *detail);
     /* Tells the coordinator that the migration at this generation has failed. */
     void (*report_failure)(void *argument, uint64_t generation, const char *reason);

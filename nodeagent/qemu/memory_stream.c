@@ -1,16 +1,13 @@
 #include "nodeagent/qemu/memory_stream.h"
 
-#include "nodeagent/qemu/vm.h"
-
 #define SOCKET_NAME "memory-socket"
 #define BANDWIDTH_MAX INT64_C(10000000000) /* bytes a second, which is no limit */
 
-struct qmp_script *memory_stream_script(int fd, bool is_saving)
+void memory_stream_script(struct qmp_script *script, int fd, bool is_saving)
 {
     /* An earlier migration may have left these on. */
     static const char *const unwanted[] = {"return-path", "pause-before-switchover",
                                            "auto-converge"};
-    struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
     struct qmp_arguments *arguments = qmp_arguments_of("tls-creds", "");
 
     qmp_arguments_number(arguments, "max-bandwidth", BANDWIDTH_MAX);
@@ -28,5 +25,4 @@ struct qmp_script *memory_stream_script(int fd, bool is_saving)
     qmp_script_get_fd(script, fd, SOCKET_NAME);
     qmp_script_add(script, is_saving ? "migrate" : "migrate-incoming",
                    qmp_arguments_of("uri", "fd:" SOCKET_NAME));
-    return script;
 }

@@ -4,8 +4,8 @@
 
 #include "nodeagent/qmp/qmp_script.h"
 
-/* The script that begins it. `fd` stays the caller's. Once the stream is complete, QEMU needs the
- * keys of the disks before the guest can run (vm_run()). */
-struct qmp_script *memory_stream_script(int fd, bool is_saving);
+/* Adds the commands that begin it. `fd` stays the caller's. Once the stream is complete, QEMU needs
+ * the keys of the disks before the guest can run (vm_run()). */
+void memory_stream_script(struct qmp_script *script, int fd, bool is_saving);
 
 #endif

@@ -24,6 +24,9 @@ enum {
     SLOT_IMAGE_OVERLAY,
 };
 
+/* vm_run() has `cont`, and five steps for each key: one key for each disk, and the overlay's. */
+_Static_assert(1 + 5 * (DISK_SLOT_COUNT + 1) <= QMP_SCRIPT_STEPS_MAX, "all keys fit into a script");
+
 struct vm_handle {
     struct qmp *qmp;
     struct qmp_handlers handlers;
@@ -35,6 +38,7 @@ struct vm_handle {
     void *done_argument;
     struct question *questions; /* that wait for an answer */
     bool tracks_memory, has_second_disks;
+    bool may_have_keys; /* This agent has lent them to QEMU before, or an earlier one may have. */
     struct timer *abandon_timer;
     uint64_t abandon_until_ms;
     struct question *abandon; /* who waits for it */
@@ -192,6 +196,7 @@ enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
     }
     vm->handlers = *handlers;
     vm->argument = argument;
+    vm->may_have_keys = start == QMP_RESUMED;
     TRY(timer_new(loop, ask_again, vm, &vm->abandon_timer));
     TRY(qmp_open(loop, qmp_fd, start, &qmp_handlers, vm, &vm->qmp));
     *ret_vm = TAKE(vm);
@@ -291,23 +296,20 @@ static void vm_run_script(struct vm_handle *vm, struct qmp_script *script, vm_on
 
 /* --- keys --- */
 
-/* The key goes to QEMU as a memfd, which the script empties when it ends. */
-static enum status script_add_key(struct qmp_script *script, const char *id, struct view key,
-                                  unsigned fd_set, unsigned slot)
+/* The key goes to QEMU as a memfd, which the script empties when it ends. Without a key or a free
+ * descriptor, the script fails. */
+static void script_add_key(struct qmp_script *script, const char *id, struct view key,
+                           unsigned fd_set, unsigned slot)
 {
     struct qmp_arguments *arguments;
     OWN(fd) int fd = key.size > 0 ? fd_of_view("key", key) : -1;
 
-    if (fd < 0) {
-        return STATUS_IO;
-    }
     qmp_script_add_secret_fd(script, fd, fd_set, slot);
     arguments = qmp_arguments_of("qom-type", "secret");
     qmp_arguments_string(arguments, "id", id);
     qmp_script_add(script, "object-add", arguments);
     qmp_script_use_slot(script, "file", slot);
     qmp_script_remove_fds(script, fd_set);
-    return STATUS_OK;
 }
 
 struct key_id {
@@ -322,29 +324,22 @@ static struct key_id origin_key_id(unsigned slot)
     return id;
 }
 
-static enum status script_add_origin_key(struct qmp_script *script, unsigned slot, struct view key)
+static void script_add_origin_key(struct qmp_script *script, unsigned slot, struct view key)
 {
-    return script_add_key(script, origin_key_id(slot).text, key, FD_SET_KEY_ORIGIN + slot,
-                          SLOT_KEY_BASE);
+    script_add_key(script, origin_key_id(slot).text, key, FD_SET_KEY_ORIGIN + slot, SLOT_KEY_BASE);
 }
 
-static enum status script_add_origin_keys(struct qmp_script *script,
-                                          const struct vm_origin_keys *origins)
+static void script_add_keys(struct qmp_script *script, const struct vm_keys *keys)
 {
+    script_add_key(script, "key-base", keys->base, FD_SET_KEY_BASE, SLOT_KEY_BASE);
+    if (keys->overlay.size > 0) {
+        script_add_key(script, "key-overlay", keys->overlay, FD_SET_KEY_OVERLAY, SLOT_KEY_OVERLAY);
+    }
     for (unsigned slot = 1; slot < DISK_SLOT_COUNT; slot++) {
-        if (origins->of_slot[slot].size > 0) {
-            TRY(script_add_origin_key(script, slot, origins->of_slot[slot]));
+        if (keys->origins.of_slot[slot].size > 0) {
+            script_add_origin_key(script, slot, keys->origins.of_slot[slot]);
         }
     }
-    return STATUS_OK;
-}
-
-static enum status script_add_keys(struct qmp_script *script, const struct vm_keys *keys)
-{
-    TRY(script_add_key(script, "key-base", keys->base, FD_SET_KEY_BASE, SLOT_KEY_BASE));
-    return keys->overlay.size == 0 ? STATUS_OK
-                                   : script_add_key(script, "key-overlay", keys->overlay,
-                                                    FD_SET_KEY_OVERLAY, SLOT_KEY_OVERLAY);
 }
 
 static void script_remove_key(struct qmp_script *script, const char *id)
@@ -352,20 +347,32 @@ static void script_remove_key(struct qmp_script *script, const char *id)
     qmp_script_add_cleanup(script, "object-del", qmp_arguments_of("id", id));
 }
 
-static void script_remove_keys(struct qmp_script *script)
+/* If `keys` is NULL, this removes all that QEMU could have. */
+static void script_remove_keys(struct qmp_script *script, const struct vm_keys *keys)
 {
     script_remove_key(script, "key-base");
     script_remove_key(script, "key-overlay");
-}
-
-static void script_remove_origin_keys(struct qmp_script *script,
-                                      const struct vm_origin_keys *origins)
-{
     for (unsigned slot = 1; slot < DISK_SLOT_COUNT; slot++) {
-        if (origins->of_slot[slot].size > 0) {
+        if (!keys || keys->origins.of_slot[slot].size > 0) {
             script_remove_key(script, origin_key_id(slot).text);
         }
     }
+}
+
+void vm_script_lend_keys(struct vm_handle *vm, struct qmp_script *script,
+                         const struct vm_keys *keys)
+{
+    /* QEMU refuses an object that it already has. */
+    if (vm->may_have_keys) {
+        script_remove_keys(script, keys);
+    }
+    vm->may_have_keys = true;
+    script_add_keys(script, keys);
+}
+
+void vm_script_take_back_keys(struct qmp_script *script)
+{
+    script_remove_keys(script, NULL);
 }
 
 /* --- disks --- */
@@ -441,10 +448,7 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
         return;
     }
     script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
-    if (script_add_keys(script, keys) != STATUS_OK) {
-        vm_refuse(vm, STATUS_IO, on_done, argument);
-        return;
-    }
+    script_add_keys(script, keys);
     script_add_image(script, drive_base_name(0).text, base_fd, FD_SET_IMAGE_BASE, SLOT_IMAGE_BASE,
                      "key-base", NULL, NULL);
     if (has_store) {
@@ -454,7 +458,7 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
                          "key-overlay", drive_base_name(0).text, machine);
     }
     drive_script_plug_first(script, machine, has_store, vm->has_second_disks);
-    script_remove_keys(script);
+    script_remove_keys(script, keys);
     vm_run_script(vm, TAKE(script), on_done, argument);
 }
 
@@ -493,10 +497,7 @@ void vm_open_second_disk(struct vm_handle *vm, const struct guest_machine *machi
 
     script_close_second(script, slot);
     if (origin_key.size > 0) {
-        if (script_add_origin_key(script, slot, origin_key) != STATUS_OK) {
-            vm_refuse(vm, STATUS_IO, on_done, argument);
-            return;
-        }
+        script_add_origin_key(script, slot, origin_key);
         script_add_image(script, drive_base_name(slot).text, origin_fd, FD_SET_IMAGE_ORIGIN + slot,
                          SLOT_IMAGE_BASE, origin_key_id(slot).text, NULL, NULL);
         script_remove_key(script, origin_key_id(slot).text);
@@ -523,8 +524,7 @@ void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machi
     disk_script_run(vm, script, on_done, argument);
 }
 
-void vm_run(struct vm_handle *vm, const struct vm_keys *keys, const struct vm_origin_keys *origins,
-            vm_on_done on_done, void *argument)
+void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument)
 {
     OWN(qmp_script) struct qmp_script *script = NULL;
 
@@ -533,16 +533,13 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, const struct vm_or
         return;
     }
     script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
-    if (keys && (script_add_keys(script, keys) != STATUS_OK ||
-                 script_add_origin_keys(script, origins) != STATUS_OK)) {
-        vm_refuse(vm, STATUS_IO, on_done, argument);
-        return;
+    if (keys) {
+        vm_script_lend_keys(vm, script, keys);
     }
     qmp_script_add(script, "cont", NULL);
     vm->may_reset = true;
     if (keys) {
-        script_remove_keys(script);
-        script_remove_origin_keys(script, origins);
+        script_remove_keys(script, keys);
     }
     vm_run_script(vm, TAKE(script), on_done, argument);
 }

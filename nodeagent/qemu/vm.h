@@ -30,14 +30,24 @@ struct qmp *vm_qmp(struct vm_handle *vm);
 
 typedef void (*vm_on_done)(void *argument, enum status status, const char *error);
 
-/* Keys as LUKS in QEMU takes them: text. They go in memfds that are emptied after use. */
-struct vm_keys {
-    struct view base, overlay; /* the second is empty where a store encrypts what is written */
-};
-/* Likewise, of what second disks began as. */
+/* The keys of the images from which data disks were created. */
 struct vm_origin_keys {
     struct view of_slot[DISK_SLOT_COUNT]; /* empty: there is none */
 };
+/* Keys as LUKS in QEMU takes them: text. They go in memfds that are emptied after use. */
+struct vm_keys {
+    struct view base, overlay; /* the second is empty where a store encrypts what is written */
+    struct vm_origin_keys origins;
+};
+
+/*
+ * If an outgoing migration fails in its last step, QEMU reopens its images at once, and an image
+ * whose key is missing then is unusable until QEMU ends. So the script that prepares a migration
+ * lends it the keys. vm_run() with keys takes them back, and so does the second function.
+ */
+void vm_script_lend_keys(struct vm_handle *vm, struct qmp_script *script,
+                         const struct vm_keys *keys);
+void vm_script_take_back_keys(struct qmp_script *script);
 
 /* Whether QEMU reads and writes this file past the page cache, as two nodes have to that hand a VM
  * on: its file system has O_DIRECT. */
@@ -74,10 +84,9 @@ void vm_close_second_disk(struct vm_handle *vm, unsigned slot);
  * Lets the guest run: `cont`. keys are needed (not NULL) where its images were given away or have
  * not been taken over yet, that is after a migration, at both ends, aborted or not: QEMU opens
  * them again then. A guest that is down in the middle of a reboot (power.h) is reset first. Ends
- * when the guest runs. `origins` are needed whenever `keys` are.
+ * when the guest runs.
  */
-void vm_run(struct vm_handle *vm, const struct vm_keys *keys, const struct vm_origin_keys *origins,
-            vm_on_done on_done, void *argument);
+void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument);
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
  * none. Ends when QEMU says that it has given up, in VM_ABANDON_TIMEOUT_MS at the latest. */
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);

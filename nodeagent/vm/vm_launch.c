@@ -229,9 +229,6 @@ static void on_run(void *argument, enum status status, const char *error)
     }
     entry->record.granted_generation = entry->record.applying_generation;
     entry->needs_keys = false;
-    if (entry->guest && entry->guest->notes) {
-        entry->guest->notes->needs_keys = false;
-    }
     if (!entry->keeps_keys) {
         keys_drop(entry);
     }
@@ -243,16 +240,28 @@ static void on_run(void *argument, enum status status, const char *error)
     }
 }
 
+struct vm_keys entry_keys(const struct vm_entry *entry)
+{
+    struct vm_keys keys = {.base = secret_view(&entry->image_key),
+                           .overlay = secret_view(&entry->overlay_key)};
+
+    if (entry->disks) {
+        keys.origins = disk_set_origin_keys(entry->disks);
+    }
+    return keys;
+}
+
 void entry_let_run(struct vm_entry *entry)
 {
-    const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
-    struct vm_origin_keys origins = {0};
+    /* An earlier agent may have ended between a grant and `cont`, with QEMU's images closed. */
+    const bool lends_keys = entry->needs_keys || (entry->is_adopted && entry->image_key.size > 0);
+    struct vm_keys keys = {0};
 
-    if (entry->disks && entry->needs_keys) {
-        origins = disk_set_origin_keys(entry->disks);
+    if (lends_keys) {
+        keys = entry_keys(entry);
     }
     entry_use_memory(entry);
-    vm_run(entry->qemu.handle, entry->needs_keys ? &keys : NULL, &origins, on_run, entry);
+    vm_run(entry->qemu.handle, lends_keys ? &keys : NULL, on_run, entry);
 }
 
 /* The launcher has the grant. */
@@ -372,7 +381,8 @@ static void on_abandoned(void *argument, enum status status, const char *error)
 
 void entry_try_attach(struct vm_entry *entry)
 {
-    const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
+    const struct vm_keys keys = {.base = secret_view(&entry->image_key),
+                                 .overlay = secret_view(&entry->overlay_key)};
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
 
     /* A QEMU with UEFI says nothing until its store has shown it the variables. */
@@ -482,7 +492,6 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
     if (descriptors_take(entry, fds) != STATUS_OK) {
         log_entry(entry, LOG_WARNING, "console-not-open", "");
     }
-    entry->needs_keys |= entry->guest && entry->guest->notes && entry->guest->notes->needs_keys;
     migration_forget_key(entry->secrets_fd);
     disk_set_adopt(entry->disks);
     log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));

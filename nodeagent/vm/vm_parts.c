@@ -113,6 +113,11 @@ static struct migrating_vm describe(void *argument)
     };
 }
 
+static struct vm_keys disk_keys(void *argument)
+{
+    return entry_keys(argument);
+}
+
 static void report_not_moved(void *argument, uint64_t generation, const char *reason)
 {
     const struct vm_entry *entry = argument;
@@ -133,6 +138,7 @@ struct migrator *entry_migrator_new(struct vm_entry *entry)
         .record = &entry->record,
         .qemu = &entry->qemu,
         .describe = describe,
+        .disk_keys = disk_keys,
         .on_event = on_migrator_event,
         .report_failure = report_not_moved,
         .argument = entry,

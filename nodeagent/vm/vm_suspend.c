@@ -326,8 +326,13 @@ static void on_store_began(void *argument, const struct disk_answer *answer)
         fail_in_store(suspender, answer->status, answer->refusal);
         return;
     }
-    suspender->script =
-        memory_stream_script(suspender->qemu_fd, suspender->task == SUSPENDER_SAVES);
+    suspender->script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+    if (suspender->task == SUSPENDER_SAVES) {
+        const struct vm_keys keys = entry_keys(suspender->entry);
+
+        vm_script_lend_keys(suspender->entry->qemu.handle, suspender->script, &keys);
+    }
+    memory_stream_script(suspender->script, suspender->qemu_fd, suspender->task == SUSPENDER_SAVES);
     fd_close(&suspender->qemu_fd);
     qmp_script_run(suspender->script, vm_qmp(suspender->entry->qemu.handle), on_qemu_began,
                    suspender);
@@ -343,7 +348,6 @@ static void stream_begin(struct suspender *suspender, enum disk_request_kind kin
         return;
     }
     entry->needs_keys = true;
-    entry->guest->notes->needs_keys = true;
     suspender->qemu_fd = ends[1];
     store_ask(suspender, kind, ends[0], on_store_began);
     fd_close(&ends[0]);
@@ -371,9 +375,9 @@ static void on_stopped(void *argument, const struct qmp_reply *reply)
 
 static bool is_at_rest(const struct vm_entry *entry)
 {
-    return entry->qemu.is_ready && entry->guest->notes && !entry->guest->is_stopping &&
-           !entry_is_rebooting(entry) && !migrator_is_active(entry->migrator) &&
-           !disk_set_is_busy(entry->disks) && !disk_set_migration_obstacle(entry->disks);
+    return entry->qemu.is_ready && !entry->guest->is_stopping && !entry_is_rebooting(entry) &&
+           !migrator_is_active(entry->migrator) && !disk_set_is_busy(entry->disks) &&
+           !disk_set_migration_obstacle(entry->disks);
 }
 
 void entry_suspend(struct vm_entry *entry, uint64_t generation)

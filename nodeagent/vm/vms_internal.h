@@ -57,8 +57,7 @@ struct guest_notes {
     uint64_t reboot_begun, reboot_done; /* numbers of the coordinator */
     uint64_t panicked_at_s;
     uint64_t panic_words_size;
-    struct policy_version policy; /* under which it was started */
-    uint64_t needs_keys;          /* A suspension or a resume has left QEMU's disks inactive. */
+    struct policy_version policy;            /* under which it was started */
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
@@ -211,6 +210,8 @@ void entry_try_again(struct vm_entry *entry);
 void entry_keyed(struct vm_entry *entry);
 /* In RECORD_GRANTING: nothing else is waited for; it cannot be now. */
 void entry_let_run(struct vm_entry *entry);
+/* Views of the keys that it holds for QEMU. */
+struct vm_keys entry_keys(const struct vm_entry *entry);
 void entry_does_not_run(struct vm_entry *entry, const char *error);
 /* Is it over? To be called whenever something that its end waits for is done. */
 void entry_consider(struct vm_entry *entry);

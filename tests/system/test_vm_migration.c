@@ -1,10 +1,14 @@
 /* Live migration between two launchers with real QEMUs, one host, one shared overlay. */
 #include "tests/support/vm/node_pair.h"
 
+#include "lib/base/descriptor.h"
+
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 TESTS_HAVE(.before_all = pair_group_open, .after_all = pair_group_close, .before_each = pair_open,
@@ -89,6 +93,82 @@ TEST(an_aborted_source_goes_on_only_under_a_newer_grant)
         process_memory_count(pair->source.vm.qemu, (const char *)pair->files.keys.overlay.data), 0);
 }
 
+static void on_nodes_listed(void *argument, const struct qmp_reply *reply)
+{
+    struct node_vm *vm = argument;
+
+    vm->status = reply->status;
+    vm->done = true;
+}
+
+/* The guest counts even if its disk fails. QEMU refuses to list an image that it could not reopen.
+ */
+static bool images_are_open(struct pair *pair)
+{
+    struct node_vm *vm = &pair->source.vm;
+
+    vm->done = false;
+    qmp_execute(vm_qmp(vm->vm), "query-named-block-nodes", NULL, -1, NODE_PATIENCE_MS,
+                on_nodes_listed, vm);
+    loop_wait(&pair->loop, &vm->done, NODE_PATIENCE_MS);
+    return vm->status == STATUS_OK;
+}
+
+/* Never returns. It passes on the memory, but after the first MiB none of the destination's
+ * answers. */
+static void relay_without_answers(int source, int destination)
+{
+    static uint8_t buffer[1 << 16];
+    struct pollfd ends[] = {{.fd = source, .events = POLLIN},
+                            {.fd = destination, .events = POLLIN}};
+    size_t total = 0;
+
+    while (poll(ends, total < 1 << 20 ? 2 : 1, NODE_PATIENCE_MS) > 0) {
+        const unsigned from = ends[0].revents ? 0 : 1;
+        const ssize_t size = read(ends[from].fd, buffer, sizeof buffer);
+
+        if (size <= 0 || !fd_write_all(ends[!from].fd, (struct view){buffer, (size_t)size})) {
+            break;
+        }
+        total += (size_t)size;
+    }
+    _exit(0);
+}
+
+TEST(a_link_that_breaks_in_the_last_step_leaves_the_source_its_disk)
+{
+    struct pair *pair = *state;
+    struct node_vm *vm = &pair->source.vm;
+    int near[2], far[2];
+    pid_t relay;
+
+    pair_destination_start(pair, 2);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, near), 0);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, far), 0);
+    relay = fork();
+    assert_true(relay >= 0);
+    if (relay == 0) {
+        relay_without_answers(near[1], far[1]);
+    }
+    pair_side_begin(pair, &pair->destination, SIDE_DESTINATION, far[0], pair_key);
+    pair_side_begin(pair, &pair->source, SIDE_SOURCE, near[0], pair_key);
+    fd_close_all(near, 2);
+    fd_close_all(far, 2);
+    pair_wait(pair, &pair->destination);
+    assert_int_equal(kill(relay, SIGKILL), 0);
+    assert_int_equal(waitpid(relay, NULL, 0), relay);
+    pair_wait(pair, &pair->source);
+    assert_int_equal(pair->destination.outcome, MIGRATION_LOADED);
+    assert_int_equal(pair->source.outcome, MIGRATION_FROZEN);
+    assert_false(pair->source.is_complete);
+
+    assert_ok(side_grant(&pair->source, 3));
+    assert_ok(node_vm_run(vm, &pair->files.keys));
+    (void)node_vm_wait_count(vm, node_vm_printed_count(vm) + 1);
+    assert_true(images_are_open(pair));
+    assert_int_equal(process_memory_count(vm->qemu, (const char *)pair->files.keys.base.data), 0);
+}
+
 TEST(a_cancelled_migration_leaves_the_source_running)
 {
     struct pair *pair = *state;
@@ -104,4 +184,6 @@ TEST(a_cancelled_migration_leaves_the_source_running)
     assert_int_equal(pair->destination.outcome, MIGRATION_LOST);
     count = side_last_count(&pair->source);
     (void)node_vm_wait_count(&pair->source.vm, count);
+    assert_int_equal(
+        process_memory_count(pair->source.vm.qemu, (const char *)pair->files.keys.base.data), 0);
 }

@@ -9,8 +9,8 @@
  *   of times until the guest runs. The agent drops it before it lets the image grow.
  * - The head covers every block of the stream until that block is discarded. The image never grows
  *   into a range that the head covers, so erasing the stream cannot harm the guest's data.
- * - A failure does not close QEMU's socket. QEMU would otherwise reopen its disks without their
- *   keys, or exit before the agent has learned the cause.
+ * - A failure does not close QEMU's socket. QEMU could otherwise exit before the agent has learned
+ *   the cause.
  */
 #ifndef TCCP_NODEAGENT_DISK_MEMORY_H
 #define TCCP_NODEAGENT_DISK_MEMORY_H

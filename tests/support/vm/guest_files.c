@@ -87,7 +87,8 @@ void guest_files_open(struct guest_files *files)
     assert_non_null(mkdtemp(files->folder));
     (void)snprintf(files->base, sizeof files->base, "%s/base.qcow2", files->folder);
     (void)snprintf(files->overlay, sizeof files->overlay, "%s/overlay.qcow2", files->folder);
-    files->keys = (struct vm_keys){view_string(base_key), view_string(overlay_key)};
+    files->keys =
+        (struct vm_keys){.base = view_string(base_key), .overlay = view_string(overlay_key)};
     (void)snprintf(path, sizeof path, "%s/tests/guest/demo/disk.raw", build);
     files->base_fd = -1;
     guest_files_seal(files, path);

@@ -138,6 +138,7 @@ void pair_side_begin(struct pair *pair, struct side *side, enum migration_side w
         .lifetime_ms = pair->lifetime_ms,
         .stops_first = pair->max_pause_ms == 0,
         .max_pause_ms = pair->max_pause_ms,
+        .disk_keys = pair->files.keys,
         .on_progress = on_progress,
         .on_giving_up = on_giving_up,
     };

@@ -332,7 +332,7 @@ enum status node_vm_attach(struct node_vm *vm, const struct guest_machine *machi
 enum status node_vm_run(struct node_vm *vm, const struct vm_keys *keys)
 {
     vm->done = false;
-    vm_run(vm->vm, keys, &(struct vm_origin_keys){0}, on_vm_done, vm);
+    vm_run(vm->vm, keys, on_vm_done, vm);
     loop_wait(vm->node->loop, &vm->done, NODE_PATIENCE_MS);
     return vm->status;
 }
