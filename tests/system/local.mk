@@ -231,9 +231,9 @@ LONG_TESTS += %D%/test_debian_13.sh
 # ./check samples these faults with tpm.bats, migration.bats and test_vm_migration_faults.
 LONG_TESTS += %D%/member_tpm.bats %D%/migration_faults.bats
 # Each party is killed at each step of a suspension, a resume and a migration.
-LONG_TESTS += %D%/suspend_faults.bats
+LONG_TESTS += %D%/suspend_faults.bats %D%/agent_faults.bats
 TESTS += $(LONG_TESTS)
-tests/system/suspend_faults.log: TEST_LIMIT_S = 5400
+tests/system/suspend_faults.log tests/system/agent_faults.log: TEST_LIMIT_S = 5400
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/second_disks.log: TEST_LIMIT_S = 5400

@@ -204,7 +204,7 @@ allow_boots() {
     perimeter_start "$other"
     eventually 20 "$old" -- perimeter_logged "$old" 'joining-again.*an older copy'
     eventually 20 "$old" -- perimeter_logged "$old" not-joined
-    refute leader
+    refute leader_now
     perimeter_start "$leading"
     eventually 40 "$old" "$leading" -- perimeter_logged "$old" set-aside-removed
     node_is n1 revoked

@@ -102,7 +102,7 @@ has_problem() {
     run -0 signs asked 1 --era 2
     [[ $output == *"Its state is that of 2"*"two coordinators"* ]]
     run -3 perimeter_local tc3 cluster recover --order asked.order
-    refute leader
+    refute leader_now
     [ "$(signs asked 3 --era 2 -o json | jq -c '[.complete, .member, .era, .manifest_version]')" = '[true,"tc3",2,2]' ]
 }
 
@@ -166,7 +166,7 @@ has_problem() {
     perimeter_start tc3
     asks tc3 again
     run -6 perimeter_local tc3 cluster recover --order asked.order --timeout 1s
-    refute leader
+    refute leader_now
 }
 
 @test "a second recovery takes longer than a lease: the VM was paused, goes on, and still migrates" {

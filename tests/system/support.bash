@@ -97,10 +97,29 @@ outside()
     ${TCCP_OUTER_NETWORK:+nsenter "--net=$TCCP_OUTER_NETWORK"} "$@"
 }
 
+# doom PID CALL STEP: the process is killed instead of making that system call for the STEP-th time.
+doom()
+{
+    process_start tracer strace -o /dev/null -e "trace=$2" -e "inject=$2:signal=KILL:when=$3" -p "$1"
+    eventually 10 tracer -- is_traced_or_dead "$1"
+}
+
+is_traced_or_dead()
+{
+    ! pid_alive "$1" || grep -q '^TracerPid:.[1-9]' "/proc/$1/status"
+}
+
+# escapes_doom PID: ends the doom.
+escapes_doom()
+{
+    process_end tracer
+    pid_alive "$1"
+}
+
 # --- what a cluster of three is asked ---
 
-# One that is frozen would answer nobody.
-leader()
+# Fails if no member leads at this moment. A frozen one is not asked, because it would not answer.
+leader_now()
 {
     local name pid
     local - && set +T
@@ -115,10 +134,16 @@ leader()
     return 1
 }
 
+# On a busy machine an election can begin at any time, so this waits for its end.
+leader()
+{
+    wait_until 20 leader_now
+}
+
 # Of the members named, or all: voters, and one of those that live leads and serves.
 cluster_is_whole()
 {
-    [ "$(perimeter_json '[.[] | select(.role == "voter")] | length' cluster members)" = 3 ] && leader >/dev/null
+    [ "$(perimeter_json '[.[] | select(.role == "voter")] | length' cluster members)" = 3 ] && leader_now >/dev/null
 }
 
 # A new cluster of a release raises its level one step at a time. The first release reports none.
@@ -178,7 +203,7 @@ others_lead()
 {
     local leading
 
-    leading=$(leader) && [ "$leading" != "$1" ]
+    leading=$(leader_now) && [ "$leading" != "$1" ]
 }
 
 # Any member may be asked, and one that follows may be a moment behind.

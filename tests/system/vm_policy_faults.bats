@@ -47,22 +47,6 @@ runs_changed() {
     shows ".policy_number == $number" vm proof get "$vm"
 }
 
-# doom PID CALL STEP: the process is killed instead of making that system call for the STEP-th time.
-doom() {
-    process_start tracer strace -o /dev/null -e "trace=$2" -e "inject=$2:signal=KILL:when=$3" -p "$1"
-    eventually 10 tracer -- is_traced_or_dead "$1"
-}
-
-is_traced_or_dead() {
-    ! pid_alive "$1" || grep -q '^TracerPid:.[1-9]' "/proc/$1/status"
-}
-
-# survives PID: ends the doom.
-survives() {
-    process_end tracer
-    pid_alive "$1"
-}
-
 # change_killed_at CALL STEP
 change_killed_at() {
     local tccpctl=(strace -o /dev/null -e "trace=$1" -e "inject=$1:signal=KILL:when=$2" "${tccpctl[@]}")
@@ -100,7 +84,7 @@ change_killed_at() {
         pid=$(process_pid "$name")
         doom "$pid" write $step
         change
-        if survives "$pid"; then break; fi
+        if escapes_doom "$pid"; then break; fi
         process_end "$name"
         perimeter_start "$name"
         is_changed
@@ -150,7 +134,7 @@ starts_despite_kills() {
         doom "$pid" sendmsg $step
         customer vm start "$vm"
         eventually 60 n1 -- has_started_or_died "$pid"
-        if survives "$pid"; then break; fi
+        if escapes_doom "$pid"; then break; fi
         process_alive n1 || node_restart
         eventually 90 n1 -- runs_changed
         qemu_count n1 1
