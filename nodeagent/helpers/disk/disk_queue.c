@@ -205,6 +205,12 @@ static void job_wait(struct disk_queue *queue, const struct job *job)
 static enum status job_finish(struct disk_queue *queue, struct job *job)
 {
     job->is_wanted = false;
+    /* A lone write that is awaited at once is faster by a call that waits, because the kernel ends
+     * an asynchronous one in another thread. */
+    if (job->state == JOB_GATHERED && queue->submitted + 1 == queue->end) {
+        job->state = JOB_FAILED; /* as if the kernel had had no room for it */
+        disk_queue_submit(queue);
+    }
     job_wait(queue, job);
     if (is_owed(job)) {
         TRY(queue->direct.write(queue->direct.argument, job->file, job->offset, data_of(queue, job),

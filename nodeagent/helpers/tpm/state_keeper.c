@@ -1,6 +1,7 @@
 #include "nodeagent/helpers/tpm/state_keeper.h"
 
 #include "lib/base/descriptor.h"
+#include "lib/base/fields.h"
 #include "nodeagent/helpers/disk/disk_tpm.h"
 #include "nodeagent/helpers/tpm/emulator.h"
 
@@ -8,6 +9,11 @@
 #include <poll.h>
 #include <seccomp.h>
 #include <sys/ioctl.h>
+
+#ifndef SECCOMP_IOCTL_NOTIF_SET_FLAGS
+#define SECCOMP_IOCTL_NOTIF_SET_FLAGS SECCOMP_IOW(4, __u64)
+#define SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP 1UL
+#endif
 
 #define STATE_FILE "tpm2-00.permall"
 #define NEW_STATE_FILE "TMP2-00.permall"
@@ -45,21 +51,25 @@ enum status state_keeper_restore(int disk_fd, struct secret *ret_secret, bool *r
     return STATUS_OK;
 }
 
+/* This avoids fstat(). After it, recent kernels give the rename a finer timestamp, then also the
+ * store's log, and each flush may have to write that inode. O_NONBLOCK guards against a FIFO
+ * instead. */
 static enum status state_save(int disk_fd)
 {
-    OWN(fd) int file = fd_open_regular(AT_FDCWD, NEW_STATE_FILE, O_RDONLY | O_NOFOLLOW);
-    OWN(writer) struct writer state = writer_new(DISK_TPM_STATE_SIZE_MAX);
-    OWN(writer) struct writer record = writer_new(DISK_TPM_RECORD_SIZE_MAX);
+    OWN(fd) int file = open(NEW_STATE_FILE, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    static uint8_t record[DISK_TPM_RECORD_SIZE_MAX + 1];
+    ssize_t size;
     uint8_t is_stored;
 
     if (file < 0) {
         return errno == ENOENT && access(NEW_VOLATILE_FILE, F_OK) == 0 ? STATUS_OK : STATUS_IO;
     }
-    TRY(fd_read_rest(file, &state));
-    TRY(state.status);
-    writer_sized32(&record, (struct view){state.data, state.size});
-    TRY(record.status);
-    if (!fd_write_all(disk_fd, (struct view){record.data, record.size})) {
+    size = fd_read_all(file, record + DISK_TPM_HEAD_SIZE, DISK_TPM_STATE_SIZE_MAX + 1);
+    if (size <= 0 || size > DISK_TPM_STATE_SIZE_MAX) {
+        return STATUS_IO;
+    }
+    (void)big_endian_put(record, DISK_TPM_HEAD_SIZE, (uint64_t)size);
+    if (!fd_write_all(disk_fd, (struct view){record, DISK_TPM_HEAD_SIZE + (size_t)size})) {
         return STATUS_CLOSED;
     }
     TRY(receive(disk_fd, &is_stored, sizeof is_stored));
@@ -108,6 +118,9 @@ enum status state_keeper_run(int disk_fd, int qemu_fd, struct view secret)
     OWN(fd) int pidfd = -1;
 
     TRY(renames_intercept(&listener));
+    /* swtpm and this process take turns, so each can wake the other on its own CPU. Linux has this
+     * since 6.6. */
+    (void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SET_FLAGS, SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP);
     TRY(emulator_start(EMULATOR_FOR_QEMU, qemu_fd, secret, &pidfd));
     for (;;) {
         struct pollfd ends[] = {{.fd = pidfd, .events = POLLIN},
