@@ -37,8 +37,8 @@ struct vm_handle {
     vm_on_done on_done;
     void *done_argument;
     struct question *questions; /* that wait for an answer */
-    bool tracks_memory, has_second_disks;
-    bool may_have_keys; /* This agent has lent them to QEMU before, or an earlier one may have. */
+    bool tracks_memory, has_second_disks, was_found_paused;
+    bool may_have_keys; /* Keys may be on loan to QEMU, from this agent or an earlier one. */
     struct timer *abandon_timer;
     uint64_t abandon_until_ms;
     struct question *abandon; /* who waits for it */
@@ -96,10 +96,30 @@ bool vm_tracks_memory(const struct vm_handle *vm)
     return vm->tracks_memory;
 }
 
+static void first_status_answer(void *argument, const struct qmp_reply *reply)
+{
+    struct vm_handle *vm = argument;
+    bool is_running = false;
+
+    if (reply->status == STATUS_OK && qmp_value_flag(reply->value, "running", &is_running) &&
+        is_running) {
+        vm->was_found_paused = false;
+    }
+}
+
+bool vm_was_found_paused(const struct vm_handle *vm)
+{
+    return vm->was_found_paused;
+}
+
 static void on_ready(void *argument)
 {
     struct vm_handle *vm = argument;
 
+    if (vm->was_found_paused) {
+        qmp_execute(vm->qmp, "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, first_status_answer,
+                    vm);
+    }
     qmp_execute(vm->qmp, "query-kvm", NULL, -1, VM_COMMAND_TIMEOUT_MS, kvm_answer, vm);
     if (vm->handlers.on_ready) {
         vm->handlers.on_ready(vm->argument);
@@ -196,7 +216,7 @@ enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
     }
     vm->handlers = *handlers;
     vm->argument = argument;
-    vm->may_have_keys = start == QMP_RESUMED;
+    vm->may_have_keys = vm->was_found_paused = start == QMP_RESUMED;
     TRY(timer_new(loop, ask_again, vm, &vm->abandon_timer));
     TRY(qmp_open(loop, qmp_fd, start, &qmp_handlers, vm, &vm->qmp));
     *ret_vm = TAKE(vm);
@@ -262,6 +282,9 @@ static void script_done(void *argument, enum status status, const char *error)
         vm->run_error = refusal_make(REFUSAL_WRONG_STATE, "%s", error);
         qmp_execute(vm->qmp, "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, run_state_answer, vm);
         return;
+    }
+    if (status == STATUS_OK) {
+        vm->may_have_keys = vm->was_found_paused = false;
     }
     vm->may_reset = false;
     vm->on_done(vm->done_argument, status, error);
@@ -538,7 +561,7 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done
     }
     qmp_script_add(script, "cont", NULL);
     vm->may_reset = true;
-    if (keys) {
+    if (vm->may_have_keys) {
         script_remove_keys(script, keys);
     }
     vm_run_script(vm, TAKE(script), on_done, argument);

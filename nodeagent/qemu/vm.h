@@ -43,7 +43,7 @@ struct vm_keys {
 /*
  * If an outgoing migration fails in its last step, QEMU reopens its images at once, and an image
  * whose key is missing then is unusable until QEMU ends. So the script that prepares a migration
- * lends it the keys. vm_run() with keys takes them back, and so does the second function.
+ * lends it the keys. vm_run() takes them back, and so does the second function.
  */
 void vm_script_lend_keys(struct vm_handle *vm, struct qmp_script *script,
                          const struct vm_keys *keys);
@@ -87,6 +87,9 @@ void vm_close_second_disk(struct vm_handle *vm, unsigned slot);
  * when the guest runs.
  */
 void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument);
+/* Whether an earlier agent left the guest paused, and it has not run since. Its images may then be
+ * closed. This is known once vm_abandon_migration() has ended. */
+bool vm_was_found_paused(const struct vm_handle *vm);
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
  * none. Ends when QEMU says that it has given up, in VM_ABANDON_TIMEOUT_MS at the latest. */
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);

@@ -253,8 +253,8 @@ struct vm_keys entry_keys(const struct vm_entry *entry)
 
 void entry_let_run(struct vm_entry *entry)
 {
-    /* An earlier agent may have ended between a grant and `cont`, with QEMU's images closed. */
-    const bool lends_keys = entry->needs_keys || (entry->is_adopted && entry->image_key.size > 0);
+    const bool lends_keys =
+        entry->needs_keys || (vm_was_found_paused(entry->qemu.handle) && entry->image_key.size > 0);
     struct vm_keys keys = {0};
 
     if (lends_keys) {
@@ -264,11 +264,21 @@ void entry_let_run(struct vm_entry *entry)
     vm_run(entry->qemu.handle, lends_keys ? &keys : NULL, on_run, entry);
 }
 
+/* An earlier agent may have ended between a grant and `cont`. Only an order tells whether this VM
+ * is one that moves, and brings its keys. A grant can arrive first. */
+static bool awaits_keys(const struct vm_entry *entry)
+{
+    const bool has_order = entry->launched.generation != 0;
+
+    return entry->image_key.size == 0 &&
+           (entry->needs_keys || (vm_was_found_paused(entry->qemu.handle) && !has_order));
+}
+
 /* The launcher has the grant. */
 static void entry_run(struct vm_entry *entry)
 {
-    entry->runs_when_ready = !entry->qemu.is_ready || !disk_set_may_run(entry->disks) ||
-                             (entry->needs_keys && entry->image_key.size == 0);
+    entry->runs_when_ready =
+        !entry->qemu.is_ready || !disk_set_may_run(entry->disks) || awaits_keys(entry);
     if (entry->runs_when_ready) {
         return;
     }

@@ -71,10 +71,15 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
     entry->record.generation = max_u64(entry->record.generation, header->generation);
 }
 
+static bool may_reopen_disks(const struct vm_entry *entry, const struct launch_policy *policy)
+{
+    return (policy->may_migrate && entry_can_move(entry)) || entry->suspender;
+}
+
 static enum status take_keys(struct vm_entry *entry, const struct launch_order *order,
                              const struct vm_secret *secret, const struct launch_policy *policy)
 {
-    entry->keeps_keys = (policy->may_migrate && entry_can_move(entry)) || entry->suspender;
+    entry->keeps_keys = may_reopen_disks(entry, policy);
     if (entry->image_key.size > 0) {
         return STATUS_OK; /* They never change. */
     }
@@ -177,7 +182,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     if (entry->record.state == RECORD_ENDING) {
         return;
     }
-    if (((policy->may_migrate && entry_can_move(entry)) || entry->suspender || entry->needs_keys) &&
+    if (!(may_reopen_disks(entry, policy) || entry->needs_keys) ||
         take_keys(entry, order, secret, policy) == STATUS_OK) {
         entry_keyed(entry);
     }

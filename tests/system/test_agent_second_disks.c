@@ -3,6 +3,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/second_disk_message.h"
+#include "nodeagent/vm/vms_internal.h"
 
 #define EVENT(name) TCCP__VM_EVENT__VM_EVENT_##name
 
@@ -168,6 +169,36 @@ TEST(a_new_agent_finishes_what_the_last_began_and_closes_all)
     agent_world_settle(world);
     agent_world_stop(world);
     agent_world_start(world);
+}
+
+static void on_paused(void *argument, const struct qmp_reply *reply)
+{
+    *(bool *)argument = reply->status == STATUS_OK;
+}
+
+TEST(a_new_agent_continues_a_paused_guest_only_after_the_order_that_would_bring_its_keys)
+{
+    struct agent_world *world = *state;
+    const struct vm_entry *entry;
+    bool is_paused = false;
+
+    agent_world_start(world);
+    entry = table_find(&world->vms->table, &world->vm->vm);
+    qmp_execute(vm_qmp(entry->qemu.handle), "stop", NULL, -1, NODE_PATIENCE_MS, on_paused,
+                &is_paused);
+    loop_wait(&world->loop, &is_paused, NODE_PATIENCE_MS);
+    agent_world_restart_agent(world);
+    entry = table_find(&world->vms->table, &world->vm->vm);
+    world->generation++; /* The order of this generation is lost, and comes again below. */
+    agent_world_grant(world);
+    loop_wait(&world->loop, &entry->qemu.is_ready, NODE_PATIENCE_MS);
+    while (entry->calls > 0 || !disk_set_may_run(entry->disks)) {
+        (void)uv_run(&world->loop, UV_RUN_ONCE);
+    }
+    assert_true(entry->runs_when_ready);
+    world->generation--;
+    agent_world_order(world, ORDER_READOPT);
+    (void)agent_world_expect(world, EVENT(RESUMED));
 }
 
 TEST(a_vm_ends_that_has_written_to_a_disk_which_the_coordinator_does_not_name)

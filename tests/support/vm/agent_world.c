@@ -460,11 +460,16 @@ void agent_world_stop(struct agent_world *world)
     (void)agent_world_ended(world);
 }
 
-void agent_world_replace_agent(struct agent_world *world)
+void agent_world_restart_agent(struct agent_world *world)
 {
     vms_close(world->vms);
     reports_drop(world);
     agent_start(world);
+}
+
+void agent_world_replace_agent(struct agent_world *world)
+{
+    agent_world_restart_agent(world);
     agent_world_order(world, ORDER_READOPT);
     agent_world_grant(world);
 }

@@ -63,7 +63,9 @@ void agent_world_start(struct agent_world *world);
 const Tccp__VmReport *agent_world_ended(struct agent_world *world);
 /* The same, of an end that is asked for. */
 void agent_world_stop(struct agent_world *world);
-/* The agent ends wherever it is; another registers, and gets its order and a grant. */
+/* The agent ends wherever it is; another registers. */
+void agent_world_restart_agent(struct agent_world *world);
+/* The same, and the new one gets its order and a grant. */
 void agent_world_replace_agent(struct agent_world *world);
 
 /* Takes the first such report, and all before it. It is valid until the next is taken. An end that
