@@ -39,6 +39,18 @@ void progress_update(struct progress *progress, const struct cli *cli, struct cl
     progress_update_line(progress, cli, session, copied_size, size > 0 ? line : NULL);
 }
 
+uint64_t copy_forecast_distance_ms(struct copy_forecast *forecast, uint64_t passed_ms,
+                                   uint64_t copied_size, uint64_t size)
+{
+    /* Before half is copied, the start is nearer anyway. */
+    if (copied_size != forecast->copied_size && copied_size > size / 2 && copied_size <= size) {
+        forecast->copied_size = copied_size;
+        forecast->end_ms = (uint64_t)((double)passed_ms * (double)size / (double)copied_size);
+    }
+    return passed_ms > forecast->end_ms ? passed_ms - forecast->end_ms
+                                        : forecast->end_ms - passed_ms;
+}
+
 /* --- interrupts --- */
 
 /* Changed only while on_interrupt() is not the handler. */

@@ -21,6 +21,16 @@ void progress_update_line(struct progress *progress, const struct cli *cli,
 /* Before anything else is written to the terminal. */
 void progress_hide(struct progress *progress);
 
+/* When a copy will end, at the rate so far. Begins with zeroes. Times count from the wait's start.
+ */
+struct copy_forecast {
+    uint64_t copied_size, end_ms;
+};
+/* Pure. Returns how far `passed_ms` is from the start or from the expected end, whichever is
+ * nearer. */
+uint64_t copy_forecast_distance_ms(struct copy_forecast *forecast, uint64_t passed_ms,
+                                   uint64_t copied_size, uint64_t size);
+
 /* From now on SIGINT says this, unless -q, before it ends the program as ever. The text stays the
  * caller's; NULL: nothing any more. */
 void progress_tell_interrupt(const struct cli *cli, const char *hint);

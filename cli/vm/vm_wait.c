@@ -21,7 +21,7 @@
  * Whoever has waited long does not mind to wait a little longer: the pause between two questions
  * grows with what has passed, so that a short wait ends soon after what was waited for, and a long
  * one asks seldom. A question is not free: the coordinator makes sure of a majority before it
- * answers.
+ * answers. The pause also shrinks around the expected end of a copy.
  */
 enum {
     PAUSE_MIN_MS = 20,
@@ -39,6 +39,8 @@ struct sight {
     char state[STATE_SIZE];
     char detail[DETAIL_SIZE]; /* ": why", or "" */
     struct progress progress;
+    uint64_t copied_size, copy_size;
+    struct copy_forecast forecast;
     bool is_switching; /* a migration is about to end */
 };
 
@@ -75,6 +77,8 @@ static void progress_show(const struct cli *cli, struct cli_session *session,
 {
     const Tccp__MigrationProgress *memory = migration_progress_of(vm);
 
+    sight->copied_size = vm->copied_size;
+    sight->copy_size = vm->copy_size;
     if (memory) {
         sight->is_switching = memory->paused;
         progress_update_line(&sight->progress, cli, session, vm->copied_size + memory->sent_size,
@@ -135,11 +139,13 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     return EXIT_DONE;
 }
 
-static void rest(const struct sight *sight, uint64_t passed_ms, uint64_t answer_ms)
+static void rest(struct sight *sight, uint64_t passed_ms, uint64_t answer_ms)
 {
+    const uint64_t distance_ms = copy_forecast_distance_ms(&sight->forecast, passed_ms,
+                                                           sight->copied_size, sight->copy_size);
     const uint64_t wanted_ms = sight->is_switching
                                    ? PAUSE_SWITCHING_MS
-                                   : max_u64(PAUSE_MIN_MS, passed_ms / PASSED_PER_PAUSE);
+                                   : max_u64(PAUSE_MIN_MS, distance_ms / PASSED_PER_PAUSE);
     uint64_t pause_ms = max_u64(wanted_ms, answer_ms * PAUSE_PER_ANSWER);
     struct timespec pause = {0};
 

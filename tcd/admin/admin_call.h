@@ -35,7 +35,8 @@ struct admin_session {
 struct admin_call {
     struct admin_session *session;
     Tccp__AdminRequest *request;
-    size_t size; /* that it may take: itself and its answer */
+    size_t size;              /* that it may take: itself and its answer */
+    struct digest changed_vm; /* The reconciler visits it after the commit. Zeroes mean none. */
 };
 
 /* Each of these answers the call and frees it: exactly one of them ends every call. */

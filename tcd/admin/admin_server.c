@@ -160,6 +160,9 @@ static void proposed(void *argument, enum status status, const struct outcome *o
         refusal = refusal_make(outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
         admin_refuse(call, &refusal);
     } else {
+        if (!digest_is_zero(&call->changed_vm)) {
+            vm_orders_look(call->session->admin->vm_orders, &call->changed_vm);
+        }
         answer_outcome(call, outcome);
     }
 }

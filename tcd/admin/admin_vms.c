@@ -120,6 +120,7 @@ void admin_change_vm(struct admin_call *call, const struct vm *vm, struct comman
 {
     command->vm.vm = vm->id;
     command->rests.generation = vm->generation;
+    call->changed_vm = vm->id;
     admin_propose(call, command);
 }
 

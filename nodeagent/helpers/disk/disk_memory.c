@@ -258,6 +258,9 @@ static enum status piece_load(struct disk_memory *memory)
          ahead <= READ_AHEAD_SIZE && ahead < left; ahead += PIECE_SIZE) {
         store_foresee(store_of(memory), offset + ahead, PIECE_SIZE);
     }
+    /* Otherwise each announcement would wait for its leaves, behind all of those pieces. */
+    store_foresee_leaves(store_of(memory), offset + READ_AHEAD_SIZE + 2 * PIECE_SIZE, PIECE_SIZE,
+                         false);
     TRY(store_read(store_of(memory), offset, memory->buffer.data, PIECE_SIZE));
     memory->filled_size = (size_t)min_u64(left, PIECE_SIZE);
     memory->sent_size = 0;

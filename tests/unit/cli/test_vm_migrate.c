@@ -1,5 +1,6 @@
 /* Moving a VM: what is asked, what is waited for, and what is never taken for success. */
 #include "cli/commands.h"
+#include "cli/common/progress.h"
 #include "cli/vm/vm.h"
 
 #include "lib/base/protobuf.h"
@@ -575,4 +576,17 @@ TEST(the_hint_for_a_guest_that_is_too_busy_names_its_bound)
 
     migrate(&story, WAITS, &said, &member);
     expect_failure(&said, EXIT_FAILED, "vm policy set web --max-pause");
+}
+
+TEST(a_wait_asks_often_only_near_its_start_and_near_the_expected_end_of_a_copy)
+{
+    struct copy_forecast forecast = {0};
+
+    assert_int_equal(copy_forecast_distance_ms(&forecast, 100, 0, 0), 100);
+    assert_int_equal(copy_forecast_distance_ms(&forecast, 1000, 25, 100), 1000);
+    assert_int_equal(copy_forecast_distance_ms(&forecast, 3000, 75, 100), 1000);
+    assert_int_equal(copy_forecast_distance_ms(&forecast, 3900, 75, 100), 100);
+    /* The copy has stalled, and then its node reports nonsense. */
+    assert_int_equal(copy_forecast_distance_ms(&forecast, 9000, 75, 100), 5000);
+    assert_int_equal(copy_forecast_distance_ms(&forecast, 9000, UINT64_MAX, 100), 5000);
 }

@@ -653,3 +653,25 @@ TEST(a_local_disk_moves_with_its_vm)
         ask(vm->customer, admin_vm_migrate, &(Tccp__AdminRequest){.vm_migrate = &migrate}), "none");
     assert_string_equal(condition_of(1), "moving");
 }
+
+static unsigned sent_count;
+
+static enum status count_sent(UNUSED uint64_t registration, UNUSED Tccp__NodeMessageKind kind,
+                              UNUSED struct view payload)
+{
+    sent_count++;
+    return STATUS_OK;
+}
+
+TEST(a_node_hears_of_a_change_without_waiting_for_a_tick)
+{
+    const struct vm *vm = run_lasting(1);
+    Tccp__VmStop message = TCCP__VM_STOP__INIT;
+
+    world.leader.nodes_are_away = false;
+    world.leader.hooks.send = count_sent;
+    message.vm = protobuf_data(digest_view(&vm->id));
+    assert_string_equal(
+        ask(vm->customer, admin_vm_stop, &(Tccp__AdminRequest){.vm_stop = &message}), "none");
+    assert_true(sent_count > 0);
+}
