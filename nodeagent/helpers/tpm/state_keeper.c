@@ -51,10 +51,15 @@ enum status state_keeper_restore(int disk_fd, struct secret *ret_secret, bool *r
     return STATUS_OK;
 }
 
+/* Descriptors of the last two states, which stay open until the process ends; -1 at first. */
+struct state_files {
+    int current, replaced;
+};
+
 /* This avoids fstat(). After it, recent kernels give the rename a finer timestamp, then also the
  * store's log, and each flush may have to write that inode. O_NONBLOCK guards against a FIFO
  * instead. */
-static enum status state_save(int disk_fd)
+static enum status state_save(int disk_fd, struct state_files *files)
 {
     OWN(fd) int file = open(NEW_STATE_FILE, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     static uint8_t record[DISK_TPM_RECORD_SIZE_MAX + 1];
@@ -72,6 +77,9 @@ static enum status state_save(int disk_fd)
     if (!fd_write_all(disk_fd, (struct view){record, DISK_TPM_HEAD_SIZE + (size_t)size})) {
         return STATUS_CLOSED;
     }
+    /* A replaced file is freed here, while the drive works, instead of in swtpm's rename. */
+    fd_close(&files->replaced);
+    *files = (struct state_files){.replaced = files->current, .current = fd_take(&file)};
     TRY(receive(disk_fd, &is_stored, sizeof is_stored));
     return is_stored ? STATUS_OK : STATUS_IO;
 }
@@ -92,7 +100,7 @@ static enum status renames_intercept(int *ret_listener)
 }
 
 /* ENOENT means that a signal has interrupted the call. If swtpm repeats it, we are asked again. */
-static enum status rename_decide(int listener, int disk_fd)
+static enum status rename_decide(int listener, int disk_fd, struct state_files *files)
 {
     struct seccomp_notif call = {0};
     struct seccomp_notif_resp decision = {0};
@@ -101,7 +109,7 @@ static enum status rename_decide(int listener, int disk_fd)
         return errno == ENOENT || errno == EINTR ? STATUS_OK : STATUS_IO;
     }
     decision.id = call.id;
-    if (state_save(disk_fd) == STATUS_OK) {
+    if (state_save(disk_fd, files) == STATUS_OK) {
         decision.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
     } else {
         decision.error = -EIO;
@@ -116,6 +124,7 @@ enum status state_keeper_run(int disk_fd, int qemu_fd, struct view secret)
 {
     OWN(fd) int listener = -1;
     OWN(fd) int pidfd = -1;
+    struct state_files files = {-1, -1};
 
     TRY(renames_intercept(&listener));
     /* swtpm and this process take turns, so each can wake the other on its own CPU. Linux has this
@@ -132,6 +141,6 @@ enum status state_keeper_run(int disk_fd, int qemu_fd, struct view secret)
         if (ends[0].revents) {
             return emulator_wait(pidfd);
         }
-        TRY(rename_decide(listener, disk_fd));
+        TRY(rename_decide(listener, disk_fd, &files));
     }
 }
