@@ -6,6 +6,8 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/vm_snapshot.h"
+#include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_suspend.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/text.h"
@@ -66,6 +68,13 @@ static enum exit_code restore_ask(struct restore *restore, struct cli_session *s
 
 static enum exit_code restore_check(const struct restore *restore)
 {
+    if (vm_is_saved(restore->disk.vm)) {
+        const struct refusal refusal = refusal_make(REFUSAL_WRONG_STATE, "it is suspended to disk");
+
+        return report_refusal_with(
+            restore->cli, what, &refusal,
+            vm_hint_to_run(restore->disk.vm, vm_argument(restore->cli).text).text);
+    }
     for (size_t i = 0; i < restore->set.count; i++) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
         Tccp__VmSnapshotRestore message = message_of(restore, i);
@@ -164,9 +173,7 @@ static enum exit_code start_again(struct restore *restore, struct cli_session *s
              restore->disk.vm->name, restore->snapshot->name, vm_argument(restore->cli).text);
         return exit_code;
     }
-    return vm_wait_for_start(
-        restore->cli, session, &restore->subject,
-        "the restore and the start continue: `tccpctl vm get` shows their progress");
+    return vm_wait_for_start(restore->cli, session, &restore->subject, NULL);
 }
 
 static enum exit_code restore_run(struct restore *restore)

@@ -372,12 +372,10 @@ static enum exit_code vm_resume(struct cli *cli)
     }
     if (option_is_set(cli, "wait")) {
         vm_wait_patiently(cli, session);
-        CLI_TRY(vm_wait(cli, session,
-                        &(struct vm_wait){.subject = &subject,
-                                          .until = "runs",
-                                          .hint = "`tccpctl vm get` shows the VM's state",
-                                          .look = look_for_run,
-                                          .argument = cli}));
+        CLI_TRY(vm_wait(
+            cli, session,
+            &(struct vm_wait){
+                .subject = &subject, .until = "runs", .look = look_for_run, .argument = cli}));
     }
     return done_show(cli, response->done);
 }

@@ -111,7 +111,7 @@ PRINTF_LIKE(2, 3) enum exit_code unchanged_show(const struct cli *cli, const cha
 struct vm_wait {
     const struct vm_subject *subject;
     const char *until; /* "runs" */
-    const char *hint;  /* when the time is up, or at an interrupt: how to go on waiting */
+    const char *hint;  /* for a timeout or an interrupt; NULL suggests `vm get` */
     /* Whether it has come to what is waited for. `vm` is gone afterwards. May ask more itself;
      * whatever is not EXIT_DONE ends the waiting. */
     enum exit_code (*look)(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over);

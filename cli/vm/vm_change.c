@@ -20,8 +20,6 @@
 
 enum { GRACE_DEFAULT_S = 60 };
 
-static const char goes_on[] = "the operation continues: `tccpctl vm get` shows its progress";
-
 enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp__VmStatus *vm,
                              struct vm_subject *ret_subject)
 {
@@ -97,7 +95,6 @@ static enum exit_code change(struct cli *cli, const struct vm_goal *goal,
         struct vm_wait about = *wait;
 
         about.subject = ret_subject;
-        about.hint = goes_on;
         vm_wait_patiently(cli, session);
         CLI_TRY(vm_wait(cli, session, &about));
     }
@@ -240,7 +237,7 @@ static enum exit_code started_show(struct cli *cli, struct cli_session *session,
 
     CLI_TRY(vm_subject_of(cli, "start the VM", vm, &subject));
     if (option_is_set(cli, "wait")) {
-        CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
+        CLI_TRY(vm_wait_for_start(cli, session, &subject, NULL));
         CLI_TRY(vm_policy_after_start(cli, session, vm));
     }
     return unchanged_show(cli, "%s has already been started", vm->name);
@@ -275,7 +272,7 @@ enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
         return started_show(cli, session, vm);
     }
     if (option_is_set(cli, "wait")) {
-        CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
+        CLI_TRY(vm_wait_for_start(cli, session, &subject, NULL));
         CLI_TRY(vm_policy_after_start(cli, session, vm));
     }
     CLI_TRY(done_show(cli, response->done));

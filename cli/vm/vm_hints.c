@@ -110,6 +110,11 @@ struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
                                                     : "");
 }
 
+struct vm_hint vm_hint_to_follow(const char *word)
+{
+    return hint_make("the operation continues: `tccpctl vm get %s` shows its progress", word);
+}
+
 static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
                                     Tccp__AdminRequest__KindCase asked)
 {
@@ -123,7 +128,9 @@ static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
         return no_hint;
     }
     if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
-        return vm_hint_to_run(vm, word);
+        return hint_make("%s%s",
+                         asked == ASKED(SUSPEND) ? "with --if-needed, this is not an error; " : "",
+                         vm_hint_to_run(vm, word).text);
     }
     if (asked == ASKED(RESUME) && vm_is_in(vm, WIRE_VM_RUNNING) && !vm->stop_pending &&
         !vm_is_suspended(vm)) {

@@ -19,6 +19,8 @@ bool vm_is_suspended(const Tccp__VmStatus *vm);
 /* All three are pure. `word` names the VM in the suggested commands: see vm_argument(). */
 struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word);
 struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word);
+/* For a wait that ends before its operation does. */
+struct vm_hint vm_hint_to_follow(const char *word);
 struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
                                   Tccp__AdminRequest__KindCase asked,
                                   const struct refusal *refusal);

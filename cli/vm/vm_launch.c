@@ -215,6 +215,10 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
     }
     CLI_TRY(launch_size_check(cli, launch->session));
     CLI_TRY(launch_pause_check(launch->session, launch->policy.max_pause_ms));
+    if (option_is_set(cli, "may-suspend") && option_is_set(cli, "ephemeral")) {
+        return report_usage(cli, "a suspended VM keeps its memory on a persistent disk: leave out "
+                                 "--ephemeral or --may-suspend");
+    }
     if (launch->has_vtpm) {
         CLI_TRY(vm_tpm_launch_check(cli, launch->session, launch->disk.lasts));
     }

@@ -39,6 +39,10 @@ static enum exit_code look_for_suspension(void *argument, const Tccp__VmStatus *
     if (wire_suspension_of(vm->suspension) != WIRE_SUSPENSION_NONE) {
         return EXIT_DONE;
     }
+    if (vm->stop_pending) {
+        return report(cli, EXIT_FAILED, vm_hint_to_run(vm, vm_argument(cli).text).text,
+                      "%s was not suspended: it is being stopped", vm->name);
+    }
     return report(cli, EXIT_FAILED,
                   vm_is_in(vm, WIRE_VM_RUNNING) || vm_is_in(vm, WIRE_VM_RESUMING)
                       ? "the guest keeps running"
@@ -55,7 +59,6 @@ enum exit_code vm_wait_for_suspension(struct cli *cli, struct cli_session *sessi
                    &(struct vm_wait){
                        .subject = subject,
                        .until = "is suspended",
-                       .hint = "the suspension continues: `tccpctl vm get` shows its progress",
                        .look = look_for_suspension,
                        .argument = cli,
                        .takes_end = true,

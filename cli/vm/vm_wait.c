@@ -166,6 +166,8 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
 {
     const uint64_t begun_ms = time_boot_ms();
     char message[DETAIL_SIZE + STATE_SIZE + 2 * sizeof wait->subject->name];
+    const struct vm_hint usual = vm_hint_to_follow(scoped_name_of(cli, wait->subject->name).text);
+    const char *hint = wait->hint ?: usual.text;
     struct sight sight = {.state = ""};
     bool is_over = false;
     enum exit_code exit_code;
@@ -173,8 +175,8 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
     note(cli, "waiting until %s %s ...", wait->subject->name, wait->until);
     (void)snprintf(message, sizeof message, "no answer in %u s about the state of %s",
                    cli->timeout_s, wait->subject->name);
-    session_set_waiting(session, message, wait->hint);
-    progress_tell_interrupt(cli, wait->hint);
+    session_set_waiting(session, message, hint);
+    progress_tell_interrupt(cli, hint);
     for (;;) {
         const uint64_t asked_ms = time_boot_ms();
         uint64_t now_ms;

@@ -7,6 +7,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/health/health.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
@@ -240,10 +241,12 @@ static enum status attest_read(const struct admin_call *call, struct health_ques
 
 static struct refusal refusal_to_look(const struct vm *vm)
 {
+    const char *state = suspension_is_saved(vm) ? "suspended to disk" : vm_state_name(vm->state);
+
     return refusal_make(REFUSAL_WRONG_STATE,
                         "the VM is %s: only a running VM can be checked; `tccpctl vm health` shows "
                         "the last verdicts",
-                        health_holds(vm) ? "held for its health" : vm_state_name(vm->state));
+                        health_holds(vm) ? "held for its health" : state);
 }
 
 static void looked(void *argument, enum status status)

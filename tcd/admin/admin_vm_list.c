@@ -36,7 +36,7 @@ static void fill_card(struct card_item *item, const struct vm_card *card)
 /* Released clients know no state for it, and treat a suspended VM rightly as a stopped one. */
 static const char *suspension_word(const struct vm *vm)
 {
-    if (suspension_is_saved(vm)) {
+    if (suspension_is_saved(vm) || vm->suspension.former_grant != 0) {
         return vm->state == VM_STOPPED ? "saved" : "loading";
     }
     return vm->suspension.phase == SUSPENSION_REQUESTED ? "saving" : "";

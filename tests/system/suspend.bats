@@ -137,6 +137,7 @@ uses_at_most()
 
     launch web --may-migrate --no-restart
     secret=$(cut -d ' ' -f 2 web.tick)
+    customer vm snapshot create web early
     run -5 perimeter_ctl vm suspend web
     [[ $output == *may-suspend* ]]
     customer vm suspend web --wait
@@ -160,6 +161,12 @@ uses_at_most()
     [[ $output == *'vm resume web'* ]]
     run ! customer vm stop web
     [[ $output == *--yes* ]]
+    run ! customer vm suspend web
+    [[ $output == *--if-needed* ]]
+    run -64 customer vm launch image --name brief --ephemeral --may-suspend
+    [[ $output == *'persistent disk'* ]]
+    run ! customer vm snapshot restore web early --yes
+    [[ $output == *'vm resume web'* && $output != *'is lost'* ]]
     customer vm suspend web --if-needed
     state_is web suspended
 }

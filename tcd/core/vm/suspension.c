@@ -177,7 +177,8 @@ enum refusal_code suspension_check_command(struct registry *registry, const stru
                             "it was suspended before a recovery, so only an owner can resume it");
     }
     if (suspension_is_saved(vm) && conflicts[kind]) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is suspended to disk");
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is %s",
+                            vm->state == VM_STOPPED ? "suspended to disk" : "being resumed");
     }
     if (vm->suspension.former_grant != 0 && conflicts[kind]) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is being resumed");
@@ -215,6 +216,9 @@ bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_caus
         return true;
     }
     if (!is_current(vm, command->vm.saved_generation)) {
+        if (command->vm.saved_generation != 0 && vm->stop_requested) {
+            state_text(vm->detail, sizeof vm->detail, "its saved memory was discarded");
+        }
         return false;
     }
     if (suspension->phase != SUSPENSION_REQUESTED) {

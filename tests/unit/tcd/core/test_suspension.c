@@ -238,6 +238,16 @@ TEST(the_hardware_of_a_suspended_vm_changes_only_after_a_stop_has_discarded_its_
     assert_string_equal(find(label), "wrong-state");
 }
 
+TEST(a_stop_that_overtakes_a_suspension_says_that_the_memory_is_gone)
+{
+    run_with(ALONE, false);
+    assert_string_equal(request_by(FIXTURE_ALICE, false), "none");
+    assert_verdict_as(FIXTURE_ALICE, OF_VM(COMMAND_VM_STOP_REQUESTED), "none");
+    end_saved(vm()->generation);
+    assert_false(suspension_is_saved(vm()));
+    assert_string_equal(vm()->detail, "its saved memory was discarded");
+}
+
 TEST(it_resumes_only_where_its_disk_and_its_cpu_are)
 {
     (void)suspend_on(SHARING);
