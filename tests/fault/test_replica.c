@@ -238,7 +238,8 @@ TEST(a_vote_reaches_a_member_that_has_restarted)
     /* The first asks once, and only the third hears it. */
     cluster_listen(cluster, 200);
     proxy_set_cut(cluster->proxy, 0, 1, true);
-    (void)member_change(cluster, 1, "step-down", 1, "");
+    /* The second never hears of its successor, so it would answer only after the next election. */
+    member_order(cluster, 1, "step-down c 1");
     assert_int_equal(cluster_wait_leader(cluster, 1, WAIT_MS), 0);
     cluster_free(cluster);
 }
