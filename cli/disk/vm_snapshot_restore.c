@@ -49,6 +49,7 @@ static enum exit_code restore_ask(struct restore *restore, struct cli_session *s
 {
     enum exit_code exit_code = EXIT_DONE;
 
+    ASSERT(restore->set.count > 0);
     for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
         Tccp__VmSnapshotRestore message = message_of(restore, i);
 

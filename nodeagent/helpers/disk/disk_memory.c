@@ -16,6 +16,7 @@
 enum {
     PIECE_SIZE = STORE_WRITE_SIZE_MAX,
     READ_AHEAD_SIZE = 2 * PIECE_SIZE,
+    LEAVES_AHEAD_SIZE = 2 * READ_AHEAD_SIZE,
     /* Besides the pages, a stream has 8 bytes for each of them, video memory and firmware. */
     PAGE_OVERHEAD_DIVISOR = 256,
     DEVICES_SIZE = 64 << 20,
@@ -259,8 +260,7 @@ static enum status piece_load(struct disk_memory *memory)
         store_foresee(store_of(memory), offset + ahead, PIECE_SIZE);
     }
     /* Otherwise each announcement would wait for its leaves, behind all of those pieces. */
-    store_foresee_leaves(store_of(memory), offset + READ_AHEAD_SIZE + 2 * PIECE_SIZE, PIECE_SIZE,
-                         false);
+    store_foresee_leaves(store_of(memory), offset + LEAVES_AHEAD_SIZE, PIECE_SIZE, false);
     TRY(store_read(store_of(memory), offset, memory->buffer.data, PIECE_SIZE));
     memory->filled_size = (size_t)min_u64(left, PIECE_SIZE);
     memory->sent_size = 0;
