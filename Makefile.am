@@ -24,7 +24,7 @@ sbin_PROGRAMS =
 libexec_PROGRAMS =
 dist_man_MANS =
 TESTS =
-# These run only in ./check --all. Shorter tests of the same subjects run in ./check.
+# These run only in ./check --all.
 LONG_TESTS =
 
 # Every test speaks TAP, and none may hang: after TEST_LIMIT_S seconds it is killed, which the driver counts as an error.

@@ -1,5 +1,5 @@
 AC_PREREQ([2.71])
-AC_INIT([tccp], [0.1.0])
+AC_INIT([tccp], [0.4.0])
 AC_CONFIG_SRCDIR([lib/base/status.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_HEADERS([config.h])
@@ -74,7 +74,8 @@ AS_IF([test "x$enable_coverage" = xyes], [
   TCCP_LDHARDENING="$TCCP_LDHARDENING --coverage"])
 AS_IF([test "x$enable_fuzz" = xyes], [
   # clang 14 has -ftrivial-auto-var-init=zero only under protest; and a fuzzer should see what is uninitialised.
-  TCCP_HARDENING="-fstack-protector-strong -fPIE -fsanitize=fuzzer-no-link,address,undefined -fno-omit-frame-pointer"
+  TCCP_HARDENING="-fstack-protector-strong -fPIE -fsanitize=fuzzer-no-link,address,undefined \
+-fno-sanitize-recover=all -fno-omit-frame-pointer"
   TCCP_LDHARDENING="$TCCP_LDHARDENING -fsanitize=address,undefined"
   TCCP_FORTIFY=""])
 AM_CONDITIONAL([FUZZ], [test "x$enable_fuzz" = xyes])

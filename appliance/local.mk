@@ -36,5 +36,5 @@ LINK_HOST = appliance/host/libhost.a lib/transport/libtransport.a lib/daemon/lib
 noinst_PROGRAMS += appliance/host/tccp-host
 appliance_host_tccp_host_SOURCES = %D%/host/main.c
 appliance_host_tccp_host_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-appliance_host_tccp_host_LDADD = $(LINK_HOST)
+appliance_host_tccp_host_LDADD = $(VERSION_STAMP) $(LINK_HOST)
 dist_man_MANS += docs/man/tccp-host.8 docs/man/tccp-host.conf.5

@@ -16,7 +16,7 @@ const struct option_spec common_options[] = {
     {"verbose", 'v', NULL, "print more messages"},
     {"no-color", 0, NULL, "do not use colours"},
     {"help", 'h', NULL, "show help"},
-    {"version", 'V', NULL, "show the version of this program"},
+    {"version", 'V', NULL, "show the version and commit of this program"},
     {NULL, 0, NULL, NULL},
 };
 
@@ -96,7 +96,8 @@ static const struct cli_command lone_commands[] = {
      "Example:\n"
      "  tccpctl help vm launch",
      help_options, help_run},
-    {"version", NULL, "", 0, 0, "show the version of this program", NULL, NULL, version_run},
+    {"version", NULL, "", 0, 0, "show the version and commit of this program", NULL, NULL,
+     version_run},
     {0},
 };
 

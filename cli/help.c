@@ -1,6 +1,7 @@
 /* Help and the man page, both made of the tables of commands. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "lib/base/version.h"
 
 #include "config.h"
 
@@ -289,9 +290,11 @@ enum exit_code help_run(struct cli *cli)
 
 enum exit_code version_run(struct cli *cli)
 {
-    static const struct column columns[] = {{"VERSION", "version", 0}, {NULL, NULL, 0}};
+    static const struct column columns[] = {
+        {"VERSION", "version", 0}, {"COMMIT", "commit", 0}, {NULL, NULL, 0}};
     OWN(value) struct value *object = value_object();
 
-    value_set_string(object, "version", PACKAGE_VERSION);
+    value_set_string(object, "version", version_number());
+    value_set_string(object, "commit", version_commit());
     return output_object(cli, object, columns);
 }

@@ -186,7 +186,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_wait.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c
-cli_tccpctl_LDADD = $(LINK_CLI)
+cli_tccpctl_LDADD = $(VERSION_STAMP) $(LINK_CLI)
 
 # The man page is the program's own word.
 man1_MANS = cli/tccpctl.1

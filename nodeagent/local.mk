@@ -32,7 +32,7 @@ sbin_PROGRAMS += nodeagent/launcher/tccp-launcher
 nodeagent_launcher_tccp_launcher_SOURCES = \
 	%D%/launcher/confinement.c %D%/launcher/confinement.h \
 	%D%/launcher/main.c
-nodeagent_launcher_tccp_launcher_LDADD = $(LINK_LAUNCHER_PROGRAM) $(SECCOMP_LIBS)
+nodeagent_launcher_tccp_launcher_LDADD = $(VERSION_STAMP) $(LINK_LAUNCHER_PROGRAM) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-launcher.8 docs/man/tccp-launcher.conf.5
 
 # Network cards: the agent's client, and tccp-port, whose parts are a library for tests.
@@ -57,7 +57,7 @@ nodeagent_port_libport_a_SOURCES = \
 LINK_PORT = nodeagent/port/libport.a $(LINK_PORT_CLIENT) $(NFTABLES_LIBS) $(MNL_LIBS) $(SECCOMP_LIBS)
 sbin_PROGRAMS += nodeagent/port/tccp-port
 nodeagent_port_tccp_port_SOURCES = %D%/helpers/port/main.c
-nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)
+nodeagent_port_tccp_port_LDADD = $(VERSION_STAMP) $(LINK_PORT) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-port.8
 
 # Disks that last: the agent's client, and tccp-disk, whose parts are a library for tests.
@@ -89,7 +89,7 @@ LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a
 # The launcher looks for the program beside its own, here as where it is installed.
 sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/helpers/disk/main.c
-nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
+nodeagent_launcher_tccp_disk_LDADD = $(VERSION_STAMP) $(LINK_DISK_SERVER) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-disk.8
 
 # Virtual TPMs. The launcher looks for the program beside its own.
@@ -99,7 +99,7 @@ nodeagent_launcher_tccp_tpm_SOURCES = \
 	%D%/helpers/tpm/main.c \
 	%D%/helpers/tpm/manufacture.c %D%/helpers/tpm/manufacture.h \
 	%D%/helpers/tpm/state_keeper.c %D%/helpers/tpm/state_keeper.h
-nodeagent_launcher_tccp_tpm_LDADD = lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(LINK_DAEMON) $(SECCOMP_LIBS)
+nodeagent_launcher_tccp_tpm_LDADD = $(VERSION_STAMP) lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(LINK_DAEMON) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-tpm.8
 
 # Looking into guests: tccp-monitor, whose parts are a library for tests. The launcher looks for it beside its own program.
@@ -113,7 +113,7 @@ LINK_MONITOR = nodeagent/monitor/libmonitor.a nodeagent/launcher/liblauncher.a l
 	$(LINK_SCAN) $(LINK_HEALTH) $(LINK_CRYPTO) $(SECCOMP_LIBS)
 sbin_PROGRAMS += nodeagent/launcher/tccp-monitor
 nodeagent_launcher_tccp_monitor_SOURCES = %D%/helpers/monitor/main.c
-nodeagent_launcher_tccp_monitor_LDADD = $(LINK_MONITOR)
+nodeagent_launcher_tccp_monitor_LDADD = $(VERSION_STAMP) $(LINK_MONITOR)
 dist_man_MANS += docs/man/tccp-monitor.8
 
 # Serial lines, their logs, and the owners' channels.
@@ -136,7 +136,7 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/image/reach.c %D%/image/reach.h \
 	%D%/helpers/fetch/upload.c %D%/helpers/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
-nodeagent_tccp_fetch_LDADD = lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a $(LINK_PROTO) \
+nodeagent_tccp_fetch_LDADD = $(VERSION_STAMP) lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a $(LINK_PROTO) \
 	$(LINK_OBJECTS) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-fetch.8
 
@@ -248,5 +248,5 @@ nodeagent_nodeagent_SOURCES = %D%/main.c %D%/mark_command.c %D%/mark_command.h \
 	%D%/software_list.c %D%/software_list.h \
 	%D%/unlock.c %D%/unlock.h
 nodeagent_nodeagent_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-nodeagent_nodeagent_LDADD = lib/checkup/libcheckup.a lib/policy/libpolicy.a $(LINK_VMS)
+nodeagent_nodeagent_LDADD = $(VERSION_STAMP) lib/checkup/libcheckup.a lib/policy/libpolicy.a $(LINK_VMS)
 dist_man_MANS += docs/man/nodeagent.8 docs/man/nodeagent.conf.5

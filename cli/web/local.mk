@@ -29,4 +29,4 @@ cli_tccp_web_SOURCES = \
 	%D%/server.c %D%/server.h \
 	%D%/web_config.c %D%/web_config.h
 cli_tccp_web_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(MICROHTTPD_CFLAGS)
-cli_tccp_web_LDADD = $(LINK_WEB) $(MICROHTTPD_LIBS)
+cli_tccp_web_LDADD = $(VERSION_STAMP) $(LINK_WEB) $(MICROHTTPD_LIBS)

@@ -27,4 +27,5 @@ lib_base_libbase_a_SOURCES = \
 	%D%/table.c %D%/table.h \
 	%D%/text.c %D%/text.h %D%/text_base64.c %D%/text_show.c \
 	%D%/time_text.c %D%/time_text.h %D%/duration_text.c \
-	%D%/typed.c %D%/typed.h
+	%D%/typed.c %D%/typed.h \
+	%D%/version.c %D%/version.h
