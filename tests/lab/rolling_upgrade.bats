@@ -28,7 +28,7 @@ teardown_file() {
 # The units contain the prefix, so they are made again, in a copy of the build that other tests share.
 make_archive() {
     cp -a "$release/." "$desk/release"
-    rm "$desk"/release/build/packaging/systemd/*.service
+    rm -f "$desk"/release/build/packaging/systemd/*.service
     env -u MAKEFLAGS make -s -C "$desk/release/build" install prefix=/usr sysconfdir=/etc DESTDIR="$desk/stage"
     XZ_OPT=-0 tar -C "$desk/stage" -cJf "$site/tccp.tar.xz" usr
 }
