@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# The packages on hosts with systemd and a running VM, which start with the last release's tarball.
+# The packages on hosts with systemd and a running VM, which start with the tarball of 14f753e, the last release that
+# had no packages.
 # The tests build on each other: they install, upgrade, purge and install again.
 
 load packages
@@ -20,11 +21,10 @@ release_stage() {
 }
 
 setup_file() {
-    local commit host status=0
+    local commit=14f753e host status=0
 
-    commit=$(grep -oE '^[0-9a-f]+' "$TOP_SRCDIR/tests/support/releases" | tail -n 1)
     "$TOP_SRCDIR/build-aux/build-release" "$commit" "$TOP_BUILDDIR/releases/$commit" || status=$?
-    [ "$status" != 77 ] || skip "the git history does not reach the last release"
+    [ "$status" != 77 ] || skip "the git history does not reach release $commit"
     [ "$status" = 0 ]
     hosts_begin
     release_stage "$TOP_BUILDDIR/releases/$commit" "$TCCP_LAB/shared/release"

@@ -17,6 +17,12 @@ declare -A daemons=(
     [nodeagent]=nodeagent/nodeagent
     [tccp-launcher]=nodeagent/launcher/tccp-launcher
 )
+left_out='^$'
+if [ -e "$built/cli/tccp-web" ]; then
+    daemons[tccp-web]=cli/tccp-web
+else
+    left_out='^[a-z]* tccp-web '
+fi
 
 # is CLAIM ACTUAL EXPECTED
 is()
@@ -48,6 +54,8 @@ unknown_keys()
     local program key message
 
     grep -h '^key ' "$@" | sort -u | while read -r _ program key; do
+        # tccp-host does not read its configuration from a file, and tccp-web is optional.
+        [ -n "${daemons[$program]:-}" ] || continue
         printf '%s\n' "$key" >"$scratch/conf"
         message=$("$built/${daemons[$program]}" --config "$scratch/conf" 2>&1 </dev/null)
         [[ $message == *"premature end of file"* ]] || printf '%s %s\n' "$program" "$key"
@@ -56,7 +64,7 @@ unknown_keys()
 
 is the_interface_can_be_listed "$("$lists/list" "$top" "$built" 2>&1 >"$scratch/now" || echo failed)" ""
 while read -r release; do
-    is "nothing_of_release_${release}_is_missing" "$(missing "$lists/$release.txt" "$scratch/now")" ""
+    is "nothing_of_release_${release}_is_missing" "$(missing "$lists/$release.txt" "$scratch/now" | grep -v "$left_out")" ""
 done <"$top/tests/support/releases"
 is the_programs_accept_every_released_key "$(unknown_keys "$lists"/*.txt)" ""
 

@@ -68,6 +68,8 @@ setup() {
     [ -f "$perimeter_place" ] || skip "the git history does not reach release $release"
     cd "$perimeter" || return
     release_level=$(cat level)
+    latest_level=$(sed -n 's/^ *LEVEL_LATEST = \([0-9]*\),.*/\1/p' "$TOP_SRCDIR/tcd/core/codec/level.h")
+    [ "$latest_level" -ge "$release_level" ]
 }
 
 needs_root() {
@@ -193,7 +195,11 @@ snapshots_are() {
     nobody_halted
     level_is "$release_level"
     run -1 perimeter_ctl cluster raise-level
-    grep -q "not every member" <<<"$output"
+    if [ "$release_level" = "$latest_level" ]; then
+        grep -q "the latest" <<<"$output"
+    else
+        grep -q "not every member" <<<"$output"
+    fi
     # The first release's client leaves the check of names to the coordinator.
     programs=$last run ! perimeter_ctl node cordon "n 2"
     grep -q "character 2 is a space" <<<"$output"
@@ -223,8 +229,8 @@ snapshots_are() {
     upgrade tc2
     level_is "$release_level"
     upgrade tc3
-    eventually 20 tc1 tc2 tc3 -- level_is 7
-    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 7 ]
+    eventually 20 tc1 tc2 tc3 -- level_is "$latest_level"
+    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = "$latest_level" ]
     run -1 perimeter_ctl cluster raise-level
     grep -q "the latest" <<<"$output"
     # What was launched before counts, too.
@@ -311,6 +317,7 @@ snapshots_are() {
 }
 
 @test "a member of the release that would join is refused, and told what to install" {
+    [ "$release_level" != "$latest_level" ] || skip "release $release knows the latest command level"
     process_end tc3
     rm -r "$perimeter/tc3/state"
     programs=$last perimeter_start tc3

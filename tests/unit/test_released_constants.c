@@ -5,6 +5,7 @@
  * If a test here fails, restore the old value and put the new constant at the end of its list. Add
  * new constants here when they are released. test_level.c covers the replicated state.
  */
+#include "lib/appliance/drive.h"
 #include "lib/base/refusal.h"
 #include "lib/base/status.h"
 #include "lib/crypto/x509.h"
@@ -16,6 +17,7 @@
 #include "lib/health/verdict.h"
 #include "lib/protocol/console/console_frame.h"
 #include "lib/protocol/console/console_message.h"
+#include "lib/protocol/disk/storage_role.h"
 #include "lib/protocol/vm/guest_platform.h"
 #include "nodeagent/disk/disk_control.h"
 #include "nodeagent/health/monitor_message.h"
@@ -23,6 +25,8 @@
 #include "nodeagent/image/fetch_call.h"
 #include "nodeagent/launcher/message.h"
 #include "nodeagent/net/port_message.h"
+#include "tcd/core/records.h"
+#include "tcd/state/state_anchor.h"
 #include "tests/support/base/test.h"
 
 /* The constants have consecutive values, beginning with `first`. */
@@ -48,7 +52,8 @@ TEST(the_launcher_protocol_keeps_its_numbers)
 {
     assert_numbered_from(1, LAUNCHER_TRUST, LAUNCHER_LEASE, LAUNCHER_START, LAUNCHER_GRANT,
                          LAUNCHER_SETTLE, LAUNCHER_FREEZE, LAUNCHER_DESTROY, LAUNCHER_LIST,
-                         LAUNCHER_PROLONG, LAUNCHER_INSPECT, LAUNCHER_MONITOR, LAUNCHER_SWITCHES);
+                         LAUNCHER_PROLONG, LAUNCHER_INSPECT, LAUNCHER_MONITOR, LAUNCHER_SWITCHES,
+                         LAUNCHER_KEEP_DISK, LAUNCHER_TOKEN_PORT);
     assert_numbered_from(1, LAUNCHER_ANSWER, LAUNCHER_INVENTORY, LAUNCHER_STATE, LAUNCHER_GONE);
     assert_numbered_from(0, GUEST_PREPARING, GUEST_RUNNING, GUEST_SETTLING, GUEST_FROZEN,
                          GUEST_STOPPED, GUEST_KILLED);
@@ -61,15 +66,20 @@ TEST(the_launcher_protocol_keeps_its_numbers)
     assert_int_equal(START_FLAG_KERNEL, 2);
     assert_int_equal(START_FLAG_SETUP, 4);
     assert_int_equal(START_FLAG_DISK, 8);
+    assert_int_equal(START_FLAG_VERSION, 16);
+    assert_int_equal(START_FLAG_TOKEN_PORT, 32);
+    assert_int_equal(START_FLAG_TPM, 64);
 }
 
 TEST(the_helper_protocols_keep_their_numbers)
 {
-    assert_numbered_from(1, DISK_REQUEST_SETUP, DISK_REQUEST_RUN, DISK_REQUEST_NOTE,
-                         DISK_REQUEST_RELEASE, DISK_REQUEST_COPY, DISK_REQUEST_LOOK,
-                         DISK_REQUEST_CUT, DISK_REQUEST_CANCEL, DISK_REQUEST_ADD, DISK_REQUEST_SEND,
-                         DISK_REQUEST_RECEIVE, DISK_REQUEST_LIST, DISK_REQUEST_DROP,
-                         DISK_REQUEST_CUT_ALL);
+    assert_numbered_from(
+        1, DISK_REQUEST_SETUP, DISK_REQUEST_RUN, DISK_REQUEST_NOTE, DISK_REQUEST_RELEASE,
+        DISK_REQUEST_COPY, DISK_REQUEST_LOOK, DISK_REQUEST_CUT, DISK_REQUEST_CANCEL,
+        DISK_REQUEST_ADD, DISK_REQUEST_SEND, DISK_REQUEST_RECEIVE, DISK_REQUEST_LIST,
+        DISK_REQUEST_DROP, DISK_REQUEST_CUT_ALL, DISK_REQUEST_TPM, DISK_REQUEST_MEMORY_RESERVE,
+        DISK_REQUEST_MEMORY_SAVE, DISK_REQUEST_MEMORY_WATCH, DISK_REQUEST_MEMORY_SEAL,
+        DISK_REQUEST_MEMORY_FIND, DISK_REQUEST_MEMORY_LOAD, DISK_REQUEST_MEMORY_DROP);
     assert_numbered_from(0, DISK_COPY_NONE, DISK_COPY_UNDER_WAY, DISK_COPY_IN_STEP,
                          DISK_COPY_FAILED, DISK_COPY_ARRIVED);
     assert_numbered_from(1, MONITOR_SETUP, MONITOR_SCAN, MONITOR_REGISTERS);
@@ -84,7 +94,7 @@ TEST(the_helper_protocols_keep_their_numbers)
 TEST(disk_files_and_disk_transfers_keep_their_numbers)
 {
     assert_numbered_from(0, STORE_FILE_DATA, STORE_FILE_LEAVES, STORE_FILE_TREE, STORE_FILE_LOG);
-    assert_numbered_from(1, STORE_RECORD_MARK, STORE_RECORD_WRITE);
+    assert_numbered_from(1, STORE_RECORD_MARK, STORE_RECORD_WRITE, STORE_RECORD_DISCARD);
     assert_numbered_from(1, DISK_FRAME_DATA, DISK_FRAME_SYNC, DISK_FRAME_WHOLE, DISK_FRAME_SYNCED,
                          DISK_FRAME_ARRIVED, DISK_FRAME_NO_ROOM);
 }
@@ -107,7 +117,24 @@ TEST(certificates_and_health_records_keep_their_numbers)
     assert_numbered_from(0, PROPERTY_STARTUP, PROPERTY_RUNTIME, PROPERTY_CPU, PROPERTY_MEMORY,
                          PROPERTY_MIGRATION, PROPERTY_COVERT);
     assert_numbered_from(0, VERDICT_NONE, VERDICT_HEALTHY, VERDICT_UNKNOWN, VERDICT_UNHEALTHY);
-    assert_numbered_from(0, TRAIT_SECURE_BOOT, TRAIT_HARDWARE_TPM, TRAIT_ISOLATION);
+    assert_numbered_from(0, TRAIT_SECURE_BOOT, TRAIT_HARDWARE_TPM, TRAIT_ISOLATION,
+                         TRAIT_HOST_PROFILE);
+}
+
+TEST(the_records_of_a_closed_host_keep_their_places)
+{
+    assert_numbered_from(0, DRIVE_RECORD_SLOTS, DRIVE_RECORD_CONFIG, DRIVE_RECORD_LABEL,
+                         DRIVE_RECORD_SEED, DRIVE_RECORD_TRIAL);
+    assert_numbered_from(0, ANCHORED_MEMBER, ANCHORED_RECOVERY);
+}
+
+TEST(storage_and_suspension_keep_their_numbers)
+{
+    assert_numbered_from(0, STORAGE_SHARED, STORAGE_LOCAL, STORAGE_EXPORTS);
+    assert_numbered_from(0, DISK_HOSTS_ANY, DISK_HOSTS_CLOSED);
+    assert_numbered_from(0, SUSPENSION_NONE, SUSPENSION_REQUESTED, SUSPENSION_SAVED,
+                         SUSPENSION_DISCARDED);
+    assert_numbered_from(0, WAKE_ON_REQUEST, WAKE_WHEN_PLACED, WAKE_AFTER_SHUTDOWN);
 }
 
 /* Refusals are sent by name, and the agent rejects a message with a name that it does not know. */
@@ -133,7 +160,11 @@ TEST(refusals_keep_their_names)
         "no-room", "image-digest", "order", "proof", "grant-expired", "development", "node-absent",
         "other-seed", "members-dropped", "member-unfit", "no-operator", "nodes-too-old", "quota",
         "network-unknown", "network-full", "network-in-use", "card", "no-console", "image-source",
-        "disk-older", "disk-newer", "disk-changed", "disk-missing", "export",
+        "disk-older", "disk-newer", "disk-changed", "disk-missing", "export", "backup-damaged",
+        "share-damaged", "too-few-shares", "request-not-fresh", "quorum-loss", "stranded-disks",
+        "displaced-customers", "storage-unavailable", "disk-unreachable", "image-store",
+        "audit-altered", "audit-fork", "audit-rollback", "audit-gap", "policy-change",
+        "policy-outdated", "not-closed",
     };
     /* clang-format on */
 
