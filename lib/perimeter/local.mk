@@ -24,6 +24,6 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/memory.c %D%/memory.h %D%/memory_text.c \
 	%D%/recovery.c %D%/recovery.h %D%/era.h \
 	%D%/restore_order.c %D%/restore_order.h \
-	%D%/root.c %D%/root.h %D%/root_private.h %D%/root_succession.c \
+	%D%/root.c %D%/root.h %D%/root_build.c %D%/root_private.h %D%/root_succession.c \
 	%D%/seed_shares.c %D%/seed_shares.h \
 	%D%/signed_document.c %D%/signed_document.h %D%/signed_document_make.c
