@@ -8,21 +8,19 @@
 # The packages are unpacked once, into the build directory or into $TCCP_QEMU_10_ROOT. They include no UEFI firmware.
 # shellcheck shell=bash
 
+# shellcheck source=tests/guest/debian.sh
+. "$TOP_SRCDIR/tests/guest/debian.sh"
+
 # QEMU's sandbox sees only /usr. Every Debian system has this directory, and no test needs its contents.
 qemu_10_prefix=/usr/games
 qemu_10=$qemu_10_prefix/bin/qemu-system-x86_64
 
 qemu_10_unpack()
 {
-    local root=$1 libraries=$qemu_10_prefix/lib/x86_64-linux-gnu mirror
+    local root=$1 libraries=$qemu_10_prefix/lib/x86_64-linux-gnu
 
-    # shellcheck disable=SC2016  # apt's own variables
-    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Component: main' 'Identifier: Packages' |
-        sed -n 1p)
     rm -rf "$root.new"
-    outside mmdebstrap --quiet --mode=root --variant=extract --include=qemu-system-x86 \
-        --aptopt='Acquire::Retries "8"' --aptopt='Acquire::Check-Valid-Until "false"' \
-        --aptopt='Acquire::Languages "none"' trixie "$root.new" "deb $mirror trixie main" 3>&- 4>&- 9>&- || return
+    debian_bootstrap trixie "$root.new" --quiet --variant=extract --include=qemu-system-x86 || return
     # The sandbox passes no environment, so the program itself has to name its loader and its libraries.
     patchelf --set-interpreter "$libraries/ld-linux-x86-64.so.2" --force-rpath --set-rpath "$libraries" \
         "$root.new/usr/bin/qemu-system-x86_64" && mv "$root.new" "$root"

@@ -13,14 +13,14 @@ play() {
 }
 
 @test "the playbook launches a VM and configures its guest, and then has nothing to change" {
-    local images=$TOP_BUILDDIR/tests/guest/cloud
+    local disk
 
-    outside "$TOP_SRCDIR/tests/guest/build-cloud-image" "$images"
+    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
     cp "$TOP_SRCDIR"/ansible/examples/* site
     cd site
     mkdir inventory
     ssh-keygen -q -t ed25519 -N '' -f id_ed25519
-    tccpctl image seal "$images/debian-12-genericcloud-amd64.qcow2" --out web --vcpu 1 --memory 512M --no-kernel-profile
+    tccpctl image seal "$disk" --out web --vcpu 1 --memory 512M --no-kernel-profile
     play --check
     grep -E '^localhost .* changed=2 ' <<<"$output"
     run -4 tccpctl vm get web

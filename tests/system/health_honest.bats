@@ -114,7 +114,7 @@ has_ended() {
 @test "nor is a whole Debian accused that boots, reboots, and loads kvm by itself" {
     local disk
 
-    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" "$TOP_BUILDDIR/tests/guest/cloud")
+    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
     customer image seal "$disk" --out debian --vcpu 2 --memory 512M
     # The image keeps udev from loading kvm, which would slow the other tests down.
     cat >debian.yaml <<'END'

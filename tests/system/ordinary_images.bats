@@ -66,7 +66,7 @@ seal() {
     local disk
 
     name=$1
-    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" "$TOP_BUILDDIR/tests/guest/cloud" "$2")
+    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud" "$2")
     shift 2
     perimeter_step customer image seal "$disk" --out "$name" --vcpu 1 --memory 512M "$@"
 }
