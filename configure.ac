@@ -24,8 +24,13 @@ AC_ARG_ENABLE([fuzz],
   [AS_HELP_STRING([--enable-fuzz], [build the fuzz targets with libFuzzer (needs CC=clang); without it they replay their corpus])])
 
 PKG_CHECK_MODULES([LIBUV], [libuv >= 1.44])
-PKG_CHECK_MODULES([RAFT], [raft >= 0.22.1], [],
-  [AC_MSG_ERROR([libraft 0.22.1 or newer is needed (Debian 12: bookworm-backports); older versions lose data on a full disk])])
+# tcd corrects libraft from the inside, so another version may compile and still be wrong. This test comes first because
+# PKG_CHECK_MODULES skips its own when RAFT_CFLAGS and RAFT_LIBS are set.
+PKG_CHECK_EXISTS([raft = 0.22.1], [],
+  [AC_MSG_ERROR([libraft 0.22.1 is needed, but found $($PKG_CONFIG --modversion raft 2>/dev/null || echo none).
+Install libraft-dev from bookworm-backports or Debian 13, or build 0.22.1 and set PKG_CONFIG_PATH.
+TCCP's corrections to libraft are tested only with that version: see docs/libraft/README.md.])])
+PKG_CHECK_MODULES([RAFT], [raft])
 # Statically, so that some of its inner functions can be ours: tcd/replication/raft_wrap.h.
 AS_IF([test ! -f "$($PKG_CONFIG --variable=libdir raft)/libraft.a"],
   [AC_MSG_ERROR([libraft.a is needed: Debian has it in libraft-dev, and libraft's own configure builds it with --enable-static])])

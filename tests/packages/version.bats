@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Programs report their version and commit, by whichever route the sources reached the compiler.
+# The version of libraft is fixed.
 
 setup()
 {
@@ -88,4 +89,12 @@ commit_of()
     rm -rf tree/.git
     repository_make .
     [ "$(commit_of tree)" = unknown ]
+}
+
+@test "configure refuses a libraft against which our corrections are not tested" {
+    [ ! -e "$TOP_SRCDIR/config.status" ] || skip "the source tree is configured itself"
+    printf '%s\n' 'Name: raft' 'Description: raft' 'Version: 0.22.2' >raft.pc
+    PKG_CONFIG_PATH=$PWD run "$TOP_SRCDIR/configure" -q --disable-dependency-tracking --no-create
+    [ "$status" != 0 ]
+    [[ $output == *"libraft 0.22.1 is needed, but found 0.22.2."* ]]
 }
