@@ -153,10 +153,11 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/entry.c %D%/replication/entry.h \
 	%D%/replication/log_chain.c %D%/replication/log_chain.h \
 	%D%/replication/raft_format.c %D%/replication/raft_format.h \
+	%D%/replication/raft_heap.c %D%/replication/raft_heap.h \
+	%D%/replication/raft_inbox.c %D%/replication/raft_inbox.h \
 	%D%/replication/raft_wrap.c %D%/replication/raft_wrap.h \
 	%D%/replication/raft_transport.c %D%/replication/raft_transport.h \
 	%D%/replication/replica.c %D%/replication/replica.h %D%/replication/replica_internal.h \
-	%D%/replication/replica_configurations.c \
 	%D%/replication/replica_disk.c \
 	%D%/replication/replica_elections.c \
 	%D%/replication/replica_files.c \

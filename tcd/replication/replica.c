@@ -1,6 +1,7 @@
 #include "tcd/replication/replica_internal.h"
 
 #include "lib/crypto/entropy.h"
+#include "tcd/replication/raft_heap.h"
 #include "tcd/replication/raft_wrap.h"
 
 #include <limits.h>
@@ -32,7 +33,9 @@ enum {
 
 struct replica *replica_of(struct raft_io *io)
 {
-    return ((struct raft *)io->data)->data;
+    const struct raft_inbox *inbox = ((struct raft *)io->data)->data;
+
+    return inbox->owner;
 }
 
 /* libraft drops its connection to a member whenever a message names another address than the last
@@ -473,9 +476,11 @@ static void replica_free(struct replica *replica)
 static enum status raft_set_up(struct replica *replica, char *ret_error)
 {
     const struct replica_config *config = &replica->config;
-    int error = raft_uv_init(&replica->io, config->loop, config->directory,
-                             raft_transport_interface(replica->transport));
+    int error;
 
+    raft_heap_install();
+    error = raft_uv_init(&replica->io, config->loop, config->directory,
+                         raft_transport_interface(replica->transport));
     if (error != 0) {
         (void)snprintf(ret_error, REPLICA_ERROR_SIZE, "%s: %s", config->directory,
                        raft_strerror(error));
@@ -497,7 +502,8 @@ static enum status raft_set_up(struct replica *replica, char *ret_error)
     replica_watch_writer(replica);
     replica_watch_elections(replica);
     replica->fsm = replica_fsm(replica);
-    replica->raft.data = replica;
+    replica->inbox.owner = replica;
+    replica->raft.data = &replica->inbox;
     error =
         raft_init(&replica->raft, &replica->io, &replica->fsm, config->raft_id, config->address);
     if (error != 0) {
@@ -506,7 +512,7 @@ static enum status raft_set_up(struct replica *replica, char *ret_error)
         raft_uv_close(&replica->io);
         return status_of_raft(error);
     }
-    replica->raft.data = replica;
+    replica->raft.data = &replica->inbox;
     raft_set_election_timeout(&replica->raft, config->election_timeout_ms);
     raft_set_heartbeat_timeout(&replica->raft, config->heartbeat_timeout_ms);
     /* Once the leader has a newer snapshot than the one it sent, libraft ignores the member's
@@ -644,6 +650,7 @@ static void on_guard(uv_timer_t *timer)
     replica->postponed.is_due = true; /* However long the disk takes. */
     replica_check_disk(replica);
     replica_check_change(replica);
+    replica_writer_retry(replica, now_ms);
     replica_follow_log(replica);
     if (now_ms - replica->said_ms >= TALK_INTERVAL_MS) {
         replica->said_ms = now_ms;
@@ -701,7 +708,7 @@ static void on_handle_closed(uv_handle_t *handle)
 
 static void on_raft_closed(struct raft *raft)
 {
-    struct replica *replica = raft->data;
+    struct replica *replica = ((struct raft_inbox *)raft->data)->owner;
 
     replica->raft_is_closed = true;
     maybe_closed(replica);

@@ -38,7 +38,8 @@ struct replica_snapshot {
     void *owner;
     void (*release)(void *owner); /* on the loop, once the parts are on disk or have failed */
     /* A state that takes long to serialize has these two instead of parts. wait() runs on a thread,
-     * and its failure is fatal. cancel() runs on the loop, and makes wait() return soon. */
+     * and if it fails, a new snapshot is taken later. cancel() runs on the loop, and makes wait()
+     * return soon. */
     enum status (*wait)(void *owner, struct view *ret_state);
     void (*cancel)(void *owner);
 };

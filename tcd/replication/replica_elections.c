@@ -6,18 +6,9 @@
 
 #include <stdlib.h>
 
-/*
- * Raft has a follower refuse votes for the shortest election timeout after it heard its leader.
- * libraft has it refuse until its own, random timeout: the last of a majority would decide when
- * there is an election, instead of the first.
- */
-static bool leader_is_overdue(struct replica *replica)
+void replica_deliver(struct replica *replica, struct raft_message *message)
 {
-    const struct raft *raft = &replica->raft;
-
-    return raft->state == RAFT_FOLLOWER && replica_is_awake(replica) &&
-           replica->io.time(&replica->io) - raft->election_timer_start >=
-               replica->config.election_timeout_ms;
+    raft_inbox_deliver(&replica->raft, message, replica_is_awake(replica));
 }
 
 static void on_message(struct raft_io *io, struct raft_message *message)
@@ -30,9 +21,6 @@ static void on_message(struct raft_io *io, struct raft_message *message)
     if (replica_writer_defer(replica, message)) {
         return;
     }
-    if (message->type == RAFT_REQUEST_VOTE && leader_is_overdue(replica)) {
-        message->request_vote.disrupt_leader = true;
-    }
     replica_deliver(replica, message);
     if (acknowledges) {
         replica_note_acknowledgement(replica, sender);
@@ -44,7 +32,7 @@ static int start_watch(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb on_
 {
     struct replica *replica = replica_of(io);
 
-    replica->on_message = on_received;
+    replica->inbox.on_message = on_received;
     return replica->inner.start(io, tick_ms, on_tick, on_message);
 }
 

@@ -7,6 +7,7 @@
 
 #include "lib/transport/timer.h"
 #include "tcd/replication/entry.h"
+#include "tcd/replication/raft_inbox.h"
 #include "tcd/replication/raft_transport.h"
 #include "tcd/replication/replica_queue.h"
 #include "tcd/replication/witness.h"
@@ -79,6 +80,8 @@ struct replica_writer {
     struct snapshot_job *job;                            /* NULL unless a snapshot is being taken */
     __typeof__(((struct raft_io *)0)->snapshot_put) put; /* of the next lower layer */
     struct deferred_install *deferred; /* NULL unless the leader's snapshot waits for the job */
+    unsigned failures;                 /* since the last complete snapshot */
+    uint64_t retry_ms;                 /* 0 unless a failed snapshot waits for its next attempt */
 };
 
 struct replica {
@@ -137,9 +140,8 @@ struct replica {
     int (*append_stored)(struct raft_io *io, struct raft_io_append *request,
                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done);
 
-    raft_io_recv_cb on_message;           /* libraft's */
-    const struct raft_message *delivered; /* while on_message runs */
-    struct held_vote *held_vote;          /* NULL: no vote is waiting for replica_memory */
+    struct raft_inbox inbox;
+    struct held_vote *held_vote; /* NULL: no vote is waiting for replica_memory */
     uint64_t kept_vote_term;
     int (*send_other)(struct raft_io *io, struct raft_io_send *request,
                       const struct raft_message *message, raft_io_send_cb done);
@@ -186,6 +188,9 @@ struct raft_fsm replica_fsm(struct replica *replica);
 void replica_watch_writer(struct replica *replica);
 WARN_UNUSED enum status replica_writer_begin(struct replica *replica);
 void replica_writer_end(struct replica *replica);
+/* Logs a failed snapshot and schedules the next attempt, which replica_writer_retry() starts. */
+void replica_writer_failed(struct replica *replica, enum status status);
+void replica_writer_retry(struct replica *replica, uint64_t now_ms);
 /* Returns true if it has kept the message, which replica_writer_resume() then delivers. */
 bool replica_writer_defer(struct replica *replica, const struct raft_message *message);
 void replica_writer_resume(struct replica *replica);
@@ -199,7 +204,7 @@ struct snapshot_checksum {
 struct snapshot_checksum replica_snapshot_checksum(const struct replica *replica,
                                                    const struct raft_snapshot *snapshot);
 void replica_apply_postponed(struct replica *replica);
-/* replica_configurations.c: passes a received message on to libraft. */
+/* replica_elections.c: passes a received message on to libraft. */
 void replica_deliver(struct replica *replica, struct raft_message *message);
 /* replica_disk.c: watches the appends of replica->io, and the free space. */
 void replica_watch_disk(struct replica *replica);

@@ -1,6 +1,5 @@
 #include "tcd/replication/replica_internal.h"
 
-#include "lib/base/log.h"
 #include "lib/base/text.h"
 
 #include <limits.h>
@@ -141,13 +140,16 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *ret_buffers[],
     replica_apply_postponed(replica);
     /* Whatever comes of it, the next one is due after as many bytes again. */
     raft_set_snapshot_threshold(&replica->raft, UINT_MAX);
-    trailing_set(replica);
+    /* A retry has too few new entries to estimate their size. */
+    if (replica->writer.failures == 0) {
+        trailing_set(replica);
+    }
     replica->log_bytes = replica->log_entries = 0;
     *ret_buffers = NULL;
     *ret_count = 0;
     status = replica_writer_begin(replica);
     if (status != STATUS_OK) {
-        log_event(LOG_ERROR, "snapshot-failed", "status=\"%s\"", status_text(status));
+        replica_writer_failed(replica, status);
         return RAFT_NOMEM;
     }
     replica->snapshots_taken++;

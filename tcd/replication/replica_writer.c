@@ -5,7 +5,8 @@
  * Invariants:
  * - The state and its position are fixed on the loop, when libraft asks for the snapshot.
  * - libraft takes one snapshot at a time, and keeps the log until its request is answered.
- * - libraft accepts no failure as that answer, except when it closes. So a failure is fatal.
+ * - If the state cannot be serialized, nothing is written and the log stays whole. A new snapshot
+ * is taken after a pause. A failure to sync or write is fatal, as it is for the log.
  * - libraft gets no snapshot from the leader while it takes its own, because 0.22.1 would crash
  *   when its own is complete. To raft, the deferred message is only a late one.
  */
@@ -16,6 +17,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+
+enum { RETRY_FIRST_MS = 500, RETRY_DOUBLINGS_MAX = 7 };
 
 struct snapshot_job {
     struct replica_snapshot state;
@@ -26,7 +30,7 @@ struct snapshot_job {
     struct raft_io_snapshot_put *request;
     raft_io_snapshot_put_cb done;
     /* The thread fills these. */
-    enum status status;
+    enum status state_status, sync_status;
     struct raft_snapshot snapshot;
     struct snapshot_checksum checksum;
     uint8_t header[REPLICA_SNAPSHOT_HEADER_SIZE], zeros[ENTRY_ALIGNMENT];
@@ -99,11 +103,45 @@ static void job_work(void *argument)
     struct snapshot_job *job = replica->writer.job;
     const struct replica_machine *machine = &replica->config.machine;
 
-    job->status = job_complete(job);
-    if (job->status == STATUS_OK && machine->sync) {
-        job->status = machine->sync(machine->context);
+    job->state_status = job_complete(job);
+    if (job->state_status == STATUS_OK && machine->sync) {
+        job->sync_status = machine->sync(machine->context);
     }
     job->checksum = checksum_of(replica, &job->snapshot);
+}
+
+void replica_writer_failed(struct replica *replica, enum status status)
+{
+    struct replica_writer *writer = &replica->writer;
+    const unsigned pause_ms = RETRY_FIRST_MS << MIN(writer->failures, RETRY_DOUBLINGS_MAX);
+
+    writer->failures++;
+    writer->retry_ms = time_boot_ms() + pause_ms;
+    log_event(LOG_ERROR, "snapshot-failed",
+              "status=\"%s\" attempt=%u retry_ms=%u "
+              "hint=\"if this repeats, check the host's memory and disk\"",
+              status == STATUS_CLOSED ? "the child process died" : status_text(status),
+              writer->failures, pause_ms);
+}
+
+void replica_writer_retry(struct replica *replica, uint64_t now_ms)
+{
+    if (replica->writer.retry_ms != 0 && now_ms >= replica->writer.retry_ms) {
+        raft_set_snapshot_threshold(&replica->raft, 1);
+    }
+}
+
+/*
+ * libraft 0.22.1 asserts that a snapshot is cancelled only while it closes. On that path its
+ * callback just frees the request and the job, so the flag can be set for this one call. It would
+ * also drop a snapshot from the leader, but replica_writer_defer() has kept those from it.
+ */
+static void job_abandon(struct raft *raft, struct snapshot_job *job)
+{
+    ASSERT(!raft->legacy.closing && !raft->legacy.snapshot_pending);
+    raft->legacy.closing = true;
+    job->done(job->request, RAFT_CANCELED);
+    raft->legacy.closing = false;
 }
 
 static void job_done(void *argument)
@@ -113,12 +151,20 @@ static void job_done(void *argument)
 
     if (replica->is_closing) {
         job->done(job->request, RAFT_CANCELED);
-    } else if (job->status != STATUS_OK ||
-               replica->writer.put(&replica->io, job->trailing, job->request, &job->snapshot,
-                                   job->done) != 0) {
+        return;
+    }
+    if (job->state_status != STATUS_OK) {
+        replica_writer_failed(replica, job->state_status);
+        job_abandon(&replica->raft, job);
+        return;
+    }
+    if (job->sync_status != STATUS_OK ||
+        replica->writer.put(&replica->io, job->trailing, job->request, &job->snapshot, job->done) !=
+            0) {
         replica_fatal(replica, REPLICA_FAULT_LOG,
                       "cannot complete a snapshot: check the host's memory and disk");
     }
+    replica->writer.failures = 0;
 }
 
 static int put_later(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *request,
@@ -147,6 +193,7 @@ enum status replica_writer_begin(struct replica *replica)
     struct replica_snapshot state;
 
     ASSERT(!writer->job);
+    writer->retry_ms = 0;
     if (!writer->worker) {
         TRY(worker_open(replica->config.loop, 1, 1, &writer->worker));
     }

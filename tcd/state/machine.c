@@ -12,6 +12,7 @@ struct machine {
     struct registry *registry;
     struct in_force *in_force;
     bool halted;
+    unsigned failed_children; /* For machine_snapshot_take(). */
     /* Of the command that is being applied. */
     struct merkle_frontier audit_before;
     const struct outcome *outcome; /* NULL between commands */
@@ -176,13 +177,13 @@ static void apply(void *context, struct view bytes, void *proposer_slot)
 
 static enum status snapshot(void *context, struct replica_snapshot *ret_snapshot)
 {
-    const struct machine *machine = context;
+    struct machine *machine = context;
 
     if (machine->callbacks.before_snapshot) {
         TRY(machine->callbacks.before_snapshot(machine->callbacks.argument));
     }
     return machine_snapshot_take(machine->registry, machine->callbacks.memory_is_locked,
-                                 ret_snapshot);
+                                 &machine->failed_children, ret_snapshot);
 }
 
 static enum status effects_sync(void *context)

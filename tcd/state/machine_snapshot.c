@@ -11,6 +11,8 @@ struct taken_snapshot {
     struct snapshot small;
     struct state_stream stream;
     uint8_t *streamed;
+    bool is_complete;
+    unsigned *failed_children;
 };
 
 static bool is_large(const struct registry *registry)
@@ -42,6 +44,7 @@ static enum status taken_wait(void *owner, struct view *ret_state)
         TRY(state_stream_read(&taken->stream, grown + size, capacity - size, &chunk));
         size += chunk.size;
     }
+    taken->is_complete = true;
     *ret_state = (struct view){taken->streamed, size};
     return STATUS_OK;
 }
@@ -57,6 +60,7 @@ static void taken_release(void *owner)
 {
     struct taken_snapshot *taken = owner;
 
+    *taken->failed_children = taken->is_complete ? 0 : *taken->failed_children + 1;
     snapshot_free(&taken->small);
     state_stream_close(&taken->stream);
     free(taken->streamed);
@@ -64,7 +68,7 @@ static void taken_release(void *owner)
 }
 
 enum status machine_snapshot_take(const struct registry *registry, bool locks_memory,
-                                  struct replica_snapshot *ret_snapshot)
+                                  unsigned *failed_children, struct replica_snapshot *ret_snapshot)
 {
     struct taken_snapshot *taken = calloc(1, sizeof *taken);
     enum status status;
@@ -72,8 +76,9 @@ enum status machine_snapshot_take(const struct registry *registry, bool locks_me
     if (!taken) {
         return STATUS_NO_MEMORY;
     }
-    /* If the host refuses a fork, a stall is better than a log that grows for ever. */
-    if (is_large(registry) &&
+    taken->failed_children = failed_children;
+    /* If no child can do the work, a stall is better than a log that grows for ever. */
+    if (is_large(registry) && *failed_children < SNAPSHOT_CHILD_FAILURES_MAX &&
         state_stream_open(registry, locks_memory, &taken->stream) == STATUS_OK) {
         *ret_snapshot = (struct replica_snapshot){
             .owner = taken, .release = taken_release, .wait = taken_wait, .cancel = taken_cancel};
@@ -84,6 +89,7 @@ enum status machine_snapshot_take(const struct registry *registry, bool locks_me
         free(taken);
         return status;
     }
+    taken->is_complete = true;
     *ret_snapshot = (struct replica_snapshot){.part_count = taken->small.part_count,
                                               .parts = taken->small.parts,
                                               .owner = taken,

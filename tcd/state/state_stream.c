@@ -3,17 +3,18 @@
 #include "lib/base/descriptor.h"
 #include "tcd/core/codec/snapshot.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
-/* A child that hangs would prevent all later backups or snapshots. */
-enum { CHILD_TIMEOUT_S = 600 };
+/* A child that hangs would prevent all later backups or snapshots. The reader keeps the time,
+ * because a stopped child would not act on an alarm of its own. */
+enum { CHILD_SILENCE_MAX_MS = 60 * 1000 };
 
 static bool child_isolate(int pipe, bool locks_memory)
 {
-    (void)alarm(CHILD_TIMEOUT_S);
     return dup2(pipe, STDOUT_FILENO) >= 0 && close_range(STDERR_FILENO + 1, ~0U, 0) == 0 &&
            prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
            (!locks_memory || mlockall(MCL_CURRENT | MCL_ONFAULT) == 0);
@@ -49,7 +50,6 @@ enum status state_stream_open(const struct registry *registry, bool locks_memory
     }
     /* The parent's signal handlers must never run in the child. */
     (void)sigfillset(&blocked);
-    (void)sigdelset(&blocked, SIGALRM);
     (void)pthread_sigmask(SIG_SETMASK, &blocked, &before);
     child = fork();
     if (child == 0) {
@@ -62,7 +62,7 @@ enum status state_stream_open(const struct registry *registry, bool locks_memory
         fd_close(&ends[0]);
         return STATUS_NO_MEMORY;
     }
-    *ret_stream = (struct state_stream){child, ends[0]};
+    *ret_stream = (struct state_stream){child, ends[0], CHILD_SILENCE_MAX_MS};
     return STATUS_OK;
 }
 
@@ -78,12 +78,24 @@ static bool child_has_succeeded(pid_t child)
 enum status state_stream_read(const struct state_stream *stream, uint8_t *buffer, size_t size,
                               struct view *ret_read)
 {
-    const ssize_t count = fd_read_all(stream->pipe, buffer, size);
+    struct pollfd input = {.fd = stream->pipe, .events = POLLIN};
+    ssize_t count = 1;
+    size_t done = 0;
 
-    if (count < 0) {
-        return STATUS_IO;
+    while (done < size && count > 0) {
+        const long ready = TEMP_FAILURE_RETRY(poll(&input, 1, stream->silence_max_ms));
+
+        if (ready <= 0) {
+            state_stream_cancel(stream);
+            return ready == 0 ? STATUS_TIMEOUT : STATUS_IO;
+        }
+        count = TEMP_FAILURE_RETRY(read(stream->pipe, buffer + done, size - done));
+        if (count < 0) {
+            return STATUS_IO;
+        }
+        done += (size_t)count;
     }
-    *ret_read = (struct view){buffer, (size_t)count};
+    *ret_read = (struct view){buffer, done};
     return ret_read->size == size || child_has_succeeded(stream->child) ? STATUS_OK : STATUS_CLOSED;
 }
 

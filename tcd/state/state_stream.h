@@ -17,13 +17,14 @@
 struct state_stream {
     pid_t child; /* 0 unless the stream is open. */
     int pipe;
+    int silence_max_ms; /* A child that writes nothing for this long is killed. */
 };
 
 /* Call it on the loop, between two commands. */
 WARN_UNUSED enum status state_stream_open(const struct registry *registry, bool locks_memory,
                                           struct state_stream *ret_stream);
 /* Blocks, on any thread. It reads fewer than `size` bytes only at the end of a complete snapshot.
- * Returns STATUS_CLOSED if the child has failed or was killed. */
+ * Returns STATUS_CLOSED if the child has failed or was killed, and STATUS_TIMEOUT if it hangs. */
 WARN_UNUSED enum status state_stream_read(const struct state_stream *stream, uint8_t *buffer,
                                           size_t size, struct view *ret_read);
 /* Makes the reader fail soon. */

@@ -45,6 +45,7 @@ UNIT_TCD = \
 	tests/unit/tcd/state/test_reference_sets \
 	tests/unit/tcd/reconcile/test_tokens \
 	tests/unit/tcd/state/test_machine_snapshot \
+	tests/unit/tcd/state/test_snapshot_child \
 	tests/unit/tcd/reconcile/test_schedule \
 	tests/unit/tcd/reconcile/test_vm_disk_moves \
 	tests/unit/tcd/reconcile/test_vm_disks \
@@ -112,6 +113,10 @@ tests_unit_tcd_admin_test_admin_server_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_renewal_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_nodes_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_reconcile_test_vm_reports_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_state_test_snapshot_child_SOURCES = %D%/state/test_snapshot_child.c \
+	%D%/state/large_registry.c %D%/state/large_registry.h
+tests_unit_tcd_state_test_snapshot_child_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fork
+tests_unit_tcd_state_test_snapshot_child_LDADD = tests/support/libnettest.a $(LINK_LEADER_TEST)
 tests_unit_tcd_state_test_machine_snapshot_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_schedule_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_orders_LDADD = $(LINK_LEADER_TEST)

@@ -2,9 +2,11 @@
 #include "tests/unit/tcd/replication/replica_fixture.h"
 
 #include "tcd/replication/raft_wrap.h"
+#include "tcd/replication/replica_internal.h"
 
 #include <fcntl.h>
 #include <limits.h>
+#include <malloc.h>
 #include <semaphore.h>
 
 TEST(a_member_of_no_cluster_takes_nothing)
@@ -331,6 +333,37 @@ TEST(libraft_gets_segments_that_were_written_before)
     assert_int_equal(lseek(fd, 0, SEEK_HOLE), SEGMENT_SIZE);
     assert_int_equal(close(fd), 0);
     fixture_free(fixture);
+}
+
+static struct raft_io unwatched;
+static unsigned barriers, dirty_barriers;
+
+static int append_watched(struct raft_io *io, struct raft_io_append *request,
+                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done)
+{
+    for (unsigned i = 0; i < count; i++) {
+        if (entries[i].type == RAFT_BARRIER) {
+            barriers++;
+            dirty_barriers += !view_is_zero((struct view){entries[i].buf.base, entries[i].buf.len});
+        }
+    }
+    return unwatched.append(io, request, entries, count, done);
+}
+
+TEST(a_barrier_carries_nothing_from_the_heap)
+{
+    struct fixture *fixture = fixture_new();
+
+    /* Otherwise a block that was never used would be zero by chance. */
+    (void)mallopt(M_PERTURB, 0x5a);
+    fixture_start(fixture, true);
+    unwatched = fixture->replica->io;
+    fixture->replica->io.append = append_watched;
+    assert_true(loop_until(&fixture->loop, &fixture->leads, WAIT_MS));
+    (void)mallopt(M_PERTURB, 0);
+    fixture_free(fixture);
+    assert_int_not_equal(barriers, 0);
+    assert_int_equal(dirty_barriers, 0);
 }
 
 TEST(a_second_bootstrap_is_refused)

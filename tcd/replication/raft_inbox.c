@@ -1,5 +1,5 @@
 /*
- * Corrects how a follower of libraft 0.22.1 tracks configuration entries.
+ * Corrects how a follower of libraft 0.22.1 tracks configuration entries, and when it votes.
  *
  * Invariants, which libraft keeps on a leader and after a restart, but not on a follower:
  * - `configuration_uncommitted_index` is 0 or the index of the latest configuration entry. libraft
@@ -11,7 +11,9 @@
  * Snapshots store the committed configuration, and a truncation of the log returns to it. A stale
  * one would make this member count the wrong majority.
  */
-#include "tcd/replication/replica_internal.h"
+#include "tcd/replication/raft_inbox.h"
+
+#include "lib/base/status.h"
 
 /* The linker sends libraft's calls of this function here (see raft_wrap.h). */
 int configuration_appended(
@@ -21,11 +23,27 @@ int raft_own_configuration_appended(
     struct raft *raft, raft_index index,
     const struct raft_entry *entry) __asm__("__real_membershipUncommittedChange");
 
-void replica_deliver(struct replica *replica, struct raft_message *message)
+/*
+ * Raft has a follower refuse votes for the shortest election timeout after it heard its leader.
+ * libraft has it refuse until its own, random timeout: the last of a majority would decide when
+ * there is an election, instead of the first.
+ */
+static bool leader_is_overdue(const struct raft *raft)
 {
-    replica->delivered = message;
-    replica->on_message(&replica->io, message);
-    replica->delivered = NULL;
+    return raft->state == RAFT_FOLLOWER &&
+           raft->io->time(raft->io) - raft->election_timer_start >= raft->election_timeout;
+}
+
+void raft_inbox_deliver(struct raft *raft, struct raft_message *message, bool is_awake)
+{
+    struct raft_inbox *inbox = raft->data;
+
+    if (message->type == RAFT_REQUEST_VOTE && is_awake && leader_is_overdue(raft)) {
+        message->request_vote.disrupt_leader = true;
+    }
+    inbox->delivered = message;
+    inbox->on_message(raft->io, message);
+    inbox->delivered = NULL;
 }
 
 static int configuration_commit(struct raft *raft)
@@ -59,13 +77,13 @@ static raft_index index_in(const struct raft_message *message, const struct raft
 
 int configuration_appended(struct raft *raft, raft_index index, const struct raft_entry *entry)
 {
-    const struct replica *replica = raft->data;
+    const struct raft_inbox *inbox = raft->data;
     int error = 0;
 
     if (raft->state == RAFT_LEADER) {
         return raft_own_configuration_appended(raft, index, entry);
     }
-    index = index_in(replica->delivered, entry);
+    index = index_in(inbox->delivered, entry);
     /* A leader appends a configuration only after the previous one has been committed. */
     if (raft->configuration_uncommitted_index != 0) {
         error = configuration_commit(raft);
