@@ -1,5 +1,5 @@
 /*
- * usage: cluster REPLICAS FIRST LAST [--break RULE | --disaster | --suspension] [-v]
+ * usage: cluster REPLICAS FIRST LAST [--break RULE | --disaster | --suspension | --membership] [-v]
  *
  * With -v it says what is committed and what happens to copies.
  *
@@ -128,6 +128,20 @@ static bool run_suspensions(unsigned replicas, uint64_t first, uint64_t last, bo
     return good && (resumes > 0 || first == last);
 }
 
+static bool run_memberships(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
+{
+    uint64_t corrected = 0;
+    bool good = true;
+
+    for (uint64_t seed = first; seed <= last; seed++) {
+        good &= passes(replicas, seed, (struct broken){.changes_voters = true}, verbose);
+        corrected += world.corrected_configurations;
+    }
+    printf("# %llu configurations needed our correction of libraft\n",
+           (unsigned long long)corrected);
+    return good && (corrected > 0 || first == last);
+}
+
 static bool run_kept(unsigned replicas)
 {
     const char *top = getenv("TOP_SRCDIR");
@@ -233,12 +247,13 @@ int main(int argc, char **argv)
             (argc >= 5 && strcmp(argv[4], "--disaster") == 0     ? run_disasters
              : argc >= 5 && strcmp(argv[4], "--rotation") == 0   ? run_rotations
              : argc >= 5 && strcmp(argv[4], "--suspension") == 0 ? run_suspensions
+             : argc >= 5 && strcmp(argv[4], "--membership") == 0 ? run_memberships
                                                                  : run_range)(
                 replicas, strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10), verbose),
             "no_seed_violates_an_invariant");
         return 0;
     }
-    printf("1..%d\n", runs_all() ? 15 : 12);
+    printf("1..%d\n", runs_all() ? 16 : 13);
     say(1, run_kept(replicas), "seeds_that_failed_before_hold");
     say(2, run_range(replicas, CHECK_FIRST, last_seed(), false), "no_seed_violates_an_invariant");
     say(3, finds(replicas, "a", 400), "a_launcher_without_generations_is_found");
@@ -254,10 +269,12 @@ int main(int argc, char **argv)
         "no_rotation_violates_an_invariant");
     say(12, run_suspensions(replicas, CHECK_FIRST, (3 * CHECK_FIRST + last_seed()) / 4, false),
         "no_suspension_violates_an_invariant");
+    say(13, run_memberships(replicas, CHECK_FIRST, (7 * CHECK_FIRST + last_seed()) / 8, false),
+        "no_change_of_voters_violates_an_invariant");
     if (runs_all()) {
-        say(13, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
-        say(14, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
-        say(15, finds(replicas, "label", 400), "memory_that_is_resumed_twice_is_found");
+        say(14, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
+        say(15, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
+        say(16, finds(replicas, "label", 400), "memory_that_is_resumed_twice_is_found");
     }
     return 0;
 }

@@ -1,5 +1,6 @@
 #include "tests/simulation/world.h"
 
+#include "tcd/replication/raft_heap.h"
 #include "tests/support/cluster/core_fixture.h"
 
 #include <stdarg.h>
@@ -229,6 +230,7 @@ static void tick(struct world *world)
     }
     for (unsigned i = 0; i < world->replica_count; i++) {
         replica_tick(world, i);
+        membership_tick(world, i);
     }
     for (unsigned i = 0; i < CLIENT_COUNT; i++) {
         client_tick(world, i);
@@ -248,12 +250,14 @@ static void members_start(struct world *world, uint64_t now_ms)
     struct raft_configuration configuration;
     struct raft_fixture *fixture = &world->fixture;
 
+    raft_heap_install();
     ASSERT(raft_fixture_initialize(fixture) == 0);
     fixture->time = now_ms;
     for (unsigned i = 0; i < world->replica_count; i++) {
         replica_start(world, i);
         ASSERT(raft_fixture_grow(fixture, &world->replicas[i].fsm) == 0);
         raft_fixture_get(fixture, i)->tracer = &silent;
+        membership_attach(world, i);
         raft_set_pre_vote(raft_fixture_get(fixture, i), true);
         raft_set_snapshot_threshold(raft_fixture_get(fixture, i), 64);
         raft_set_snapshot_trailing(raft_fixture_get(fixture, i), 100000);

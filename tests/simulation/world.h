@@ -12,6 +12,7 @@
 #define TCCP_TESTS_SIMULATION_WORLD_H
 
 #include "tcd/core/registry.h"
+#include "tcd/replication/raft_inbox.h"
 
 #include <raft.h>
 #include <raft/fixture.h>
@@ -55,6 +56,7 @@ struct broken {
     bool no_search;      /* After that, the leader does not wait for the hosts. */
     bool rotates;        /* This breaks no rule either (rotation.c). */
     bool suspends;       /* Nor does this (suspension.c). */
+    bool changes_voters; /* Nor does this (membership.c). */
     bool no_label;       /* Saved memory is loaded whatever its label is. */
 };
 
@@ -242,6 +244,9 @@ struct proposal {
 struct replica {
     unsigned index;
     struct raft_fsm fsm;
+    struct raft_inbox inbox;
+    struct raft_change change;
+    bool is_changing;
     struct registry *registry;
     bool leads;
     raft_term term;
@@ -349,6 +354,8 @@ struct world {
     struct broken broken;
     unsigned replica_count;
     struct raft_fixture fixture;
+    struct raft_io fixture_io; /* The functions that the fixture gave to each member. */
+    uint64_t corrected_configurations;
     struct replica replicas[REPLICA_MAX];
     struct host hosts[HOST_COUNT];
     struct client clients[CLIENT_COUNT];
@@ -370,6 +377,10 @@ struct world {
     struct disaster disaster;
     char failure[256];
 };
+
+/* membership.c. A member must be attached before it starts. */
+void membership_attach(struct world *world, unsigned index);
+void membership_tick(struct world *world, unsigned index);
 
 uint64_t world_now(const struct world *world); /* ms */
 uint32_t world_draw(struct world *world, uint32_t bound);
