@@ -34,7 +34,7 @@ commit_of()
     commit=$(sed -n 's/^ *return "\(.*\)";/\1/p' lib/daemon/version_stamp.c)
     [[ $commit =~ ^([0-9a-f]{12}(-dirty)?|unknown)$ ]]
     for program in tcd/tcd nodeagent/nodeagent $(find cli nodeagent appliance/host -name 'tccp-*' -executable); do
-        [ "$("$program" --version)" = "${program##*/} $number (commit $commit)" ]
+        [ "$("$program" --version)" = "${program##*/} $number+$commit" ]
     done
     [ "$(cli/tccpctl version -o json | jq -r '.version + " " + .commit')" = "$number $commit" ]
     [ "$(cli/tccpctl version -o name)" = "$number" ]
