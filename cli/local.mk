@@ -177,6 +177,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/ssh/vm_inventory.c \
+	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
 	%D%/migration/migration_text.c %D%/migration/migration_text.h \
 	%D%/migration/vm_migrate.c \

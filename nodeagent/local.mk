@@ -146,6 +146,8 @@ nodeagent_libvm_a_SOURCES = \
 	%D%/migration/convergence.c %D%/migration/convergence.h \
 	%D%/migration/migration.c %D%/migration/migration.h \
 	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
+	%D%/qemu/cpu_probe.c %D%/qemu/cpu_probe.h \
+	%D%/qemu/cpu_query.c %D%/qemu/cpu_query.h \
 	%D%/qemu/drive.c %D%/qemu/drive.h \
 	%D%/qemu/memory_stream.c %D%/qemu/memory_stream.h \
 	%D%/qemu/preallocation.c %D%/qemu/preallocation.h \
@@ -232,6 +234,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
 	%D%/vm/vm_tokens.c \
+	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_internal.h \

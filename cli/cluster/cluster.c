@@ -243,6 +243,7 @@ static enum exit_code members_ask(const struct cli *cli, Tccp__AdminResponse **r
 static const struct answer_rule member_rules[] = {
     {"level", .show = SHOW_OR_NULL},
     {"version", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"commit", .show = SHOW_OR_NULL},
     {"disk_free", .show = SHOW_OR_NULL, .set_with = "reported"},
     {"disk_low", .show = SHOW_OR_NULL, .set_with = "reported"},
     {"tpm_well", .show = SHOW_OR_NULL, .set_with = "reported"},
@@ -266,7 +267,8 @@ static enum exit_code cluster_members(struct cli *cli)
         {"SILENT SINCE", "silent_since", 0},
         {"ADDRESS", "address", 0},
         {"RAFT ID", "raft_id", 0},
-        {"VERSION", "version", COLUMN_WIDE},
+        {"VERSION", "version", 0},
+        {"COMMIT", "commit", 0},
         {"LEVEL", "level", COLUMN_WIDE},
         {"HOLDS", "level_held", COLUMN_WIDE},
         {"DISK FREE", "disk_free", COLUMN_WIDE | COLUMN_BYTES},

@@ -236,6 +236,7 @@ static const struct answer_rule done_rules[] = {
     {"leaf_index", .key = "audit_leaf"},
     {"name", .show = SHOW_IF_SET},
     {"id", .show = SHOW_NEVER},
+    {"cpu_checked", .show = SHOW_NEVER},
     {0},
 };
 

@@ -172,6 +172,10 @@ enum wire_cause wire_cause_of(const struct refusal *refusal)
         (refusal->code == REFUSAL_REGISTRATION && strstr(detail, " was replaced"))) {
         return WIRE_CAUSE_TRANSIENT;
     }
+    if (refusal->code == REFUSAL_NO_PLACEMENT &&
+        (strstr(detail, "without the CPU feature") || strstr(detail, "without the CPU vendor"))) {
+        return WIRE_CAUSE_CPU_LACKING;
+    }
     return WIRE_CAUSE_OTHER;
 }
 

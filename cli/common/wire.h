@@ -120,6 +120,7 @@ enum wire_cause {
     WIRE_CAUSE_MIGRATION_FORBIDDEN, /* by the VM's policy */
     WIRE_CAUSE_RESTART_FORBIDDEN,   /* by the VM's policy */
     WIRE_CAUSE_POLICY_UNKNOWN,      /* the member does not know a field of the VM's policy */
+    WIRE_CAUSE_CPU_LACKING,         /* nodes lack the vendor or features of the guest's CPU */
     WIRE_CAUSE_TRANSIENT, /* a node is finishing an earlier step, or has just registered again */
 };
 enum wire_cause wire_cause_of(const struct refusal *refusal);

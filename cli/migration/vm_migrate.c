@@ -7,6 +7,7 @@
 #include "cli/common/output.h"
 #include "cli/migration/migration_text.h"
 #include "cli/vm/vm.h"
+#include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_hints.h"
 
 #include "lib/base/protobuf.h"
@@ -173,6 +174,7 @@ static enum exit_code begin(const struct cli *cli, struct cli_session *session,
                              ADMIN_REQUEST(vm_migrate, &message), &message.vm, &migrate->subject,
                              ret_response));
     migrate->done = (*ret_response)->done;
+    vm_cpu_warn_if_unchecked(cli, migrate->subject.name, migrate->done);
     migrate->migration = migrate->done->id;
     (void)snprintf(migrate->node, sizeof migrate->node, "%s", migrate->done->name);
     return migrate->migration

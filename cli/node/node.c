@@ -8,6 +8,7 @@
 #include "cli/node/node_evidence.h"
 #include "cli/perimeter/effect.h"
 
+#include "cli/vm/vm_cpu.h"
 #include "lib/base/protobuf.h"
 
 #include <stdio.h>
@@ -42,6 +43,8 @@ static const struct column columns[] = {
     {"DISK TAKEN", "disk_taken", COLUMN_WIDE | COLUMN_BYTES},
     {"ATTRIBUTES", "attributes", COLUMN_WIDE},
     {"TRAITS", "traits", COLUMN_WIDE},
+    {"VERSION", "version", COLUMN_WIDE},
+    {"COMMIT", "commit", COLUMN_WIDE},
     {NULL, NULL, 0},
 };
 static const struct column detail_columns[] = {
@@ -60,12 +63,16 @@ static const struct column detail_columns[] = {
     {"RENEWED", "renewed_at", 0},
     {"CORDONED", "cordoned", 0},
     {"VMS", "vms", 0},
+    {"VERSION", "version", 0},
+    {"COMMIT", "commit", 0},
     {"MEMORY", "memory_size", COLUMN_BYTES},
     {"TAKEN", "memory_taken", COLUMN_BYTES},
     {"CPUS", "cpu_count", 0},
     {"ACCELERATOR", "accelerator", 0},
     {"CPU", "cpu_model", 0},
     {"CPU LEVEL", "cpu_level", 0},
+    {"CPU VENDOR", "cpu_vendor", COLUMN_WIDE},
+    {"CPU FEATURES", "cpu_features", COLUMN_WIDE},
     {"FIRMWARES", "firmwares", 0},
     {"VTPM", "vtpm", 0},
     {"TRAITS", "traits", 0},
@@ -97,6 +104,9 @@ static const struct answer_rule node_rules[] = {
     {"cpu_model", .show = SHOW_OR_NULL},
     {"guest_version", .show = SHOW_OR_NULL},
     {"cpu_level", .show = SHOW_OR_NULL},
+    {"cpu", .show = SHOW_NEVER},
+    {"version", .show = SHOW_OR_NULL},
+    {"commit", .show = SHOW_OR_NULL},
     {"storage", .show = SHOW_OR_NULL},
     {"disk_space", .show = SHOW_OR_NULL},
     {"appraised_policy", .show = SHOW_IF_SET},
@@ -163,6 +173,7 @@ static struct value *node_value(const Tccp__NodeStatus *node)
 {
     struct value *object = answer_value(&node->base, node_rules), *attributes = value_object();
 
+    cpu_values_set(object, node->cpu);
     value_set_string(object, "appraised_by", node_appraised_by(node));
     for (size_t i = 0; i < node->n_attributes; i++) {
         value_set_string(attributes, node->attributes[i]->key, node->attributes[i]->value);

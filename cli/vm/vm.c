@@ -12,6 +12,7 @@
 #include "cli/health/health_text.h"
 #include "cli/migration/migration_text.h"
 #include "cli/ssh/vm_ssh.h"
+#include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_owner.h"
 #include "cli/vm/vm_suspend.h"
@@ -88,6 +89,7 @@ static const struct answer_rule vm_rules[] = {
     {"health_property", .show = SHOW_OR_NULL},
     {"actions", .show = SHOW_NEVER},
     {"migration_progress", .show = SHOW_NEVER},
+    {"cpu", .show = SHOW_NEVER},
     {"mobility", .show = SHOW_NEVER},
     {"suspension", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
@@ -310,6 +312,7 @@ enum exit_code vm_get(struct cli *cli)
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), true, &response, &vm));
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(cli, &plan, vm);
+    cpu_values_set(object, vm->cpu);
     next_set(object, vm);
     value_set_string(object, "restore", vm->disk && *vm->disk->restore ? vm->disk->restore : NULL);
     value_set(object, "last_lines", last_lines_of(session, vm));

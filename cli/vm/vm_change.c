@@ -13,6 +13,7 @@
 #include "cli/vm/vm_suspend.h"
 #include "cli/vm/vm_tpm.h"
 
+#include "cli/vm/vm_cpu.h"
 #include "lib/base/protobuf.h"
 
 #include <stdarg.h>
@@ -270,6 +271,9 @@ enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
     CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
     if (!response) {
         return started_show(cli, session, vm);
+    }
+    if (*vm->suspension) {
+        vm_cpu_warn_if_unchecked(cli, subject.name, response->done);
     }
     if (option_is_set(cli, "wait")) {
         CLI_TRY(vm_wait_for_start(cli, session, &subject, NULL));

@@ -172,6 +172,11 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
     if (disk_prevents_start(vm)) {
         return vm_hint_to_run(vm, word);
     }
+    if (cause == WIRE_CAUSE_CPU_LACKING) {
+        return hint_make("use a node that has the guest's CPU; it can boot on another one after "
+                         "`tccpctl vm stop %s`, which discards its memory",
+                         word);
+    }
     if (asked == ASKED(START) && vm->policy_number > 0 && !vm_is_saved(vm)) {
         return hint_make("try again when a suitable node is available, or review the requirements "
                          "and networks in `tccpctl vm policy show %s`",

@@ -5,6 +5,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/bytes.c %D%/bytes.h \
 	%D%/canonical.c %D%/canonical.h \
 	%D%/character.c %D%/character.h \
+	%D%/cpu_description.c %D%/cpu_description.h \
 	%D%/descriptor.h \
 	%D%/envelope.c %D%/envelope.h \
 	%D%/fields.h \

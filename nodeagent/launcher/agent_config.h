@@ -27,6 +27,8 @@ enum { AGENT_CONFIG_SIZE_MAX = 1 << 20, AGENT_NETWORKS_MAX = 64 };
 #define AGENT_FIRMWARES_ENVIRONMENT "TCCP_FIRMWARES"
 #define AGENT_NETWORKS_ENVIRONMENT "TCCP_NETWORKS"
 #define AGENT_VTPM_ENVIRONMENT "TCCP_VTPM" /* 1 if swtpm and tccp-tpm are installed */
+/* The path of QEMU. A launcher that does not set this does not know START_FLAG_CPU either. */
+#define AGENT_QEMU_ENVIRONMENT "TCCP_QEMU_PATH"
 /* What it has for measuring the health of VMs. An older launcher does not say. */
 #define AGENT_HEALTH_ENVIRONMENT "TCCP_HEALTH_VERSION"
 enum { AGENT_HEALTH_VERSION = 3 };

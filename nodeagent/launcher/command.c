@@ -57,11 +57,14 @@ static void add_confinement(struct qemu_command *command, const struct guest_mac
 }
 
 static void add_machine(struct qemu_command *command, enum accelerator accelerator,
-                        const struct guest_machine *machine, const struct guest_board *board)
+                        const struct guest_machine *machine, const struct guest_board *board,
+                        struct view cpu_flags)
 {
     add_option(command, "-accel", accelerator == ACCELERATOR_KVM ? "kvm" : "tcg");
-    add_option(command, "-cpu", "%s",
-               accelerator == ACCELERATOR_KVM ? board->cpu_with_kvm : board->cpu_emulated);
+    add_option(command, "-cpu", "%s%s%.*s",
+               accelerator == ACCELERATOR_KVM ? board->cpu_with_kvm : board->cpu_emulated,
+               cpu_flags.size ? ",enforce" : "", (int)cpu_flags.size,
+               cpu_flags.size ? (const char *)cpu_flags.data : "");
     add_option(command, "-machine", "%s,memory-backend=ram,%s,dump-guest-core=off%s", board->type,
                board->options,
                board->flash_code ? ",pflash0=flash-code,pflash1=flash-variables" : "");
@@ -143,7 +146,7 @@ enum status qemu_command_build(const char *program, enum accelerator accelerator
     add(&command, program);
     add_option(&command, "-name", "tccp-%.8s", hex_short(digest_view(&start->vm)).text);
     add_confinement(&command, machine);
-    add_machine(&command, accelerator, machine, &board);
+    add_machine(&command, accelerator, machine, &board, start->cpu_flags);
     add_monitor(&command, "qmp", QEMU_FD_QMP);
     add_monitor(&command, "witness", QEMU_FD_WITNESS);
     for (size_t i = 0; i < board.device_count; i++) {

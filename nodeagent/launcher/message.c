@@ -46,6 +46,20 @@ static void parse_setup(struct reader *reader, struct guest_machine *machine)
     }
 }
 
+/* They become part of -cpu, where they may only switch something on or off, and not set a value. */
+static bool cpu_flags_are_valid(struct view flags)
+{
+    const char *allowed = ",";
+
+    for (size_t i = 0; i < flags.size; i++) {
+        if (flags.data[i] == '\0' || !strchr(allowed, flags.data[i])) {
+            return false;
+        }
+        allowed = flags.data[i] == ',' ? "+-" : "abcdefghijklmnopqrstuvwxyz0123456789-._,";
+    }
+    return flags.size > 0;
+}
+
 static void parse_start(struct reader *reader, struct launcher_request *request)
 {
     struct guest_machine *machine = &request->machine;
@@ -72,7 +86,10 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
         reader_require(reader,
                        (flags & START_FLAG_SETUP) && machine->version > GUEST_VERSION_SETUP);
     }
-    reader_require(reader, !(flags & ~START_FLAGS_ALL));
+    if (flags & START_FLAG_CPU) {
+        request->cpu_flags = reader_sized16(reader, CPU_FLAGS_SIZE_MAX);
+        reader_require(reader, request->is_incoming && cpu_flags_are_valid(request->cpu_flags));
+    }
     reader_require(reader, !request->has_disk || (flags & START_FLAG_SETUP));
     reader_require(reader, !machine->has_tpm || request->has_disk);
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);

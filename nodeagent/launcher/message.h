@@ -21,6 +21,7 @@ enum {
     LAUNCHER_FDS_MAX = 3 + GUEST_CARD_COUNT_MAX, /* descriptors beside one message */
     LAUNCHER_CPUS_MAX = 1024,                    /* of the host, whose switches are recorded */
     GUEST_COMMAND_LINE_SIZE_MAX = 2048,          /* bytes, of the guest kernel's command line */
+    CPU_FLAGS_SIZE_MAX = 16 * 1024,              /* bytes */
     GRANT_SIZE_MAX = 4096,                       /* bytes, of a signed run grant */
     CA_CERTIFICATE_SIZE_MAX = 32 * 1024,         /* bytes, DER */
     EXIT_DETAIL_SIZE = 256,                      /* characters, with the NUL */
@@ -72,7 +73,7 @@ enum {
     START_FLAG_VERSION = 16, /* a guest version above 2 follows the setup */
     START_FLAG_TOKEN_PORT = 32,
     START_FLAG_TPM = 64,
-    START_FLAGS_ALL = 127
+    START_FLAG_CPU = 128, /* the CPU's flags come last */
 };
 
 struct launcher_request {
@@ -89,7 +90,8 @@ struct launcher_request {
     bool has_disk;         /* START, of guest version 2: with a tccp-disk */
     bool knows_setup;      /* LIST: the agent takes the descriptors of guest version 2 */
     struct guest_machine machine; /* START */
-    struct view payload;          /* TRUST: CA certificate; GRANT: signed grant */
+    struct view cpu_flags; /* START, if incoming: features to turn on or off, as in ",+aes,-avx" */
+    struct view payload;   /* TRUST: CA certificate; GRANT: signed grant */
 };
 
 /* Descriptors that belong to a START, in this order and without gaps: kernel and initrd, where the

@@ -95,6 +95,7 @@ static bool say_resources(const struct child_settings *settings)
            say_number(AGENT_VTPM_ENVIRONMENT, guests->tpm_program &&
                                                   access(guests->tpm_program, F_OK) == 0 &&
                                                   access(GUEST_TPM_PROGRAM, F_OK) == 0) &&
+           say(AGENT_QEMU_ENVIRONMENT, guests->qemu) &&
            say(AGENT_NETWORKS_ENVIRONMENT, settings->networks);
 }
 

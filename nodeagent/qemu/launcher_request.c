@@ -44,6 +44,7 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_u8(&writer,
                   (uint8_t)((request->is_incoming ? START_FLAG_INCOMING : 0) |
                             (request->has_disk ? START_FLAG_DISK : 0) |
+                            (request->cpu_flags.size > 0 ? START_FLAG_CPU : 0) |
                             (machine->has_kernel ? START_FLAG_KERNEL : 0) |
                             (machine->has_tpm ? START_FLAG_TPM : 0) |
                             (machine->has_token_port ? START_FLAG_TOKEN_PORT : 0) |
@@ -52,6 +53,9 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_sized16(&writer, machine->command_line);
         if (guest_machine_has_setup(machine)) {
             encode_setup(&writer, machine);
+        }
+        if (request->cpu_flags.size > 0) {
+            writer_sized16(&writer, request->cpu_flags);
         }
         break;
     case LAUNCHER_SETTLE:

@@ -81,6 +81,21 @@ const struct qmp_value *qmp_value_item(const struct qmp_value *value, const char
     return (const struct qmp_value *)(const void *)json_array_get(value_at(value, path), index);
 }
 
+size_t qmp_value_true_keys(const struct qmp_value *value, const char *path, size_t count_max,
+                           const char **ret_keys)
+{
+    /* Jansson has no iterator for constant objects. */
+    json_t *object = (json_t *)(uintptr_t)value_at(value, path);
+    size_t count = 0;
+
+    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
+        if (json_is_true(json_object_iter_value(at)) && count++ < count_max) {
+            ret_keys[count - 1] = json_object_iter_key(at);
+        }
+    }
+    return count;
+}
+
 struct qmp_arguments *qmp_arguments_new(void)
 {
     struct qmp_arguments *arguments = calloc(1, sizeof *arguments);

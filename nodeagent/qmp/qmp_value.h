@@ -26,6 +26,10 @@ bool qmp_value_flag(const struct qmp_value *value, const char *path, bool *ret_f
 size_t qmp_value_count(const struct qmp_value *value, const char *path);
 const struct qmp_value *qmp_value_item(const struct qmp_value *value, const char *path,
                                        size_t index);
+/* The keys of the object at `path` whose value is true. Returns how many there are, and stores the
+ * first `count_max` of them. */
+size_t qmp_value_true_keys(const struct qmp_value *value, const char *path, size_t count_max,
+                           const char **ret_keys);
 
 /* Arguments of a command. Goes sticky-bad when memory runs out or a string is not UTF-8; then the
  * command is not sent and fails. */

@@ -6,6 +6,7 @@
 #include "lib/base/text.h"
 #include "nodeagent/host/host_memory.h"
 #include "nodeagent/migration/migration.h"
+#include "nodeagent/vm/vm_cpu.h"
 #include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -60,6 +61,8 @@ void entry_free(struct vm_entry *entry)
     entry_guest_free(entry);
     disk_set_free(entry->disks);
     bytes_free(&entry->grant);
+    bytes_free(&entry->cpu.needed);
+    bytes_free(&entry->cpu.actual);
     free(entry);
 }
 
@@ -375,6 +378,7 @@ static void on_attached(void *argument, enum status status, const char *error)
 static void monitor_is_ready(struct vm_entry *entry)
 {
     entry->qemu.is_ready = true;
+    entry_cpu_query(entry);
     entry_keyed(entry);
 }
 
@@ -417,6 +421,7 @@ static void on_monitor_ready(void *argument)
         entry_fail(entry, "its power button", status, NULL);
     } else if (is_fresh) {
         entry->qemu.is_ready = true;
+        entry_cpu_query(entry);
         entry_try_attach(entry);
     } else {
         vm_abandon_migration(entry->qemu.handle, on_abandoned, entry);
@@ -562,6 +567,7 @@ void entry_try_start(struct vm_entry *entry)
     const struct entry_guest *guest = entry->guest;
     int fds[LAUNCHER_FDS_MAX] = {entry->images.kernel, entry->images.initrd};
     unsigned count = machine.has_kernel ? 2 : 0;
+    OWN(bytes) struct bytes cpu_flags = {0};
     struct launcher_request request = {
         .kind = LAUNCHER_START,
         .vm = entry->record.vm,
@@ -573,9 +579,11 @@ void entry_try_start(struct vm_entry *entry)
     };
 
     if (entry->fetch || (guest && guest->tap_count < guest->card_count) ||
-        !disk_set_is_fetched(entry->disks) || !record_move(&entry->record, RECORD_FETCHED)) {
+        !disk_set_is_fetched(entry->disks) || cpu_probe_is_running(entry->vms->cpu_probe) ||
+        !record_move(&entry->record, RECORD_FETCHED) || !entry_cpu_prepare(entry, &cpu_flags)) {
         return;
     }
+    request.cpu_flags = bytes_view(&cpu_flags);
     if (guest) {
         fds[count++] = guest->volume_fd;
         memcpy(fds + count, guest->taps, guest->tap_count * sizeof *fds);

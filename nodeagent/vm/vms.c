@@ -6,6 +6,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/vm/run_grant.h"
 #include "nodeagent/host/host_memory.h"
+#include "nodeagent/vm/vm_cpu.h"
 #include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -450,6 +451,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
         entry_try_again(entry);
         entry_suspend_report_failure(entry);
     }
+    vms_cpu_poll(vms);
     disk_service_checkpoint(vms->disks, is_new_connection);
     if (is_new_connection) {
         consoles_reset(vms->consoles);
@@ -498,6 +500,7 @@ static void on_notice(void *argument, const struct launcher_notice *notice)
     struct vms *vms = argument;
     struct vm_entry *entry = table_find(&vms->table, &notice->vm);
 
+    cpu_probe_on_notice(vms->cpu_probe, notice);
     if (notice->kind == LAUNCHER_GONE && entry && entry->is_held) {
         entry_gone(entry, notice);
     } else if (notice->kind == LAUNCHER_STATE) {
@@ -536,6 +539,7 @@ static void on_listed(void *argument, const struct launcher_reply *reply)
 
     if (reply->status == STATUS_OK) {
         vms->is_listed = true;
+        vms_cpu_poll(vms);
         if (vms->owes_inventory) {
             vms_send_inventory(vms);
         }
@@ -592,6 +596,7 @@ static enum status launcher_open(struct vms *vms)
     }
     TRY(launcher_client_open(vms->config.loop, vms->config.launcher_fd, &handlers, vms,
                              &vms->launcher));
+    vms_cpu_open(vms);
     launcher_client_request(vms->launcher, &list, NULL, on_listed, vms);
     return STATUS_OK;
 }
@@ -703,6 +708,7 @@ void vms_close(struct vms *vms)
     port_client_free(vms->cards);
     consoles_free(vms->consoles);
     health_service_free(vms->health);
+    cpu_probe_free(vms->cpu_probe);
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
     disk_service_free(vms->disks);

@@ -24,6 +24,7 @@
 #include "nodeagent/migration/migrator.h"
 #include "nodeagent/net/port_client.h"
 #include "nodeagent/qemu/boot_watch.h"
+#include "nodeagent/qemu/cpu_probe.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
 #include "nodeagent/vm/vms.h"
@@ -39,6 +40,7 @@ struct vms {
     struct worker *memory_worker;
     struct migration_port *port; /* NULL: this node takes no migrations */
     struct port_client *cards;   /* NULL: this node has no networks */
+    struct cpu_probe *cpu_probe; /* NULL: there is no launcher, or it is too old */
     struct consoles *consoles;
     struct health_service *health;
     struct disk_service *disks;
@@ -103,6 +105,14 @@ struct entry_tokens {
     struct token_port *port;
 };
 
+/* Both descriptions may be empty. See vm_cpu.h. */
+struct entry_cpu {
+    struct bytes needed; /* by the order that started it here */
+    struct bytes actual; /* according to its QEMU */
+    bool is_wanted;      /* The last order asked for a report. */
+    bool is_queried;
+};
+
 struct vm_entry {
     struct vm_record record; /* key: its vm */
     struct vms *vms;
@@ -148,6 +158,7 @@ struct vm_entry {
     uint64_t saved_generation;     /* at its end, the label of the memory on its disk; 0: none */
     struct health_checker *health; /* NULL: it cannot be measured */
     struct entry_tokens tokens;
+    struct entry_cpu cpu;
 
     /* For the coordinator; `has_launched` once an order with the key came. */
     struct launched launched;

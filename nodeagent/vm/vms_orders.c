@@ -6,6 +6,7 @@
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/launch_proof.h"
 #include "lib/protocol/vm/vm_keys.h"
+#include "nodeagent/vm/vm_cpu.h"
 #include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -150,6 +151,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     }
     log_event(LOG_NOTICE, "vm-ordered", "vm=%s generation=%" PRIu64 " migration=%" PRIu64,
               hex_short(digest_view(&header->vm)).text, header->generation, header->migration);
+    entry_cpu_ordered(entry, order);
     entry_begin(entry);
 }
 
@@ -182,6 +184,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     if (entry->record.state == RECORD_ENDING) {
         return;
     }
+    entry_cpu_ordered(entry, order);
     if (!(may_reopen_disks(entry, policy) || entry->needs_keys) ||
         take_keys(entry, order, secret, policy) == STATUS_OK) {
         entry_keyed(entry);

@@ -1,7 +1,9 @@
 /* What the coordinator is told of this node's VMs. */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
+#include "lib/base/version.h"
 #include "nodeagent/host/resources.h"
+#include "nodeagent/vm/vm_cpu.h"
 #include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -118,6 +120,7 @@ void vms_tell_running(struct vm_entry *entry)
     if (entry->record.state != RECORD_RUNNING) {
         return;
     }
+    entry_cpu_report(entry);
     if (was_launched) {
         status = send_launched(entry);
         if (status != STATUS_OK) {
@@ -186,6 +189,10 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     host.cpu_count = resources.cpu_count;
     host.accelerator = protobuf_string(vms->launcher ? resources.accelerator : "none");
     host.cpu_model = protobuf_string(resources.cpu_model);
+    host.checks_cpu = vms->cpu_probe != NULL;
+    host.cpu = protobuf_data(cpu_probe_result(vms->cpu_probe));
+    host.version = protobuf_string(version_number());
+    host.commit = protobuf_string(version_commit());
     host.guest_version = resources.guest_version;
     host.health_version = launcher_client_health_version();
     host.cpu_level = resources.cpu_level;

@@ -287,6 +287,7 @@ static enum status size_choose(const struct launch *launch, struct command *comm
         (!launch->request.guest || !guest_size_is_served(vcpu_count, memory_size))) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM cannot have these CPUs and memory");
     }
+    TRY(guest_platform_check_memory(&machine.platform, memory_size, ret_refusal));
     command->launch_authorized.vcpu_count = vcpu_count;
     command->launch_authorized.memory_size = memory_size;
     return STATUS_OK;

@@ -47,6 +47,7 @@ static void fill_condition(const struct condition *condition, uint64_t now_ms,
         item->level_held = report->is_level_held;
         item->address_unbound = report->is_address_unbound;
         item->version = protobuf_string(report->version);
+        item->commit = protobuf_string(report->commit);
         item->disk_free = report->disk_free;
         item->audit_missing = report->audit_missing;
         item->disk_low = report->is_disk_low;

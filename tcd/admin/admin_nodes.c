@@ -6,6 +6,7 @@
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/refusals.h"
 #include "tcd/nodes/staged_verdicts.h"
+#include "tcd/reconcile/vm_orders.h"
 
 #include <string.h>
 
@@ -43,6 +44,8 @@ static uint64_t lease_left_ms(const struct admin *admin, const struct node *node
 static void fill_node(const struct admin *admin, Tccp__NodeStatus *item, const struct node *node,
                       Tccp__Attribute *attributes, Tccp__Attribute **attribute_pointers)
 {
+    const struct host_resources *reported = vm_orders_reported_host(admin->vm_orders, node);
+
     tccp__node_status__init(item);
     item->name = protobuf_string(node->name.text);
     item->registration_id = node->registration.id;
@@ -67,6 +70,8 @@ static void fill_node(const struct admin *admin, Tccp__NodeStatus *item, const s
     item->storage = protobuf_string(node->host.storage);
     item->disk_space = node->host.disk_space;
     item->disk_taken = node->disk_taken;
+    item->version = protobuf_string(reported->version);
+    item->commit = protobuf_string(reported->commit);
     item->cpu_count = node->host.cpu_count;
     item->accelerator = protobuf_string(node->host.accelerator);
     item->cpu_model = protobuf_string(node->host.cpu_model);
@@ -292,6 +297,7 @@ void admin_node_get(struct admin_call *call)
     }
     fill_node(admin, &status, node, attributes, pointers);
     fill_guests(&status, node, true, names);
+    status.cpu = protobuf_data(node->host.cpu.description);
     fill_space(admin, &status, false, &space);
     detail.status = &status;
     detail.detail = protobuf_string(node->detail);

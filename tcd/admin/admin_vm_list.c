@@ -228,8 +228,9 @@ static size_t size_of(const Tccp__VmStatus *item)
     size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
                   strlen(item->allow) + strlen(item->network_problem) +
                   strlen(item->boot_condition) + item->request.len + item->policy_change.len +
-                  item->launch_policy.len + item->last_words.len + strlen(item->disk_problem) +
-                  item->n_second_disks * DISK_NAME_SIZE_MAX + item->n_actions * ACTION_SIZE_MAX;
+                  item->cpu.len + item->launch_policy.len + item->last_words.len +
+                  strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
+                  item->n_actions * ACTION_SIZE_MAX;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
@@ -339,6 +340,9 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);
             item->restart_pending = vm_orders_is_restarting(call->session->admin->vm_orders, vm);
+        }
+        if (*word && (vm->state != VM_STOPPED || suspension_is_saved(vm))) {
+            item->cpu = protobuf_data(vm->cpu.description);
         }
         if (vm_has_setup(vm)) {
             fill_guest(call, &survey, item, vm, parts->cards.pointers + parts->card_count);

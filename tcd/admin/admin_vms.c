@@ -4,7 +4,9 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
+#include "lib/protocol/vm/guest_machine.h"
 #include "tcd/core/tenant/ownership.h"
+#include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/vm_orders.h"
 
@@ -25,8 +27,10 @@ const struct node *admin_place(const struct admin_session *session, const char *
         (!wanted[0] || placement_objection(registry, node, demand) == OBJECTION_NONE)) {
         return node;
     }
-    /* An expired manifest stops all nodes alike, so saying that tells nothing about this one. */
-    if (hides_node) {
+    /* An expired manifest stops all nodes alike, so saying that tells nothing about this one.
+     * Missing CPU features are named, because the customer could start a VM there and see them. */
+    if (hides_node && !(node && node->id != besides &&
+                        placement_objection(registry, node, demand) == OBJECTION_CPU_FEATURES)) {
         *ret_refusal = registry_perimeter(registry)->expired
                            ? refusal_make(REFUSAL_MANIFEST_EXPIRED, "no node takes a VM")
                            : refusal_make(REFUSAL_NO_PLACEMENT, "%s", ADMIN_NAMED_NODE_OBJECTION);
@@ -202,8 +206,12 @@ void admin_vm_resize(struct admin_call *call)
     const struct vm *vm =
         admin_has_guests(call, "sizes of VMs") ? admin_find_vm(call, request->vm) : NULL;
     struct command command = {.kind = COMMAND_VM_RESIZED};
+    struct refusal refusal;
 
-    if (vm) {
+    if (vm && guest_platform_check_memory(&vm->guest.traits.platform, request->memory_size,
+                                          &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+    } else if (vm) {
         command.vm.vcpu_count = request->vcpu_count;
         command.vm.memory_size = request->memory_size;
         admin_change_vm(call, vm, &command);
@@ -315,6 +323,7 @@ static void transfer_committed(void *argument, enum status status, const struct 
     struct admin_call *call = transfer.call;
     const struct admin *admin = call->session->admin;
     const struct node *node = registry_node(admin_registry(admin), transfer.destination);
+    const struct vm *vm = registry_vm(admin_registry(admin), &transfer.vm);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct refusal refusal = {0};
@@ -332,6 +341,7 @@ static void transfer_committed(void *argument, enum status status, const struct 
     done.revision = outcome->revision;
     done.leaf_index = outcome->leaf_index;
     done.id = outcome->id;
+    done.cpu_checked = vm && node && vm_cpu_for_order(vm, node).size > 0;
     if (node && call->session->caller != CALLER_CUSTOMER) {
         done.name = protobuf_string(node->name.text);
     }

@@ -45,6 +45,8 @@ enum {
     CORE_VALUE_LENGTH_MAX = 63,
     CORE_ADDRESS_LENGTH_MAX = 255,
     CORE_REASON_LENGTH_MAX = 63,
+    CORE_CPU_COUNT_MAX = 4096,    /* different descriptions, of nodes and VMs together */
+    CORE_VERSION_LENGTH_MAX = 31, /* of a version number, or a commit */
     CORE_DETAIL_LENGTH_MAX = 255,
     CORE_ATTRIBUTE_COUNT_MAX = 16, /* of a node */
     CORE_KEY_SIZE_MAX = 512,       /* bytes of a SubjectPublicKeyInfo */

@@ -18,6 +18,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/disk/disks.c %D%/disk/disks.h \
 	%D%/cluster/documents.c %D%/cluster/documents.h \
 	%D%/codec/fields.c %D%/codec/fields.h \
+	%D%/vm/cpus.c %D%/vm/cpus.h \
 	%D%/vm/guests.c %D%/vm/guests.h \
 	%D%/vm/policy_changes.c %D%/vm/policy_changes.h \
 	%D%/vm/suspension.c %D%/vm/suspension.h \

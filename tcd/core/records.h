@@ -435,6 +435,7 @@ struct vm {
     struct disk *disks[DISK_SLOT_COUNT];
     struct vm_health health;
     struct vm_suspension suspension;
+    struct cpu_reference cpu; /* of the guest that runs, or that ran last */
     unsigned action_count;
     struct vm_action *actions; /* the last one of each kind, the oldest first */
 };

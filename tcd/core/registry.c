@@ -26,6 +26,7 @@
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
+#include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/suspension.h"
@@ -128,6 +129,7 @@ struct registry *registry_new(void)
     TABLE_INIT(&registry->references, struct reference_blob, digest);
     TABLE_INIT(&registry->networks, struct network, settings.name);
     TABLE_INIT(&registry->networks_by_number, struct network, number);
+    TABLE_INIT(&registry->cpus, struct cpu_record, id);
     TABLE_INIT(&registry->quotas, struct quota, customer);
     TABLE_INIT(&registry->cards_by_mac, struct vm_card, mac);
     TABLE_INIT(&registry->cards_by_address[FAMILY_IP4], struct vm_card, addresses[FAMILY_IP4]);
@@ -196,6 +198,7 @@ void registry_free(struct registry *registry)
     table_free(&registry->second_disks_by_name);
     table_free_with(&registry->second_disks, free_second_disk);
     table_free_with(&registry->networks, free);
+    table_free_with(&registry->cpus, free);
     table_free_with(&registry->quotas, free);
     table_free_with(&registry->accounts, free);
     table_free_with(&registry->vm_names, free);
@@ -290,6 +293,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_SUSPEND_REQUESTED] = suspension_request,
     [COMMAND_VM_SUSPEND_FAILED] = suspension_fail,
     [COMMAND_VM_MEMORY_FOUND] = suspension_find,
+    [COMMAND_VM_CPU_REPORTED] = vm_cpu_report,
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_POLICY_CHANGED] = vm_change_policy,

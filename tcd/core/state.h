@@ -38,6 +38,7 @@ struct registry {
     struct table networks, networks_by_number;
     struct table quotas;
     struct table second_disks;
+    struct table cpus; /* struct cpu_record */
 
     /* Follows from the VMs and the second disks. */
     struct table cards_by_mac, cards_by_address[FAMILY_COUNT];

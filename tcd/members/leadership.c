@@ -1,11 +1,10 @@
 #include "tcd/members/leadership.h"
 
 #include "lib/base/log.h"
+#include "lib/base/version.h"
 #include "lib/transport/timer.h"
 #include "tcd/core/codec/level.h"
 #include "tcd/members/membership_plan.h"
-
-#include <config.h>
 
 #include <stdio.h>
 
@@ -41,7 +40,8 @@ static struct peer_report own_report(const struct leadership *leadership)
     /* A member that is about to be removed hands over like one that is in trouble. */
     report.can_lead = report.can_lead && !report.is_disk_low && report.is_tpm_well &&
                       !membership_is_leaving(consensus_registry(consensus), consensus->raft_id);
-    (void)snprintf(report.version, sizeof report.version, "%s", PACKAGE_VERSION);
+    (void)snprintf(report.commit, sizeof report.commit, "%s", version_commit());
+    (void)snprintf(report.version, sizeof report.version, "%s", version_number());
     return report;
 }
 

@@ -42,6 +42,7 @@ enum status peer_report_pack(const struct peer_report *report, struct bytes *ret
     message.address_unbound = report->is_address_unbound;
     message.phase = protobuf_string(report->phase);
     message.version = protobuf_string(report->version);
+    message.commit = protobuf_string(report->commit);
     return protobuf_pack(&message.base, PEER_REPORT_SIZE_MAX, ret_bytes);
 }
 
@@ -93,7 +94,8 @@ static bool take(const Tccp__MemberReport *message, struct peer_report *ret_repo
     return message->raft_id != 0 && message->command_level >= 1 &&
            message->command_level <= COMMAND_LEVEL_MAX && message->wall_s <= INT64_MAX &&
            take_text(message->phase, ret_report->phase) &&
-           take_text(message->version, ret_report->version);
+           take_text(message->version, ret_report->version) &&
+           take_text(message->commit, ret_report->commit);
 }
 
 enum status peer_report_parse(struct view bytes, struct peer_report *ret_report)

@@ -39,6 +39,7 @@ struct peer_report {
     struct pcr_bank pcrs;    /* tcd/members/own_pcrs.h; its mask is PEER_PCR_MASK or 0 */
     struct digest prepared_rotation;                     /* as in tcd/keys/keyring.h */
     char phase[PEER_TEXT_SIZE], version[PEER_TEXT_SIZE]; /* printable ASCII */
+    char commit[PEER_TEXT_SIZE];                         /* likewise; empty before release 0.4 */
 };
 
 struct peer {

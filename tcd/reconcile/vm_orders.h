@@ -125,6 +125,9 @@ Tccp__MigrationProgress *vm_orders_migration_progress(const struct vm_orders *or
  * failure when the leadership ends before. */
 typedef void (*hosts_awaited)(void *argument, enum status status);
 bool vm_orders_await_hosts(struct vm_orders *orders, hosts_awaited done, void *argument);
+/* The node's last report, with what the command level keeps out of the state. For display only. */
+const struct host_resources *vm_orders_reported_host(const struct vm_orders *orders,
+                                                     const struct node *node);
 
 /* An owner's request for one look at a VM. */
 struct health_question {

@@ -253,7 +253,7 @@ request_renewal() {
     for name in n1 n3; do
         customer vm launch image --name on-$name --node $name --no-restart --wait
         kill -TERM "$(perimeter_qemus $name)"
-        eventually 30 $name -- perimeter_logged $name ' vm-ended '
+        eventually 30 $name -- perimeter_logged $name " vm-ended vm=$(vm_id on-$name | cut -c 1-8)"
         customer vm delete on-$name --yes --wait
     done
     perimeter_logged n3 'terminating on signal'

@@ -147,7 +147,7 @@ seize() {
     exec {log}< <(exec tail -n 0 -f "$run/$2.log" 3>&-)
     tail=$!
     release
-    while read -r -t 20 -u "$log" line && [[ $line != *" vm-started "* ]]; do :; done
+    while read -r -t 20 -u "$log" line && [[ $line != *" vm-started "* || $line == *vm=00000000* ]]; do :; done
     kill -STOP "${line##*pid=}"
     exec {log}<&-
     kill "$tail"

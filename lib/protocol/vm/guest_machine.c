@@ -1,11 +1,7 @@
 #include "lib/protocol/vm/guest_machine.h"
 
-#include "lib/protocol/disk/disk_state.h"
-
 #include <stdio.h>
 #include <string.h>
-
-enum { CARD_ADDRESS_FIRST = 0x8, DISK_ADDRESS_BASE = CARD_ADDRESS_FIRST + GUEST_CARD_COUNT_MAX };
 
 #define ENTROPY                                                                                    \
     "-device", "virtio-rng-pci,rng=entropy,addr=0x4", "-object", "rng-builtin,id=entropy"
@@ -160,17 +156,4 @@ struct machine_uuid guest_machine_uuid(const struct digest *vm)
                    id[1], id[2], id[3], id[4], id[5], 0x80 | (id[6] & 0x0f), id[7],
                    0x80 | (id[8] & 0x3f), id[9], id[10], id[11], id[12], id[13], id[14], id[15]);
     return uuid;
-}
-
-struct disk_address guest_machine_disk_address(const struct guest_machine *machine, unsigned slot)
-{
-    struct disk_address address;
-
-    ASSERT(slot > 0 && slot < DISK_SLOT_COUNT);
-    if (guest_platform_plugs_disks(&machine->platform)) {
-        (void)snprintf(address.text, sizeof address.text, "%#x", DISK_ADDRESS_BASE + slot);
-    } else {
-        (void)snprintf(address.text, sizeof address.text, "0x0.%u", slot);
-    }
-    return address;
 }

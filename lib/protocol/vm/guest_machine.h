@@ -23,6 +23,10 @@ static inline bool guest_size_is_served(uint32_t vcpu_count, uint64_t memory_siz
            memory_size >= GUEST_MEMORY_MIB_MIN * IMAGE_MEMORY_UNIT &&
            memory_size <= GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
 }
+/* Refuses memory, in bytes, that the platform's CPU level cannot address. */
+WARN_UNUSED enum status guest_platform_check_memory(const struct guest_platform *platform,
+                                                    uint64_t memory_size,
+                                                    struct refusal *ret_refusal);
 
 #define GUEST_TPM_DEVICE "tpm-tis,tpmdev=tpm" /* A migration of tpm-crb can lose a response. */
 #define GUEST_TPM_PROGRAM "/usr/bin/swtpm"
@@ -54,6 +58,7 @@ extern const struct guest_board guest_board;
 #define TOKEN_BUS_DEVICE "virtio-serial-pci,max_ports=2,addr=0x3"
 #define TOKEN_PORT_DEVICE "virtserialport,chardev=token,nr=1,name=tccp.token"
 
+enum { CARD_ADDRESS_FIRST = 0x8 }; /* on the PCI bus */
 struct machine_card {
     uint8_t mac[MAC_SIZE];
     uint16_t mtu; /* 0: the guest is told none */

@@ -1,5 +1,6 @@
 #include "lib/protocol/vm/launch_order.h"
 
+#include "lib/base/cpu_description.h"
 #include "lib/protocol/disk/second_disk_message.h"
 #include "lib/protocol/wire/message.h"
 #include "lib/protocol/wire/sealing.h"
@@ -157,6 +158,8 @@ enum status launch_order_make(const struct order_content *content, const struct 
     message.sealed = protobuf_data(bytes_view(&sealed));
     message.image_manifest = protobuf_data(content->image_manifest);
     message.image_location = message_string(content->image_location);
+    message.cpu = protobuf_data(content->cpu);
+    message.report_cpu = content->report_cpu;
     if (content->guest) {
         TRY(guest_message_fill(content->guest, &guest));
         message.guest = &guest.message;
@@ -171,6 +174,7 @@ void launch_order_free(struct launch_order *order)
     bytes_free(&order->header_bytes);
     bytes_free(&order->sealed);
     bytes_free(&order->manifest_bytes);
+    bytes_free(&order->cpu);
     if (order->guest) {
         launch_request_free(&order->guest->request);
         policy_change_free(&order->guest->change);
@@ -260,6 +264,7 @@ static enum status read_document(struct view document, struct launch_order *orde
 
     if (!message || !header_parse(protobuf_view(message->header), &order->header) ||
         message->sealed.len > HPKE_SEALED_SIZE_MAX ||
+        (message->cpu.len > 0 && !cpu_description_is_valid(protobuf_view(message->cpu))) ||
         !protocol_text_good(message->image_location, REQUEST_LOCATION_LENGTH_MAX)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch order");
     }
@@ -268,6 +273,8 @@ static enum status read_document(struct view document, struct launch_order *orde
     TRY(bytes_copy(protobuf_view(message->sealed), &order->sealed));
     TRY(bytes_copy(protobuf_view(message->image_manifest), &order->manifest_bytes));
     TRY(image_manifest_parse(bytes_view(&order->manifest_bytes), &order->manifest, refusal));
+    TRY(bytes_copy(protobuf_view(message->cpu), &order->cpu));
+    order->report_cpu = message->report_cpu;
     order->digest = sha256(document);
     if (!message->guest) {
         return STATUS_OK;

@@ -75,6 +75,9 @@ struct order_content {
     struct view image_manifest;
     const char *image_location;
     const struct guest_order *guest; /* NULL: of guest version 1 */
+    /* A node that has not reported `checks_cpu` refuses an order with either of these. */
+    struct view cpu; /* that the guest had, if it continues from its memory; may be empty */
+    bool report_cpu;
 };
 
 /* tk_kem: of the very registration that header.registration names. entropy: fresh. */
@@ -92,6 +95,8 @@ struct launch_order {
     char image_location[REQUEST_LOCATION_LENGTH_MAX + 1];
     struct digest digest;        /* H(order), for Launched */
     struct ordered_guest *guest; /* NULL: of guest version 1 */
+    struct bytes cpu;            /* empty, or a valid description */
+    bool report_cpu;
 };
 void launch_order_free(struct launch_order *order);
 DEFINE_OWN_VALUE(launch_order, launch_order_free)

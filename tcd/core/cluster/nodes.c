@@ -3,6 +3,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/vm/cpus.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -93,6 +94,7 @@ static void node_drop(struct registry *registry, struct node *node)
     if (node->registration.id != 0) {
         ASSERT(table_remove(&registry->nodes_by_registration, &node->registration.id) == node);
     }
+    cpu_reference_clear(registry, &node->host.cpu);
     node_free(node);
 }
 
@@ -308,9 +310,12 @@ enum refusal_code host_report(struct registry *registry, const struct command *c
 {
     const struct host_resources *host = &command->host_reported;
     struct node *node = node_find_registration(registry, command->rests.registration);
+    struct cpu_reference cpu = node->host.cpu;
 
+    cpu_reference_set(registry, &cpu, host->cpu.description);
     free(node->host.networks);
     node->host = *host;
+    node->host.cpu = cpu;
     node->host.networks = NULL;
     if (host->network_count > 0) {
         node->host.networks = state_alloc(host->network_count, sizeof *host->networks);

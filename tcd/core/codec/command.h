@@ -74,6 +74,7 @@
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
     X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
+    X(VM_CPU_REPORTED, "vm-cpu-reported", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(VM_MEMORY_FOUND, "vm-memory-found", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
     X(TOMBSTONES_PURGED, "tombstones-purged", 0, 0)                                                \
@@ -195,6 +196,12 @@ struct core_attribute {
     char value[CORE_VALUE_LENGTH_MAX + 1];
 };
 
+/* A CPU (tcd/core/vm/cpus.h), or zeroes if it is not known. A command has only the description. */
+struct cpu_reference {
+    struct digest id;
+    struct view description;
+};
+
 /* What a node says that it has for VMs. 0 and "": not known. */
 struct host_resources {
     uint64_t memory_size; /* bytes that all VMs together may take */
@@ -214,6 +221,11 @@ struct host_resources {
     bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
     uint32_t health_version;           /* from LEVEL_HEALTH on */
     uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
+    /* From LEVEL_CPU_RECORDS on. A node that checks CPUs may not know its own yet. */
+    bool checks_cpu;
+    struct cpu_reference cpu;
+    /* From LEVEL_NODE_VERSIONS on. */
+    char version[CORE_VERSION_LENGTH_MAX + 1], commit[CORE_VERSION_LENGTH_MAX + 1];
 };
 
 enum ip_family { FAMILY_IP4, FAMILY_IP6, FAMILY_COUNT };
@@ -533,6 +545,7 @@ struct command {
             uint64_t reboot_number;          /* VM_REBOOTED */
             uint64_t saved_generation;       /* VM_STOPPED, VM_MEMORY_FOUND */
             bool resumes_by_itself;          /* VM_SUSPEND_REQUESTED */
+            struct view cpu;                 /* VM_CPU_REPORTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */
             uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */

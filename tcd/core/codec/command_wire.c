@@ -1,6 +1,7 @@
 /* Commands to and from their bytes, by the layouts of schema.c, and what holds between fields. */
 #include "tcd/core/codec/command.h"
 
+#include "lib/base/cpu_description.h"
 #include "lib/base/envelope.h"
 #include "lib/protocol/disk/second_disk_name.h"
 #include "tcd/core/cluster/documents.h"
@@ -123,7 +124,11 @@ static enum status body_finish(struct command *command)
     case COMMAND_LEVEL_RAISED:
         return command->level_raised.level <= LEVEL_LATEST ? STATUS_OK : STATUS_UNSUPPORTED;
     case COMMAND_HOST_REPORTED:
-        return malformed_unless(field_is_storage(command->host_reported.storage));
+        return malformed_unless(field_is_storage(command->host_reported.storage) &&
+                                (command->host_reported.cpu.description.size == 0 ||
+                                 cpu_description_is_valid(command->host_reported.cpu.description)));
+    case COMMAND_VM_CPU_REPORTED:
+        return malformed_unless(cpu_description_is_valid(command->vm.cpu));
     case COMMAND_LAUNCH_AUTHORIZED:
         return malformed_unless(launch_is_possible(command));
     case COMMAND_POLICY_CHANGED:

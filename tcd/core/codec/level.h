@@ -33,7 +33,9 @@ enum {
     LEVEL_MAX_PAUSE = 7,      /* a policy can bound the pause of a migration */
     LEVEL_VTPM = 7,           /* VMs with a TPM */
     LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
-    LEVEL_LATEST = 7,         /* that this version knows */
+    LEVEL_CPU_RECORDS = 8,    /* the CPU features of nodes and guests */
+    LEVEL_NODE_VERSIONS = 8,  /* the version and commit of each agent */
+    LEVEL_LATEST = 8,         /* that this version knows */
 };
 
 /*

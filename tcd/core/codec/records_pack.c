@@ -71,6 +71,14 @@ struct bytes record_of_user(const struct user *user)
     return PACK(USER, user, message);
 }
 
+struct bytes record_of_cpu(const struct cpu_record *cpu)
+{
+    Tccp__Log__CpuRecord message = TCCP__LOG__CPU_RECORD__INIT;
+
+    message.description = protobuf_data((struct view){cpu->description, cpu->size});
+    return PACK(CPU, cpu, &message);
+}
+
 struct bytes record_of_node(const struct node *node)
 {
     OWN(draft) struct draft draft = {0};

@@ -4,12 +4,14 @@
 
 #include "tcd/core/state.h"
 #include "tcd/core/tenant/sessions.h"
+#include "tcd/core/vm/cpus.h"
 
 /* Bytes that the caller owns. Each aborts when memory runs out. */
 struct bytes record_of_header(const struct registry *registry);
 struct bytes record_of_perimeter(const struct perimeter *perimeter);
 struct bytes record_of_member(const struct member *member);
 struct bytes record_of_user(const struct user *user);
+struct bytes record_of_cpu(const struct cpu_record *cpu);
 struct bytes record_of_node(const struct node *node);
 struct bytes record_of_session(const struct session *session);
 struct bytes record_of_seen(const struct registry *registry);

@@ -18,6 +18,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
+#include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
@@ -168,6 +169,7 @@ static enum status restore_node(struct registry *registry, const Tccp__Log__Node
         return STATUS_NO_MEMORY;
     }
     TRY(layout_read(node_record_layout(), &message->base, node));
+    TRY(cpu_reference_restore(registry, &node->host.cpu));
     node->ek_id = sha256(tpm_name_view(&node->ek_name));
     if (message->registration != 0) {
         TRY(registration_from(message, &node->registration));
@@ -316,6 +318,7 @@ static bool vm_is_consistent(const struct registry *registry, const struct vm *v
 
     return vm->generation > 0 && vm->granted_generation <= vm->generation &&
            (owner->node == 0) == deleted && (!deleted || peer->node == 0) &&
+           (!deleted || digest_is_zero(&vm->cpu.id)) &&
            (!migrating || (peer->node != 0 && peer->node != owner->node)) &&
            (vm->migration != 0) == migrating && vm->migration < registry->next_migration &&
            vm->start_generation > 0 && vm->start_generation <= vm->generation &&
@@ -348,6 +351,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         return STATUS_NO_MEMORY;
     }
     TRY(layout_read(vm_record_layout(), &message->base, vm));
+    TRY(cpu_reference_restore(registry, &vm->cpu));
     vm->reported[SIDE_SOURCE] = (message->reported & 1U) != 0;
     vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
     vm->guest_version =
@@ -435,7 +439,8 @@ static enum status restore_migrations(struct registry *registry)
 
 enum status records_finish(struct registry *registry)
 {
-    return registry->restoring.blob ? STATUS_MALFORMED : restore_migrations(registry);
+    return registry->restoring.blob || !cpus_are_all_used(registry) ? STATUS_MALFORMED
+                                                                    : restore_migrations(registry);
 }
 
 enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotRecord *record)
@@ -450,6 +455,8 @@ enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotR
         return restore_member(registry, record->member);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_USER:
         return restore_user(registry, record->user);
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_CPU:
+        return cpu_record_restore(registry, protobuf_view(record->cpu->description));
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_NODE:
         return restore_node(registry, record->node);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SESSION:

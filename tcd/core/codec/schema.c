@@ -5,6 +5,7 @@
  */
 #include "tcd/core/codec/schema.h"
 
+#include "lib/base/cpu_description.h"
 #include "lib/perimeter/era.h"
 #include "tcd/core/codec/layout_rows.h"
 #include "tcd/core/tenant/sessions.h"
@@ -74,7 +75,8 @@ static bool host_is_empty(const void *part)
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
            !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
-           !host->health_version && !host->unmarked && !host->vtpm;
+           !host->health_version && !host->unmarked && !host->vtpm && !host->checks_cpu &&
+           !host->version[0] && !host->commit[0];
 }
 
 static bool subnet_is_empty(const void *part)
@@ -196,6 +198,9 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(disk_backups, disk_backups),
     VALUE(vtpm, vtpm),
     VALUE(health_version, health_version),
+    VALUE(checks_cpu, checks_cpu),
+    TEXT(version, version),
+    TEXT(commit, commit),
     VALUE_IN(unmarked, unmarked, 0, STORAGE_ROLES_ALL));
 
 static LAYOUT(subnet, struct subnet,
@@ -469,7 +474,8 @@ BODY(NODE_QUARANTINED, node_quarantined,
     TEXT(detail, node_quarantined.detail),
     OPTIONAL_PART(finding, node_quarantined.finding, finding, finding_is_empty));
 BODY(HOST_REPORTED, host_reported,
-    OPTIONAL_PART(host, host_reported, host_resources, host_is_empty));
+    OPTIONAL_PART(host, host_reported, host_resources, host_is_empty),
+    VIEW(cpu, host_reported.cpu.description, 0, CPU_DESCRIPTION_SIZE_MAX));
 
 BODY(LAUNCH_AUTHORIZED, launch_authorized,
     DIGEST(vm, launch_authorized.vm),
@@ -517,6 +523,9 @@ BODY(VM_SUSPEND_FAILED, vm_suspend_failed,
 BODY(VM_MEMORY_FOUND, vm_memory_found,
     DIGEST(vm, vm.vm),
     VALUE(saved_generation, vm.saved_generation));
+BODY(VM_CPU_REPORTED, vm_cpu_reported,
+    DIGEST(vm, vm.vm),
+    VIEW(cpu, vm.cpu, 1, CPU_DESCRIPTION_SIZE_MAX));
 BODY(VM_FENCED, vm_fenced,
     DIGEST(vm, vm.vm));
 BODY(VM_DELETED, vm_deleted,
@@ -798,7 +807,8 @@ LAYOUT(node_record, struct node,
     TEXT(detail, detail),
     OPTIONAL_PART(finding, finding, finding, finding_is_empty),
     VALUE(standing_since_s, standing_since_s),
-    OPTIONAL_PART(host, host, host_resources, host_is_empty));
+    OPTIONAL_PART(host, host, host_resources, host_is_empty),
+    OPTIONAL_DIGEST(cpu_id, host.cpu.id));
 
 LAYOUT_OF(registration, tccp__log__node_record, struct registration,
     VALUE(registration, id),
@@ -983,6 +993,7 @@ LAYOUT(vm_record, struct vm,
     VALUE(last_migration_done, last_migration_done),
     OPTIONAL_PART(health, health, health_record, health_is_empty),
     OPTIONAL_PART(suspension, suspension, suspension_record, suspension_is_empty),
+    OPTIONAL_DIGEST(cpu_id, cpu.id),
     PART_LIST(actions, actions, action_count, vm_action, 0, ACTION_KIND_COUNT),
     OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
     OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),

@@ -110,6 +110,7 @@ static void add_records(struct sink *sink, const struct registry *registry,
     }
     ADD_ALL(&registry->members, member, record_of_member(record));
     ADD_ALL(&registry->users, user, record_of_user(record));
+    ADD_ALL(&registry->cpus, cpu_record, record_of_cpu(record));
     ADD_ALL(&registry->nodes, node, record_of_node(record));
     ADD_ALL(&registry->sessions, session, record_of_session(record));
     add(sink, record_of_seen(registry));
@@ -192,12 +193,31 @@ struct source {
     struct sha256 hash;
 };
 
-enum { PLACE_NETWORK = 1000, PLACE_QUOTA, PLACE_VM, PLACE_SECOND_DISK, PLACE_DATA, PLACE_END };
+enum {
+    PLACE_CPU = 1000,
+    PLACE_NODE,
+    PLACE_SESSION,
+    PLACE_SEEN,
+    PLACE_NETWORK,
+    PLACE_QUOTA,
+    PLACE_VM,
+    PLACE_SECOND_DISK,
+    PLACE_DATA,
+    PLACE_END
+};
 
 /* The order of the kinds: the first ones in that of their fields. Data follow their reference. */
 static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
 {
     switch (record->kind_case) {
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_CPU:
+        return PLACE_CPU;
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_NODE:
+        return PLACE_NODE;
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SESSION:
+        return PLACE_SESSION;
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SEEN:
+        return PLACE_SEEN;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_NETWORK:
         return PLACE_NETWORK;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_QUOTA:
@@ -215,9 +235,6 @@ static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_PERIMETER:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_MEMBER:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_USER:
-    case TCCP__LOG__SNAPSHOT_RECORD__KIND_NODE:
-    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SESSION:
-    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SEEN:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND__NOT_SET:
     case _TCCP__LOG__SNAPSHOT_RECORD__KIND__CASE_IS_INT_SIZE:
         break;

@@ -1,5 +1,6 @@
 #include "tcd/core/vm/placement.h"
 
+#include "lib/base/cpu_description.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_layout.h"
 #include "tcd/core/disk/disk_moves.h"
@@ -27,6 +28,9 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .has_vtpm = vm->guest.traits.vtpm,
                                       .is_of_backup = vm->guest.traits.image_has_disks};
 
+    if (runs_on || demand.suspended) {
+        demand.cpu = vm->cpu;
+    }
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = vm->guest.cards[i].network.text;
     }
@@ -114,14 +118,22 @@ static bool differ(const char *one, const char *other)
     return *one && *other && strcmp(one, other) != 0;
 }
 
-/* Under KVM a guest without a level sees the host's own CPU; a level, and one that is emulated, are
- * the same everywhere. */
+/* Under KVM a guest without a level sees the host's own CPU. That includes what no feature
+ * describes, such as its address width and its performance counters. */
 static bool cpu_differs(enum cpu_level level, const struct host_resources *from,
                         const struct host_resources *to)
 {
     return differ(from->accelerator, to->accelerator) ||
            (level == CPU_HOST && strcmp(from->accelerator, "kvm") == 0 &&
             differ(from->cpu_model, to->cpu_model));
+}
+
+static bool lacks_cpu_features(const struct cpu_reference *offered,
+                               const struct cpu_reference *needed)
+{
+    return offered->description.size > 0 && needed->description.size > 0 &&
+           !digest_equal(&offered->id, &needed->id) &&
+           !cpu_description_covers(offered->description, needed->description);
 }
 
 bool placement_has_network(const struct host_resources *host, const char *name)
@@ -291,6 +303,9 @@ enum objection placement_objection(const struct registry *registry, const struct
                     &registry_node(registry, demand->suspended->owner.node)->host, &node->host)) {
         return OBJECTION_CPU;
     }
+    if (lacks_cpu_features(&node->host.cpu, &demand->cpu)) {
+        return OBJECTION_CPU_FEATURES;
+    }
     return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;
 }
 
@@ -299,11 +314,20 @@ static bool has_cpus(const struct node *node, const struct placement_demand *dem
     return node->host.cpu_count == 0 || node->host.cpu_count >= demand->vcpu_count;
 }
 
+/* A node that does not know its CPU yet may refuse the guest. An older one may crash it. */
+static int cpu_certainty(const struct node *node)
+{
+    return node->host.checks_cpu + (node->host.cpu.description.size > 0);
+}
+
 static bool is_better(const struct node *node, const struct node *best,
                       const struct placement_demand *demand)
 {
     bool has = has_cpus(node, demand);
 
+    if (demand->cpu.description.size > 0 && cpu_certainty(node) != cpu_certainty(best)) {
+        return cpu_certainty(node) > cpu_certainty(best);
+    }
     return has == has_cpus(best, demand) ? node->vm_count < best->vm_count : has;
 }
 
@@ -354,6 +378,7 @@ struct objectors {
     char names[96];     /* "n1, n2", as many as fit */
     unsigned named;
     const struct node *first;
+    bool have_different_cpus;
 };
 
 static void note_objector(struct objectors *objectors, const struct node *node, uint64_t left)
@@ -363,6 +388,8 @@ static void note_objector(struct objectors *objectors, const struct node *node, 
     if (objectors->count++ == 0) {
         objectors->first = node;
     }
+    objectors->have_different_cpus |=
+        !digest_equal(&node->host.cpu.id, &objectors->first->host.cpu.id);
     if (left != UINT64_MAX && left > objectors->most_left) {
         objectors->most_left = left;
     }
@@ -396,6 +423,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_LEFTOVER] = "still to erase an earlier copy of its disk",
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
+        [OBJECTION_CPU_FEATURES] = "without",
         [OBJECTION_MEMORY] = "too little memory left",
     };
 
@@ -408,6 +436,12 @@ static void write_objection(struct writer *writer, const struct placement_demand
         writer_format(writer, " %s", guest_firmware_name(demand->platform.firmware));
     } else if (objection == OBJECTION_CPU_LEVEL) {
         writer_format(writer, " %s", cpu_level_name(demand->platform.cpu));
+    } else if (objection == OBJECTION_CPU_FEATURES) {
+        writer_format(writer, " %s%s",
+                      cpu_description_shortfall(objectors->first->host.cpu.description,
+                                                demand->cpu.description)
+                          .text,
+                      objectors->have_different_cpus ? ", or others" : "");
     } else if (objection == OBJECTION_NETWORK) {
         writer_format(writer, " %s%s", lacking_network(&objectors->first->host, demand),
                       objectors->count > 1 && demand->network_count > 1 ? ", or another" : "");

@@ -11,6 +11,7 @@ struct placement_demand {
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */
     const struct vm *suspended; /* it needs the CPU of this VM's last node; may be NULL */
+    struct cpu_reference cpu;   /* of a guest that keeps its memory, if there is a record */
     uint32_t guest_version;     /* 0: any node runs it */
     struct guest_platform platform;
     unsigned network_count;
@@ -53,13 +54,14 @@ enum objection {
     OBJECTION_FIRMWARE,
     OBJECTION_VTPM,
     OBJECTION_CPU_LEVEL,
-    OBJECTION_NETWORK,    /* it lacks one of them */
-    OBJECTION_STORAGE,    /* it lacks the shared folder */
-    OBJECTION_UNMARKED,   /* the directory for its disk is not mounted, or has no mark */
-    OBJECTION_LEFTOVER,   /* it has yet to erase what it has of the disk */
-    OBJECTION_DISK_SPACE, /* less is left than a local disk needs */
-    OBJECTION_CPU,        /* a guest that saw the one CPU does not survive on the other */
-    OBJECTION_MEMORY,     /* less is left than it needs */
+    OBJECTION_NETWORK,      /* it lacks one of them */
+    OBJECTION_STORAGE,      /* it lacks the shared folder */
+    OBJECTION_UNMARKED,     /* the directory for its disk is not mounted, or has no mark */
+    OBJECTION_LEFTOVER,     /* it has yet to erase what it has of the disk */
+    OBJECTION_DISK_SPACE,   /* less is left than a local disk needs */
+    OBJECTION_CPU,          /* a guest that saw the one CPU does not survive on the other */
+    OBJECTION_CPU_FEATURES, /* it lacks the vendor or a feature that the guest has */
+    OBJECTION_MEMORY,       /* less is left than it needs */
     OBJECTION_COUNT
 };
 enum objection placement_objection(const struct registry *registry, const struct node *node,
@@ -77,7 +79,7 @@ bool placement_shares_disk(const struct node *node, const struct launch_policy *
 /*
  * The node without an objection that has the fewest VMs, of those that have as many CPUs as the VM
  * where there are such; of equals the one that entered the manifest first. `besides` (node id, or
- * 0) is left out. NULL: none.
+ * 0) is left out. NULL: none. Nodes that are known to have the guest's CPU go before all others.
  */
 const struct node *placement_pick(const struct registry *registry,
                                   const struct placement_demand *demand, uint64_t besides);

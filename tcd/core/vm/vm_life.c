@@ -17,6 +17,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/quotas.h"
+#include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
@@ -426,6 +427,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     vm->lost_with_node = false;
     bytes_free(&vm->request);
     bytes_free(&vm->policy_change);
+    cpu_reference_clear(registry, &vm->cpu);
     health_forget(vm);
     if (vm->guest.cards_held_until_s <= registry->time_s) {
         cards_take_back(registry, &vm->guest);
@@ -490,6 +492,7 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
     if (vm->disk.is_opening) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
     }
+    vm_cpu_grant(registry, vm, node);
     disk_grant(vm);
     snapshots_grant(vm);
     suspension_grant(registry, vm);

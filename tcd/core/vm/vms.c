@@ -41,6 +41,7 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_SUSPEND_REQUESTED] = IN(VM_RUNNING),
     [COMMAND_VM_SUSPEND_FAILED] = IN(VM_RUNNING),
     [COMMAND_VM_MEMORY_FOUND] = IN(VM_LAUNCHING),
+    [COMMAND_VM_CPU_REPORTED] = IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_RESUMING),
     [COMMAND_COPY_DESTROYED] =
         IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_MIGRATION_AUTHORIZED] = IN(VM_RUNNING),
@@ -223,6 +224,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_FIRMWARE:
     case OBJECTION_VTPM:
     case OBJECTION_CPU_LEVEL:
+    case OBJECTION_CPU_FEATURES:
     case OBJECTION_NETWORK:
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "%s",
                             placement_reasons(registry, demand, node, 0, false).text);

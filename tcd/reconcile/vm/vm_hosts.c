@@ -1,5 +1,8 @@
 /* What nodes say that they have for VMs, until the state has it. See vm_orders.h. */
+#include "lib/base/cpu_description.h"
+#include "lib/base/protobuf.h"
 #include "lib/protocol/disk/storage_role.h"
+#include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/disk/vm_storage.h"
 #include "tcd/reconcile/vm_orders_internal.h"
@@ -16,6 +19,7 @@ enum {
 struct reported_host {
     uint64_t registration; /* key */
     struct host_resources host;
+    struct bytes cpu; /* what host.cpu points to */
     uint64_t proposed_ms;
     bool was_proposed; /* this report, or one that it replaced */
 };
@@ -29,6 +33,7 @@ struct host_waiter {
 static void report_drop(struct vm_orders *orders, struct reported_host *report)
 {
     free(report->host.networks);
+    bytes_free(&report->cpu);
     free(table_remove(&orders->hosts, &report->registration));
 }
 
@@ -84,13 +89,22 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
            known->second_disks == host->second_disks && known->disk_backups == host->disk_backups &&
            known->health_version == host->health_version && known->unmarked == host->unmarked &&
-           known->vtpm == host->vtpm &&
+           known->vtpm == host->vtpm && known->checks_cpu == host->checks_cpu &&
+           view_equal(known->cpu.description, host->cpu.description) &&
+           strcmp(known->version, host->version) == 0 && strcmp(known->commit, host->commit) == 0 &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
                                                host->network_count * sizeof *host->networks) == 0);
 }
 
 static struct host_resources at_level(struct host_resources host, uint32_t level)
 {
+    if (level < LEVEL_CPU_RECORDS) {
+        host.checks_cpu = false;
+        host.cpu = (struct cpu_reference){0};
+    }
+    if (level < LEVEL_NODE_VERSIONS) {
+        host.version[0] = host.commit[0] = '\0';
+    }
     if (level < LEVEL_STORAGE_MARKS) {
         host.unmarked = 0;
     }
@@ -126,6 +140,10 @@ static void bring_in(struct vm_orders *orders, struct reported_host *report)
     /* An earlier report that is still on its way may yet overwrite what the state has now. */
     const bool is_settled = !report->was_proposed || orders->host_proposal_count == 0;
 
+    /* Otherwise the report would never count as known, and would be proposed for ever. */
+    if (!cpus_have_room(registry, host.cpu.description)) {
+        report->host.cpu = (struct cpu_reference){0};
+    }
     if (!node || (is_settled && is_known(node, &report->host))) {
         report_drop(orders, report);
     } else if (registry_level(registry) >= 2 && !is_known(node, &host) &&
@@ -172,6 +190,16 @@ static void take_guests(const Tccp__HostReport *message, struct host_resources *
     }
 }
 
+static void take_cpu(const Tccp__HostReport *message, struct reported_host *report)
+{
+    bytes_free(&report->cpu);
+    if (message->checks_cpu && cpu_description_is_valid(protobuf_view(message->cpu))) {
+        ASSERT(bytes_copy(protobuf_view(message->cpu), &report->cpu) == STATUS_OK);
+    }
+    report->host.checks_cpu = message->checks_cpu;
+    report->host.cpu.description = bytes_view(&report->cpu);
+}
+
 void vm_hosts_take(struct vm_orders *orders, const struct node *node,
                    const Tccp__HostReport *message)
 {
@@ -188,10 +216,22 @@ void vm_hosts_take(struct vm_orders *orders, const struct node *node,
                                            .cpu_count = message->cpu_count};
     take_text(message->accelerator, report->host.accelerator, sizeof report->host.accelerator);
     take_text(message->cpu_model, report->host.cpu_model, sizeof report->host.cpu_model);
+    take_text(message->version, report->host.version, sizeof report->host.version);
+    take_text(message->commit, report->host.commit, sizeof report->host.commit);
+    take_cpu(message, report);
     take_guests(message, &report->host);
     report->proposed_ms = 0;
     vm_storage_name_files(orders, node, message);
     bring_in(orders, report);
+}
+
+const struct host_resources *vm_orders_reported_host(const struct vm_orders *orders,
+                                                     const struct node *node)
+{
+    const struct reported_host *report =
+        orders ? table_find(&orders->hosts, &node->registration.id) : NULL;
+
+    return report ? &report->host : &node->host;
 }
 
 void vm_hosts_tick(struct vm_orders *orders)

@@ -1,11 +1,14 @@
 /* Release after commit: the only place where a VM's key is sealed to a node. See vm_orders.h. */
+#include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vtpm.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
+#include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
 #include "tcd/keys/former_seeds.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
@@ -127,11 +130,18 @@ static enum status make_order(const struct release *release, const struct vm *vm
         .image_manifest = bytes_view(&release->request.manifest_bytes),
         .image_location = release->request.image_location,
         .guest = vm_has_setup(vm) ? &guest : NULL,
+        .cpu = vm_cpu_for_order(vm, node),
+        .report_cpu = node->host.checks_cpu,
     };
     uint8_t entropy[HPKE_ENTROPY_SIZE];
     OWN(bytes) struct bytes policy = {0};
     enum status status;
 
+    /* An evacuation or an automatic resume has no client that could show the warning. */
+    if (content.cpu.size == 0 && (release->purpose == ORDER_MIGRATE || suspension_is_saved(vm))) {
+        log_event(LOG_WARNING, "cpu-not-checked", "vm=%s node=%s",
+                  hex_short(digest_view(&vm->id)).text, node->name.text);
+    }
     TRY(node_policy_build(ticket->policy, &policy));
     content.policy = bytes_view(&policy);
     if (vm->guest.traits.vtpm) {

@@ -1,4 +1,5 @@
 /* What nodes say of VMs, and the proof that a customer gets of it. See vm_orders.h. */
+#include "lib/base/cpu_description.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -225,6 +226,23 @@ static void take_suspend_failure(struct vm_orders *orders, const struct vm *vm,
     }
 }
 
+static bool take_cpu(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                     struct view cpu)
+{
+    struct command command = {.kind = COMMAND_VM_CPU_REPORTED, .vm.cpu = cpu};
+
+    /* Nodes repeat the report on each new connection. */
+    if (view_equal(cpu, vm->cpu.description)) {
+        return true;
+    }
+    if (registry_level(vm_orders_registry(orders)) < LEVEL_CPU_RECORDS ||
+        !cpu_description_is_valid(cpu)) {
+        return false;
+    }
+    vm_orders_propose(orders, vm, node, &command);
+    return true;
+}
+
 /* Of the VM's present generation; the state machine decides whether this registration may say so.
  * False: there is no such event, or no such disk. */
 static bool take_event(struct vm_orders *orders, const struct vm *vm, const struct node *node,
@@ -252,6 +270,8 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
     case TCCP__VM_EVENT__VM_EVENT_SUSPEND_FAILED:
         take_suspend_failure(orders, vm, node, report);
         return true;
+    case TCCP__VM_EVENT__VM_EVENT_CPU:
+        return take_cpu(orders, vm, node, protobuf_view(report->cpu));
     case TCCP__VM_EVENT__VM_EVENT_PAUSED:
         take_paused(orders, vm, node);
         return true;

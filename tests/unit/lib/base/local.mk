@@ -10,6 +10,7 @@ UNIT_BASE = \
 	tests/unit/lib/base/test_merkle \
 	tests/unit/lib/base/test_plain_text \
 	tests/unit/lib/base/test_table \
+	tests/unit/lib/base/test_cpu_description \
 	tests/unit/lib/base/test_text \
 	tests/unit/lib/base/test_time_text \
 	tests/unit/lib/base/test_typed
@@ -20,6 +21,7 @@ tests_unit_lib_base_test_descriptor_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_envelope_LDADD = $(LINK_PROTO) $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_typed_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_merkle_LDADD = $(LINK_BASE) $(LINK_TEST)
+tests_unit_lib_base_test_cpu_description_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_text_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_bytes_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_time_text_LDADD = $(LINK_BASE) $(LINK_TEST)

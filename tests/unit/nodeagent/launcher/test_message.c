@@ -54,6 +54,21 @@ TEST(a_start_carries_its_guest_version)
     assert_status(parse_again(&request), STATUS_MALFORMED);
 }
 
+TEST(cpu_flags_can_only_switch_features_of_an_incoming_guest)
+{
+    static const char *const wrong[] = {"x", ",aes", ",+level=1", ",+aes,,", ",+aes -S"};
+    struct launcher_request request = setup_request();
+
+    request.cpu_flags = view_string(",+sse4.1,-sha-ni");
+    assert_status(parse_again(&request), STATUS_MALFORMED);
+    request.is_incoming = true;
+    assert_ok(parse_again(&request));
+    for (unsigned i = 0; i < ARRAY_SIZE(wrong); i++) {
+        request.cpu_flags = view_string(wrong[i]);
+        assert_status(parse_again(&request), STATUS_MALFORMED);
+    }
+}
+
 TEST(a_setup_that_no_node_serves_is_malformed)
 {
     struct launcher_request wrong[7];

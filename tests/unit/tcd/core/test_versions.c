@@ -40,6 +40,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_QUOTA_SET] = "",
     [COMMAND_QUOTA_REMOVED] = "",
     [COMMAND_VM_REBOOT_REQUESTED] = "generation",
+    [COMMAND_VM_CPU_REPORTED] = "registration generation",
     [COMMAND_VM_REBOOTED] = "registration generation",
     [COMMAND_VM_SUSPEND_REQUESTED] = "generation",
     [COMMAND_VM_SUSPEND_FAILED] = "registration generation",
@@ -449,6 +450,7 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         break;
     case COMMAND_VM_REBOOT_REQUESTED:
     case COMMAND_VM_REBOOTED:
+    case COMMAND_VM_CPU_REPORTED:
     case COMMAND_VM_ALLOWED:
         fixture_add_guests(fixture);
         must(fixture, fixture_guest_launch(fixture, 1, 0));
@@ -456,6 +458,7 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         must(fixture, fixture_vm_command(fixture, COMMAND_VM_REBOOT_REQUESTED, 1));
         command = fixture_vm_command(fixture, kind, 1);
         command.vm.reboot_number = 1;
+        command.vm.cpu = view_string("AuthenticAMD,aes");
         strcpy(command.vm.allow.text, "none");
         break;
     case COMMAND_POLICY_CHANGED:
