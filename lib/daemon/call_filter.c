@@ -4,6 +4,18 @@
 #include <seccomp.h>
 #include <stdbool.h>
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#include <sys/prctl.h>
+
+/* LeakSanitizer needs ptrace() and prctl(), and would fail the exit of a process whose filter
+ * denies them. */
+int __lsan_is_turned_off(void)
+{
+    return prctl(PR_GET_DUMPABLE, 0, 0, 0, 0) < 0;
+}
+#endif
+
 enum status call_filter_enter(const int *allowed, size_t allowed_count,
                               const struct limited_call *limited, size_t limited_count)
 {

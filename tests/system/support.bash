@@ -45,6 +45,9 @@ perimeter_begin()
 perimeter_finish()
 {
     perimeter_end
+    # Sandboxed helpers have neither the environment nor the files for a sanitizer's report, and print it into the log.
+    [ -z "${TCCP_SANITIZER_REPORTS:-}" ] ||
+        grep -asE -A 30 '==ERROR: |: runtime error: ' "$run"/*.log >>"$TCCP_SANITIZER_REPORTS/logs" || true
     if [ -n "${TCCP_KEEP:-}" ]; then
         printf '# kept: %s\n' "$perimeter" >&3
     else
