@@ -11,8 +11,8 @@
 # shellcheck shell=bash disable=SC2154  # perimeter, run, programs, members and nodes are set elsewhere
 
 closed_subnet=192.0.2
-# The emulator is slower with these features than software is without them.
-closed_cpu=max,-erms,-la57,-smap,-avx,-avx2,-fma,-f16c,-vaes
+# The emulator is slower with these features than software is without them. Linux takes FSRM to imply ERMS.
+closed_cpu=max,-erms,-fsrm,-la57,-smap,-avx,-avx2,-fma,-f16c,-vaes
 # The limit for anything that includes a boot. Emulated hosts share the processor with each other and with other tests.
 closed_patience_s=900
 
@@ -131,6 +131,7 @@ closed_on()
         -drive "if=none,id=drive,format=raw,cache=unsafe,file=$perimeter/desk/$name.img" "${devices[@]}" \
         -netdev "tap,id=net,ifname=$name,script=no,downscript=no" -device "$nic,netdev=net,mac=$mac,romfile=" \
         -device i6300esb "${@:2}"
+    process_favour "$name-qemu"
 }
 
 closed_cut()

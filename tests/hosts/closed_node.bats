@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# The sample that ./check runs: one closed member and one closed node, by the guide, and a VM on them.
+# One closed member and one closed node, by the guide, and a VM on them. The key holders first approve images that differ
+# from the real ones by one program, tests/hosts/intruder/, which makes root's attempts. An update then removes it.
 # The tests of this file build on each other: the first one boots the hosts.
 # network: its own
 
@@ -12,24 +13,19 @@ setup_file() {
 
 @test "closed hosts go from blank drives to a working perimeter" {
     closed_guide '1. Build the images'
+    closed_build v1 --add "/usr/sbin/tccp-init=$programs/tests/hosts/intruder/intruder" \
+        --add "/usr/sbin/real-init=$programs/appliance/init/tccp-init"
     closed_found
     [ "$(closed_status n1 .volume_mounted)" = true ]
     [ "$(tccpctl status -o json | jq .development)" = false ]
     refute grep -a 'service-ended.*signal=' "$run/tc1.log"
 }
 
-@test "a VM runs there, and its proof says that it has the host profile" {
-    closed_customer
-    closed_launch web
-    closed_eventually closed_guest_shows web 'count 2'
-    closed_proof_says_yes web
-    vm_stop web
-}
-
-@test "a VM has a vTPM there, which keeps its state through a suspension and a stop" {
+@test "a VM with a NIC and a vTPM runs there, and its proof says that it has the host profile" {
     # TPM2_ReadClock tells how often the TPM was started. Its manufacture was the first time. A resume does not count.
     cat >user-data <<'END'
 #!/bin/sh
+# tccp.quiet
 exec 3<>/dev/tpmrm0
 for line in $(seq 1000); do
     echo 80010000000a00000181 | xxd -r -p >&3
@@ -37,16 +33,58 @@ for line in $(seq 1000); do
     sleep 5 # The nested guest must leave its host some time.
 done
 END
-    closed_launch safe --vtpm --user-data user-data
-    closed_eventually closed_guest_shows safe 'tpm: starts 00000002'
-    carol vm suspend safe --wait --timeout "${closed_patience_s}s"
-    carol vm resume safe --wait --timeout "${closed_patience_s}s"
-    next=$(carol vm log safe | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
-    closed_eventually closed_guest_shows safe "tpm: starts 00000002, line $next"
-    vm_stop safe
-    carol vm start safe --wait --timeout "${closed_patience_s}s"
-    closed_eventually closed_guest_shows safe 'tpm: starts 00000003'
-    vm_stop safe
+    closed_customer
+    tccpctl network add lan --range 198.51.100.10-198.51.100.20/24 --wait
+    closed_launch web --network lan --vtpm --user-data user-data
+    closed_eventually closed_guest_shows web 'tpm: starts 00000002'
+    closed_proof_says_yes web
+}
+
+@test "the intruder works beside a member with its seed, and beside a VM with all its helpers" {
+    # A scan starts tccp-monitor. On a busy machine, the first scans can time out.
+    closed_eventually carol vm attest web --property runtime-integrity --wait --timeout 5m
+    timeout 600 cat </dev/tcp/n1/7999 >n1.attempts
+    timeout 600 cat </dev/tcp/tc1/7999 >tc1.attempts
+    for actor in root tccp-host chronyd ip qemu-system-x86 tccp-disk tccp-monitor tccp-port tccp-tpm swtpm; do
+        grep -x "actor $actor finished" n1.attempts
+    done
+    grep -x 'actor root finished' tc1.attempts
+    refute grep CRASHED n1.attempts tc1.attempts
+}
+
+@test "root with all capabilities would get through, so the attempts are real" {
+    for victim in qemu-system-x86 nodeagent tccp-disk tccp-monitor; do
+        grep -x "unconfined $victim fd THROUGH" n1.attempts
+        grep -x "unconfined $victim map_files THROUGH" n1.attempts
+    done
+    grep -x 'unconfined tcd maps THROUGH' tc1.attempts
+    grep -x 'unconfined read /dev/tpmrm0 THROUGH' tc1.attempts
+    grep -x 'unconfined read /dev/volume THROUGH' tc1.attempts
+}
+
+@test "only init and the launcher are root, and every process has a system call filter" {
+    [ "$(awk '$3 == "uid=0" { print $2 }' n1.attempts | sort | xargs)" = 'real-init tccp-launcher' ]
+    [ "$(awk '$3 == "uid=0" { print $2 }' tc1.attempts)" = real-init ]
+    refute grep '^process .* seccomp=0' n1.attempts tc1.attempts
+    for name in nodeagent tcd tccp-host qemu-system-x86 tccp-disk tccp-monitor; do
+        grep "^process $name .* capabilities=0 " n1.attempts tc1.attempts
+    done
+}
+
+@test "no attempt reaches another program, the TPM, the volume or the kernel" {
+    # A program that is taken over has its own memory anyway.
+    run -0 awk '$4 == "THROUGH" && $1 != "unconfined" && $1 != $2' n1.attempts tc1.attempts
+    echo "$output"
+    [ -z "$output" ]
+    echo "# $(cat n1.attempts tc1.attempts | grep -v ^unconfined | grep -c ' held ') attempts held" >&3
+}
+
+@test "the vTPM keeps its state through a suspension" {
+    carol vm suspend web --wait --timeout "${closed_patience_s}s"
+    carol vm resume web --wait --timeout "${closed_patience_s}s"
+    next=$(carol vm log web | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
+    closed_eventually closed_guest_shows web "tpm: starts 00000002, line $next"
+    vm_stop web
     [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
 }
 
@@ -57,4 +95,16 @@ END
     dd if=n1.img of=volume bs=1M skip=384 count=32 status=none
     refute cmp -s -n 4096 volume /dev/zero
     refute grep -qaF lost+found volume
+}
+
+@test "host update replaces both images, and the VM still has its disk and its vTPM" {
+    closed_guide Update
+    closed_guide 'Roll it out'
+    for name in tc1 n1; do
+        [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left)"')" = '2 1 null' ]
+        refute bash -c ": </dev/tcp/$name/7999"
+    done
+    closed_guide 'Withdraw the old images'
+    vm_start web
+    closed_eventually closed_guest_shows web 'tpm: starts 00000003'
 }

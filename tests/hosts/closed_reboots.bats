@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# A closed node reboots 50 times ($TCCP_REBOOTS). The first ten times, its power is cut in the middle of an update.
+# A closed node reboots 50 times ($TCCP_REBOOTS). The first ten times ($TCCP_UPDATES), its power is cut in the middle of
+# an update.
 # The tests of this file build on each other: they follow one node and one VM's disk.
 # network: its own
 
@@ -45,7 +46,7 @@ node_is_back() {
     for ((round = 0; round < ${TCCP_REBOOTS:-50}; round++)); do
         echo "round $round"
         closed_clear n1
-        if ((round < 10)); then
+        if ((round < ${TCCP_UPDATES:-10})); then
             moment=${moments[round % ${#moments[@]}]}
             update_and_cut "$moment"
             [ "$moment" != slot-kept ] || version=$((3 - version))

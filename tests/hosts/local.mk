@@ -1,12 +1,12 @@
 # Closed hosts, booted in QEMU.
-TESTS += %D%/closed_node.bats
+TESTS += %D%/closed_node.bats %D%/closed_quickstart.bats
 LONG_TESTS += %D%/closed_rotation.bats
 LONG_TESTS += %D%/closed_reboots.bats %D%/closed_perimeter.bats %D%/closed_server.bats %D%/closed_tampering.bats \
-	%D%/closed_intruder.bats %D%/closed_quickstart.bats %D%/closed_image.bats
+	%D%/closed_image.bats
 tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
 
 # Whole hosts booted in QEMU: firmware, Secure Boot, a signed unified kernel image, IMA, a TPM, and the agent.
-LONG_TESTS += %D%/whole_boot.bats
+TESTS += %D%/whole_boot.bats
 # With --all it boots nine machines, and others may want the processor.
 tests/hosts/whole_boot.log: TEST_LIMIT_S = 1200
 TESTS += %D%/nfs.bats

@@ -20,3 +20,9 @@ is_empty()
 {
     [ -d "$1" ] && [ -z "$(ls -A -I '.tccp-*' "$1")" ]
 }
+
+# For repetitions and variations. A case that tests/claims names must not use it.
+only_with_all()
+{
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+}

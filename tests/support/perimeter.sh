@@ -276,9 +276,11 @@ perimeter_start()
     fi
 }
 
+# Without the QEMU with which a new agent probes the CPU. Once that has ended, it has no command line.
 perimeter_qemus()
 {
-    pgrep -P "$(process_pid "$1")" -x qemu-system-x86 || true
+    { pgrep -a -P "$(process_pid "$1")" -x qemu-system-x86 || true; } |
+        awk '/ -name tccp-/ && !/ -name tccp-00000000 / { print $1 }'
 }
 
 # The guest's own memory says so, which nobody but root can read, and only where PCRs protect nothing.

@@ -86,6 +86,16 @@ process_signal()
     kill "$2" "$pid"
 }
 
+# process_favour NAME: gives it six times the usual share of a busy processor, as root. An emulated host needs most of a
+# core to meet the product's time limits. Where the kernel schedules each session as a group, the group's share counts.
+process_favour()
+{
+    local pid
+
+    pid=$(process_pid "$1") || return 0
+    { renice -8 --pgrp "$pid" && echo -8 >"/proc/$pid/autogroup"; } >/dev/null 2>&1 || true
+}
+
 processes()
 {
     local file

@@ -137,6 +137,7 @@ fill() {
 @test "health checks without a verdict are a ticket" {
     local demo=$programs/tests/guest/demo
 
+    only_with_all
     perimeter_step customer image seal "$demo/disk.raw" --out bare --kernel "$demo/kernel" --initrd "$demo/initrd" \
         --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1 --no-kernel-profile
     customer vm launch bare --name bare --ephemeral --cpu-share 90 --wait --timeout 120s
@@ -148,6 +149,7 @@ fill() {
 @test "a host that starves its VMs is a ticket" {
     local pid
 
+    only_with_all
     for pid in $(perimeter_qemus n1) $(perimeter_qemus n2); do
         taskset -a -p -c 0 "$pid"
     done
@@ -161,6 +163,7 @@ fill() {
 @test "migrations that keep failing are a ticket" {
     local ports
 
+    only_with_all
     fail_and_check() {
         ! perimeter_ctl vm migrate web --wait --timeout 120s && is_firing MigrationsFail
     }
@@ -173,12 +176,14 @@ fill() {
 }
 
 @test "a VM whose QEMU is killed pages" {
+    only_with_all
     kill -KILL "$(perimeter_qemus "$(perimeter_json .node vm get web)")"
     fires VmsLost "severity='page'"
     has_data 'sum(tccp_vms_lost_total) == 1'
 }
 
 @test "a node's disk that fills up is a ticket first, and then pages" {
+    only_with_all
     fill shared 8
     fires Problem "code='node-disk-low'"
     refute has_data "ALERTS{alertname='TccpNodeDiskFull'}"
@@ -189,6 +194,7 @@ fill() {
 }
 
 @test "a member's disk that fills up pages" {
+    only_with_all
     fill tc3/state 15
     fires UrgentProblem "code='disk-low', severity='page'"
     rm tc3/state/filler
@@ -196,6 +202,7 @@ fill() {
 }
 
 @test "a member's slow disk is a ticket" {
+    only_with_all
     stall_and_check() {
         for _ in {1..20}; do
             fsfreeze --freeze tc3/state
@@ -213,6 +220,7 @@ fill() {
 @test "a member that is killed pages, and its return counts nothing twice" {
     local name
 
+    only_with_all
     name=$(leader)
     process_signal "$name" -KILL
     process_end "$name"
@@ -225,6 +233,7 @@ fill() {
 }
 
 @test "a clock that is off is a ticket" {
+    only_with_all
     printf 3600 >tc2/clock
     fires Problem "code='clock-wrong'"
     has_data "abs(tccp_clock_offset_seconds{member='tc2'} - 3600) < 10"
@@ -235,6 +244,7 @@ fill() {
 @test "a TPM that is gone is a ticket, although its member only follows" {
     local name
 
+    only_with_all
     name=$(follower)
     swtpm_stop "$perimeter/tpm/$name"
     fires Problem "code='tpm-unavailable'"
@@ -244,6 +254,7 @@ fill() {
 }
 
 @test "a node that is refused is a ticket" {
+    only_with_all
     process_end n2
     swtpm_reset "$perimeter/tpm/n2"
     perimeter_extend n2 7
@@ -254,6 +265,7 @@ fill() {
 }
 
 @test "a leader that keeps changing is a ticket" {
+    only_with_all
     depose_and_check() {
         perimeter_ctl cluster step-down && is_firing LeaderChanges
     }
@@ -262,6 +274,7 @@ fill() {
 }
 
 @test "a dead tccp-web, a lost majority and a dead coordinator all page" {
+    only_with_all
     process_end web
     fires Blind
     perimeter_web_run
@@ -275,6 +288,7 @@ fill() {
 }
 
 @test "every shipped alert has fired" {
+    only_with_all
     diff <(sed -n 's/.*- alert: //p' "$monitoring/tccp-alerts.yml" | sort) \
         <(query "count_over_time(ALERTS{alertstate='firing'}[1d])" | jq -r '.[].metric.alertname' | sort -u)
 }

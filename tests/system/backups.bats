@@ -42,10 +42,6 @@ setup() {
     cd "$perimeter" || return
 }
 
-only_with_all() {
-    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
-}
-
 log_has() {
     customer vm log "$1" 2>/dev/null | grep -aq -- "$2"
 }

@@ -45,10 +45,6 @@ setup() {
     cd "$perimeter" || return
 }
 
-only_with_all() {
-    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
-}
-
 # --- what is seen ---
 
 # count VM DISK wrote|found: the last such number that the guest has said in this run.

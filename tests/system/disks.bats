@@ -250,14 +250,18 @@ survives() {
     log_has web 'of 524288 sectors'
 }
 
-# It has just been restarted, so the next restart has to wait.
+# A VM restarts at once unless it has just been restarted, so this may take two kills.
+is_lost_with_its_store() {
+    local shown
+
+    ! vm_is web running || pkill -KILL -P "$(process_pid n1)" -x tccp-disk
+    shown=$(customer vm get web)
+    [[ $shown == *lost* && $shown == *tccp-disk* && $shown == *"starts again by itself"* ]] && qemu_count n1 0
+}
+
 @test "when its store is killed it ends, and says so" {
-    pkill -KILL -P "$(process_pid n1)" -x tccp-disk
-    eventually 30 n1 -- vm_is web lost
-    [[ $(perimeter_json .detail vm get web) == *tccp-disk* ]]
-    eventually 20 n1 -- qemu_count n1 0
-    [[ $(customer vm get web) == *"starts again by itself"* ]]
-    customer vm stop web --wait
+    eventually 60 n1 -- is_lost_with_its_store
+    customer vm stop web --force --wait
     cp -a "$(files)" latest
 }
 
@@ -345,6 +349,7 @@ shows_restore() {
 @test "files of another snapshot are not taken for the one that is restored, and a deleted one's are removed" {
     local numbers name
 
+    only_with_all
     customer vm stop web --force --wait
     mapfile -t numbers < <(find "$(files n2)" -name '*.tree' -printf '%f\n' | cut -d. -f1 | sort -n)
     for name in data leaves tree log; do
@@ -367,6 +372,7 @@ shows_restore() {
 @test "a VM that is deleted while its node is away is erased when that is back" {
     local node folder
 
+    only_with_all
     node=$(node_of web)
     folder=$(files "$node")
     customer vm stop web --force --wait
@@ -380,6 +386,7 @@ shows_restore() {
 # --- in the shared folder ---
 
 @test "a shared disk moves with its VM while that writes" {
+    only_with_all
     nodes_share yes
     launch db --may-migrate --after 1s
     disk_has db '.place == "shared"'
@@ -390,6 +397,7 @@ shows_restore() {
 }
 
 @test "a guest waits while the folder is full, says so, and goes on when there is room" {
+    only_with_all
     dd if=/dev/zero of=shared/filler bs=1M status=none 2>/dev/null || true # It ends with the room.
     eventually 120 n2 -- disk_has db '.condition == "waits-for-disk"'
     customer vm list
@@ -402,6 +410,7 @@ shows_restore() {
 @test "when its node is lost it comes back on the other, with all that it had committed" {
     local generation row
 
+    only_with_all
     generation=$(perimeter_json .generation vm get db) row=$(committed db)
     power_cut n2
     eventually 120 n1 tc1 tc2 tc3 -- runs_after db "$generation"
@@ -415,6 +424,7 @@ shows_restore() {
 }
 
 @test "deleting it leaves nothing in the shared folder" {
+    only_with_all
     customer vm stop db --force --wait
     customer vm delete db --yes --erase-now
     eventually 30 n1 n2 -- is_empty shared

@@ -3,7 +3,7 @@ TESTS += %D%/processes.bats %D%/startup.bats %D%/cluster.bats %D%/quickstart.bat
 
 # VMs of nodes that are found bad.
 TESTS += %D%/node_verdicts.bats
-LONG_TESTS += %D%/quarantine.bats
+TESTS += %D%/quarantine.bats
 TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
 # Manifests and revocations, and their effect on members and disks.
 TESTS += %D%/members.bats %D%/change_effect.bats
@@ -12,7 +12,7 @@ TESTS += %D%/rollback_counter.bats
 TESTS += %D%/apply.bats
 LONG_TESTS += %D%/apply_faults.bats %D%/apply_playbook.bats
 # Verdicts as traits in OpenStack Placement.
-LONG_TESTS += %D%/openstack.bats
+TESTS += %D%/openstack.bats
 # Customers against operators and each other.
 TESTS += %D%/audit.bats
 LONG_TESTS += %D%/audit_faults.bats %D%/audit_upgrade.bats
@@ -29,7 +29,7 @@ TESTS += %D%/web.bats
 LONG_TESTS += %D%/web_browser.bats
 # Monitoring. The alerts need Prometheus.
 TESTS += %D%/events.bats
-LONG_TESTS += %D%/alert_rules.bats %D%/alerts.bats
+TESTS += %D%/alert_rules.bats %D%/alerts.bats
 # tccpctl without a coordinator.
 TESTS += %D%/cli_people.bats
 TESTS += %D%/cli_offline.bats %D%/cli_policy.bats %D%/node_software.bats
@@ -90,7 +90,8 @@ check_PROGRAMS += tests/system/test_vtpm
 TESTS += tests/system/test_vtpm
 tests_system_test_vtpm_SOURCES = %D%/test_vtpm.c $(VTPM_WORLD)
 tests_system_test_vtpm_LDADD = $(LINK_DISK_WORLD)
-LONG_TESTS += %D%/vtpm.bats %D%/vtpm_debian.bats %D%/vtpm_recovery.bats
+TESTS += %D%/vtpm.bats
+LONG_TESTS += %D%/vtpm_debian.bats %D%/vtpm_recovery.bats
 tests/system/vtpm_debian.log: TEST_LIMIT_S = 5400
 
 # The agent's VMs under a real launcher; the test plays the coordinator.
@@ -140,7 +141,7 @@ check_PROGRAMS += tests/support/tools/vm_customer
 tests_support_tools_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
-TESTS += %D%/console.bats %D%/vm_format.bats
+TESTS += %D%/console.bats %D%/vm_format.bats %D%/uefi_variables.bats
 LONG_TESTS += %D%/guest.bats
 # The boot volume, as cloud-init reads it.
 check_PROGRAMS += tests/support/tools/boot_volume_dump
@@ -149,7 +150,7 @@ TESTS += %D%/cloud_init.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
 TESTS += %D%/second_disks.bats
 LONG_TESTS += %D%/disk_rescue.bats
-LONG_TESTS += %D%/disks.bats
+TESTS += %D%/disks.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/storage_marks.bats
 # Export, import and copy.
@@ -170,7 +171,7 @@ TESTS += %D%/vm_continuity.bats
 check_PROGRAMS += tests/support/tools/secret_scan
 tests_support_tools_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
-LONG_TESTS += %D%/clock.bats
+TESTS += %D%/clock.bats
 check_DATA += tests/support/tools/wall_clock.so
 CLEANFILES += tests/support/tools/wall_clock.so tests/last-port
 tests/support/tools/wall_clock.so: tests/support/tools/wall_clock.c
@@ -187,7 +188,7 @@ LONG_TESTS += %D%/reappraisal.bats
 # The manual, on machines that are namespaces.
 TESTS += %D%/operations.bats
 
-LONG_TESTS += %D%/recovery.bats
+TESTS += %D%/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/cluster_backup.bats
 LONG_TESTS += %D%/cluster_backup_faults.bats %D%/cluster_backup_vms.bats
@@ -220,16 +221,19 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 # and booted, and thousands of scans of honest guests.
 check_PROGRAMS += tests/support/tools/recorder_watch
 LONG_TESTS += %D%/expiry_vms.bats \
-	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
+	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
-# Guest tokens in real services. quickstart.bats has the short form.
-LONG_TESTS += %D%/tokens.bats
+# Guest tokens in real services.
+TESTS += %D%/tokens.bats
 # Upgrades from the releases before the last.
 LONG_TESTS += %D%/test_upgrade_older.sh
 # ./quickstart in a Debian 13 root.
 LONG_TESTS += %D%/test_debian_13.sh
-# ./check samples these faults with tpm.bats, migration.bats and test_vm_migration_faults.
-LONG_TESTS += %D%/member_tpm.bats %D%/migration_faults.bats
+# ./check samples these faults with tpm.bats.
+LONG_TESTS += %D%/member_tpm.bats
+TESTS += %D%/migration_faults.bats
+# One VM goes through all its stages, for the sanitizers.
+TESTS += %D%/lifecycle.bats
 # Each party is killed at each step of a suspension, a resume and a migration.
 LONG_TESTS += %D%/suspend_faults.bats %D%/agent_faults.bats
 TESTS += $(LONG_TESTS)
@@ -260,9 +264,9 @@ check_PROGRAMS += tests/support/tools/member_init
 tests_support_tools_member_init_LDADD = $(LINK_TCD)
 
 # When a proof may say that a VM runs on closed hosts.
-LONG_TESTS += %D%/host_profile.bats
+TESTS += %D%/host_profile.bats
 check_DATA += tests/support/tools/memory_lock.so
 CLEANFILES += tests/support/tools/memory_lock.so
 tests/support/tools/memory_lock.so: tests/support/tools/memory_lock.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
-LONG_TESTS += %D%/vm_rescue.bats
+TESTS += %D%/vm_rescue.bats

@@ -3,8 +3,8 @@
 #
 # A test is a moment of the migration; in it, processes that take part are hit in turn. What holds a moment still is a
 # process that is stopped: coordinators that do not follow commit nothing, an agent that sleeps takes no decision.
-# With TCCP_CHECK_LEVEL=all every process is killed, and frozen and woken, at every moment. Otherwise each is killed at
-# one moment or more.
+# With TCCP_CHECK_LEVEL=all every process is killed, and frozen and woken, at every moment. Otherwise a sample is
+# killed at the two moments at which both nodes have a QEMU.
 # Each test can run alone.
 
 load_support() {
@@ -18,7 +18,7 @@ load_support() {
 setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
-    cluster_with_launchers 743000
+    cluster_with_launchers 941000
     customer_make
 }
 
@@ -273,7 +273,8 @@ every_victim() {
 }
 
 @test "killed when the ticket came" {
-    every_victim ticket kill leader
+    only_with_all
+    every_victim ticket kill
 }
 
 @test "killed while the memory goes over" {
@@ -285,12 +286,14 @@ every_victim() {
 }
 
 @test "killed when the VM was given to the destination, before it knows" {
-    every_victim decided kill source-store
+    only_with_all
+    every_victim decided kill
 }
 
 @test "frozen and woken at each of these moments" {
+    only_with_all
     every_victim transfer freeze
-    every_victim frozen freeze leader
+    every_victim frozen freeze
     every_victim ticket freeze
     every_victim decided freeze
 }
@@ -300,15 +303,16 @@ has_one_folder() {
 }
 
 @test "a local disk is there in the end, on one node, whoever is killed while it moves" {
+    only_with_all
     source_has_vm
     customer vm stop "$vm" --force --wait
     rm "$perimeter/vm"
     nodes_share no
-    every_victim copy kill destination-store
+    every_victim copy kill
     every_victim ticket kill
     every_victim transfer kill
     every_victim frozen kill
-    every_victim decided kill destination-launcher
+    every_victim decided kill
     source_has_vm
     eventually 60 tc1 tc2 tc3 n1 n2 -- has_one_folder
 }

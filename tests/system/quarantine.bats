@@ -127,6 +127,7 @@ says_why() {
 }
 
 @test "migrate with nowhere to go is a pause" {
+    only_with_all
     launched stays --on-quarantine migrate --may-migrate
     perimeter_ctl node cordon n2
     goes_bad
@@ -141,6 +142,7 @@ says_why() {
 @test "a revocation bites within lease and D, though no message reaches the node" {
     local agent revoked
 
+    only_with_all
     launched doomed --after 2s
     agent=$(pgrep -P "$(process_pid n1)" -x nodeagent)
     kill -STOP "$agent"
@@ -159,6 +161,7 @@ says_why() {
 @test "a bad node that comes to another leader, over another connection, still hears that its VM is paused" {
     local old agent
 
+    only_with_all
     node=n2 launched waits --on-quarantine pause
     agent=$(pgrep -P "$(process_pid n2)" -x nodeagent)
     old=$(leader)

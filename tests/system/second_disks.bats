@@ -61,10 +61,6 @@ setup() {
     cd "$perimeter" || return
 }
 
-only_with_all() {
-    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
-}
-
 # --- what is seen ---
 
 # disk DISK FILTER

@@ -215,6 +215,7 @@ metric_exceeds() {
 }
 
 @test "another customer's VM of the same name has another subject, even if it names the owner as its second" {
+    only_with_all
     perimeter_tool user new dave --no-passphrase --out dave.key
     perimeter_ctl user add dave --role customer --public-key dave.key.pub
     dave user enroll --wait
@@ -234,6 +235,7 @@ metric_exceeds() {
 }
 
 @test "Vault gives a secret to that VM only" {
+    only_with_all
     vault=$(command -v vault || command -v bao) || skip "neither vault nor bao is on PATH"
     export VAULT_ADDR=http://127.0.0.1:8200 VAULT_TOKEN=test
     unset BAO_ADDR BAO_TOKEN VAULT_AGENT_ADDR
@@ -263,6 +265,7 @@ metric_exceeds() {
 }
 
 @test "a guest that floods its port costs four tokens a second, and its node keeps renewing" {
+    only_with_all
     registration=$(perimeter_json .registration node get n1)
     begun=$SECONDS
     issued=$(metric tokens_total issued)
@@ -278,6 +281,7 @@ metric_exceeds() {
 }
 
 @test "after a migration, tokens come only through the destination, even if its agent is killed" {
+    only_with_all
     generation=$(claim "$(in_guest 'tccp-token a')" .tccp.generation)
     perimeter_ctl vm migrate web --node n1 --wait --timeout 120s
     eventually 30 n1 -- in_guest true
@@ -292,6 +296,7 @@ metric_exceeds() {
 }
 
 @test "a leader that is cut off issues nothing, and tokens continue under the next" {
+    only_with_all
     old=$(leader)
     mapfile -t others < <(perimeter_names member | grep -vx "$old")
     for name in "${others[@]}"; do
@@ -310,6 +315,7 @@ metric_exceeds() {
 }
 
 @test "tokens continue after a reboot" {
+    only_with_all
     in_guest 'touch /run/first-boot'
     customer vm reboot web --wait --timeout 120s
     eventually 120 n1 -- in_guest 'test ! -e /run/first-boot'
@@ -317,6 +323,7 @@ metric_exceeds() {
 }
 
 @test "a service can learn the next key before a rotation, and drops the old one afterwards" {
+    only_with_all
     before=$(in_guest 'tccp-token my-service')
     epoch_sign 2
     rotation_begin
@@ -336,6 +343,7 @@ metric_exceeds() {
 }
 
 @test "tokens follow a new name and a weaker policy, and the services notice both" {
+    only_with_all
     customer vm stop web --force --yes --wait
     fails_with token customer vm policy set web --name web@home
     customer vm policy set web --name former --tokens startup-integrity
@@ -354,6 +362,7 @@ metric_exceeds() {
 }
 
 @test "a policy change gives tokens to a VM that had no port, here with q35, UEFI and a vTPM" {
+    only_with_all
     customer vm delete former --yes
     memory=256M seal customer modern --machine q35 --firmware uefi
     launch customer modern --vtpm --may-migrate
@@ -364,16 +373,19 @@ metric_exceeds() {
 }
 
 @test "a later VM of the same name is accepted only by a role that follows the name" {
+    only_with_all
     fails_with /tccp/vm is_welcome
     cp by-name.json role.json
     is_welcome
 }
 
 @test "the source's healthy verdict yields no token after a migration" {
+    only_with_all
     is_checked_after perimeter_ctl vm migrate web --node n2 --wait --timeout 120s
 }
 
 @test "a healthy verdict from before a suspension to disk yields no token" {
+    only_with_all
     is_checked_after suspend_and_resume
 }
 
@@ -390,11 +402,13 @@ recover() {
 }
 
 @test "a healthy verdict in a backup yields no token after a recovery, and the key stays the same" {
+    only_with_all
     perimeter_ctl cluster backup saved
     is_checked_after recover
 }
 
 @test "a suspended VM gets no token when an owner resumes it to examine it" {
+    only_with_all
     policy_change n2 --on-unhealthy runtime-integrity=suspend --unset may-migrate
     is_welcome
     in_guest 'tamper syscall'
@@ -408,6 +422,7 @@ recover() {
 }
 
 @test "a guest that still runs on a quarantined node gets no token" {
+    only_with_all
     eventually 10 n2 -- perimeter_extend n2 7
     eventually 30 n2 -- node_is n2 quarantined
     run -2 in_guest 'TCCP_TOKEN_TIMEOUT=0 tccp-token my-service'

@@ -132,6 +132,7 @@ has_counted() {
 @test "a LUKS volume unlocks by PCR values, and not when one of them differs" {
     local cheap='-q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 --key-file /run/key /dev/disk/by-id/virtio-vault'
 
+    only_with_all
     customer vm disk add safe vault 8M --wait
     eventually 60 n1 -- in_guest safe 'test -e /dev/disk/by-id/virtio-vault'
     in_guest safe "echo $MARK >/run/key; echo recovery >/run/recovery
@@ -154,6 +155,7 @@ has_counted() {
 @test "the sealed key is in swtpm's memory, and in no file of the host" {
     local pid start end
 
+    only_with_all
     pid=$(helper_of n1 swtpm)
     awk '$2 == "rw-p" { print $1 }' "/proc/$pid/maps" | while IFS=- read -r start end; do
         dd "if=/proc/$pid/mem" bs=4096 skip=$((0x$start / 4096)) count=$(((0x$end - 0x$start) / 4096)) status=none
@@ -165,6 +167,7 @@ has_counted() {
 @test "PCRs, keys and counter move with the VM, also after its agent was restarted" {
     local pcrs
 
+    only_with_all
     pcrs=$(in_guest safe 'echo moved | tpm2 pcrevent 16 >/dev/null; tpm2 pcrread')
     customer vm snapshot create safe one
     kill -KILL "$(helper_of n1 nodeagent)"
@@ -176,6 +179,7 @@ has_counted() {
 }
 
 @test "when swtpm dies the VM ends with that reason, and the counter has lost nothing" {
+    only_with_all
     [ "$(in_guest safe count)" = 3 ]
     kill -KILL "$(helper_of n2 swtpm)"
     eventually 30 n2 -- vm_is safe lost
@@ -188,6 +192,7 @@ has_counted() {
 }
 
 @test "a command that is running during a migration or a suspension gets its response" {
+    only_with_all
     counts_during n2 customer vm migrate safe --node n1
     eventually 60 n1 n2 -- vm_is safe running
     [ "$(perimeter_json .node vm get safe)" = n1 ]
@@ -201,6 +206,7 @@ has_counted() {
 }
 
 @test "a copy gets a new vTPM with two warnings, and opens the volume only with the recovery key" {
+    only_with_all
     run -0 customer vm copy safe twin -q --wait --user-data "$TOP_SRCDIR/tests/guest/tpm-shell"
     [[ $output == *"the vTPM is NOT in the backup"*"does NOT have the keys of the original's vTPM"* ]]
     guest_await twin
@@ -215,6 +221,7 @@ has_counted() {
 @test "an older state, and the state of another VM, are refused by name" {
     local place
 
+    only_with_all
     customer vm stop safe --wait
     place=$(files safe)
     cp "$place"/0.* "$(files twin)"
@@ -231,6 +238,7 @@ has_counted() {
 }
 
 @test "a restore warns, takes the counter back, and keeps the TPM's identity" {
+    only_with_all
     run -0 customer vm snapshot restore safe one --yes -q
     [[ $output == *"the vTPM goes back with the boot disk"* ]]
     customer vm start safe --if-needed --wait
@@ -243,6 +251,7 @@ has_counted() {
 }
 
 @test "UEFI measures the state of Secure Boot into it" {
+    only_with_all
     vtpm_seal uefi --memory 256M --firmware uefi
     vtpm_launch uefi modern
     in_guest modern 'mount -t securityfs none /sys/kernel/security
@@ -253,6 +262,7 @@ has_counted() {
 }
 
 @test "a node that cannot run a vTPM is not given such a VM" {
+    only_with_all
     process_end n2
     echo 'tpm-helper = "/nonexistent"' >>n2/launcher.conf
     perimeter_start n2

@@ -1,5 +1,5 @@
 /*
- * The one program that tests/hosts/closed_intruder.bats adds to an image. It takes the place of
+ * The one program that tests/hosts/closed_node.bats adds to an image. It takes the place of
  * tccp-init, forks, and lets the real init carry on. For each connection to its port, it makes all
  * attempts as each kind of user that the host has, under init's own restrictions.
  *
