@@ -5,11 +5,17 @@ check_PROGRAMS += $(FUZZ_TARGETS)
 if FUZZ
 FUZZ_DRIVER =
 LINK_FLAGS_FUZZ = $(AM_LDFLAGS) -fsanitize=fuzzer
+fuzz/%.log: LOG_COMPILER = $(top_srcdir)/build-aux/run-fuzzer
 else
 FUZZ_DRIVER = fuzz/replay.c
 LINK_FLAGS_FUZZ = $(AM_LDFLAGS)
 TESTS += $(FUZZ_TARGETS)
 endif
+
+# Builds the targets and nothing else.
+.PHONY: fuzzers
+fuzzers: $(BUILT_SOURCES)
+	$(MAKE) $(FUZZ_TARGETS)
 
 FUZZ_TARGETS += fuzz/fuzz_frame
 fuzz_fuzz_frame_SOURCES = fuzz/fuzz_frame.c $(FUZZ_DRIVER)

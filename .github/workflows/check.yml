@@ -29,13 +29,29 @@ jobs:
         run: |
           runuser -u nobody -- sh -ec 'autoreconf -i; mkdir build; cd build; ../configure CFLAGS=-O0; make check-unit'
 
+  # The weekly run has a job for each part of ./check --all.
+  plan:
+    runs-on: ubuntu-24.04
+    outputs:
+      options: ${{ steps.parts.outputs.options || '[""]' }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: parts
+        if: github.event_name == 'schedule'
+        run: echo "options=$(./check --list | awk '{ print $1 }' | jq -sc 'map("--part=\(.)")')" >>"$GITHUB_OUTPUT"
+
   check:
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        option: ${{ fromJSON(needs.plan.outputs.options) }}
     runs-on: ubuntu-24.04
     container:
       image: debian:12
       # The tests create namespaces, mounts and VMs. --init reaps the processes that they orphan.
       options: --privileged --init --shm-size=4g
-    timeout-minutes: 360
+    timeout-minutes: 120
     steps:
       # Without git, the checkout would have no history, and the upgrade tests and lint would be skipped.
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
@@ -43,12 +59,12 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: ./check ${{ github.event_name == 'schedule' && '--all' || '' }}
+      - run: ./check ${{ matrix.option }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs${{ matrix.option }}
           path: |
             build/check-logs/
-            build/test-suite.log
-            build/sanitize/build/test-suite.log
+            build/check-all/
+            build/fuzzers/fuzz/*-crash-*

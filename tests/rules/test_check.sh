@@ -1,5 +1,5 @@
 #!/bin/bash
-# ./check and the tools behind it: what counts as a failure, how many cores are used, and where packages come from.
+# The tools behind ./check: what counts as a failure, how many cores are used, and where packages come from.
 set -uo pipefail
 
 top=${TOP_SRCDIR:?}
@@ -84,7 +84,7 @@ cores()
     PATH=$root/bin:$PATH build_cores "$root" 2>&1
 )
 
-unset TCCP_CORES TCCP_WEED
+unset TCCP_CORES
 is all_cores_are_used "$(cores 16 64)" 16
 is a_small_machine_counts_as_two_cores "$(cores 1 1)" 2
 is each_core_needs_its_memory "$(cores 64 9)" 4
@@ -99,85 +99,6 @@ is the_user_can_set_the_cores "$(TCCP_CORES=1 cores 16 64)" 1
 is a_setting_that_is_no_number_is_reported "$(TCCP_CORES=0 cores 16 64)" \
     "TCCP_CORES is not a positive number, and is ignored
 16"
-
-# --- ./check itself, run by an ordinary user in a tree with a unit test and the S3 test, which pass ---
-
-tree=$(realpath "$scratch")/tree
-mkdir -p "$tree"/{bin,system,build-aux,tests/support}
-cp "$top/check" "$tree"
-cp "$top"/build-aux/{build.sh,count-results,show-failed,install-seaweedfs} "$tree/build-aux"
-echo 1234567 >"$tree/tests/support/releases"
-ln -s /usr/bin/* "$tree/system"
-rm -f "$tree"/system/{weed,micromamba}
-
-# program PATH <SCRIPT
-program()
-{
-    { echo '#!/bin/bash' && cat; } >"$tree/$1"
-    chmod +x "$tree/$1"
-}
-
-for name in configure build-aux/{install-packages,build-release,lint} bin/{autoreconf,chrt}; do
-    program "$name" </dev/null
-done
-program bin/id <<<'echo 1000'
-# Like the real one, it drops the environment.
-program bin/sudo <<'END'
-while [[ $1 == -* ]]; do shift; done
-exec env -i PATH="$PATH" "$@"
-END
-program bin/make <<'END'
-cd "$2" || exit
-case $* in
-*list-tests) printf '%s\n' tests/unit/one tests/system/image_store_s3.bats ;;
-*list-long-tests) echo tests/system/image_store_s3.bats ;;
-*' dist') tar -cJf tccp-0.tar.xz -C .. ./configure ;;
-*TESTS=tests/*)
-    echo "test $4 weed=${TCCP_WEED:-}" >>calls
-    mkdir -p tests/{unit,system}
-    echo ':test-result: PASS' | tee tests/unit/one.trs >tests/system/image_store_s3.trs
-    ;;
-*WERROR=-Werror) echo "build $3" >>calls ;;
-esac
-END
-
-# checked CORES [OPTION]: how ./check called make in build/, and the end of its summary.
-checked()
-{
-    rm -f "$tree/build/calls"
-    TCCP_CORES=$1 PATH=$tree/bin:$tree/system "$tree/check" "${@:2}" </dev/null >"$tree/output" 2>&1
-    cat "$tree/build/calls"
-    sed -n '/^== summary/,$p' "$tree/output" | grep -E '^ +(skipped|not ok):|^[0-9]'
-}
-
-is two_cores_compile_two_files_and_run_three_tests "$(checked 2)" "build -j2
-test -j3 weed=
-2 passed, 0 failed"
-is a_large_machine_runs_eight_tests "$(checked 64 --fast)" "build -j64
-test -j8 weed=
-1 passed, 0 failed"
-
-is a_missing_seaweedfs_is_reported_as_skipped "$(checked 2 --all | tail -n 2 | sed 's/, which.*//')" \
-    "   skipped: seaweedfs: image_store_s3.bats needs SeaweedFS
-2 passed, 0 failed"
-program bin/micromamba <<<'exit 1'
-is a_failed_installation_skips_the_test "$(checked 2 --all | grep -oE 'micromamba could not install|^[0-9].*')" \
-    "micromamba could not install
-2 passed, 0 failed"
-
-program bin/micromamba <<'END'
-[[ $* == *" --override-channels --channel conda-forge "* ]] || exit
-while [ "$1" != --prefix ]; do shift; done
-mkdir -p "$2/bin" && ln -s /bin/true "$2/bin/weed"
-END
-installed=$(checked 4 --all)
-is an_installed_seaweedfs_reaches_the_tests_through_sudo "$installed" "build -j4
-test -j5 weed=$(echo "$tree"/build/seaweedfs/*/bin/weed)
-3 passed, 0 failed"
-rm "$tree/bin/micromamba"
-is seaweedfs_is_installed_once "$(checked 4 --all)" "$installed"
-program bin/weed </dev/null
-is a_seaweedfs_on_the_path_is_preferred "$(checked 2 --all | grep ^test)" "test -j3 weed=$tree/bin/weed"
 
 # --- the compilation database ---
 

@@ -1,0 +1,136 @@
+# The builds of ./check, and how it runs test programs in them. Sourced by bash, after check-stages.sh.
+# shellcheck shell=bash disable=SC2154  # top, build, logs and level are the caller's
+
+sanitize=$build/sanitize/build
+fuzz=$build/fuzzers
+# A stage that has not ended by then is killed and counts as failed.
+stage_limit_s=5400
+jobs=$(build_cores)
+# Tests wait for leases, guests and elections about half of the time, so two run for each core. They also share one
+# disk, whose syncs have to end within a lease, so there are never more than eight.
+test_jobs=$((jobs < 4 ? 2 * jobs : 8))
+# For test programs alone: the product is built before them, as it is shipped.
+test_build=(WERROR=-Werror UNIT_OPTIMIZE=-O0 LDFLAGS=-fuse-ld=gold)
+# NAME=VALUE for the environment of the tests, which sudo would drop.
+test_settings=(ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1
+    UBSAN_OPTIONS=print_stacktrace=1)
+mapfile -t user_settings < <(env | grep -E '^TCCP_(FUZZ_SECONDS|FAULT_RUNS|SCAN_COUNT|SEED)=' | sort)
+test_settings+=("${user_settings[@]}")
+# Patterns of the test programs that cannot run here.
+left_out=()
+
+# --- lists ---
+
+# matching PATTERN...: prints the input's lines that match, in the order of the patterns. A pattern is a shell pattern
+# for a program's path, or for its name without directory and extension.
+matching()
+{
+    local pattern program programs
+
+    mapfile -t programs
+    for pattern in "$@"; do
+        for program in "${programs[@]}"; do
+            # shellcheck disable=SC2053  # it is a pattern
+            [[ $program != $pattern && ${program%.*} != */$pattern ]] || printf '%s\n' "$program"
+        done
+    done | awk 'NF && !seen[$0]++'
+}
+
+# without PATTERN...: prints the other lines.
+without()
+{
+    local programs
+
+    programs=$(cat)
+    grep -vxFf <(echo && matching "$@" <<<"$programs") <<<"$programs"
+}
+
+# list tests|long-tests|test-programs
+list()
+{
+    make -C "$build" -s "list-$1"
+}
+
+# --- builds ---
+
+# With --foreground, the command stays in the process group of its stage.
+limited()
+{
+    timeout --foreground --kill-after=20 "$stage_limit_s" "$@"
+}
+
+# build_in DIRECTORY CFLAGS [OPTION OF CONFIGURE...]
+build_in()
+{
+    build_configure "$@" && limited make -C "$1" -j"$jobs" WERROR=-Werror
+}
+
+# build_tests DIRECTORY PROGRAM...
+build_tests()
+{
+    limited make -C "$1" -k -j"$jobs" "${test_build[@]}" "check_PROGRAMS=${*:2}" TESTS= check
+}
+
+build_plain()
+{
+    build_autotools && build_in "$build" "$BUILD_CFLAGS"
+}
+
+# build_fuzzers PROGRAM...
+build_fuzzers()
+{
+    build_configure "$fuzz" "-O1 -g1" --enable-fuzz CC=clang && limited make -C "$fuzz" -j"$jobs" fuzzers "FUZZ_TARGETS=$*"
+}
+
+# --- running ---
+
+# Lets failures through at once, and a sign of life for every hundred cases that passed.
+progress()
+{
+    awk '
+        /^PASS: / { passed++; if (passed % 100 == 0) { printf "   %d passed so far\n", passed; fflush() } next }
+        /^(FAIL|ERROR|XPASS): / { print "   " $0; fflush(); next }
+        /^(make.*\*\*\*|.*error: |.*warning: )/ { if (errors++ < 20) { print "   " $0; fflush() } }'
+}
+
+# has_passed RESULTS PROGRAM
+has_passed()
+{
+    grep -qsx ':global-test-result: PASS' "$1/${2%.*}.trs"
+}
+
+# run_tests NAME DIRECTORY RESULTS PROGRAM...: runs the programs in that build directory, in this order, and counts their
+# cases. Those that have passed according to the directory RESULTS are only counted.
+run_tests()
+{
+    local name=$1 directory=$2 results=$3 start=$SECONDS program programs wanted=() as=() status=0
+
+    printf '== %s\n' "$name"
+    mapfile -t programs < <(printf '%s\n' "${@:4}" | without "${left_out[@]}")
+    if [ ${#programs[@]} = 0 ]; then
+        fail "$name: there are no tests"
+        return
+    fi
+    for program in "${programs[@]}"; do
+        has_passed "$results" "$program" && continue
+        wanted+=("$program")
+        mkdir -p "$results/${program%/*}"
+        rm -f "$results/${program%.*}".{log,trs}
+    done
+    [ ${#wanted[@]} = ${#programs[@]} ] ||
+        printf '   %d of %d programs have passed already.\n' $((${#programs[@]} - ${#wanted[@]})) ${#programs[@]}
+    if [ ${#wanted[@]} != 0 ]; then
+        # What is built is the user's. Full disks, clocks, networks and VMs are tested as root.
+        ! may_become_root || as=(sudo --)
+        "${as[@]}" env "TCCP_CHECK_LEVEL=$level" "TCCP_RESULTS=$results" "${test_settings[@]}" \
+            timeout --foreground --kill-after=20 "$stage_limit_s" \
+            make -C "$directory" -k -j"$test_jobs" "${test_build[@]}" "LOG_DRIVER=$top/build-aux/run-test" \
+            check_PROGRAMS= check_LIBRARIES= check_DATA= "TESTS=${wanted[*]}" check-TESTS </dev/null 2>&1 |
+            tee "$logs/$name.log" | progress
+        status=${PIPESTATUS[0]}
+    fi
+    [[ $status != @(124|137) ]] || fail "$name: stopped after $stage_limit_s s"
+    if stage_count "$name" "$results" $((SECONDS - start)) "${programs[@]}" && [ "$status" != 0 ]; then
+        fail "$name: make ended with status $status (see build/check-logs/$name.log)"
+    fi
+}

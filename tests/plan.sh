@@ -1,0 +1,50 @@
+# Which test programs ./check runs, where and when. A pattern matches a program's path, or its name without directory
+# and extension. A new program needs no entry here.
+# shellcheck shell=bash disable=SC2034  # ./check reads the lists
+
+unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
+fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
+# A plain ./check runs these against the daemons under sanitizers, and not again against the optimized ones.
+sanitized_tests=(lifecycle disks suspend recovery cluster cluster_backup nodeagent image_store)
+# The longest start first, so that no core is idle at the end.
+first_tests=(closed_node quickstart faults clock closed_quickstart migration_faults whole_boot health)
+# These can do nothing without earlier releases, which are built from the git history.
+upgrade_tests=(upgrade test_upgrade_older audit_upgrade cluster_backup_vms rotation rolling_upgrade)
+
+# The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
+#
+#   plain      against the optimized build
+#   alone      the same, one program at a time
+#   rest       the programs that are in no part of those two kinds
+#   sanitized  against the build under sanitizers
+#   fuzz       libFuzzer runs each target for a minute
+#   lint       build-aux/lint
+part lint "Linters, with their full analysis"
+part plain "Unit tests, rules, models and simulation" tests/{simulation,formal,fault,rules}/'*' "${unit_tests[@]}"
+part sanitized "Unit tests under sanitizers" "${unit_tests[@]}"
+part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster cluster_backup nodeagent image_store \
+    backups vtpm tokens
+part fuzz "Fuzzing, targets a to l" 'fuzz/fuzz_[a-l]*'
+part fuzz "Fuzzing, the other targets" 'fuzz/fuzz_[!a-l]*'
+part plain "The coordinator: members, backups and rotation" faults resilience clock recovery emergencies \
+    tests/system/{cluster,rotation,audit,member,closed_member,expiry}'*'
+part rest "Attestation, the client and all other tests"
+part plain "VMs: launch, networks, policies and migration" tests/system/{vm_,test_vm_,test_port}'*' guest quarantine \
+    console launch migration
+part plain "Disks, backups and suspension" disks second_disks suspend backups disk_rescue discard uefi_variables
+part plain "Health, tokens and vTPMs" health tokens vtpm vtpm_recovery tests/system/alerts.bats
+part plain "Scans of honest guests" health_honest test_scan_honest
+part plain "Kills around shared disks" BATS_LOG_FLAGS='--filter shared' disk_faults suspend_faults
+part plain "Kills around local disks" BATS_LOG_FLAGS='--filter local' disk_faults suspend_faults
+part plain "Kills during migrations" migration_faults agent_faults
+part plain "Debian guests" quickstart vtpm_debian apply_playbook cloud_init
+part plain "Other cloud images" ordinary_images
+part plain "Upgrades and packages" test_upgrade_older upgrade 'tests/packages/*'
+part plain "Playbooks in a lab" 'tests/lab/*'
+part plain "Debian 13 and QEMU 10" test_debian_13
+part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs busy_migration
+part plain "Closed hosts: images and the demo" closed_node closed_image closed_quickstart
+part plain "Closed hosts: tampering, servers and rotation" closed_tampering closed_rotation closed_server
+part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=20 closed_reboots
+part alone "Closed hosts: reboots" TCCP_REBOOTS=30 TCCP_UPDATES=0 closed_reboots
+part alone "Closed hosts: a perimeter of five" closed_perimeter

@@ -1,0 +1,210 @@
+#!/usr/bin/env bats
+# ./check itself, run by an ordinary user in a small automake project. Each test can run alone.
+
+bats_require_minimum_version 1.5.0
+# shellcheck source=tests/support/processes.sh
+. "$TOP_SRCDIR/tests/support/processes.sh"
+# shellcheck source=tests/support/claims.sh
+. "$TOP_SRCDIR/tests/support/claims.sh"
+
+# program PATH <SCRIPT
+program() {
+    { echo '#!/bin/bash' && cat; } >"$1"
+    chmod +x "$1"
+}
+
+# Each test program notes its run in build/ran, and then runs build/NAME if a test has put one there.
+project_make() {
+    local name
+
+    mkdir -p bin build-aux tests/{support,unit,system}
+    cp "$TOP_SRCDIR/check" .
+    cp "$TOP_SRCDIR"/build-aux/{build.sh,check-*,run-test,count-results,show-failed,install-seaweedfs} build-aux
+    cp "$TOP_SRCDIR/tests/support/releases" tests/support
+    for name in build-aux/{install-packages,build-release,lint}; do
+        program "$name" </dev/null
+    done
+    program build-aux/build-sanitized <<<'mkdir -p build/sanitize/build && cd build/sanitize/build && ../../../configure'
+    for name in tests/{unit/one,system/two,system/image_store_s3}; do
+        program "$name" <<'END'
+echo "${0##*/}${SETTING:+=$SETTING}" >>"$TOP_SRCDIR/build/ran"
+echo 1..1
+[ ! -e "$TOP_SRCDIR/build/${0##*/}" ] || exec bash "$TOP_SRCDIR/build/${0##*/}"
+echo "ok 1 - it works with ${TCCP_WEED:-nothing} and$MAKEFLAGS"
+END
+    done
+    cat >configure.ac <<'END'
+AC_INIT([tccp], [0])
+AC_CONFIG_AUX_DIR([build-aux])
+AC_REQUIRE_AUX_FILE([tap-driver.sh])
+AM_INIT_AUTOMAKE([foreign])
+AC_CONFIG_FILES([Makefile])
+AC_OUTPUT
+END
+    cat >Makefile.am <<'END'
+TESTS = tests/unit/one tests/system/two tests/system/image_store_s3
+AM_TESTS_ENVIRONMENT = export TOP_SRCDIR=$(abs_top_srcdir);
+LOG_COMPILER = timeout 600
+list-tests: ; @printf '%s\n' $(TESTS)
+list-long-tests: ; @echo tests/system/image_store_s3
+list-test-programs: ; @true
+END
+    cat >tests/plan.sh <<'END'
+unit_tests=('tests/unit/*') fast_tests=(one)
+when_idle() { "$@"; } # The other tests leave no idle time.
+part plain First 'SETTING=a b' one two
+part rest Second
+END
+    printf 'It **really**\n[works](page.md).\n' >README.md
+    printf 'It really works\n    system/two: it works\n' >tests/claims
+    autoreconf --install
+}
+
+setup_file() {
+    mkdir "$BATS_FILE_TMPDIR"/{project,system}
+    cd "$BATS_FILE_TMPDIR/project" || return
+    project_make
+    ln -s /usr/bin/* ../system
+    rm -f ../system/{weed,micromamba}
+    program bin/id <<<'echo 1000'
+    # Like the real one, it drops the environment.
+    program bin/sudo <<'END'
+while [[ $1 == -* ]]; do shift; done
+exec env -i PATH="$PATH" "$@"
+END
+}
+
+setup() {
+    cp -a "$BATS_FILE_TMPDIR/project" "$BATS_TEST_TMPDIR"
+    cd -P "$BATS_TEST_TMPDIR/project" || return
+    mkdir build
+    run=$BATS_TEST_TMPDIR/run
+    as_user=(env -i --default-signal "PATH=$PWD/bin:$BATS_FILE_TMPDIR/system")
+}
+
+teardown() {
+    processes_end
+}
+
+# checks STATUS LAST-LINE OPTION...
+checks() {
+    : >build/ran
+    run "${as_user[@]}" "TCCP_CORES=${cores:-2}" ./check "${@:3}" </dev/null 3>&-
+    echo "$output"
+    [ "$status" = "$1" ]
+    [[ ${lines[-1]} == *"$2" ]]
+}
+
+ran() {
+    [ "$(sort build/ran | paste -sd,)" = "$1" ]
+}
+
+@test "a plain check runs the unit tests in both builds, and fails if a claim's case is skipped" {
+    checks 0 '3 passed, 0 failed'
+    ran one,one,two
+    grep -e -j4 build/check-logs/tests/tests/unit/one.log
+    sed -i 's/1\.\.1/1..2/' tests/system/two
+    echo 'echo "ok 1 - another"; echo "ok 2 - it works # SKIP with --all"' >build/two
+    sed -i 's/^It really works/It flies\n&/' tests/claims
+    checks 1 '3 passed, 1 failed'
+    [[ $output == *'"It flies" is not in the README'*'"It flies" has no case'*'has not passed: it works'* ]]
+}
+
+@test "a large machine runs eight tests at a time" {
+    cores=64 checks 0 '1 passed, 0 failed' --fast
+    grep -e -j8 build/check-logs/tests/tests/unit/one.log
+}
+
+@test "a part repeats only what failed, until the sources change or it is told to" {
+    echo 'echo not ok' >build/two
+    checks 1 '1 passed, 1 failed' --part 1
+    rm build/two
+    checks 0 '2 passed, 0 failed' --all --part=1
+    ran 'two=a b'
+    checks 0 '2 passed, 0 failed' --part 1 --again
+    ran 'one=a b,two=a b'
+    echo >>README.md
+    checks 0 'not run' --list
+    [[ ${lines[0]} == *'outdated: 2 passed, 0 failed'* ]]
+    checks 0 '2 passed, 0 failed' --part 1
+    ran 'one=a b,two=a b'
+}
+
+@test "an interruption ends the tests, and the next run continues" {
+    program bin/weed </dev/null
+    echo 'echo $$ >two.pid; exec sleep 600' >build/two
+    process_start check "${as_user[@]}" ./check --all
+    wait_until 120 test -s build/two.pid -a -e build/check-all/1/tests/unit/one.trs
+    checks 64 'use a second clone' --fast
+    kill -INT -- "-$(process_pid check)"
+    wait_until 60 sessions_are_empty check
+    refute pid_alive "$(cat build/two.pid)"
+    grep 'did not run to its end' "$run/check.log"
+    checks 0 'not finished' --list --part 1
+    rm build/two
+    checks 0 '3 passed, 0 failed' --all
+    ran 'image_store_s3,two=a b'
+}
+
+@test "wrong options are refused before anything is built" {
+    for list in 0 3 2-1 1,,2 one; do
+        checks 64 'shows the parts' --part $list
+    done
+    checks 64 'shows the parts' --part
+    checks 64 'or --part' --fast --all
+    checks 64 'or --part' --again
+    [ ! -e build/Makefile ]
+}
+
+@test "SeaweedFS is skipped if it cannot be had, is installed once, and reaches its test through sudo" {
+    sed -i '/^part plain/d' tests/plan.sh
+    checks 0 '2 passed, 0 failed' --all
+    [[ $output == *'skipped: seaweedfs: image_store_s3.bats needs SeaweedFS'* ]]
+    program bin/micromamba <<<'exit 1'
+    checks 0 '2 passed, 0 failed' --all
+    [[ $output == *'micromamba could not install'* ]]
+    program bin/micromamba <<'END'
+[[ $* == *" --override-channels --channel conda-forge "* ]] || exit
+while [ "$1" != --prefix ]; do shift; done
+mkdir -p "$2/bin" && ln -s /bin/true "$2/bin/weed"
+END
+    checks 0 '3 passed, 0 failed' --all
+    rm bin/micromamba
+    checks 0 '3 passed, 0 failed' --all
+    grep "$PWD/build/seaweedfs/.*/bin/weed" build/check-all/1/tests/system/image_store_s3.log
+    program bin/weed </dev/null
+    checks 0 '3 passed, 0 failed' --all
+    grep "$PWD/bin/weed" build/check-all/1/tests/system/image_store_s3.log
+}
+
+@test "the quick lint knows the variables of a script's libraries, and still finds a misspelled one" {
+    # shellcheck disable=SC2016  # for those scripts
+    {
+        program library <<<'given=1; echo "$wanted"'
+        printf '%s\n' '# shellcheck source=library' '. "$1"' 'wanted=$given' | program good
+    }
+    TCCP_CHECK_LEVEL=normal "$TOP_SRCDIR/build-aux/lint-script" good
+    for edit in s/wanted/want/ s/given/give/; do
+        sed $edit good >bad
+        TCCP_CHECK_LEVEL=normal run -1 "$TOP_SRCDIR/build-aux/lint-script" bad
+    done
+}
+
+@test "a sanitizer's report fails a bats file whose tests pass" {
+    cat >faulty.c <<'END'
+#include <stdlib.h>
+int main(int count, char **arguments)
+{
+    char *volatile bytes = malloc(1);
+    if (count == 1) { free(bytes); return *bytes; }
+    if (count == 2) { return 1 << 20 * count; }
+    while (count++ < 100) { bytes = malloc(1); }
+}
+END
+    gcc -fsanitize=address,undefined -fno-sanitize-recover=all faulty.c -o faulty
+    for arguments in '' overflow 'a leak'; do
+        printf '@%s "passes" {\n./faulty %s 2>/dev/null || true\n}\n' test "$arguments" >inner.bats
+        run -1 "${as_user[@]}" "$TOP_SRCDIR/tests/support/run-bats" --tap inner.bats
+        [[ $output == *$'\nok 1 passes\nnot ok a sanitizer found an error'* ]]
+    done
+}
