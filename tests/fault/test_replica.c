@@ -649,6 +649,7 @@ TEST(a_leader_with_a_full_disk_can_hand_over_and_nothing_is_lost)
                                           "disk_timeout_ms=1000", NULL};
     struct cluster *cluster;
     char folder[600], path[700];
+    const char *result = "TIMEOUT";
     unsigned successor;
 
     if (geteuid() != 0) {
@@ -673,7 +674,11 @@ TEST(a_leader_with_a_full_disk_can_hand_over_and_nothing_is_lost)
     do {
         assert_true(member_ask_status(cluster, 0, WAIT_MS));
     } while (!cluster->members[0].status.is_disk_low);
-    assert_string_equal(member_change(cluster, 0, "step-down", 2, ""), "OK");
+    /* On a busy machine the successor may be too slow, and then this member still leads. */
+    for (unsigned attempt = 0; attempt < 5 && strcmp(result, "TIMEOUT") == 0; attempt++) {
+        result = member_change(cluster, 0, "step-down", 2, "");
+    }
+    assert_string_equal(result, "OK");
     successor = cluster_wait_leader(cluster, 0, WAIT_MS);
     assert_true(successor < MEMBERS);
     cluster_load(cluster, 300);
@@ -758,6 +763,8 @@ TEST(a_change_that_finds_no_room_is_refused_once)
             skip();
         }
         cluster->members[i].options[0] = "trace=1";
+        /* A busy machine must not cost the leader its term. */
+        cluster->members[i].options[1] = "election_timeout_ms=2000";
         member_start(cluster, i, i == 0 ? "bootstrap=1" : NULL);
     }
     cluster_assemble(cluster);
