@@ -269,6 +269,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_STOP_REQUESTED:
     case COMMAND_VM_REBOOT_REQUESTED:
     case COMMAND_VM_REBOOTED:
+    case COMMAND_VM_CPU_REPORTED:
     case COMMAND_VM_SUSPEND_REQUESTED:
     case COMMAND_VM_ALLOWED:
     case COMMAND_VM_RESIZED:
