@@ -4,10 +4,13 @@
 
 unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
 fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
-# A plain ./check runs these against the daemons under sanitizers, and not again against the optimized ones.
-sanitized_tests=(lifecycle disks suspend recovery cluster cluster_backup nodeagent image_store)
-# The longest start first, so that no core is idle at the end.
-first_tests=(closed_node quickstart faults clock closed_quickstart migration_faults whole_boot health)
+# A plain ./check runs these under sanitizers, and does not build or run them a second time without.
+sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store "${unit_tests[@]}")
+# These are the exceptions. They examine their own memory, which a sanitizer changes.
+memory_tests=(test_secrets_in_memory test_store)
+# The longest start first, so that no core is idle at the end. The two that boot hosts would take both cores together.
+first_tests=(closed_node quickstart faults clock migration_faults health 'tests/system/[a-h]*' closed_quickstart
+    'tests/system/*.bats')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade cluster_backup_vms rotation rolling_upgrade)
 

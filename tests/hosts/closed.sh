@@ -20,6 +20,8 @@ closed_patience_s=900
 closed_wrappers()
 {
     mkdir -p "$perimeter/bin/appliance"
+    # A test can put further options of appliance/build here, one on each line.
+    : >"$perimeter/build-options"
     cat >"$perimeter/bin/tccpctl" <<END
 #!/bin/bash
 case "\$1 \$2" in
@@ -30,8 +32,9 @@ HOME=${perimeter@Q} XDG_CONFIG_HOME= exec ${programs@Q}/cli/tccpctl "\$@"
 END
     cat >"$perimeter/bin/appliance/build" <<END
 #!/bin/bash
+mapfile -t options <${perimeter@Q}/build-options
 exec ${TCCP_OUTER_NETWORK:+nsenter --net=$TCCP_OUTER_NETWORK} \
-    ${TOP_SRCDIR@Q}/appliance/build --programs ${programs@Q} --allow-newer "\$@"
+    ${TOP_SRCDIR@Q}/appliance/build --programs ${programs@Q} --allow-newer "\${options[@]}" "\$@"
 END
     chmod +x "$perimeter/bin/tccpctl" "$perimeter/bin/appliance/build"
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# One closed member and one closed node, by the guide, and a VM on them. The key holders first approve images that differ
-# from the real ones by one program, tests/hosts/intruder/, which makes root's attempts. An update then removes it.
+# One closed member and one closed node, by the guide, and a VM on them. An update then adds one program to their images,
+# tests/hosts/intruder/, which makes root's attempts.
 # The tests of this file build on each other: the first one boots the hosts.
 # network: its own
 
@@ -11,10 +11,12 @@ setup_file() {
     closed_begin tc1 n1
 }
 
+is_quarantined() {
+    [ "$(tccpctl node get "$1" -o json | jq -r .state)" = quarantined ]
+}
+
 @test "closed hosts go from blank drives to a working perimeter" {
     closed_guide '1. Build the images'
-    closed_build v1 --add "/usr/sbin/tccp-init=$programs/tests/hosts/intruder/intruder" \
-        --add "/usr/sbin/real-init=$programs/appliance/init/tccp-init"
     closed_found
     [ "$(closed_status n1 .volume_mounted)" = true ]
     [ "$(tccpctl status -o json | jq .development)" = false ]
@@ -38,6 +40,37 @@ END
     closed_launch web --network lan --vtpm --user-data user-data
     closed_eventually closed_guest_shows web 'tpm: starts 00000002'
     closed_proof_says_yes web
+}
+
+@test "the vTPM keeps its state through a suspension" {
+    carol vm suspend web --wait --timeout "${closed_patience_s}s"
+    carol vm resume web --wait --timeout "${closed_patience_s}s"
+    next=$(carol vm log web | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
+    closed_eventually closed_guest_shows web "tpm: starts 00000002, line $next"
+    vm_stop web
+    [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
+}
+
+@test "the operator finds neither the guest's words in the log nor a file system on the drive" {
+    run -0 tccpctl host log n1
+    [[ $output == *volume-mounted* ]]
+    [[ $output != *'guest: '* ]]
+    dd if=n1.img of=volume bs=1M skip=384 count=32 status=none
+    refute cmp -s -n 4096 volume /dev/zero
+    refute grep -qaF lost+found volume
+}
+
+@test "host update replaces both images, and the VM still has its disk and its vTPM" {
+    printf '%s\n' "--add=/usr/sbin/tccp-init=$programs/tests/hosts/intruder/intruder" \
+        "--add=/usr/sbin/real-init=$programs/appliance/init/tccp-init" >../build-options
+    closed_guide Update
+    closed_guide 'Roll it out'
+    for name in tc1 n1; do
+        [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left)"')" = '2 1 null' ]
+    done
+    closed_guide 'Withdraw the old images'
+    vm_start web
+    closed_eventually closed_guest_shows web 'tpm: starts 00000003'
 }
 
 @test "the intruder works beside a member with its seed, and beside a VM with all its helpers" {
@@ -79,32 +112,17 @@ END
     echo "# $(cat n1.attempts tc1.attempts | grep -v ^unconfined | grep -c ' held ') attempts held" >&3
 }
 
-@test "the vTPM keeps its state through a suspension" {
-    carol vm suspend web --wait --timeout "${closed_patience_s}s"
-    carol vm resume web --wait --timeout "${closed_patience_s}s"
-    next=$(carol vm log web | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
-    closed_eventually closed_guest_shows web "tpm: starts 00000002, line $next"
-    vm_stop web
-    [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
+@test "IMA has measured the attempts, so the node is quarantined and the file is named" {
+    closed_eventually is_quarantined n1
+    run -3 tccpctl node explain n1
+    [[ $output == *file-not-allowed*memfd:copy* ]]
 }
 
-@test "the operator finds neither the guest's words in the log nor a file system on the drive" {
-    run -0 tccpctl host log n1
-    [[ $output == *volume-mounted* ]]
-    [[ $output != *'guest: '* ]]
-    dd if=n1.img of=volume bs=1M skip=384 count=32 status=none
-    refute cmp -s -n 4096 volume /dev/zero
-    refute grep -qaF lost+found volume
-}
-
-@test "host update replaces both images, and the VM still has its disk and its vTPM" {
-    closed_guide Update
-    closed_guide 'Roll it out'
-    for name in tc1 n1; do
-        [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left)"')" = '2 1 null' ]
-        refute bash -c ": </dev/tcp/$name/7999"
-    done
-    closed_guide 'Withdraw the old images'
-    vm_start web
-    closed_eventually closed_guest_shows web 'tpm: starts 00000003'
+@test "the approved image is refused with Secure Boot turned off" {
+    closed_cut n1
+    mv ../n1.vars good.vars
+    virt-fw-vars --input good.vars --set-false SecureBootEnable --output ../n1.vars
+    closed_on n1
+    closed_await n1 'diagnosis code=boot-refused|volume-mounted'
+    grep -aE 'diagnosis code=boot-refused .*Secure ?Boot' "$run/n1.log"
 }

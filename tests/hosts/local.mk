@@ -6,7 +6,7 @@ LONG_TESTS += %D%/closed_reboots.bats %D%/closed_perimeter.bats %D%/closed_serve
 tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
 
 # Whole hosts booted in QEMU: firmware, Secure Boot, a signed unified kernel image, IMA, a TPM, and the agent.
-TESTS += %D%/whole_boot.bats
+LONG_TESTS += %D%/whole_boot.bats
 # With --all it boots nine machines, and others may want the processor.
 tests/hosts/whole_boot.log: TEST_LIMIT_S = 1200
 TESTS += %D%/nfs.bats

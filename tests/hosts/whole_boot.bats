@@ -15,6 +15,7 @@ load_support() {
     perimeter_lease=30s
     # Members name each other to a node by it: the machine here and the machine in QEMU resolve it each in their way.
     perimeter_address=localhost
+    level=${TCCP_CHECK_LEVEL:-normal}
 }
 
 # The policy under which the machine is let in, as text of the manifest. It was predicted from the image: what the firmware
@@ -31,6 +32,7 @@ setup_file() {
     local name coordinators=()
 
     load_support
+    [ "$level" != fast ] || return 0
     perimeter_begin
     perimeter_make 3 0
     printf 'node host\n' >>"$perimeter/hosts"
@@ -42,7 +44,6 @@ setup_file() {
     host_configure "$perimeter/root" "$(cat "$perimeter/id")" "${coordinators[@]}"
     host_image "$perimeter/root" "$perimeter/yesterday.img" "$host_cmdline yesterday"
     host_boot host "$perimeter/yesterday.img"
-    process_favour host-qemu
     host_ready host
     host_evidence host "$perimeter/yesterday"
     host_off host
@@ -70,6 +71,13 @@ teardown_file() {
 
 setup() {
     load_support
+    [ "$level" != fast ] || skip "a machine is emulated at other levels only"
+}
+
+# Each takes a boot of its own, and what every day's refusals are made of is seen without them. Unit tests
+# appraise recorded boots of the same kinds (tests/vectors/boots).
+needs_all() {
+    [ "$level" = all ] || skip "with --all"
 }
 
 # What its console says of itself: host_field EVENT FIELD.
@@ -92,7 +100,7 @@ reset_count() {
 # boots IMAGE: the machine is switched on with it.
 boots() {
     host_off host
-    host_boot host "$1" && process_favour host-qemu && host_ready host
+    host_boot host "$1" && host_ready host
 }
 
 # What the policy says of the machine as it is now, offline: the verdict, and a line for each reason.
@@ -201,7 +209,7 @@ changed_root() {
 @test "after a reboot it is another registration of another key, and its TPM counted one reset more" {
     local registration key
 
-    only_with_all
+    needs_all
     host_evidence host "$perimeter/before"
     registration=$(host_field registered registration)
     key=$(host_field registered key)
@@ -216,7 +224,7 @@ changed_root() {
 }
 
 @test "one changed byte of the agent, in an image signed as it should be: refused" {
-    only_with_all
+    needs_all
     changed_root
     host_change_byte "$perimeter/changed/usr/sbin/nodeagent"
     host_image "$perimeter/changed" "$perimeter/changed.img"
@@ -226,7 +234,6 @@ changed_root() {
 }
 
 @test "one changed byte of the agent, put over the one of the good image: refused, and only that is named" {
-    only_with_all
     mkdir -p "$perimeter/software/usr/sbin"
     cp "$perimeter/root/usr/sbin/nodeagent" "$perimeter/software/usr/sbin/"
     host_change_byte "$perimeter/software/usr/sbin/nodeagent"
@@ -240,7 +247,7 @@ changed_root() {
 }
 
 @test "another initrd around the same programs: refused" {
-    only_with_all
+    needs_all
     changed_root
     echo 'A message of the day.' >"$perimeter/changed/etc/motd"
     host_image "$perimeter/changed" "$perimeter/changed.img"
@@ -249,14 +256,14 @@ changed_root() {
 }
 
 @test "another kernel command line: refused" {
-    only_with_all
+    needs_all
     host_image "$perimeter/root" "$perimeter/changed.img" "$host_cmdline lockdown=none"
     boots "$perimeter/changed.img"
     is_refused event-unexpected 'PCR 4' 'event-unexpected: .*PCR 9' 'event-unexpected: .*PCR 11'
 }
 
 @test "the same image, signed by somebody whose key the machine's owner put into db: refused" {
-    only_with_all
+    needs_all
     host_image "$perimeter/root" "$perimeter/stranger.img" "" stranger
     host_off host
     variables --add-db a0baa8a3-041d-48a8-bc87-c36d121b5e3d "$(host_files)/stranger.pem"
@@ -265,6 +272,7 @@ changed_root() {
 }
 
 @test "the good image with Secure Boot turned off: refused" {
+    needs_all
     host_off host
     variables --set-false SecureBootEnable
     boots "$perimeter/good.img"
@@ -273,7 +281,6 @@ changed_root() {
 }
 
 @test "the machine as it was is let in again, with the software that runs VMs" {
-    only_with_all
     customer_make
     cp -r "$perimeter/image" "$perimeter/vm-software/images"
     rm "$perimeter/vm-software/images/vm.key"
@@ -286,7 +293,7 @@ changed_root() {
 }
 
 @test "a policy is learned there before any VM has run, and listing its software measures none of it" {
-    only_with_all
+    needs_all
     host_evidence host "$perimeter/idle"
     refute grep -E 'qemu-system|bios-256k|tccp-monitor|tccp-disk' "$perimeter/idle/ima.txt"
     perimeter_tool policy learn --from "$perimeter/idle" --out "$perimeter/learned"
@@ -295,7 +302,6 @@ changed_root() {
 }
 
 @test "a customer's VM runs there under KVM" {
-    only_with_all
     host_shows host ' accelerator use=kvm '
     # As KVM told the launcher.
     [[ $(perimeter_ctl node get host -o json) == *x86-64-v[234]* ]]
@@ -311,7 +317,7 @@ changed_root() {
 }
 
 @test "that policy allows all that the first VM and its first health check have brought" {
-    only_with_all
+    needs_all
     # The verdict does not matter here, only that tccp-monitor runs.
     monitor_has_run() {
         customer vm attest web --property runtime-integrity --wait --timeout 60s || true
@@ -327,7 +333,6 @@ changed_root() {
 @test "no VM starts where its memory may come to lie on a disk, and the setting is named" {
     local lines
 
-    only_with_all
     lines=$(grep -ac '^host: ' "$run/host.log")
     host_say host dumpable
     wait_until 20 host_has_said host "$lines"

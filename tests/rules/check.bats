@@ -50,7 +50,7 @@ list-long-tests: ; @echo tests/system/image_store_s3
 list-test-programs: ; @true
 END
     cat >tests/plan.sh <<'END'
-unit_tests=('tests/unit/*') fast_tests=(one)
+unit_tests=('tests/unit/*') fast_tests=(one) sanitized_tests=(one) memory_tests=(one)
 when_idle() { "$@"; } # The other tests leave no idle time.
 part plain First 'SETTING=a b' one two
 part rest Second
@@ -99,7 +99,7 @@ ran() {
     [ "$(sort build/ran | paste -sd,)" = "$1" ]
 }
 
-@test "a plain check runs the unit tests in both builds, and fails if a claim's case is skipped" {
+@test "a plain check runs tests in both builds, and fails if a claim's case is skipped" {
     checks 0 '3 passed, 0 failed'
     ran one,one,two
     grep -e -j4 build/check-logs/tests/tests/unit/one.log

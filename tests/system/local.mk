@@ -141,7 +141,7 @@ check_PROGRAMS += tests/support/tools/vm_customer
 tests_support_tools_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
-TESTS += %D%/console.bats %D%/vm_format.bats %D%/uefi_variables.bats
+TESTS += %D%/console.bats %D%/vm_format.bats %D%/cpu_features.bats
 LONG_TESTS += %D%/guest.bats
 # The boot volume, as cloud-init reads it.
 check_PROGRAMS += tests/support/tools/boot_volume_dump
@@ -221,7 +221,7 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 # and booted, and thousands of scans of honest guests.
 check_PROGRAMS += tests/support/tools/recorder_watch
 LONG_TESTS += %D%/expiry_vms.bats \
-	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats \
+	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
 # Guest tokens in real services.
 TESTS += %D%/tokens.bats

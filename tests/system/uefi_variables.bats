@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # UEFI variables that last, through all programs and OVMF: a guest counts its boots in a variable. The tests of this
-# file build on each other. OVMF is slow where it is emulated, so most run with TCCP_CHECK_LEVEL=all only;
+# file build on each other. OVMF is slow where it is emulated, so they run with TCCP_CHECK_LEVEL=all only;
 # test_disk_variables.c has the quick ones.
 
 MARK=marked-in-a-variable
@@ -11,6 +11,10 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     perimeter_lease=20s
     perimeter_accelerator=tcg
+}
+
+is_wanted() {
+    [ "$(id -u)" = 0 ] && [ "${TCCP_CHECK_LEVEL:-normal}" = all ]
 }
 
 images_make() {
@@ -40,7 +44,7 @@ END
 
 setup_file() {
     load_support
-    [ "$(id -u)" = 0 ] || return 0
+    is_wanted || return 0
     perimeter_unshared=yes cluster_with_launchers 787000
     cd "$perimeter" || return
     customer_user_make
@@ -55,7 +59,7 @@ teardown_file() {
 
 setup() {
     load_support
-    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    is_wanted || skip "as root, with TCCP_CHECK_LEVEL=all"
     cd "$perimeter" || return
 }
 
@@ -88,7 +92,6 @@ files() {
 }
 
 @test "it is there after QEMU and its store were killed" {
-    only_with_all
     process_signal n1 -KILL
     process_end n1
     perimeter_start n1
@@ -96,7 +99,6 @@ files() {
 }
 
 @test "older files are refused" {
-    only_with_all
     customer vm stop web --force --wait
     mv "$(files n1)" latest
     cp -a first-stop "$(files n1)"
@@ -109,7 +111,6 @@ files() {
 }
 
 @test "it moves with a local disk, and is written at the destination" {
-    only_with_all
     customer vm snapshot create web fourth
     customer vm migrate web --wait
     customer vm reboot web
@@ -119,14 +120,12 @@ files() {
 }
 
 @test "a restored snapshot has the old one" {
-    only_with_all
     customer vm snapshot restore web fourth --yes --wait
     boot_is web 5
     customer vm stop web --force --wait
 }
 
 @test "it is there after a shared disk has moved and stopped" {
-    only_with_all
     nodes_share yes
     customer vm launch image --name db --node n1 --user-data user-data --may-migrate --wait
     boot_is db 1
@@ -138,7 +137,6 @@ files() {
 }
 
 @test "an ephemeral VM begins with the template at each start" {
-    only_with_all
     customer vm launch image --name brief --user-data user-data --ephemeral --wait
     boot_is brief 1
     stop_and_start brief
@@ -147,7 +145,6 @@ files() {
 }
 
 @test "Secure Boot has its keys at the first start and at the next" {
-    only_with_all
     customer vm launch unsigned --name secure --disk-size 64M --wait
     eventually 300 n1 n2 -- log_has secure 'Access Denied'
     stop_and_start secure
