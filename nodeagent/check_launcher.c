@@ -85,14 +85,17 @@ static void swtpm_check(struct checkup *checkup)
 
 static void kvm_check(struct checkup *checkup, enum accelerator_choice choice, bool is_development)
 {
-    static const char fix[] = "enable virtualization in the firmware's setup, or set accelerator = "
-                              "\"tcg\" in launcher.conf";
+    const char *fix = "enable virtualization in the firmware's setup, or set accelerator = "
+                      "\"tcg\" in launcher.conf";
     struct accelerator_evidence evidence;
 
     accelerator_look(&evidence);
-    if (choice == ACCELERATOR_CHOOSE_KVM && !evidence.kvm_opens) {
+    if (evidence.kvm_denies_group) {
+        fix = "groupadd --force --system kvm && chgrp kvm /dev/kvm && chmod g+rw /dev/kvm";
+    }
+    if (choice == ACCELERATOR_CHOOSE_KVM && (!evidence.kvm_opens || evidence.kvm_denies_group)) {
         checkup_error(checkup, "kvm-missing",
-                      "launcher.conf requires KVM, but /dev/kvm cannot be opened", fix);
+                      "launcher.conf requires KVM, but QEMU cannot open /dev/kvm", fix);
     } else if (choice == ACCELERATOR_AUTO && !is_development &&
                accelerator_decide(choice, &evidence) != ACCELERATOR_KVM) {
         checkup_warning(checkup, "kvm-missing",

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #if defined(__x86_64__)
@@ -41,10 +42,14 @@ static bool cpu_virtualizes(void)
 void accelerator_look(struct accelerator_evidence *ret_evidence)
 {
     OWN(fd) int fd = open("/dev/kvm", O_RDWR | O_CLOEXEC);
+    const mode_t needed = S_IRGRP | S_IWGRP;
+    struct stat info;
 
     ret_evidence->cpu_virtualizes = cpu_virtualizes();
     ret_evidence->has_kvm_pvm = access("/sys/module/kvm_pvm", F_OK) == 0;
     ret_evidence->kvm_opens = fd >= 0;
+    ret_evidence->kvm_denies_group =
+        stat("/dev/kvm", &info) == 0 && (info.st_mode & needed) != needed;
 }
 
 enum accelerator accelerator_decide(enum accelerator_choice choice,
@@ -58,7 +63,8 @@ enum accelerator accelerator_decide(enum accelerator_choice choice,
     case ACCELERATOR_AUTO:
         break;
     }
-    return evidence->cpu_virtualizes && !evidence->has_kvm_pvm && evidence->kvm_opens
+    return evidence->cpu_virtualizes && !evidence->has_kvm_pvm && evidence->kvm_opens &&
+                   !evidence->kvm_denies_group
                ? ACCELERATOR_KVM
                : ACCELERATOR_TCG;
 }

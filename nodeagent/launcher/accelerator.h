@@ -12,6 +12,8 @@ struct accelerator_evidence {
     bool cpu_virtualizes; /* CPUID shows VMX or SVM */
     bool has_kvm_pvm;     /* the module for modified guests owns /dev/kvm */
     bool kvm_opens;
+    /* The group of /dev/kvm lacks access, as it does without udev. QEMU has only that group. */
+    bool kvm_denies_group;
 };
 
 enum accelerator_choice { ACCELERATOR_AUTO, ACCELERATOR_CHOOSE_TCG, ACCELERATOR_CHOOSE_KVM };

@@ -63,9 +63,9 @@ static enum accelerator accelerator_choose(enum accelerator_choice choice)
 
     accelerator_look(&evidence);
     accelerator = accelerator_decide(choice, &evidence);
-    log_event(LOG_NOTICE, "accelerator", "use=%s virtualizes=%d pvm=%d opens=%d",
+    log_event(LOG_NOTICE, "accelerator", "use=%s virtualizes=%d pvm=%d opens=%d denies-group=%d",
               accelerator == ACCELERATOR_KVM ? "kvm" : "tcg", evidence.cpu_virtualizes,
-              evidence.has_kvm_pvm, evidence.kvm_opens);
+              evidence.has_kvm_pvm, evidence.kvm_opens, evidence.kvm_denies_group);
     return accelerator;
 }
 

@@ -358,8 +358,8 @@ TEST(a_processor_has_the_highest_level_of_which_it_lacks_nothing)
 
 TEST(kvm_is_chosen_only_where_everything_speaks_for_it)
 {
-    for (unsigned i = 0; i < 8; i++) {
-        const struct accelerator_evidence evidence = {i & 1, i & 2, i & 4};
+    for (unsigned i = 0; i < 16; i++) {
+        const struct accelerator_evidence evidence = {i & 1, i & 2, i & 4, i & 8};
 
         assert_int_equal(accelerator_decide(ACCELERATOR_AUTO, &evidence),
                          i == 5 ? ACCELERATOR_KVM : ACCELERATOR_TCG);
