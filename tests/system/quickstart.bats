@@ -1,18 +1,27 @@
 #!/usr/bin/env bats
-# ./quickstart does what it says, and `stop` leaves nothing behind. With TCCP_CHECK_LEVEL=all a customer does an ordinary
-# job there with Debian's cloud image.
+# ./quickstart does what it says, and `stop` leaves nothing behind. A customer follows the README's example there,
+# with a Debian cloud image. With TCCP_CHECK_LEVEL=all that is the README's very image and size, and the customer does
+# more. With TCCP_QEMU_10=yes the nodes run QEMU 10.
 # The tests of this file build on each other: they use the one perimeter that an early test starts.
 # network: its own
 
 bats_require_minimum_version 1.5.0
 # shellcheck source=tests/system/support.bash
 . "$TOP_SRCDIR/tests/system/support.bash"
+# shellcheck source=tests/guest/qemu-10.sh
+. "$TOP_SRCDIR/tests/guest/qemu-10.sh"
 
 setup_file() {
     TCCP_DEV=$(mktemp -d /tmp/tccp-quick-XXXXXX)/dev
     TCCP_BUILD=$TOP_BUILDDIR
     export TCCP_DEV TCCP_BUILD
     outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo"
+    if [ -n "${TCCP_QEMU_10:-}" ]; then
+        [ "$(id -u)" = 0 ] || skip "replacing QEMU needs root"
+        qemu_10_replace
+        [[ $(qemu-system-x86_64 --version) == *"version 10."* ]]
+        export TCCP_ACCELERATOR=tcg perimeter_vm_uid=1830000
+    fi
 }
 
 teardown_file() {
@@ -33,6 +42,11 @@ left_over() {
 
 no_link_is_left() {
     [ "$(ip -json link | jq -r '.[] | select(.ifname | startswith("tccp")) | .ifname')" = "" ]
+}
+
+# console_shows VM PATTERN
+console_shows() {
+    tccpctl vm log "$1" | grep -a "$2"
 }
 
 status_is() {
@@ -79,6 +93,14 @@ status_is() {
     [ -n "$(left_over)" ]
 }
 
+@test "the demo's guest boots with its kernel's defenses on" {
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    # shellcheck disable=SC1091  # made by quickstart
+    . "$TCCP_DEV/customer"
+    run -0 tccpctl vm log demo --identity "$TCCP_DEV/carol.key"
+    [[ $output == *$'Kernel command line: console=ttyS0 no_timer_check\r'* ]]
+}
+
 @test "the commands that it names work" {
     cd /
     # shellcheck disable=SC1091  # made by quickstart
@@ -111,6 +133,8 @@ status_is() {
         --append "$(cat "$guest/cmdline")" --memory 96M --vcpu 1
     tccpctl vm launch small --name small --wait
     [ "$(tccpctl image list -o json | jq -c '[.[].complete]')" = '[true]' ]
+    # On QEMU 10 this also shows that the tests' kernel options suit a CPU with FSRM.
+    wait_until 300 console_shows small 'guest: ready'
     tccpctl vm stop small --force --wait
 }
 
@@ -120,17 +144,20 @@ MARK=marked-in-the-user-data
 
 as_customer() {
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
-    # guest.bats, disks.bats and backups.bats do the like with a small guest.
-    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "building and booting this image takes minutes: ./check --all"
+    [ "${TCCP_CHECK_LEVEL:-}" != fast ] || skip "building and booting this image takes minutes: ./check"
     mkdir -p "${TCCP_DEV%/dev}/home"
     cd "${TCCP_DEV%/dev}/home" || return
     # shellcheck disable=SC1091  # made by quickstart
     . "$TCCP_DEV/customer"
 }
 
-# ssh takes its files from the user's own home, whatever $HOME says.
+only_with_all() {
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "$1: ./check --all"
+}
+
+# ssh takes its files from the user's own home, whatever $HOME says. Its default key exchange is slow in an emulator.
 in_web() {
-    tccpctl vm ssh debian@web -i id_ed25519 -F none -- -o BatchMode=yes "$@"
+    tccpctl vm ssh debian@web -i id_ed25519 -F none -- -o BatchMode=yes -o KexAlgorithms=curve25519-sha256 "$@"
 }
 
 boot_id_is_not() {
@@ -140,22 +167,46 @@ boot_id_is_not() {
 }
 
 @test "a customer seals Debian's cloud image, launches it and logs in, without a question about its host key" {
-    local images=$TOP_BUILDDIR/tests/guest/cloud
+    local build=$TOP_SRCDIR/tests/guest/build-cloud-image images=$TOP_BUILDDIR/tests/guest/cloud disk size
 
     as_customer
-    outside "$TOP_SRCDIR/tests/guest/build-cloud-image" "$images"
+    if [ "${TCCP_CHECK_LEVEL:-}" = all ]; then
+        disk=$("$build" "$images")
+        size=(--vcpu 2 --memory 2G)
+    else
+        disk=$("$build" --for-tests "$images" small)
+        size=(--vcpu 1 --memory 256M)
+    fi
     ssh-keygen -q -t ed25519 -N '' -f id_ed25519
     # As an editor of Windows saves it.
     printf '\xef\xbb\xbf#cloud-config\r\nwrite_files: [{path: /etc/mark, content: %s}]\r\n' $MARK >web.yaml
-    tccpctl image seal "$images/debian-12-genericcloud-amd64.qcow2" --out web --vcpu 2 --memory 2G
+    tccpctl image seal "$disk" --out web "${size[@]}"
     tccpctl vm launch web --name web --network lan --ssh-key id_ed25519.pub --user-data web.yaml --may-migrate --wait
     # Its sshd listens a moment before the guest lets users in.
-    wait_until 600 in_web true || { tccpctl vm log web --tail 40; false; }
+    wait_until 900 in_web true || { tccpctl vm log web --tail 40; false; }
     run -0 --separate-stderr in_web 'hostname; cat /etc/mark'
     [ "$output" = "web"$'\n'"$MARK" ]
     [ -z "$stderr" ]
     run -7 in_web exit 7
     tccpctl vm log web | grep -q 'Linux version'
+}
+
+@test "the README's image has no option that turns off a defense of the kernel" {
+    as_customer
+    only_with_all "that image boots more slowly"
+    run -0 in_web cat /proc/cmdline
+    refute grep -E 'mitigations|clearcpuid|norandmaps|init_on_alloc' <<<"$output"
+}
+
+@test "the VM is attested, and gets a data disk and a snapshot while it runs" {
+    as_customer
+    # Not cpu-availability, because other tests may take the processor.
+    wait_until 300 tccpctl vm attest web --property runtime-integrity --wait
+    tccpctl vm disk add web data 10G --wait
+    wait_until 120 in_web test -b /dev/disk/by-id/virtio-data
+    in_web 'echo data | sudo dd of=/dev/disk/by-id/virtio-data conv=fsync'
+    tccpctl vm snapshot create web before-upgrade
+    tccpctl vm snapshot list web | grep before-upgrade
 }
 
 @test "a host with another key is not taken for the VM, whatever ssh is told" {
@@ -171,6 +222,7 @@ boot_id_is_not() {
     local ansible=(env LC_ALL=C.UTF-8 ANSIBLE_HOST_KEY_CHECKING=False ansible -i inventory.yml --private-key id_ed25519)
 
     as_customer
+    only_with_all "the small image has no rsync"
     tccpctl vm ssh-config >tccp.conf
     printf 'Include %s/tccp.conf\nStrictHostKeyChecking no\nIdentityFile %s/id_ed25519\n' "$PWD" "$PWD" >ssh.conf
     mkdir site
@@ -207,32 +259,36 @@ boot_id_is_not() {
     local boot
 
     as_customer
+    only_with_all "it takes two more boots"
     boot=$(in_web 'touch written; cat /proc/sys/kernel/random/boot_id')
     tccpctl vm reboot web --grace 10m --wait
-    wait_until 600 boot_id_is_not "$boot"
+    wait_until 900 boot_id_is_not "$boot"
     in_web test -e written
     boot=$(in_web cat /proc/sys/kernel/random/boot_id)
     in_web sudo reboot || true
-    wait_until 600 boot_id_is_not "$boot"
+    wait_until 900 boot_id_is_not "$boot"
 }
 
 @test "what it wrote is there after a stop and a start, on a disk that has grown" {
     as_customer
+    only_with_all "it takes another boot"
     in_web 'echo kept >written'
     tccpctl vm stop web --grace 10m --wait
     tccpctl vm disk resize web 20G
     tccpctl vm start web --wait
-    wait_until 600 in_web grep -qx kept written
+    wait_until 900 in_web grep -qx kept written
     [ "$(in_web cat /sys/block/vda/size)" = $((20 << 21)) ]
+    [ "$(in_web sudo head -c 4 /dev/disk/by-id/virtio-data)" = data ]
 }
 
 @test "its backup is imported as a new instance, with what it wrote and its users' keys" {
     as_customer
+    only_with_all "it takes another boot"
     in_web 'echo kept >written && sudo rm /etc/mark && sync'
     tccpctl vm export web backup
     tccpctl vm import backup --name web2
     # Only under its own host key, and at its own address.
-    wait_until 600 tccpctl vm ssh debian@web2 -i id_ed25519 -F none -- -o BatchMode=yes \
+    wait_until 900 tccpctl vm ssh debian@web2 -i id_ed25519 -F none -- -o BatchMode=yes \
         '[ "$(hostname) $(cat written)" = "web2 kept" ] && test ! -e /etc/mark'
     tccpctl vm stop web2 --force --wait
     run -1 grep -rlaF $MARK backup
@@ -244,6 +300,20 @@ boot_id_is_not() {
     [ "$(tccpctl vm get web -o json | jq -r .detail)" = "stopped as asked" ]
     tccpctl vm get web | grep -q '| .*Power down'
     run -1 grep -rlaF $MARK "$TCCP_DEV" web
+}
+
+@test "the stopped VM is exported and imported, and both VMs load their kernel from their disks" {
+    local name
+
+    as_customer
+    tccpctl vm export web stopped
+    tccpctl vm import stopped --name web3 --wait
+    tccpctl vm start web --wait
+    for name in web web3; do
+        wait_until 300 console_shows $name 'Linux version'
+        tccpctl vm disk list $name | grep -w data
+        tccpctl vm stop $name --force --wait
+    done
 }
 
 @test "the operator revokes a node" {
