@@ -28,7 +28,7 @@ bool cpu_description_covers(struct view offered, struct view needed);
 /* What is missing if it does not: "the CPU vendor AuthenticAMD", or "the CPU features aes, avx". A
  * long list ends with "and 12 more". */
 struct cpu_shortfall {
-    char text[144];
+    char text[145];
 };
 struct cpu_shortfall cpu_description_shortfall(struct view offered, struct view needed);
 
