@@ -130,15 +130,16 @@ ran() {
     ran 'one=a b,two=a b'
 }
 
-@test "an interruption ends the tests, and the next run continues" {
+@test "an interruption ends the tests and their daemons, and the next run continues" {
     program bin/weed </dev/null
-    echo 'echo $$ >two.pid; exec sleep 600' >build/two
+    echo 'setsid sleep 600 & echo $! >daemon.pid; echo $$ >two.pid; exec sleep 600' >build/two
     process_start check "${as_user[@]}" ./check --all
     wait_until 120 test -s build/two.pid -a -e build/check-all/1/tests/unit/one.trs
     checks 64 'use a second clone' --fast
     kill -INT -- "-$(process_pid check)"
     wait_until 60 sessions_are_empty check
     refute pid_alive "$(cat build/two.pid)"
+    wait_until 10 refute pid_alive "$(cat build/daemon.pid)"
     grep 'did not run to its end' "$run/check.log"
     checks 0 'not finished' --list --part 1
     rm build/two
