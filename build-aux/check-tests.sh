@@ -6,9 +6,9 @@ fuzz=$build/fuzzers
 # A stage that has not ended by then is killed and counts as failed.
 stage_limit_s=5400
 jobs=$(build_cores)
-# Tests wait for leases, guests and elections about half of the time, so two run for each core. They also share one
-# disk, whose syncs have to end within a lease, so there are never more than eight.
-test_jobs=$((jobs < 4 ? 2 * jobs : 8))
+# Tests wait for leases, guests and elections as well as compute, so one more runs than there are cores. They also share
+# one disk, whose syncs have to end within a lease, so there are never more than eight.
+test_jobs=$((jobs < 8 ? jobs + 1 : 8))
 # For test programs alone: the product is built before them, as it is shipped.
 test_build=(WERROR=-Werror UNIT_OPTIMIZE=-O0 LDFLAGS=-fuse-ld=gold)
 # NAME=VALUE for the environment of the tests, which sudo would drop.

@@ -44,7 +44,8 @@ part plain "Debian guests" quickstart vtpm_debian apply_playbook cloud_init
 part plain "Other cloud images" ordinary_images
 part plain "Upgrades and packages" test_upgrade_older upgrade 'tests/packages/*'
 part plain "Playbooks in a lab" 'tests/lab/*'
-part plain "Debian 13 and QEMU 10" test_debian_13
+part plain "Debian 13 and QEMU 10" test_debian_13 test_quickstart_qemu_10
+part plain "The demo under KVM, and with a guest that hangs" quickstart_kvm quickstart_silent
 part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs busy_migration
 part plain "Closed hosts: images and the demo" closed_node closed_image closed_quickstart
 part plain "Closed hosts: tampering, servers and rotation" closed_tampering closed_rotation closed_server

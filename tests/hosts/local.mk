@@ -12,6 +12,8 @@ tests/hosts/whole_boot.log: TEST_LIMIT_S = 1200
 TESTS += %D%/nfs.bats
 LONG_TESTS += %D%/busy_migration.bats
 tests/hosts/busy_migration.log: TEST_LIMIT_S = 1200
+LONG_TESTS += %D%/quickstart_kvm.bats
+tests/hosts/quickstart_kvm.log: TEST_LIMIT_S = 2700
 
 check_PROGRAMS += %D%/intruder/intruder
 tests_hosts_intruder_intruder_SOURCES = %D%/intruder/attempts.c %D%/intruder/attempts.h %D%/intruder/main.c

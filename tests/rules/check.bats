@@ -102,7 +102,7 @@ ran() {
 @test "a plain check runs tests in both builds, and fails if a claim's case is skipped" {
     checks 0 '3 passed, 0 failed'
     ran one,one,two
-    grep -e -j4 build/check-logs/tests/tests/unit/one.log
+    grep -e -j3 build/check-logs/tests/tests/unit/one.log
     sed -i 's/1\.\.1/1..2/' tests/system/two
     echo 'echo "ok 1 - another"; echo "ok 2 - it works # SKIP with --all"' >build/two
     sed -i 's/^It really works/It flies\n&/' tests/claims

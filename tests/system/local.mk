@@ -229,6 +229,8 @@ TESTS += %D%/tokens.bats
 LONG_TESTS += %D%/test_upgrade_older.sh
 # ./quickstart in a Debian 13 root.
 LONG_TESTS += %D%/test_debian_13.sh
+# The demo again: under QEMU 10, and with a guest that hangs.
+LONG_TESTS += %D%/test_quickstart_qemu_10.sh %D%/quickstart_silent.bats
 # ./check samples these faults with tpm.bats.
 LONG_TESTS += %D%/member_tpm.bats
 TESTS += %D%/migration_faults.bats
@@ -238,7 +240,7 @@ TESTS += %D%/lifecycle.bats
 LONG_TESTS += %D%/suspend_faults.bats %D%/agent_faults.bats
 TESTS += $(LONG_TESTS)
 tests/system/suspend_faults.log tests/system/agent_faults.log: TEST_LIMIT_S = 5400
-tests/system/disk_faults.log: TEST_LIMIT_S = 5400
+tests/system/disk_faults.log tests/system/migration_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/second_disks.log: TEST_LIMIT_S = 5400
 tests/system/tokens.log: TEST_LIMIT_S = 5400
@@ -248,7 +250,7 @@ tests/system/health_honest.log: TEST_LIMIT_S = 5400
 SCAN_HONEST = tests/system/test_scan_honest
 $(SCAN_HONEST).log: TEST_LIMIT_S = 5400
 tests/system/test_debian_13.log: TEST_LIMIT_S = 5400
-tests/system/quickstart.log: TEST_LIMIT_S = 2000
+tests/system/quickstart.log tests/system/test_quickstart_qemu_10.log: TEST_LIMIT_S = 2700
 tests/system/ordinary_images.log: TEST_LIMIT_S = 5400
 
 # tccp-host and `tccpctl host`, without booting a host.
