@@ -182,6 +182,10 @@ static void proposal_applied(void *argument, enum status status, const struct ou
                   outcome ? refusal_name(outcome->verdict) : status_text(status));
         return;
     }
+    /* This only records a fact, so the grant that is on its way must not be sent again. */
+    if (proposal.kind == COMMAND_VM_CPU_REPORTED) {
+        return;
+    }
     state = vm_orders_state(proposal.orders, &proposal.vm);
     /* Whatever is to be decided now has not been proposed yet, and nobody was told of it. */
     state->proposed_ms = 0;
