@@ -102,7 +102,7 @@ children() {
 @test "a killed agent's VM runs on, is found again, and is not doubled" {
     local qemu agent generation counted
 
-    qemu=$(children qemu-system-x86)
+    qemu=$(perimeter_qemus n1)
     agent=$(children nodeagent)
     generation=$(vm_customer state web | cut -d' ' -f2)
     counted=$(perimeter_guest_count n1)
@@ -118,14 +118,14 @@ children() {
     eventually 20 tc1 n1 -- granted
     [[ $(children nodeagent) == [0-9]* ]]
     refute pid_alive "$agent"
-    [ "$(children qemu-system-x86)" = "$qemu" ]
+    [ "$(perimeter_qemus n1)" = "$qemu" ]
     eventually 20 tc1 n1 -- counts_above n1 "$counted"
 }
 
 @test "a coordinator that is started again grants again what it had granted" {
     local qemu runs
 
-    qemu=$(children qemu-system-x86)
+    qemu=$(perimeter_qemus n1)
     runs=$(grep -c vm-runs "$run/n1.log")
     process_signal tc1 -KILL
     process_end tc1
@@ -135,20 +135,20 @@ children() {
     }
     eventually 30 tc1 n1 -- ran_again
     eventually 10 tc1 n1 -- vm_shows web running
-    [ "$(children qemu-system-x86)" = "$qemu" ]
+    [ "$(perimeter_qemus n1)" = "$qemu" ]
     [ "$(grep -c 'registered node=n1' "$run/n1.log")" = 2 ]
 }
 
 @test "a node whose disk is full starts no VM and says why, keeps those that run, and goes on when there is room" {
     local qemu generation
 
-    qemu=$(children qemu-system-x86)
+    qemu=$(perimeter_qemus n1)
     refute dd if=/dev/zero of="$perimeter/n1/state/filler" bs=64K status=none 2>/dev/null
     vm_customer launch "$perimeter/image" full "$perimeter/image" >"$perimeter/full.id"
     eventually 20 tc1 n1 -- vm_shows full lost
     vm_customer state full
     [[ $(vm_customer state full) == *"No space left on device"* ]]
-    [ "$(children qemu-system-x86)" = "$qemu" ]
+    [ "$(perimeter_qemus n1)" = "$qemu" ]
     vm_shows web running
     # A new agent finds no room either, and what runs all the same.
     generation=$(vm_customer state web | cut -d' ' -f2)
@@ -157,7 +157,7 @@ children() {
         [ "$(vm_customer state web | cut -d' ' -f2)" -gt "$1" ] && vm_shows web running
     }
     eventually 30 tc1 n1 -- readopted "$generation"
-    [ "$(children qemu-system-x86)" = "$qemu" ]
+    [ "$(perimeter_qemus n1)" = "$qemu" ]
     rm "$perimeter/n1/state/filler"
     vm_customer launch "$perimeter/image" room "$perimeter/image" >"$perimeter/room.id"
     eventually 30 tc1 n1 -- vm_shows room running
@@ -203,7 +203,7 @@ secret_scan() {
         places+=("/proc/$pid/cmdline" "/proc/$pid/environ")
     done
     # QEMU among them, which was given what it needs.
-    [[ " ${places[*]} " == *" /proc/$(children qemu-system-x86)/cmdline "* ]]
+    [[ " ${places[*]} " == *" /proc/$(perimeter_qemus n1)/cmdline "* ]]
     # The raft log has the customer's request, with the ticket.
     grep -rqa "$(basename "$perimeter")/image" "$perimeter/tc1/state"
     # The customer's own copy of the key, and the one beside the image with the wrong byte.

@@ -445,7 +445,7 @@ session_is_empty() {
         eventually 30 n1 n2 tc1 tc2 tc3 -- runs_once "$name"
     done
     # Nor does any run that there is no record of.
-    [ "$({ children n1 qemu-system-x86; children n2 qemu-system-x86; } | grep -c .)" = 6 ]
+    [ "$({ perimeter_qemus n1; perimeter_qemus n2; } | grep -c .)" = 6 ]
     for name in $list; do
         customer vm stop "$name" --force --wait --timeout 10s
     done
