@@ -196,7 +196,7 @@ closed_customer()
     closed_guide '5. Run a VM'
     carol user enroll --wait
     carol image seal "$guest/disk.raw" --out web --kernel "$guest/kernel" --initrd "$guest/initrd" \
-        --append "$(cat "$guest/cmdline")" --memory 96M --vcpu 1
+        --append "$(cat "$guest/${closed_cmdline:-cmdline}")" --memory 96M --vcpu 1
 }
 
 # closed_guest_shows VM PATTERN

@@ -60,7 +60,7 @@ END
     detail "$(tccpctl host status n1)"
 
     step "Booting the same VM on the closed node"
-    closed_customer >>"$run/guide.log" 2>&1
+    closed_cmdline=user-cmdline closed_customer >>"$run/guide.log" 2>&1
     perimeter_step closed_launch web --user-data "$dev/user-data"
     closed_eventually closed_guest_shows web "$story_secret"
     carol vm proof get web >"$run/proof" 2>&1
