@@ -1,6 +1,7 @@
 # The builds of ./check, and how it runs test programs in them. Sourced by bash, after check-stages.sh.
 # shellcheck shell=bash disable=SC2154  # top, build, logs and level are the caller's
 
+# shellcheck disable=SC2034  # for the callers
 sanitize=$build/sanitize/build
 fuzz=$build/fuzzers
 # A stage that has not ended by then is killed and counts as failed.
