@@ -68,6 +68,10 @@ UNIT_OPTIMIZE =
 tests/unit/%.o: CFLAGS += $(UNIT_OPTIMIZE)
 tests/protocol/%.o: CFLAGS += $(UNIT_OPTIMIZE)
 tests/system/%.o: CFLAGS += $(UNIT_OPTIMIZE)
+if SANITIZE
+# The tests' own buffers still get red zones. Checks of their arithmetic would take a third of the time to compile them.
+tests/unit/%.o tests/protocol/%.o: AM_CFLAGS += -fno-sanitize=undefined
+endif
 
 # For ./check: what `make check` would build, one a line.
 .PHONY: list-test-programs

@@ -42,12 +42,8 @@ END
     closed_proof_says_yes web
 }
 
-@test "the vTPM keeps its state through a suspension" {
+@test "the VM is suspended, and its node stays trusted" {
     carol vm suspend web --wait --timeout "${closed_patience_s}s"
-    carol vm resume web --wait --timeout "${closed_patience_s}s"
-    next=$(carol vm log web | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
-    closed_eventually closed_guest_shows web "tpm: starts 00000002, line $next"
-    vm_stop web
     [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
 }
 
@@ -60,7 +56,7 @@ END
     refute grep -qaF lost+found volume
 }
 
-@test "host update replaces both images, and the VM still has its disk and its vTPM" {
+@test "host update replaces both images, and the VM resumes with its memory, its disk and its vTPM" {
     printf '%s\n' "--add=/usr/sbin/tccp-init=$programs/tests/hosts/intruder/intruder" \
         "--add=/usr/sbin/real-init=$programs/appliance/init/tccp-init" >../build-options
     closed_guide Update
@@ -69,6 +65,14 @@ END
         [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left)"')" = '2 1 null' ]
     done
     closed_guide 'Withdraw the old images'
+    closed_eventually carol vm resume web --wait --timeout "${closed_patience_s}s"
+    next=$(carol vm log web | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
+    closed_eventually closed_guest_shows web "tpm: starts 00000002, line $next"
+}
+
+@test "the vTPM also keeps its state through a stop and a start" {
+    only_with_all
+    vm_stop web
     vm_start web
     closed_eventually closed_guest_shows web 'tpm: starts 00000003'
 }

@@ -25,6 +25,8 @@ tests_simulation_libsimulation_a_SOURCES = \
 SIMULATION = tests/simulation/cluster_3 tests/simulation/cluster_5
 check_PROGRAMS += $(SIMULATION)
 TESTS += $(SIMULATION)
+# It repeats the cases of cluster_3 with other seeds, and takes three times as long.
+LONG_TESTS += tests/simulation/cluster_5
 
 # libraft is linked as in tcd. docs/libraft/README.md says which of our corrections its fixture reaches.
 SIMULATION_LDADD = tests/simulation/libsimulation.a tests/support/libcorefixture.a tcd/libtcd.a tcd/libreplica.a \
