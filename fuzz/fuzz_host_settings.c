@@ -27,6 +27,7 @@ static const char *const grammars[][2] = {
     {"^resolv\\.conf$", "^(options timeout:2|nameserver " IP ")$"},
     {"^hosts$", "^" IP " " SERVER "$"},
     {"^chrony\\.conf$", "^(port 0|cmdport 0|bindcmdaddress /|pidfile /run/chrony/chronyd.pid"
+                        "|maxdrift 500|maxslewrate 10000"
                         "|makestep 1 3|rtcsync|server " SERVER " iburst)$"},
     {"^(launcher|nodeagent|tcd)\\.conf$",
      "^(perimeter = \"tccp1-a+\"|epoch-min = 7|log-level = \"(notice|info)\""

@@ -148,11 +148,15 @@ static void hosts_write(const struct rendering *rendering, struct writer *text)
     }
 }
 
-/* chronyd is only a client, and takes no commands. */
+/*
+ * chronyd is only a client, and takes no commands. The operator chooses its servers, and a change
+ * of rate also applies to the clock that counts leases. With these limits (in ppm), two hosts'
+ * clocks differ by about 2% at most, which must stay below the 5% of vm_orders_fence_ms().
+ */
 static void chrony_write(const struct rendering *rendering, struct writer *text)
 {
     writer_format(text, "port 0\ncmdport 0\nbindcmdaddress /\npidfile /run/chrony/chronyd.pid\n"
-                        "makestep 1 3\nrtcsync\n");
+                        "makestep 1 3\nrtcsync\nmaxdrift 500\nmaxslewrate 10000\n");
     for (unsigned i = 0; i < rendering->settings.counts[SETTING_TIME_SERVERS]; i++) {
         writer_format(text, "server %s iburst\n",
                       host_settings_word(&rendering->settings, SETTING_TIME_SERVERS, i).text);

@@ -134,6 +134,12 @@ diagnosed() {
     hosted_fails 5 'does not accept' perimeter_tool host status tc1 --identity bob.key
 }
 
+@test "chrony's limits keep a fast and a slow host within the 5% that fencing allows" {
+    configure n1 '$a time-servers = {"192.0.2.1"}'
+    awk '$1 == "maxdrift" || $1 == "maxslewrate" { limits++; ppm += $2 }
+        END { exit !(limits == 2 && (1e6 + ppm) / (1e6 - ppm) < 1.05) }' n1/run/etc/chrony.conf
+}
+
 @test "ip accepts the rendered network, and the guests' bridge gets no address" {
     configure n1 '$a nic = "br0"\nbridges = {"br0=eth0", "br-dmz"}\ngateway = "192.0.2.1"\nmtu = 1400'
     run unshare -n sh -c 'ip link add eth0 type veth peer far && ip link set far up && ip -batch n1/run/etc/network &&
