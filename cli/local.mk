@@ -45,6 +45,8 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/ete.c \
 	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
 	%D%/perimeter/ete_endorse.c \
+	%D%/perimeter/ete_verify.c \
+	%D%/perimeter/tpm_review.c %D%/perimeter/tpm_review.h \
 	%D%/perimeter/ete_sign.c \
 	%D%/perimeter/ete_succeed.c \
 	%D%/policy/evidence_folder.c %D%/policy/evidence_folder.h \
@@ -129,6 +131,7 @@ cli_libcli_a_SOURCES = \
 	%D%/cluster/cluster_backup.c %D%/cluster/cluster_backup.h \
 	%D%/cluster/recover.c \
 	%D%/cluster/rotate.c %D%/cluster/rotate.h \
+	%D%/cluster/unlock.c %D%/cluster/unlock.h \
 	%D%/common/remember.c %D%/common/remember.h \
 	%D%/common/report.c \
 	%D%/common/request.c %D%/common/request.h \

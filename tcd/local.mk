@@ -27,6 +27,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/server/rotation.c %D%/server/rotation.h \
 	%D%/server/epoch_switch.c %D%/server/epoch_switch.h \
 	%D%/server/handover.c \
+	%D%/server/unlock.c \
 	%D%/server/startup.c %D%/server/startup.h \
 	%D%/server/survivor.c %D%/server/survivor.h \
 	%D%/server/tcd.h \

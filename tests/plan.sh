@@ -12,7 +12,7 @@ memory_tests=(test_secrets_in_memory test_store)
 first_tests=(closed_node quickstart faults clock migration_faults health 'tests/system/[a-h]*' closed_quickstart
     'tests/system/*.bats')
 # These can do nothing without earlier releases, which are built from the git history.
-upgrade_tests=(upgrade test_upgrade_older audit_upgrade cluster_backup_vms rotation rolling_upgrade)
+upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #
@@ -30,7 +30,7 @@ part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster clu
 part fuzz "Fuzzing, targets a to l" 'fuzz/fuzz_[a-l]*'
 part fuzz "Fuzzing, the other targets" 'fuzz/fuzz_[!a-l]*'
 part plain "The coordinator: members, backups and rotation" faults resilience clock recovery emergencies \
-    tests/system/{cluster,rotation,audit,member,closed_member,expiry}'*'
+    tests/system/{cluster,custody,rotation,audit,member,closed_member,expiry}'*'
 part rest "Attestation, the client and all other tests"
 part plain "VMs: launch, networks, policies and migration" tests/system/{vm_,test_vm_,test_port}'*' guest quarantine \
     console launch migration

@@ -1,6 +1,7 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
 #include "cli/cluster/cluster_backup.h"
 #include "cli/cluster/rotate.h"
+#include "cli/cluster/unlock.h"
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/files.h"
@@ -88,6 +89,7 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
     relay = address_relay_host(addresses.items[0]);
     (void)snprintf(next, sizeof next, "cluster bootstrap%s%s", relay ? " --addr relay:" : "",
                    relay ? relay : "");
+    begin.can_unlock = true;
     CLI_TRY(ask_once(cli, SESSION_READ, "begin the bootstrap",
                      ADMIN_REQUEST(bootstrap_begin, &begin), &response));
     if (protobuf_pack(&response->endorsement_request->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) !=
@@ -100,28 +102,34 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
 
 /* --- cluster request --- */
 
-/* As the key holders will appraise it, by the manifest in force: here it shows before they meet. */
-static enum exit_code request_try(const struct cli *cli, const Tccp__EndorsementRequest *made,
-                                  struct view bytes, bool *ret_is_endorsed)
+/* As the key holders will appraise it, by the manifest in force: here it shows before they meet.
+ * The request gains the last endorsement, and the caller frees `bytes` in either case. */
+static enum exit_code request_finish(const struct cli *cli, const Tccp__EndorsementRequest *made,
+                                     struct bytes *bytes, bool *ret_is_endorsed)
 {
     Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bundle) struct bundle *bundle = NULL;
     struct bundle_expectation expectation = {
         .now_s = now_s(), .tolerate_expired_manifest = true, .tolerate_no_endorsement = true};
+    Tccp__EndorsementRequest request = *made;
     struct endorsement_request read;
     struct refusal refusal = {0};
     enum status status;
 
     CLI_TRY(ask_once(cli, SESSION_READ, "read the perimeter", ADMIN_REQUEST(perimeter_get, &get),
                      &response));
+    request.last_endorsement = response->perimeter->endorsement;
+    if (protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, bytes) != STATUS_OK) {
+        return report_status(cli, "save the request", STATUS_TOO_LARGE);
+    }
     status = digest_of_view(protobuf_view(made->perimeter_id), &expectation.perimeter_id);
     if (status == STATUS_OK) {
         status = bundle_check_message(response->perimeter, &expectation, &bundle, &refusal);
     }
     if (status == STATUS_OK) {
-        status = endorsement_request_check(bytes, &bundle->root, bundle->manifest, (struct view){0},
-                                           &read, &refusal);
+        status = endorsement_request_check(bytes_view(bytes), &bundle->root, bundle->manifest,
+                                           (struct view){0}, &read, &refusal);
     }
     if (status == STATUS_OK) {
         *ret_is_endorsed = bundle->endorsed;
@@ -145,6 +153,7 @@ static enum exit_code cluster_request(struct cli *cli)
 
     CLI_TRY(challenge_option(cli, buffer, &challenge));
     ask.challenge = protobuf_data(challenge);
+    ask.can_unlock = true;
     CLI_TRY(ask_once(cli, SESSION_READ, "get an endorsement request",
                      ADMIN_REQUEST(endorsement_ask, &ask), &response));
     made = response->endorsement_request;
@@ -155,10 +164,7 @@ static enum exit_code cluster_request(struct cli *cli)
                       "member %s runs an earlier release, which does not support challenges",
                       made->member);
     }
-    if (protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
-        return report_status(cli, "save the request", STATUS_TOO_LARGE);
-    }
-    CLI_TRY(request_try(cli, made, bytes_view(&bytes), &is_endorsed));
+    CLI_TRY(request_finish(cli, made, &bytes, &is_endorsed));
     return request_store(cli, made, bytes_view(&bytes), is_endorsed ? "perimeter apply" : NULL,
                          false);
 }
@@ -212,11 +218,15 @@ static enum exit_code bootstrap_complete(const struct cli *cli, const char *path
     Tccp__BootstrapComplete complete = TCCP__BOOTSTRAP_COMPLETE__INIT;
     OWN(signed_document) Tccp__SignedDocument *endorsement = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(cli_session) struct cli_session *member = NULL;
 
-    CLI_TRY(signed_document_load(cli, path, &endorsement));
+    CLI_TRY(signed_document_load_locked(cli, path, &endorsement));
+    CLI_TRY(cli_session_open(cli, false, &member));
+    CLI_TRY(unlock_signatures(cli, member, path, endorsement));
     complete.endorsement = endorsement;
-    CLI_TRY(ask_once(cli, SESSION_READ, "complete the bootstrap",
-                     ADMIN_REQUEST(bootstrap_complete, &complete), &response));
+    CLI_TRY(session_ask(member, SESSION_READ, "complete the bootstrap",
+                        ADMIN_REQUEST(bootstrap_complete, &complete), &response));
+    cli_session_close(TAKE(member));
     CLI_TRY(running_wait(cli));
     return done_show(cli, response->done);
 }
@@ -399,6 +409,14 @@ const struct cli_command cluster_commands[] = {
      "  tccpctl cluster rotate manifest.signed --out request\n"
      "  tccpctl cluster rotate manifest.signed --endorsement request.endorsement",
      rotate_options, cluster_rotate},
+    {"cluster", "unlock", "FILE...", 1, ARGUMENT_COUNT_MAX,
+     "open files that are locked to a member's TPM",
+     "FILE is a probe from `ete verify`, or the first endorsement of a closed epoch. The member "
+     "that made the request opens it, and the command replaces FILE with the result.\n"
+     "`cluster bootstrap`, `cluster rotate` and `cluster recover` do this by themselves.\n"
+     "Example:\n"
+     "  tccpctl cluster unlock request.endorsement --addr relay:tc1",
+     NULL, cluster_unlock},
     {"cluster", "status", "", 0, 0, "show how one member sees the cluster",
      "The command asks the member that --addr names, and works even when the cluster has no "
      "leader.\n"

@@ -1,6 +1,7 @@
 /* `cluster recover` and `ete recover`: a coordinator that lost its majority goes on from one
  * member, or from a backup (docs/internals/protocol.md, section 12). */
 #include "cli/cluster/cluster_backup.h"
+#include "cli/cluster/unlock.h"
 #include "cli/commands.h"
 #include "cli/common/files.h"
 #include "cli/common/output.h"
@@ -8,6 +9,7 @@
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
+#include "cli/perimeter/tpm_review.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
@@ -121,10 +123,11 @@ static enum exit_code order_confirm(const struct cli *cli, const struct recovery
 }
 
 static enum exit_code order_sign(const struct cli *cli, const struct signing *signing,
-                                 const struct recovery *order, const char *out_path)
+                                 const struct recovery *order, const struct member_tpm *lock,
+                                 const char *out_path)
 {
     struct signing_job job = {
-        .kind = DOCUMENT_RECOVERY, .scope = order->scope, .out_path = out_path};
+        .kind = DOCUMENT_RECOVERY, .scope = order->scope, .out_path = out_path, .lock = lock};
     OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes document = {0};
@@ -145,6 +148,21 @@ static enum exit_code order_sign(const struct cli *cli, const struct signing *si
     return recovery_show(cli, object, order);
 }
 
+/* No seed moves here. An epoch that is not verified may have a survivor of 0.3, which can neither
+ * open a lock nor be updated without a majority. */
+static enum exit_code order_sign_for_survivor(const struct cli *cli, const struct restore_job *job)
+{
+    OWN(bytes) struct bytes ledger = {0};
+    struct member_tpm tpm;
+
+    CLI_TRY(ledger_load(cli, job->signing->key_path, &ledger));
+    if (!ledger_has(bytes_view(&ledger), LEDGER_VERIFIED, job->manifest->epoch, NULL)) {
+        return order_sign(cli, job->signing, job->order, NULL, job->out_path);
+    }
+    CLI_TRY(tpm_review_recovery(cli, job->manifest, job->order->member, job->request, &tpm));
+    return order_sign(cli, job->signing, job->order, &tpm, job->out_path);
+}
+
 static enum exit_code order_sign_with_share(const struct cli *cli, const struct restore_job *job)
 {
     OWN(value) struct value *object = value_object();
@@ -161,6 +179,7 @@ enum exit_code ete_recover(struct cli *cli)
     OWN(manifest) struct manifest *manifest = NULL;
     OWN(bytes) struct bytes bytes = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
+    struct restore_job job;
     struct recovery order;
     char out_path[PATH_MAX], *end = NULL;
     enum status status;
@@ -181,11 +200,8 @@ enum exit_code ete_recover(struct cli *cli)
         return report_usage(cli, "--era takes a number from %" PRIu64 " to %d",
                             era_of(order.raft_id) + 1, ERA_MAX);
     }
-    if (order.has_backup) {
-        return order_sign_with_share(
-            cli, &(struct restore_job){&signing, manifest, bytes_view(&bytes), &order, out_path});
-    }
-    return order_sign(cli, &signing, &order, out_path);
+    job = (struct restore_job){&signing, manifest, bytes_view(&bytes), &order, out_path};
+    return order.has_backup ? order_sign_with_share(cli, &job) : order_sign_for_survivor(cli, &job);
 }
 
 /* --- the order --- */
@@ -227,21 +243,26 @@ static enum exit_code order_send(const struct cli *cli, const char *path,
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(restore_order) struct restore_order with_shares = {0};
+    OWN(cli_session) struct cli_session *member = NULL;
     struct refusal refusal = {.code = REFUSAL_NONE};
     OWN(bytes) struct bytes file = {0};
 
     CLI_TRY(file_load(cli, path, SIGNED_DOCUMENT_SIZE_MAX, &file));
     if (restore_order_parse(bytes_view(&file), &with_shares, NULL) == STATUS_OK) {
         *ret_order = with_shares.recovery;
-        return ask_once(cli, SESSION_READ, "recover",
-                        ADMIN_REQUEST(restore_order, with_shares.message), &response);
+        CLI_TRY(cli_session_open(cli, false, &member));
+        CLI_TRY(unlock_shares(cli, member, with_shares.message));
+        return session_ask(member, SESSION_READ, "recover",
+                           ADMIN_REQUEST(restore_order, with_shares.message), &response);
     }
     if (signed_document_parse(bytes_view(&file), &document, &refusal) != STATUS_OK ||
         recovery_parse(protobuf_view(document->document), ret_order, &refusal) != STATUS_OK) {
         return report_about(cli, "recover with", path, STATUS_REFUSED, &refusal);
     }
-    return ask_once(cli, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document),
-                    &response);
+    CLI_TRY(cli_session_open(cli, false, &member));
+    CLI_TRY(unlock_signatures(cli, member, path, document));
+    return session_ask(member, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document),
+                       &response);
 }
 
 static enum exit_code order_bring(const struct cli *cli, const char *path)

@@ -2,6 +2,7 @@
 
 #include "cli/audit/audit_source.h"
 #include "cli/cluster/cluster_backup.h"
+#include "cli/cluster/unlock.h"
 #include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
@@ -104,6 +105,7 @@ static enum exit_code request_ask(struct rotate *rotate, Tccp__AdminResponse **r
     Tccp__BootstrapBegin begin = TCCP__BOOTSTRAP_BEGIN__INIT;
 
     if (to) {
+        begin.can_unlock = true;
         CLI_TRY(cli_session_open_at(rotate->cli, to, &successor));
         return ask_patiently(successor, "make the new seed", ADMIN_REQUEST(bootstrap_begin, &begin),
                              ret_response);
@@ -342,6 +344,8 @@ static enum exit_code hand_over(const struct rotate *rotate, const char *to)
     CLI_TRY(cli_session_open_at(cli, to, &successor));
     CLI_TRY(status_ask(successor, &response));
     if (strcmp(response->status->phase, "running") != 0) {
+        CLI_TRY(unlock_signatures(cli, successor, option_value(cli, "endorsement"),
+                                  rotate->step.endorsement));
         CLI_TRY(state_carry(rotate, successor, NULL, &era));
         note(cli,
              "%s can continue this state. If this command is interrupted from now on, run it again "
@@ -365,7 +369,7 @@ static enum exit_code endorsement_load(struct rotate *rotate, const char *path)
     struct endorsement endorsement;
     enum status status;
 
-    CLI_TRY(signed_document_load(rotate->cli, path, &rotate->step.endorsement));
+    CLI_TRY(signed_document_load_locked(rotate->cli, path, &rotate->step.endorsement));
     status = endorsement_parse(protobuf_view(rotate->step.endorsement->document), &endorsement,
                                &refusal);
     if (status == STATUS_OK && endorsement.epoch != rotate->manifest->epoch) {

@@ -2,6 +2,7 @@
 
 #include "cli/common/files.h"
 #include "cli/perimeter/ledger.h"
+#include "cli/perimeter/tpm_review.h"
 #include "cli/policy/policy_file.h"
 
 #include "lib/base/protobuf.h"
@@ -354,6 +355,7 @@ static enum exit_code seed_review(struct closed_review *review)
             review, refusal_make(REFUSAL_EPOCH_ENDORSED, "the closed members have another seed"),
             "endorse a request from the running coordinator");
     }
+    review->is_founding = !review->signs_statement;
     review->signs_statement = true;
     review->seed = seed;
     return EXIT_DONE;
@@ -456,6 +458,7 @@ enum exit_code closed_review_commit(const struct closed_review *review)
     if (!review->signs_statement) {
         return EXIT_DONE;
     }
+    CLI_TRY(tpm_review_commit(review));
     CLI_TRY(ledger_note(review->cli, key_path, LEDGER_CLOSED, epoch, &review->seed));
     CLI_TRY(ledger_note(review->cli, key_path, LEDGER_ENDORSEMENT, epoch, &review->seed));
     return statement_sign(review);

@@ -5,6 +5,7 @@
 #include "lib/base/format.h"
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/manifest_text.h"
+#include "lib/perimeter/tpm_lock.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -30,8 +31,8 @@ static bool is_text(struct view content)
            !memchr(content.data, second_field, content.size);
 }
 
-enum exit_code signed_document_load(const struct cli *cli, const char *path,
-                                    Tccp__SignedDocument **ret_document)
+enum exit_code signed_document_load_locked(const struct cli *cli, const char *path,
+                                           Tccp__SignedDocument **ret_document)
 {
     OWN(bytes) struct bytes bytes = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
@@ -46,6 +47,29 @@ enum exit_code signed_document_load(const struct cli *cli, const char *path,
                           "request with `tccpctl ete endorse`")
                  : signed_document_parse(bytes_view(&bytes), ret_document, &refusal);
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
+}
+
+bool signed_document_is_locked(const Tccp__SignedDocument *document)
+{
+    for (size_t i = 0; i < document->n_signatures; i++) {
+        if (tpm_lock_is(protobuf_view(document->signatures[i]->signature))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum exit_code signed_document_load(const struct cli *cli, const char *path,
+                                    Tccp__SignedDocument **ret_document)
+{
+    CLI_TRY(signed_document_load_locked(cli, path, ret_document));
+    if (signed_document_is_locked(*ret_document)) {
+        tccp__signed_document__free_unpacked(TAKE(*ret_document), NULL);
+        return report(cli, EXIT_FAILED,
+                      "first run `tccpctl cluster unlock FILE --addr relay:HOST` with that member",
+                      "%s is locked to the TPM of the member that made the request", path);
+    }
+    return EXIT_DONE;
 }
 
 /* The next succession, where there is a file of it and enough keys have signed it. */

@@ -41,6 +41,10 @@ struct value *manifest_steps(const char *path, uint64_t version, const char *set
 
 enum exit_code signed_document_load(const struct cli *cli, const char *path,
                                     Tccp__SignedDocument **ret_document);
+/* The same, but it also accepts signatures that are locked to a TPM (lib/perimeter/tpm_lock.h). */
+enum exit_code signed_document_load_locked(const struct cli *cli, const char *path,
+                                           Tccp__SignedDocument **ret_document);
+bool signed_document_is_locked(const Tccp__SignedDocument *document);
 
 /* Adds what a manifest says in short to an answer. */
 void manifest_describe(struct value *object, const struct manifest *manifest);

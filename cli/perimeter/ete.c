@@ -6,6 +6,7 @@
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
 #include "cli/perimeter/ete_backup.h"
+#include "cli/perimeter/tpm_review.h"
 
 #include "lib/crypto/entropy.h"
 
@@ -237,6 +238,12 @@ OPTIONS(ete_check_options) = {
     ROOT_OPTION,
     OPTIONS_END,
 };
+OPTIONS(ete_verify_options) = {
+    {"key", 'k', "FILE", "your private key"},
+    ROOT_OPTION,
+    {"manifest", 0, "FILE", "the latest signed manifest"},
+    OPTIONS_END,
+};
 OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
 OPTIONS(new_key_options) = {NO_PASSPHRASE_OPTION, OPTIONS_END};
 
@@ -284,9 +291,23 @@ const struct cli_command ete_commands[] = {
      "To found an epoch with closed members, give every image that members may boot as --image. "
      "The command then also signs the statement on closed members, whose file name is the output's "
      "with .closed added. An epoch that began without it cannot get it later.\n"
+     "A closed founder's TPM must be certified by a manufacturer in the manifest. Your signature "
+     "is locked, so that only this TPM can open it.\n"
      "Example:\n"
      "  tccpctl ete endorse request --manifest manifest.signed --key ete/key-1.pem",
      ete_endorse_options, ete_endorse},
+    {"ete", "verify", "REQUEST...", 1, MANIFEST_MEMBER_COUNT_MAX,
+     "verify the TPMs of a running epoch's closed members",
+     "Use this command if the epoch was founded with release 0.3, or without your key. Give one "
+     "request from `cluster request` for each member in the manifest.\n"
+     "The first run checks the TPMs' certificates, and writes a locked probe beside each request. "
+     "The operator has the members open these with `cluster unlock`. The second run checks the "
+     "opened probes, and records the result in KEY.ledger.\n"
+     "If a member fails, or if one was removed or replaced during the epoch, the seed may have "
+     "leaked. Have it replaced with `cluster rotate`.\n"
+     "Example:\n"
+     "  tccpctl ete verify *.request --manifest manifest.signed --key ete/key-1.pem",
+     ete_verify_options, ete_verify},
     {"ete", "check", "BACKUP", 1, 1, "check that your key could recover from a backup",
      "BACKUP comes from `cluster backup`. The command verifies the coordinator's signature over "
      "the "
@@ -299,7 +320,8 @@ const struct cli_command ete_commands[] = {
      "confirm that the other members are switched off, and you accept the loss of all changes "
      "that the surviving member has not received.\n"
      "If the request names a backup, the command also adds your share of the seed to the order. "
-     "Only the appraised member can open it, and only until that member restarts.\n"
+     "Only the appraised member can open it, and only until that member restarts. A closed member "
+     "also needs a TPM that a manufacturer in the manifest has certified.\n"
      "Example:\n"
      "  tccpctl ete recover recovery --manifest manifest.signed --key ete/key-1.pem",
      ete_recover_options, ete_recover},

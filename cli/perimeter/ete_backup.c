@@ -3,6 +3,7 @@
 #include "cli/cluster/cluster_backup.h"
 #include "cli/common/files.h"
 #include "cli/perimeter/ledger.h"
+#include "cli/perimeter/tpm_review.h"
 
 #include "lib/base/time_text.h"
 #include "lib/crypto/entropy.h"
@@ -117,6 +118,7 @@ struct release {
     struct digest digest; /* Of the document. */
     struct cluster_backup backup;
     struct restore_order so_far; /* It is empty for the first holder. */
+    struct member_tpm tpm;       /* It is set if the members are closed. */
 };
 
 static void release_free(struct release *release)
@@ -148,6 +150,13 @@ static enum status backup_verify(struct release *release, struct refusal *ret_re
     return recovery_require_backup(job->order, &release->backup, ret_refusal);
 }
 
+static bool is_closed(const struct release *release)
+{
+    return release->backup.content.is_closed ||
+           ledger_has(bytes_view(&release->ledger), LEDGER_CLOSED, release->job->manifest->epoch,
+                      NULL);
+}
+
 static bool would_open_members(const struct release *release)
 {
     const struct manifest *manifest = release->job->manifest;
@@ -155,8 +164,7 @@ static bool would_open_members(const struct release *release)
     const struct digest *policy = &manifest->member_policy->digest;
     const struct view ledger = bytes_view(&release->ledger);
 
-    if (!release->backup.content.is_closed &&
-        !ledger_has(ledger, LEDGER_CLOSED, manifest->epoch, NULL)) {
+    if (!is_closed(release)) {
         return false;
     }
     return (manifest->development && !saved->development) ||
@@ -282,6 +290,7 @@ static enum status order_extend(const struct release *release, bool has_share,
         entropy_fill(entropy.data, entropy.size);
         TRY(seed_share_release(&release->backup, signing->key, document, entropy.data, &share,
                                ret_refusal));
+        TRY(is_closed(release) ? signing_lock(&release->tpm, &share) : STATUS_OK);
     }
     if (!release->so_far.document || !signing_has_key(release->so_far.document, &signing->key_id)) {
         TRY(document_sign(DOCUMENT_RECOVERY, &release->job->order->scope, document, signing->key,
@@ -337,6 +346,10 @@ enum exit_code ete_backup_release(const struct cli *cli, const struct restore_jo
         return report_either(cli, "order this recovery", status, &refusal);
     }
     CLI_TRY(documents_review(&release));
+    if (is_closed(&release)) {
+        CLI_TRY(tpm_review_recovery(cli, job->manifest, job->order->member, job->request,
+                                    &release.tpm));
+    }
     CLI_TRY(so_far_load(&release));
     CLI_TRY(document_make(&release));
     return order_write(&release, answer);

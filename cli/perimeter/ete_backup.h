@@ -7,7 +7,8 @@
  * - A share is released only to a member that was appraised under the holder's latest manifest, and
  *   that will seal the seed under that manifest and these key holders.
  * - If the backup or the ledger says that the members are closed, that manifest must have the
- *   backup's policy for members, or one whose images this key has checked in this epoch.
+ *   backup's policy for members, or one whose images this key has checked in this epoch. The share
+ *   is then also locked to the member's TPM.
  */
 #ifndef TCCP_CLI_ETE_BACKUP_H
 #define TCCP_CLI_ETE_BACKUP_H

@@ -7,6 +7,7 @@
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
+#include "cli/perimeter/tpm_review.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
@@ -61,7 +62,7 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     enum status status;
 
     if (file_exists(out_path)) {
-        CLI_TRY(signed_document_load(cli, out_path, &present));
+        CLI_TRY(signed_document_load_locked(cli, out_path, &present));
         status = endorsement_parse(protobuf_view(present->document), &there, &refusal);
         if (status != STATUS_OK) {
             return report_either(cli, "add to this endorsement", status, &refusal);
@@ -87,7 +88,8 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
 }
 
 static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
-                             const struct signing_job *job, const char *member, size_t count)
+                             const struct signing_job *job, const struct tpm_verdict *verdict,
+                             size_t count)
 {
     OWN(value) struct value *object = value_object();
     struct endorsement endorsement;
@@ -97,7 +99,8 @@ static enum exit_code answer(const struct cli *cli, const struct closed_review *
     closed_review_describe(review, object);
     value_set_perimeter(object, "perimeter", &endorsement.perimeter_id);
     value_set_number(object, "epoch", endorsement.epoch);
-    value_set_string(object, "member", member);
+    value_set_string(object, "member", review->request->member->name);
+    value_set_bool(object, "tpms_verified", verdict->is_verified);
     endorsement_describe(object, &endorsement);
     return output_object(cli, object, columns);
 }
@@ -105,7 +108,8 @@ static enum exit_code answer(const struct cli *cli, const struct closed_review *
 /* All but the first step: the request was appraised. */
 static enum exit_code endorse(const struct cli *cli, const struct signing *signing,
                               const struct manifest *manifest,
-                              const struct endorsement_request *request, const char *out_path)
+                              const struct endorsement_request *request, struct view request_bytes,
+                              const char *out_path)
 {
     OWN(closed_review)
     struct closed_review review = {.cli = cli,
@@ -117,6 +121,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
     OWN(bytes) struct bytes document = {0};
     struct digest seed = endorsement_seed(&request->endorsement);
+    struct tpm_verdict verdict;
     char question[160];
     size_t count = 0;
 
@@ -125,6 +130,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     job.document = bytes_view(&document);
     CLI_TRY(signing_look(cli, signing, &job, &so_far));
     CLI_TRY(closed_review_run(&review));
+    CLI_TRY(tpm_review_endorsement(&review, request_bytes, &verdict));
     CLI_TRY(ete_backup_drill(cli, signing, &request->endorsement));
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
@@ -132,6 +138,11 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
          option_value(cli, "challenge")
              ? "The quote covers your challenge, so it was made after that."
              : "The quote may be of any age. For a renewal, see `tccpctl help ete challenge`.");
+    if (verdict.needs_lock) {
+        note(cli,
+             "A listed manufacturer has certified its TPM, and your signature is locked to it.");
+        job.lock = &verdict.tpm;
+    }
     (void)snprintf(question, sizeof question, "Endorse the seed of %s for epoch %" PRIu64,
                    request->member->name, request->endorsement.epoch);
     CLI_TRY(confirm(cli, question));
@@ -140,7 +151,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     CLI_TRY(
         ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT, request->endorsement.epoch, &seed));
     CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
-    return answer(cli, &review, &job, request->member->name, count);
+    return answer(cli, &review, &job, &verdict, count);
 }
 
 enum exit_code ete_endorse(struct cli *cli)
@@ -170,5 +181,5 @@ enum exit_code ete_endorse(struct cli *cli)
     if (status != STATUS_OK) {
         return report_either(cli, what, status, &refusal);
     }
-    return endorse(cli, &signing, manifest, &request, out_path);
+    return endorse(cli, &signing, manifest, &request, bytes_view(&bytes), out_path);
 }

@@ -21,6 +21,9 @@ static const struct {
     [LEDGER_CLOSED] = {"closed", "state that the members are closed", REFUSAL_EPOCH_ENDORSED},
     [LEDGER_CHECKED] = {"checked", NULL, REFUSAL_NONE},
     [LEDGER_UNCHECKED] = {"unchecked", NULL, REFUSAL_NONE},
+    [LEDGER_LOCKED] = {"locked", NULL, REFUSAL_NONE},
+    [LEDGER_VERIFIED] = {"verified", NULL, REFUSAL_NONE},
+    [LEDGER_PROBE] = {"probe", NULL, REFUSAL_NONE},
 };
 
 static struct view ledger_line(struct reader *text)

@@ -19,6 +19,10 @@ enum ledger_kind {
      * cli/perimeter/closed_review.h. An epoch can have many of these. */
     LEDGER_CHECKED,
     LEDGER_UNCHECKED,
+    /* These belong to cli/perimeter/tpm_review.h. */
+    LEDGER_LOCKED,   /* the oldest succession whose endorsement shows that an epoch has begun */
+    LEDGER_VERIFIED, /* the seed of an epoch that only members with genuine TPMs can run */
+    LEDGER_PROBE,    /* a probe of `ete verify`, with the EK and AK to which it was locked */
 };
 
 /* The text is empty if the key has no ledger yet. */

@@ -4,6 +4,7 @@
 #include "cli/common/passphrase.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/crypto/entropy.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -72,6 +73,42 @@ bool signing_has_key(const Tccp__SignedDocument *document, const struct digest *
     return false;
 }
 
+enum status signing_lock(const struct member_tpm *tpm, struct bytes *content)
+{
+    OWN(secret) struct secret entropy = {0};
+    struct bytes lock;
+
+    TRY(secret_new(TPM_LOCK_ENTROPY_SIZE, &entropy));
+    entropy_fill(entropy.data, entropy.size);
+    TRY(tpm_lock_make(tpm, bytes_view(content), entropy.data, &lock));
+    secret_wipe(content->data, content->size);
+    bytes_free(content);
+    *content = lock;
+    return STATUS_OK;
+}
+
+/* A locked signature is verified by the member, once it has been opened. */
+static enum status clear_signatures_check(const struct signing *signing,
+                                          const struct signing_job *job,
+                                          const Tccp__SignedDocument *document,
+                                          struct refusal *ret_refusal)
+{
+    const bool may_be_locked = job->kind == DOCUMENT_ENDORSEMENT || job->kind == DOCUMENT_RECOVERY;
+    Tccp__Signature *signatures[DOCUMENT_SIGNATURE_COUNT_MAX];
+    Tccp__SignedDocument clear = *document;
+    size_t count;
+
+    clear.signatures = signatures;
+    clear.n_signatures = 0;
+    for (size_t i = 0; i < document->n_signatures; i++) {
+        if (!may_be_locked || !tpm_lock_is(protobuf_view(document->signatures[i]->signature))) {
+            signatures[clear.n_signatures++] = document->signatures[i];
+        }
+    }
+    return signed_document_count(&clear, job->kind, &job->scope, &signing->files.root, &count,
+                                 ret_refusal);
+}
+
 enum exit_code signing_look(const struct cli *cli, const struct signing *signing,
                             const struct signing_job *job, Tccp__SignedDocument **ret_so_far)
 {
@@ -79,20 +116,18 @@ enum exit_code signing_look(const struct cli *cli, const struct signing *signing
     struct refusal refusal = {.code = REFUSAL_NONE};
     char what[PATH_MAX + 16];
     enum status status;
-    size_t count;
 
     *ret_so_far = NULL;
     if (!file_exists(job->out_path)) {
         return EXIT_DONE;
     }
-    CLI_TRY(signed_document_load(cli, job->out_path, &so_far));
+    CLI_TRY(signed_document_load_locked(cli, job->out_path, &so_far));
     if (!view_equal(protobuf_view(so_far->document), job->document)) {
         return report(cli, EXIT_FAILED, "remove it, or give another --out", "%s holds another %s",
                       job->out_path, document_kind_name(job->kind));
     }
     (void)snprintf(what, sizeof what, "add to %s", job->out_path);
-    status = signed_document_count(so_far, job->kind, &job->scope, &signing->files.root, &count,
-                                   &refusal);
+    status = clear_signatures_check(signing, job, so_far, &refusal);
     if (status == STATUS_OK && signing_has_key(so_far, &signing->key_id)) {
         status = refuse(&refusal, REFUSAL_DUPLICATE_SIGNER, "%s", signing->key_path);
     }
@@ -111,6 +146,9 @@ enum exit_code signing_end(const struct cli *cli, const struct signing *signing,
     enum status status;
 
     status = document_sign(job->kind, &job->scope, job->document, signing->key, &signature);
+    if (status == STATUS_OK && job->lock) {
+        status = signing_lock(job->lock, &signature);
+    }
     if (status == STATUS_OK) {
         status = signed_document_append(so_far, job->document, &signing->key_id,
                                         bytes_view(&signature), &bytes);

@@ -5,6 +5,8 @@
 
 #include "cli/perimeter/documents.h"
 
+#include "lib/perimeter/tpm_lock.h"
+
 /* Who signs, under which root. */
 struct signing {
     const char *key_path;
@@ -29,10 +31,14 @@ struct signing_job {
     struct scope scope;
     struct view document;
     const char *out_path; /* where it exists it must be the same document, and gains a signature */
+    const struct member_tpm *lock; /* If it is set, the signature is locked to this TPM. */
 };
 
-/* The signatures that are there already, all of them valid, none of this key; *ret_so_far may be
- * NULL. For looking before asking. */
+/* Replaces `content` with a lock around it. */
+WARN_UNUSED enum status signing_lock(const struct member_tpm *tpm, struct bytes *content);
+
+/* The signatures that are there already, all of them valid or locked, none of this key; *ret_so_far
+ * may be NULL. For looking before asking. */
 enum exit_code signing_look(const struct cli *cli, const struct signing *signing,
                             const struct signing_job *job, Tccp__SignedDocument **ret_so_far);
 /* Signs and writes. *ret_count: signatures that the file has then. */

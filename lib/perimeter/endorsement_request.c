@@ -51,12 +51,32 @@ struct digest closed_founding_qualifying(const struct digest *request,
     return canonical_hash(&canonical);
 }
 
+enum status seed_signature_input(const struct scope *scope, struct view quote,
+                                 struct bytes *ret_input)
+{
+    struct canonical canonical = canonical_begin("tccp-renewal-quote", scope);
+    const struct digest digest = sha256(quote);
+
+    canonical_digest(&canonical, &digest);
+    return canonical_take(&canonical, ret_input);
+}
+
+static enum status seed_signature_check(const Tccp__EndorsementRequest *message,
+                                        const struct scope *scope)
+{
+    OWN(public_key) struct public_key *key = NULL;
+    OWN(bytes) struct bytes input = {0};
+
+    TRY(public_key_parse(protobuf_view(message->tc_sign), &key));
+    TRY(seed_signature_input(scope, protobuf_view(message->evidence->quote), &input));
+    return signature_check(key, bytes_view(&input), protobuf_view(message->seed_signature));
+}
+
 enum status member_request_appraise(const struct manifest *manifest,
                                     const struct manifest_member *member,
                                     const Tccp__Evidence *evidence, const struct digest *qualifying,
                                     struct appraisal *ret_appraisal, struct refusal *ret_refusal)
 {
-    /* The manifest, which the ETE signed, names this very AK: no EK certificate is needed. */
     const struct appraisal_inputs inputs = {
         .policy = &manifest->member_policy->pcrs,
         .qualifying = digest_view(qualifying),
@@ -124,7 +144,10 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
                       "the founder's bundle must have exactly your manifest and successions; if "
                       "yours are current, have the host wiped and bootstrapped with them");
     }
-    return status;
+    TRY(status);
+    ret_request->is_signed_with_seed =
+        message->seed_signature.len > 0 && seed_signature_check(message, &scope) == STATUS_OK;
+    return STATUS_OK;
 }
 
 enum status endorsement_request_check(struct view request, const struct perimeter_root *root,

@@ -47,8 +47,13 @@ struct digest closed_founding_qualifying(const struct digest *request,
                                          const struct perimeter_root *root,
                                          const struct manifest *manifest);
 
+/* What a member signs with tc_sign to show that its quote comes from a host that has the seed. */
+WARN_UNUSED enum status seed_signature_input(const struct scope *scope, struct view quote,
+                                             struct bytes *ret_input);
+
 /* Of any request to the ETE: the quote is by this member over `qualifying`, in a boot that members
- * may have. `evidence` may be NULL. */
+ * may have. `evidence` may be NULL. This does not show that the AK is in a genuine TPM, which takes
+ * lib/perimeter/tpm_lock.h. */
 WARN_UNUSED enum status member_request_appraise(const struct manifest *manifest,
                                                 const struct manifest_member *member,
                                                 const Tccp__Evidence *evidence,
@@ -62,6 +67,7 @@ struct endorsement_request {
     const struct manifest_member *member; /* points into the manifest */
     struct appraisal appraisal;
     bool has_challenge;
+    bool is_signed_with_seed;
 };
 
 /*

@@ -26,4 +26,5 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/restore_order.c %D%/restore_order.h \
 	%D%/root.c %D%/root.h %D%/root_build.c %D%/root_private.h %D%/root_succession.c \
 	%D%/seed_shares.c %D%/seed_shares.h \
-	%D%/signed_document.c %D%/signed_document.h %D%/signed_document_make.c
+	%D%/signed_document.c %D%/signed_document.h %D%/signed_document_make.c \
+	%D%/tpm_lock.c %D%/tpm_lock.h

@@ -109,6 +109,7 @@ enum admin_when {
     X(BOOTSTRAP_BEGIN, LOCAL, AT_ONCE, admin_bootstrap_begin)                                      \
     X(BOOTSTRAP_COMPLETE, LOCAL, AT_ONCE, admin_bootstrap_complete)                                \
     /* Without a majority nobody can say who is an operator. */                                    \
+    X(TPM_UNLOCK, LOCAL, AT_ONCE, admin_tpm_unlock)                                                \
     X(HANDOVER_TAKE, LOCAL, AT_ONCE, admin_handover_take)                                          \
     X(RESTORE_UPLOAD, LOCAL, AT_ONCE, admin_restore_upload)                                        \
     X(RESTORE_ASK, LOCAL, AT_ONCE, admin_restore_ask)                                              \

@@ -126,6 +126,29 @@ enum status bootstrap_pack_request(const struct tcd *tcd, const struct authority
     return protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, ret_request);
 }
 
+/* An earlier client gets no new field, because it would not overwrite a file that has one. */
+static enum status request_extend(const struct admin_call *call, Tccp__EndorsementRequest *request)
+{
+    const struct authority *authority = tcd_of_call(call)->keyring.authority;
+    const Tccp__AdminRequest *asked = call->request;
+    OWN(bytes) struct bytes input = {0};
+    struct bytes signature;
+
+    if (asked->kind_case == TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN) {
+        request->can_unlock = asked->bootstrap_begin->can_unlock;
+    }
+    /* Only a quote that the TPM has just made is signed, and never a stored one. */
+    if (asked->kind_case == TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK &&
+        asked->endorsement_ask->can_unlock) {
+        TRY(seed_signature_input(authority_scope(authority),
+                                 protobuf_view(request->evidence->quote), &input));
+        TRY(authority_sign(authority, bytes_view(&input), &signature));
+        request->seed_signature = protobuf_data(bytes_view(&signature)); /* The request frees it. */
+        request->can_unlock = true;
+    }
+    return STATUS_OK;
+}
+
 void bootstrap_answer(struct admin_call *call, enum status status, struct view request)
 {
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
@@ -140,7 +163,12 @@ void bootstrap_answer(struct admin_call *call, enum status status, struct view r
     }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST;
     response.endorsement_request = (Tccp__EndorsementRequest *)message;
-    admin_answer(call, &response);
+    status = request_extend(call, response.endorsement_request);
+    if (status == STATUS_OK) {
+        admin_answer(call, &response);
+    } else {
+        admin_fail(call, status);
+    }
     protobuf_c_message_free_unpacked(message, NULL);
 }
 

@@ -6,6 +6,7 @@
 #include "tcd/admin/admin_call.h"
 #include "tcd/backup/catch_up.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/members/ek_ends.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/expiry.h"
 #include "tcd/server/lifecycle.h"
@@ -117,6 +118,7 @@ static enum status check_is_alone(const struct tcd *tcd, struct refusal *ret_ref
 
 struct asking {
     struct admin_call *call;
+    const struct tpm_ek *ek;
     struct bytes draft;
 };
 
@@ -142,6 +144,9 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
         return;
     }
     view = host_evidence_view(evidence);
+    view.ek_certificate = bytes_view(&asking->ek->certificate);
+    view.ek_issuers = bytes_view(&asking->ek->issuers);
+    view.ek_public = bytes_view(&asking->ek->public_area);
     message = evidence_view_to_message(&view);
     request.draft = protobuf_data(bytes_view(&asking->draft));
     request.evidence = &message;
@@ -154,6 +159,7 @@ enum status survivor_quote(struct admin_call *call, const struct recovery *draft
                            const struct manifest *manifest, struct refusal *ret_refusal)
 {
     const struct evidence_demand demand = appraisal_demand(&manifest->member_policy->pcrs, NULL);
+    const struct host *host = tcd_of_call(call)->host;
     OWN(asking) struct asking *asking = calloc(1, sizeof *asking);
     struct digest qualifying;
 
@@ -161,6 +167,7 @@ enum status survivor_quote(struct admin_call *call, const struct recovery *draft
         return STATUS_NO_MEMORY;
     }
     asking->call = call;
+    asking->ek = ek_ends_own_key(host, draft->member, manifest) ?: host_ek(host);
     TRY(recovery_build(draft, &asking->draft));
     qualifying = recovery_request_qualifying(&draft->scope, bytes_view(&asking->draft));
     if (quoter_show(tcd_of_call(call)->quoter, &qualifying, &demand, shown, asking) != STATUS_OK) {

@@ -9,7 +9,8 @@ UNIT_PERIMETER = \
 	tests/unit/lib/perimeter/test_member_chain \
 	tests/unit/lib/perimeter/test_memory \
 	tests/unit/lib/perimeter/test_root \
-	tests/unit/lib/perimeter/test_signed_document
+	tests/unit/lib/perimeter/test_signed_document \
+	tests/unit/lib/perimeter/test_tpm_lock
 check_PROGRAMS += $(UNIT_PERIMETER)
 TESTS += $(UNIT_PERIMETER)
 
@@ -23,3 +24,4 @@ tests_unit_lib_perimeter_test_member_chain_LDADD = $(LINK_PERIMETERTEST)
 tests_unit_lib_perimeter_test_memory_LDADD = $(LINK_PERIMETERTEST)
 tests_unit_lib_perimeter_test_root_LDADD = $(LINK_PERIMETERTEST)
 tests_unit_lib_perimeter_test_signed_document_LDADD = $(LINK_PERIMETERTEST)
+tests_unit_lib_perimeter_test_tpm_lock_LDADD = $(LINK_PERIMETERTEST)
