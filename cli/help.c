@@ -251,9 +251,12 @@ void help_man(FILE *file)
     }
     (void)fprintf(file,
                   ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
-                  "addr (a list), perimeter, identity, passphrase-command and format.\n.TP\n.I "
+                  "addr (a list), perimeter, identity, passphrase-command, format and "
+                  "needs-host-profile. If the last is true, launches and proofs require the host "
+                  "profile unless you pass \\-\\-allow\\-ordinary\\-hosts.\n.TP\n.I "
                   "~/.local/state/tccp/\nThe newest epoch, manifest version and audit log head "
-                  "that tccpctl has seen of each perimeter. It refuses anything older.\n");
+                  "that tccpctl has seen of each perimeter. It refuses anything older. It also "
+                  "records which perimeters have had closed members.\n");
     (void)fprintf(file, ".SH EXIT STATUS\n");
     for (size_t i = 0; i < ARRAY_SIZE(exits); i++) {
         (void)fprintf(file, ".TP\n.B %s\n%s\n", exits[i][0], exits[i][1]);

@@ -88,6 +88,7 @@ cli_libcli_a_SOURCES = \
 	%D%/image/image_kernels.c %D%/image/image_kernels.h \
 	%D%/image/image_platform.c %D%/image/image_platform.h \
 	%D%/image/image_profile.c %D%/image/image_profile.h \
+	%D%/image/image_protection.c %D%/image/image_protection.h \
 	%D%/image/image_store.c \
 	%D%/image/image_unpack.c %D%/image/image_unpack.h \
 	%D%/image/image_users.c %D%/image/image_users.h \
@@ -95,6 +96,8 @@ cli_libcli_a_SOURCES = \
 	%D%/console/last_lines.c %D%/console/last_lines.h \
 	%D%/vm/launch_checks.c %D%/vm/launch_checks.h \
 	%D%/disk/launch_disks.c %D%/disk/launch_disks.h \
+	%D%/vm/host_choice.c %D%/vm/host_choice.h \
+	%D%/vm/launch_hosts.c %D%/vm/launch_hosts.h \
 	%D%/vm/launch_record.c %D%/vm/launch_record.h \
 	%D%/perimeter/ledger.c %D%/perimeter/ledger.h \
 	%D%/policy/library_index.c %D%/policy/library_index.h \

@@ -127,6 +127,7 @@ enum exit_code apply_step_run(const struct cli *cli, struct cli_session *session
     case APPLY_LAUNCH:
         CLI_TRY(apply_launch_line(cli, survey->file, &launch));
         launch.quiet = cli->quiet; /* It has warnings, and shows the progress of an upload. */
+        launch.assume_yes = cli->assume_yes;
         return vm_launch_run(&launch);
     case APPLY_STOP:
         return step(cli, (struct apply_command){"stop", .arguments = {id.text}});
@@ -159,7 +160,7 @@ enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey
     char name[NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
     char path[IMAGE_PATH_SIZE], proof[IMAGE_PATH_SIZE];
     const struct hex_digest id = hex_digest(&survey->vm.id);
-    const char *subject;
+    const char *subject, *allowance;
     struct cli launch;
 
     (void)snprintf(name, sizeof name, "%s%s", survey->file->name, LAUNCH_RECORD_SUFFIX);
@@ -170,7 +171,9 @@ enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey
     }
     subject = digest_equal(&record.vm, &survey->vm.id) ? path : id.text;
     CLI_TRY(apply_launch_line(cli, survey->file, &launch));
+    allowance = option_is_set(&launch, "allow-ordinary-hosts") ? "" : NULL;
     return step(cli, (struct apply_command){"proof",
                                             {"get", subject},
-                                            {{"key-file", option_value(&launch, "key-file")}}});
+                                            {{"key-file", option_value(&launch, "key-file")},
+                                             {"allow-ordinary-hosts", allowance}}});
 }

@@ -166,6 +166,10 @@ static enum exit_code vm_compare(const struct cli *launch, struct apply_survey *
 
     /* No key stands for this flag of earlier releases (ADR 73), so it stays as it is. */
     survey->settings.policy.needs_host_profile = actual->policy.needs_host_profile;
+    /* The launch may have required the profile without a key in the file. */
+    if (launch_policy_needs_closed_hosts(&actual->policy)) {
+        survey->settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
+    }
     difference->power = apply_power_of(vm, &actual->policy);
     difference->name = strcmp(actual->name, wanted->name) != 0;
     difference->networks = !vm_settings_same_networks(actual, wanted);

@@ -323,6 +323,7 @@ OPTIONS(apply_options) = {
     {"dry-run", 0, NULL, "show the plan, and change nothing"},
     {"restart", 0, NULL, "stop and start a VM if a change needs that"},
     {"grace", 0, "DURATION", "how long a guest has to shut down, as for `vm stop`"},
+    {"allow-ordinary-hosts", 0, NULL, "act as if every file had allow-ordinary-hosts = true"},
     OPTIONS_END,
 };
 

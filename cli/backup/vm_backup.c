@@ -5,6 +5,7 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/disk_options.h"
+#include "cli/image/image_protection.h"
 #include "cli/vm/vm_launch.h"
 
 #include <string.h>
@@ -118,6 +119,9 @@ static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, co
     OWN(image_work) struct image_work work = {.manifest = backup->vm.request.manifest};
 
     CLI_TRY(image_work_begin(cli, what, folder, &work));
+    if (launch_policy_needs_closed_hosts(&backup->settings.policy)) {
+        image_key_protect(&work.key);
+    }
     work.manifest.vcpu_count = backup->vm.status->vcpu_count;
     work.manifest.memory_size = backup->vm.status->memory_size;
     work.manifest.second_disk_count = 0;
@@ -273,6 +277,8 @@ OPTIONS(vm_rescue_options) = {
      "the image's key, if your identity is not an owner's (default: vm.key in --image)"},
     {"launched-by", 0, "FILE",
      "the public key that launched the VM, if your identity is its second key"},
+    {"needs-host-profile", 0, NULL,
+     "reserve the backup for closed hosts (default: if the VM may have required them)"},
     {"accept-older", 0, NULL,
      "accept files that end before the last write that their node recorded"},
     {"key-file", 0, "FILE",
@@ -289,6 +295,7 @@ const struct cli_command vm_backup_commands[] = {
      "else from directories that this machine shares with the nodes. It verifies them and "
      "seals them under a new key into the new directory DIR. No plaintext is written. The "
      "backup depends on neither the VM nor its image afterwards.\n"
+     "If the VM requires the host profile, the backup is reserved for closed hosts.\n"
      "A data disk that cannot be exported is skipped with a warning, even with -q. A vTPM is never "
      "exported.\n"
      "The command exits with status 3 if the files are older or newer than expected, or were "

@@ -4,7 +4,9 @@
 #include "cli/backup/rescue_keys.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
+#include "cli/common/remember.h"
 #include "cli/common/settings.h"
+#include "cli/image/image_protection.h"
 #include "cli/vm/policy_options.h"
 
 struct rescue {
@@ -122,6 +124,26 @@ static enum exit_code result_show(const struct cli *cli, const struct rescue *re
     return output_object(cli, object, columns);
 }
 
+/* A VM's launch record says whether it required the host profile. Without the record, any sign of
+ * closed hosts counts. The disk's label is no help, because the operator can leave it out. */
+static bool rescue_is_protected(const struct cli *cli, const struct rescue *rescue)
+{
+    const bool is_likely =
+        image_protection_of_launches(option_value(cli, "image"), option_value(cli, "image-key")) ==
+        PROTECTION_REQUIRED;
+
+    for (size_t i = 0; i < cli->argument_count; i++) {
+        const struct rescued_disk *disk = &rescue->disks[i];
+
+        if (disk->record.request.size > 0
+                ? disk->record.closed_members.size > 0
+                : is_likely || remember_was_closed(&disk->keys.scope.perimeter_id)) {
+            return true;
+        }
+    }
+    return option_is_set(cli, "needs-host-profile");
+}
+
 static enum exit_code backup_write(const struct cli *cli, struct rescue *rescue)
 {
     OWN(image_work) struct image_work work = {.manifest = rescue->vm->request.manifest};
@@ -132,6 +154,11 @@ static enum exit_code backup_write(const struct cli *cli, struct rescue *rescue)
     CLI_TRY(policy_read(cli, NULL, &settings.policy, &names_restart));
     settings.policy.may_restart = true; /* This is the default for a persistent disk. */
     CLI_TRY(image_work_begin(cli, "rescue the VM", option_value(cli, "out"), &work));
+    if (rescue_is_protected(cli, rescue)) {
+        settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
+        image_key_protect(&work.key);
+        note(cli, "the backup will be reserved for closed hosts");
+    }
     work.manifest.second_disk_count = 0;
     CLI_TRY(backup_sources_fetch(cli, rescue->vm, &rescue->sources, &work));
     for (unsigned i = 0; i < rescue->sources.count; i++) {

@@ -5,17 +5,25 @@
 
 #include "lib/perimeter/root.h"
 
+#include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
+
+static bool path_with(const struct digest *perimeter_id, const char *suffix,
+                      char ret_path[PATH_MAX])
+{
+    char id[PERIMETER_ID_TEXT_SIZE], name[NAME_MAX];
+
+    perimeter_id_print(perimeter_id, id);
+    (void)snprintf(name, sizeof name, "%s%s", id, suffix);
+    return path_of_state(name, PATH_MAX, ret_path);
+}
 
 static enum exit_code path_of(const struct cli *cli, const struct digest *perimeter_id,
                               char ret_path[PATH_MAX])
 {
-    char name[PERIMETER_ID_TEXT_SIZE + 8];
-
-    perimeter_id_print(perimeter_id, name);
-    (void)strcat(name, ".seen");
-    if (!path_of_state(name, PATH_MAX, ret_path)) {
+    if (!path_with(perimeter_id, ".seen", ret_path)) {
         return report(cli, EXIT_FAILED, "set HOME or XDG_STATE_HOME",
                       "there is no directory in which to record the perimeter's latest version");
     }
@@ -56,4 +64,25 @@ enum exit_code remember(const struct cli *cli, const struct digest *perimeter_id
     folders_make(path);
     perimeter_memory_print(&memory, text);
     return file_store(cli, path, 0600, view_string(text));
+}
+
+void remember_closed(const struct cli *cli, const struct digest *perimeter_id)
+{
+    char path[PATH_MAX];
+
+    if (!path_with(perimeter_id, ".closed", path) || file_exists(path)) {
+        return;
+    }
+    folders_make(path);
+    if (!file_try_store(path, 0600, view_string("This perimeter has had closed members.\n"))) {
+        note(cli, "warning: cannot record that the members are closed: %s: %s", path,
+             strerror(errno));
+    }
+}
+
+bool remember_was_closed(const struct digest *perimeter_id)
+{
+    char path[PATH_MAX];
+
+    return path_with(perimeter_id, ".closed", path) && file_exists(path);
 }

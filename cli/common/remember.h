@@ -16,4 +16,10 @@ enum exit_code remember_load(const struct cli *cli, const struct digest *perimet
 enum exit_code remember(const struct cli *cli, const struct digest *perimeter_id,
                         const struct perimeter_memory *seen);
 
+/* Records that a valid statement on closed members was seen. It has a file of its own,
+ * PERIMETER.closed, because released clients refuse additions to PERIMETER.seen. A failure is only
+ * a warning, so that a read-only home directory does not prevent a launch. */
+void remember_closed(const struct cli *cli, const struct digest *perimeter_id);
+bool remember_was_closed(const struct digest *perimeter_id);
+
 #endif

@@ -26,6 +26,7 @@ static const struct config_key config_keys[] = {
     {.name = "identity", .type = CONFIG_STRING},
     {.name = "passphrase-command", .type = CONFIG_STRING},
     {.name = "format", .type = CONFIG_STRING},
+    {.name = "needs-host-profile", .type = CONFIG_FLAG},
 };
 
 static const char *const format_names[] = {
@@ -148,6 +149,11 @@ const char *setting_identity(const struct cli *cli)
 const char *setting_passphrase_command(const struct cli *cli)
 {
     return environment("TCCP_PASSPHRASE_COMMAND") ?: context_string(cli, "passphrase-command");
+}
+
+bool setting_needs_host_profile(const struct cli *cli)
+{
+    return cli->context && config_flag(cli->context, "needs-host-profile");
 }
 
 /* A value that is wrong: where the context's file has it, and what cannot be seen in it. */
@@ -292,8 +298,13 @@ void settings_free(struct cli *cli)
 enum exit_code config_run(struct cli *cli)
 {
     static const struct column columns[] = {
-        {"FORMAT", "format", 0},     {"ADDRESSES", "addresses", 0}, {"PERIMETER", "perimeter", 0},
-        {"IDENTITY", "identity", 0}, {"TIMEOUT", "timeout", 0},     {NULL, NULL, 0},
+        {"FORMAT", "format", 0},
+        {"ADDRESSES", "addresses", 0},
+        {"PERIMETER", "perimeter", 0},
+        {"IDENTITY", "identity", 0},
+        {"TIMEOUT", "timeout", 0},
+        {"NEEDS HOST PROFILE", "needs_host_profile", COLUMN_WIDE},
+        {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
     struct address_list addresses;
@@ -308,5 +319,6 @@ enum exit_code config_run(struct cli *cli)
     value_set_string(object, "perimeter", setting_perimeter(cli));
     value_set_string(object, "identity", setting_identity(cli));
     value_set_number(object, "timeout", cli->timeout_s);
+    value_set_bool(object, "needs_host_profile", setting_needs_host_profile(cli));
     return output_object(cli, object, columns);
 }

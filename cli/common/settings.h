@@ -7,6 +7,7 @@
  *     --perimeter TCCP_PERIMETER  perimeter = "tccp1-..."       the pinned id
  *     --identity  TCCP_IDENTITY   identity = "/path/alice.key"
  *     -o          TCCP_FORMAT     format = "table"
+ *                                 needs-host-profile = true
  */
 #ifndef TCCP_CLI_SETTINGS_H
 #define TCCP_CLI_SETTINGS_H
@@ -23,6 +24,8 @@ const char *setting_perimeter(const struct cli *cli);
 const char *setting_identity(const struct cli *cli);
 /* A shell command that prints the passphrase of the identity. */
 const char *setting_passphrase_command(const struct cli *cli);
+/* Whether the context demands the host profile of new VMs and of proofs. */
+bool setting_needs_host_profile(const struct cli *cli);
 /* Addresses of members. */
 struct address_list {
     char text[4096]; /* in which the items lie */

@@ -9,6 +9,7 @@
 #include "cli/image/image_kernels.h"
 #include "cli/image/image_platform.h"
 #include "cli/image/image_profile.h"
+#include "cli/image/image_protection.h"
 
 #include "lib/image/image_copy.h"
 
@@ -218,6 +219,9 @@ static enum exit_code seal(const struct cli *cli, const struct image_manifest *s
     OWN(value) struct value *object = NULL;
 
     CLI_TRY(image_work_begin(cli, "seal the image", option_value(cli, "out"), &work));
+    if (option_is_set(cli, "needs-host-profile")) {
+        image_key_protect(&work.key);
+    }
     CLI_TRY(blob_copy(cli, &work, "kernel", &kernel, &work.manifest.kernel));
     CLI_TRY(blob_copy(cli, &work, "initrd", &initrd, &work.manifest.initrd));
     if (work.manifest.kernel.size && !work.manifest.initrd.size) {
@@ -331,6 +335,8 @@ OPTIONS(image_seal_options) = {
     {"cpu", 0, "LEVEL", "host, x86-64-v2, x86-64-v2-aes, x86-64-v3 or x86-64-v4 (default: host)"},
     {"machine", 0, "TYPE", "i440fx or q35 (default: i440fx, or q35 with Secure Boot)"},
     {"key-file", 0, "FILE", "write the image's key to this file (default: DIR/vm.key)"},
+    {"needs-host-profile", 0, NULL,
+     "reserve the image for closed hosts, so that its VMs require the host profile"},
     OPTIONS_END,
 };
 OPTIONS(image_verify_options) = {

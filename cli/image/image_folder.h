@@ -9,6 +9,7 @@
  *     left-out        of a backup that lacks data disks (cli/backup/backup_gap.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
  *                     own key is derived from it
+ *     vm.key.closed   reserves the image for closed hosts (cli/image/image_protection.h)
  *
  * All but vm.key may be published: the disk is encrypted, and whoever changes anything is noticed.
  */

@@ -336,7 +336,13 @@ enum exit_code vm_get(struct cli *cli)
 OPTIONS(vm_launch_options) = {
     NAME_OPTION, LAUNCH_OPTIONS, DRY_RUN_OPTION, AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
 };
-OPTIONS(vm_proof_options) = {KEY_FILE_OPTION, OPTIONS_END};
+OPTIONS(vm_proof_options) = {
+    KEY_FILE_OPTION,
+    {"needs-host-profile", 0, NULL, "exit with status 3 unless the proof shows the host profile"},
+    {"allow-ordinary-hosts", 0, NULL,
+     "accept a proof without it, even if the context sets needs-host-profile"},
+    OPTIONS_END,
+};
 OPTIONS(vm_migrate_options) = {
     {"node", 0, "NODE", "the destination node (default: the coordinator chooses)"},
     OPTIONS_END,
@@ -373,6 +379,10 @@ const struct cli_command vm_commands[] = {
      "launch, and writes it to DIR/NAME.proof.\n"
      "Each VM has its own key. Only the VM's node and its owners can read its host name, SSH "
      "keys and user data.\n"
+     "The VM requires the host profile by default if its image is reserved for closed hosts, if "
+     "the context sets needs-host-profile, or if all hosts of the perimeter are closed. A launch "
+     "that requires it also reserves the image. If a perimeter has closed members and ordinary "
+     "nodes, any other launch warns, and asks on a terminal.\n"
      "The boot disk is persistent, and is kept until `vm delete`, unless you pass --ephemeral. "
      "The command warns if the disk cannot be persistent.\n"
      "If the operator has set up an image store, the image is uploaded to it. Otherwise the "

@@ -13,15 +13,15 @@
 #include "cli/disk/launch_disks.h"
 #include "cli/image/image_delivery.h"
 #include "cli/image/image_platform.h"
+#include "cli/image/image_protection.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/vm/guest_options.h"
 #include "cli/vm/launch_checks.h"
-#include "cli/vm/policy_options.h"
+#include "cli/vm/launch_hosts.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
-#include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/vm_keys.h"
 
 #include <stdio.h>
@@ -38,6 +38,8 @@ struct vm_launch {
     bool has_setup; /* False only on a perimeter of the first release. */
     struct disk_options disk;
     bool has_vtpm;
+    struct launch_facts host_facts;
+    enum host_choice hosts;
     struct launch_policy policy;
     bool names_restart;  /* else may_restart follows the disk */
     uint32_t vcpu_count; /* these two are 0 for the image's */
@@ -109,8 +111,8 @@ static enum exit_code options_read(const struct cli *cli, const struct backup_se
     if (!launch_name_good(name)) {
         return report_usage(cli, "--name: character 1 is '.', which would hide the VM's files");
     }
-    CLI_TRY(
-        policy_read(cli, former ? &former->policy : NULL, &launch->policy, &launch->names_restart));
+    CLI_TRY(launch_hosts_read(cli, former ? &former->policy : NULL, &launch->host_facts,
+                              &launch->policy, &launch->names_restart));
     CLI_TRY(
         launch_tokens_check(cli, &launch->policy.health, former ? NULL : &launch->image.manifest));
     CLI_TRY(guest_options_read(cli, former, &launch->guest));
@@ -149,6 +151,8 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
 
     CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &launch->image));
     CLI_TRY(vm_key_load(cli, launch->image.path, &launch->image_key));
+    launch->host_facts.image = image_protection_find(&launch->image, option_value(cli, "key-file"),
+                                                     secret_view(&launch->image_key));
     if (is_backup) {
         CLI_TRY(former_read(cli, launch, &former));
         CLI_TRY(backup_gap_tell(cli, &launch->image, secret_view(&launch->image_key)));
@@ -168,32 +172,52 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
 
 /* --- the perimeter in force, verified against the pinned id --- */
 
+/* A recorded ticket cannot change, so its policy has to satisfy the choice as it is. */
+static enum exit_code hosts_choose_again(const struct cli *cli, struct vm_launch *launch)
+{
+    OWN(launch_record) struct launch_record original = {.name = ""};
+
+    CLI_TRY(launch_record_load(cli, launch->record_path, &original));
+    if (original.closed_members.size > 0) {
+        launch->hosts = HOSTS_CLOSED_BY_WISH;
+        return EXIT_DONE;
+    }
+    CLI_TRY(launch_hosts_choose(cli, launch->session, launch->bundle, launch->host_facts,
+                                &launch->hosts));
+    if (!host_choice_reason(launch->hosts)) {
+        return EXIT_DONE;
+    }
+    return report(cli, EXIT_USAGE,
+                  launch->hosts == HOSTS_CLOSED_BY_WISH
+                      ? "launch a new VM under another --name"
+                      : "launch a new VM under another --name, or add --allow-ordinary-hosts",
+                  "--again repeats the original launch, which did not require the host profile; "
+                  "the VM now requires it, because %s",
+                  host_choice_reason(launch->hosts));
+}
+
 /* Whoever has the seed can open a ticket, whatever its policy says. So this comes before the
  * ticket. */
 static enum exit_code coordinator_verify(const struct cli *cli, struct vm_launch *launch)
 {
     static const char what[] = "trust the coordinator with the VM's key";
     struct launch_record *record = &launch->record;
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    enum status status;
 
     CLI_TRY(bundle_ask(cli, launch->session, &record->bundle));
     CLI_TRY(bundle_verify(cli, what, bytes_view(&record->bundle), &launch->bundle));
-    if (!launch_policy_needs_closed_hosts(&launch->policy)) {
+    /* A dry run seals a new ticket even with --again. */
+    if (option_is_set(cli, "again") && !option_is_set(cli, "dry-run")) {
+        CLI_TRY(hosts_choose_again(cli, launch));
+    } else {
+        CLI_TRY(launch_hosts_choose(cli, launch->session, launch->bundle, launch->host_facts,
+                                    &launch->hosts));
+    }
+    if (!host_choice_reason(launch->hosts)) {
         return EXIT_DONE;
     }
-    CLI_TRY(closed_members_ask(cli, launch->session, &record->closed_members));
-    status = closed_members_check(bytes_view(&record->closed_members), launch->bundle, &refusal);
-    if (record->closed_members.size == 0) {
-        refusal.code =
-            REFUSAL_NO_PLACEMENT; /* Scripts know this answer of an ordinary perimeter. */
-    }
-    if (status == STATUS_REFUSED) {
-        return report_refusal_with(
-            cli, what, &refusal,
-            "nothing was sent; ask the operator for closed hosts, which the host profile needs");
-    }
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
+    launch->policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
+    return launch_hosts_verify(cli, launch->session, launch->bundle, launch->hosts,
+                               &record->closed_members);
 }
 
 static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
@@ -370,11 +394,6 @@ static enum exit_code record_begin(const struct cli *cli, struct vm_launch *laun
     if (option_is_set(cli, "again")) {
         launch_record_free(&launch->record);
         CLI_TRY(launch_record_load(cli, launch->record_path, &launch->record));
-        if (launch_policy_needs_closed_hosts(&launch->policy) &&
-            launch->record.closed_members.size == 0) {
-            return report_usage(
-                cli, "--again repeats the original launch, which did not require the host profile");
-        }
         return key_make(launch) != STATUS_OK
                    ? report_status(cli, "derive the VM's key", STATUS_NO_MEMORY)
                    : EXIT_DONE;
@@ -455,6 +474,13 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     }
     if (!is_for_age(refusal->code) || launch->has_vtpm || option_is_set(cli, "again")) {
         return report_refusal(cli, "launch the VM", refusal);
+    }
+    /* In the first format, the node gets the key from which protected VMs' keys derive. */
+    if (launch->host_facts.image == PROTECTION_REQUIRED) {
+        return report_refusal_with(
+            cli, "launch the VM", refusal,
+            "a node of release 0.1 would get the key of an image that is reserved for closed "
+            "hosts: seal another image, or ask the operator to upgrade");
     }
     if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") || launch->vcpu_count ||
         launch->memory_size || !guest_platform_is_first(&launch->image.manifest.platform)) {
@@ -583,8 +609,14 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
 
     CLI_TRY(prepare(cli, is_backup, &launch));
     CLI_TRY(begin(cli, &launch));
+    CLI_TRY(launch_hosts_announce(cli, launch.session, launch.hosts));
     if (option_is_set(cli, "dry-run")) {
         return dry_run(cli, &launch);
+    }
+    /* This outlasts a failure, which the operator can cause in the hope of a careless retry. */
+    if (launch_policy_needs_closed_hosts(&launch.policy)) {
+        image_protection_store(cli, &launch.image, option_value(cli, "key-file"),
+                               secret_view(&launch.image_key));
     }
     CLI_TRY(record_begin(cli, &launch));
     CLI_TRY(ask(cli, &launch, &response));
@@ -626,8 +658,6 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     if (launch.has_vtpm) {
         CLI_TRY(vm_tpm_launch_check(cli, session, launch.disk.lasts));
     }
-    if (launch_policy_needs_closed_hosts(&launch.policy)) {
-        CLI_TRY(coordinator_verify(cli, &launch));
-    }
+    CLI_TRY(coordinator_verify(cli, &launch));
     return launch_name_check(cli, session);
 }

@@ -83,6 +83,9 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     LEAVE_OUT_OPTION,                                                                              \
     {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},             \
     VM_POLICY_OPTIONS,                                                                             \
+    {"allow-ordinary-hosts", 0, NULL,                                                              \
+     "do not require the host profile, even if the image, the context or the perimeter calls "     \
+     "for it; root on an ordinary node can then read the VM and its image"},                       \
     {"location", 0, "URL",                                                                         \
      "the directory or HTTP(S) URL where nodes find the image (default: the image store, or "      \
      "else file://DIR)"},                                                                          \

@@ -79,6 +79,24 @@ static void warn(const struct cli *cli, const struct launch_record *record,
          record->name);
 }
 
+static enum exit_code profile_check(const struct cli *cli, const struct launch_record *record,
+                                    const struct launch_verdict *verdict)
+{
+    const bool is_asked_for = option_is_set(cli, "needs-host-profile");
+    const bool is_demanded =
+        setting_needs_host_profile(cli) && !option_is_set(cli, "allow-ordinary-hosts");
+    struct refusal refusal;
+
+    if (verdict->report.closed_hosts || !(is_asked_for || is_demanded)) {
+        return EXIT_DONE;
+    }
+    refusal = refusal_make(REFUSAL_NOT_CLOSED, "%s lacks the host profile", record->name);
+    return report_refusal_with(
+        cli, "accept the proof", &refusal,
+        is_asked_for ? "keep secrets out of this VM, and launch a new one with --needs-host-profile"
+                     : "the context sets needs-host-profile; --allow-ordinary-hosts overrides it");
+}
+
 /* Of the ending that a record's or a proof's file has; 0 for any other word. */
 static size_t suffix_length(const char *path)
 {
@@ -279,6 +297,7 @@ enum exit_code proof_accept(const struct cli *cli, struct cli_session *session,
         record->generation = verdict.report.fields.generation;
         CLI_TRY(launch_record_store(cli, record_path, false, record));
     }
+    CLI_TRY(profile_check(cli, record, &verdict));
     warn(cli, record, &verdict);
     object = verdict_value(record, path, &verdict);
     return output_object(cli, object, columns);
@@ -345,6 +364,7 @@ static enum exit_code proof_get_by_name(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 1), &owned));
     CLI_TRY(owned_vm_prove(cli, session, &owned, option_is_set(cli, "wait"), &record, &verdict));
+    CLI_TRY(profile_check(cli, &record, &verdict));
     warn(cli, &record, &verdict);
     object = verdict_value(&record, NULL, &verdict);
     return output_object(cli, object, columns);
@@ -380,6 +400,7 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
     CLI_TRY(launch_record_load(cli, record_path, &record));
     CLI_TRY(key_of(cli, record_path, &record, &key));
     CLI_TRY(prove(cli, &record, secret_view(&key), bytes_view(&proof), &verdict));
+    CLI_TRY(profile_check(cli, &record, &verdict));
     warn(cli, &record, &verdict);
     value_add(list, verdict_value(&record, path, &verdict));
     return EXIT_DONE;

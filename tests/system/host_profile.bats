@@ -72,6 +72,24 @@ proves() {
     [ "$(customer vm proof get "$1" --wait -o json | jq .host_profile)" = "$2" ]
 }
 
+# seal DIRECTORY [OPTION...]
+seal() {
+    customer image seal idle.raw --vcpu 1 --memory 32M --no-kernel-profile --out "$@"
+}
+
+# finds_no_node ARGUMENT...: while the closed nodes are cordoned, this `vm` command does not use the ordinary one.
+finds_no_node() {
+    run -1 customer vm "$@"
+    echo "$output"
+    [[ $output == *"no node c"*" run the VM"* ]]
+}
+
+# answers ANSWER ARGUMENT...: runs the customer's command on a terminal.
+answers() {
+    export -f customer perimeter_tool perimeter_addresses perimeter_names perimeter_port
+    SHELL=$BASH script -qec "$(declare -p perimeter tccpctl programs); customer ${*:2}" /dev/null <<<"$1"
+}
+
 # Runs the agent as a closed node's init does before the launcher.
 unlock() {
     mkdir -p "$1/drive"
@@ -185,9 +203,20 @@ request_renewal() {
     customer_user_make
     truncate -s 1M idle.raw
     printf '0: faf4\n1fe: 55aa\n' | xxd -r - idle.raw
-    customer image seal idle.raw --out image --vcpu 1 --memory 32M --no-kernel-profile
+    seal image
     run -1 customer vm launch image --name web --needs-host-profile
     [[ $output == *"have not stated"*"nothing was sent"* ]]
+    mkdir -p .config/tccp
+    echo 'needs-host-profile = true' >.config/tccp/strict.conf
+    run -1 customer vm launch image --name web --context strict
+    [[ $output == *"nothing was sent"*"the context sets"* ]]
+    # To a client that has seen a statement, the operator is now withholding it.
+    touch ".local/state/tccp/$(cat id).closed"
+    refuses "nothing was sent" customer vm launch image --name web
+    refuses "nothing was sent" customer vm launch image --name web --dry-run
+    rm ".local/state/tccp/$(cat id).closed"
+    run -1 customer vm launch image --name web
+    [[ $output != *"host profile"* && $output != *ordinary* ]]
     [ ! -e image/web.launch ]
     refuses "have not stated" customer perimeter show --closed first.closed
     refuses "1 of 2 signatures" perimeter_ctl perimeter apply --closed half.closed
@@ -260,21 +289,56 @@ request_renewal() {
     refute perimeter_logged n1 'terminating on signal'
 }
 
+@test "in a mixed perimeter, a launch without a choice warns a script and asks a person" {
+    [ -e ".local/state/tccp/$(cat id).closed" ]
+    cp -rp image unreserved
+    run -1 answers n vm launch image --name unsure
+    [[ $output == *"Allow ordinary hosts?"*"nothing was done"* ]]
+    printf 'name = "unsure"\nimage = "image"\n' >unsure.vm
+    run -1 answers n vm apply unsure.vm
+    [[ $output == *"Allow ordinary hosts?"*"nothing was done"* ]]
+    [ ! -e image/unsure.launch ]
+    run -0 customer vm launch image --name unsure --dry-run -q
+    [[ $output == *"warning: unsure may run on an ordinary node"* ]]
+    run -0 customer vm launch image --name unsure --dry-run --allow-ordinary-hosts
+    [[ $output != *warning* ]]
+    answers y vm launch image --name unsure --node n3 --wait
+    refuses "lacks the host profile" customer vm apply unsure.vm --context strict
+    echo 'allow-ordinary-hosts = true' >>unsure.vm
+    customer vm apply unsure.vm --context strict
+    customer vm stop unsure --force --yes --wait
+}
+
 @test "the proof says yes only for a VM that required it, and verifies offline" {
     run -1 customer vm launch image --name web --needs-host-profile --node n3
     run -0 customer vm launch image --name web --needs-host-profile --node n1 --may-migrate --wait
     grep -iE '^host profile:? +yes' <<<"$output"
     [[ $output != *"its root can read"* ]]
     [ "$(perimeter_tool vm proof verify image/web.proof --perimeter "$(cat id)" -o json | jq '.[0].host_profile')" = true ]
-    customer vm launch image --name plain --node n1 --may-migrate --wait
+    customer vm launch image --name plain --allow-ordinary-hosts --node n1 --may-migrate --wait
     proves plain false
     run -64 customer vm launch image --name plain --again --needs-host-profile
+    run -64 customer vm launch image --name plain --again
+    run -1 customer vm launch image --name plain --again --allow-ordinary-hosts -o json
+    [[ $output == *already-exists* ]]
+    run -1 customer vm launch image --name web --again -o json
+    [[ $output == *already-exists* ]]
 
     # The record ends with a key holder's signature. Without it, the coordinator's word is not enough.
     cp -rp image forged
     truncate -s -4 forged/web.launch
     printf XXXX >>forged/web.launch
     [ "$(customer vm proof verify forged/web.proof -o json | jq '.[0].host_profile')" = false ]
+}
+
+@test "a proof without the profile fails on request" {
+    customer vm proof verify image/plain.proof
+    customer vm proof verify image/web.proof --needs-host-profile
+    refuses "plain lacks the host profile" customer vm proof verify image/{plain,web}.proof --needs-host-profile -q
+    refuses "lacks the host profile" customer vm proof get plain --needs-host-profile
+    refuses "lacks the host profile" customer vm proof get image/plain.launch --needs-host-profile
+    refuses "lacks the host profile" customer vm proof verify image/plain.proof --context strict
+    customer vm proof verify image/plain.proof --context strict --allow-ordinary-hosts
 }
 
 @test "migration, restart, data disks and copies stay on closed nodes" {
@@ -296,6 +360,74 @@ request_renewal() {
     customer vm copy web twin --policy vm-policy --wait --timeout 90s
     proves twin true
     customer vm stop twin --force --yes --wait
+}
+
+@test "with the closed nodes cordoned, a forgotten flag sends no backup to the ordinary node" {
+    perimeter_ctl node cordon n1
+    perimeter_ctl node cordon n2
+    finds_no_node copy web backup --leave-out web-data --timeout 90s
+    finds_no_node import backup --name leak
+    finds_no_node launch backup --name leak
+    echo 'needs-host-profile = false' >off-policy
+    finds_no_node launch backup --name leak --policy off-policy
+    finds_no_node import backup --name leak --policy off-policy --context strict
+    # Nothing but the key is left to say what the backup needs.
+    cp -r backup bare
+    rm bare/settings bare/vm.key
+    finds_no_node launch bare --name leak --key-file - <backup/vm.key
+    printf 'name = "leak"\nimage = "bare"\nkey-file = "backup/vm.key"\n' >leak.vm
+    finds_no_node apply leak.vm --yes
+}
+
+@test "backups keep the requirement between this client and that of release 0.3" {
+    local old=$TOP_BUILDDIR/releases/3052f1a/build/cli/tccpctl
+
+    [ -x "$old" ] || skip "release 0.3 is not built"
+    tool=$old finds_no_node import backup --name leak
+    tool=$old customer vm export web old-backup --leave-out web-data --timeout 90s
+    finds_no_node launch old-backup --name leak --dry-run
+    [[ $output == *"reserved for closed hosts"* ]]
+    printf x >>old-backup/settings
+    finds_no_node launch old-backup --name leak --dry-run
+}
+
+@test "an image stays reserved by its key, by the file beside that, or by a launch record" {
+    finds_no_node launch image --name leak
+    finds_no_node launch unreserved --name leak --key-file image/vm.key
+    finds_no_node launch unreserved --name leak --context strict --dry-run
+    # Release 0.3 left only the record.
+    cp image/web.launch unreserved
+    finds_no_node launch unreserved --name leak --dry-run
+    truncate -s 9 unreserved/web.launch
+    finds_no_node launch unreserved --name leak --dry-run
+    rm unreserved/web.launch
+    customer vm launch unreserved --name leak --dry-run
+    seal reserved --needs-host-profile
+    finds_no_node launch reserved --name leak
+}
+
+@test "a rescue keeps the requirement, also without the launch record" {
+    customer vm rescue "$(find shared -name "$(vm_id twin)")" --image twin --out rescued
+    finds_no_node import rescued --name leak
+    rm twin/twin.launch
+    customer vm rescue "$(find shared -name "$(vm_id twin)")" --image twin --out guessed
+    rm guessed/settings
+    finds_no_node launch guessed --name leak
+    customer vm rescue "$(find shared -name "$(vm_id plain)")" --image image --out ordinary
+    customer vm import ordinary --name leak --dry-run
+}
+
+@test "an owner can still choose ordinary hosts, for one launch" {
+    run -64 customer vm launch image --name chosen --allow-ordinary-hosts --needs-host-profile
+    run -0 customer vm import backup --name chosen --policy off-policy --dry-run -q
+    [[ $output == *"may run on an ordinary node"* ]]
+    customer vm apply leak.vm --allow-ordinary-hosts --dry-run
+    customer vm import backup --name chosen --allow-ordinary-hosts --context strict --wait
+    [ "$(perimeter_json .node vm get chosen)" = n3 ]
+    customer vm stop chosen --force --yes --wait
+    finds_no_node launch backup --name leak
+    perimeter_ctl node uncordon n1
+    perimeter_ctl node uncordon n2
 }
 
 @test "the trait follows the set that accepts the node, and a staged set gives none" {
@@ -368,9 +500,26 @@ request_renewal() {
     eventually 90 tc2 n1 -- proves web true
 }
 
+@test "where all hosts are closed, the profile is the default, and vm apply leaves it in place" {
+    closed_manifest 6 members2.policy node.policy node2.policy lax.policy=staged
+    sed -i 's/ policy = any/ policy = compute/' manifest
+    sign 2
+    sign 4
+    perimeter_ctl perimeter apply manifest.signed --accept stranded-disks
+    eventually 60 tc2 n1 -- has_profile n1 true
+    cp -rp unreserved fresh
+    printf 'name = "default"\nimage = "fresh"\nnode = "n1"\n' >default.vm
+    run -0 customer vm apply default.vm
+    [[ $output == *"the default where all hosts are closed"* ]]
+    proves default true
+    [ "$(customer vm apply default.vm -o json | jq .changed)" = false ]
+    customer vm stop default --force --yes --wait
+}
+
 @test "a set for another perimeter gives no trait" {
     # No key holder would check this set, so their ledgers are forged.
-    closed_manifest 6 members2.policy foreign.policy
+    closed_manifest 7 members2.policy foreign.policy
+    sed -i 's/ policy = any/ policy = compute/' manifest
     for key in 2 4; do
         echo "checked 1 $(digest foreign.policy.set)" >>ete/key-$key.pem.ledger
         sign $key
@@ -380,4 +529,6 @@ request_renewal() {
     image_boot n2 foreign.efi
     perimeter_start n2
     eventually 60 tc2 n2 -- has_profile n2 false
+    run customer vm launch unreserved --name unsure --dry-run
+    [[ $output == *"may run on an ordinary node"* ]]
 }

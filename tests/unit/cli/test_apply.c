@@ -102,7 +102,8 @@ TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 {
     static const char compared[] = " name network allow ssh-key user-data hostname second-key "
                                    "memory vcpu disk-size ephemeral vtpm ";
-    static const char launch_only[] = " again dry-run key-file leave-out location node validity ";
+    static const char launch_only[] = " again dry-run key-file leave-out location node validity "
+                                      "allow-ordinary-hosts ";
 
     for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
          spec++) {

@@ -1,4 +1,5 @@
 /* What a customer says of a VM, and keeps of its launch. */
+#include "cli/vm/host_choice.h"
 #include "cli/vm/policy_options.h"
 #include "cli/vm/vm.h"
 
@@ -8,6 +9,41 @@
 #include "tests/support/cluster/perimeter.h"
 
 #include <string.h>
+
+/* ---- the choice of hosts ---- */
+
+static void host_invariants_check(struct launch_facts facts)
+{
+    const enum host_choice choice = host_choice_make(&facts);
+    const bool is_closed = host_choice_reason(choice) != NULL;
+    enum host_choice unexamined;
+
+    if (facts.wish == WISH_ORDINARY) {
+        assert_int_equal(choice, HOSTS_ANY_BY_WISH);
+    } else if (facts.wish == WISH_CLOSED || facts.context_demands ||
+               (facts.wish == WISH_NONE && facts.image == PROTECTION_REQUIRED)) {
+        assert_true(is_closed);
+    } else if (facts.wish == WISH_DROPPED || facts.perimeter != PERIMETER_OPEN) {
+        assert_true(is_closed || choice == HOSTS_ANY_AFTER_WARNING);
+    } else {
+        assert_int_equal(choice, HOSTS_ANY_BY_DEFAULT);
+    }
+    facts.perimeter = PERIMETER_OPEN;
+    unexamined = host_choice_make(&facts);
+    assert_true(unexamined == HOSTS_ANY_BY_DEFAULT || unexamined == choice);
+}
+
+TEST(only_an_explicit_choice_lifts_the_host_profile_in_any_perimeter)
+{
+    for (unsigned wish = 0; wish <= WISH_DROPPED; wish++) {
+        for (unsigned image = 0; image <= PROTECTION_REQUIRED; image++) {
+            for (unsigned hosts = 0; hosts <= PERIMETER_UNPROVEN; hosts++) {
+                host_invariants_check((struct launch_facts){wish, false, image, hosts});
+                host_invariants_check((struct launch_facts){wish, true, image, hosts});
+            }
+        }
+    }
+}
 
 /* ---- requirements ---- */
 

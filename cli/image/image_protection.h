@@ -1,0 +1,34 @@
+/*
+ * Records and finds out that an image is reserved for closed hosts. Each of these says so:
+ *
+ * - its key, if the requirement was known when the key was made;
+ * - a file KEY.closed beside its key, from the first launch that required the host profile;
+ * - the launch record of such a VM in its directory;
+ * - a backup's settings.
+ *
+ * Release 0.3 wrote only the last two. Invariant: no source can cancel another, so a forged file
+ * can only add the requirement.
+ */
+#ifndef TCCP_CLI_IMAGE_PROTECTION_H
+#define TCCP_CLI_IMAGE_PROTECTION_H
+
+#include "cli/image/image_folder.h"
+#include "cli/vm/host_choice.h"
+
+/* Puts the requirement into a new random key, before its first use. */
+void image_key_protect(struct secret *key);
+
+/* In these functions, `key_file` is NULL for the directory's own vm.key. */
+
+/* Writes KEY.closed, unless the key itself has the requirement. A failure is only a warning,
+ * because the key may come from a pipe or a read-only mount. */
+void image_protection_store(const struct cli *cli, const struct image_folder *image,
+                            const char *key_file, struct view key);
+
+/* Checks all sources. Reports nothing. */
+enum image_protection image_protection_find(const struct image_folder *image, const char *key_file,
+                                            struct view key);
+/* Checks those that can be read without the key. Reports nothing. */
+enum image_protection image_protection_of_launches(const char *directory, const char *key_file);
+
+#endif
