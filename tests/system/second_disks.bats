@@ -700,7 +700,7 @@ has_no_snapshots() {
     local record
 
     only_with_all
-    launch frail n1 --wait
+    launch frail n1 --no-restart --wait
     customer vm disk add frail scrap 8M --wait
     finds frail scrap 0
     record=$(written frail scrap)
