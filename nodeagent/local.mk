@@ -251,5 +251,5 @@ nodeagent_nodeagent_SOURCES = %D%/main.c %D%/mark_command.c %D%/mark_command.h \
 	%D%/software_list.c %D%/software_list.h \
 	%D%/unlock.c %D%/unlock.h
 nodeagent_nodeagent_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-nodeagent_nodeagent_LDADD = $(VERSION_STAMP) lib/checkup/libcheckup.a lib/policy/libpolicy.a $(LINK_VMS)
+nodeagent_nodeagent_LDADD = $(VERSION_STAMP) lib/checkup/libcheckup.a lib/policy/libpolicy.a $(LINK_VMS) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/nodeagent.8 docs/man/nodeagent.conf.5

@@ -15,6 +15,7 @@
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
+#include "lib/daemon/service_filter.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/transport/connection.h"
 #include "lib/transport/timer.h"
@@ -665,6 +666,9 @@ int main(int argc, char **argv)
                                        .must_lock_memory = !config.development},
             &is_locked, harden_error) != STATUS_OK) {
         return complain(harden_error);
+    }
+    if (service_filter_enter(FILTER_FOR_AGENT) != STATUS_OK) {
+        return complain(SERVICE_FILTER_ERROR);
     }
     daemon_log_start(config.log_level);
     return program_run(&options, &config, launcher_fd, port_fd, is_locked);

@@ -180,4 +180,4 @@ LINK_TCD = tcd/libtcd.a tcd/libreplica.a tcd/core/libcore.a tcd/libauthority.a l
 sbin_PROGRAMS += tcd/tcd
 tcd_tcd_SOURCES = %D%/main.c %D%/check_command.c %D%/check_command.h
 tcd_tcd_CPPFLAGS = $(tcd_libtcd_a_CPPFLAGS)
-tcd_tcd_LDADD = $(VERSION_STAMP) lib/checkup/libcheckup.a $(LINK_TCD)
+tcd_tcd_LDADD = $(VERSION_STAMP) lib/checkup/libcheckup.a $(LINK_TCD) $(SECCOMP_LIBS)

@@ -4,6 +4,7 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
+#include "lib/daemon/service_filter.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/transport/timer.h"
 #include "tcd/check_command.h"
@@ -246,6 +247,9 @@ int main(int argc, char **argv)
                                                  .keep_fd_count = tcd.drive ? 1 : 0},
                       &tcd.memory_is_locked, harden_error) != STATUS_OK) {
         return fail(harden_error);
+    }
+    if (service_filter_enter(FILTER_FOR_MEMBER) != STATUS_OK) {
+        return fail(SERVICE_FILTER_ERROR);
     }
     heap_keep();
     daemon_log_start(tcd.config.log_level);
