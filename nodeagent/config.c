@@ -25,6 +25,7 @@ static const struct config_key keys[] = {
      .type = CONFIG_NUMBER,
      .default_number = 20480,
      .number_max = UINT32_MAX},
+    {.name = "require-verity", .type = CONFIG_FLAG},
     {.name = "image-networks", .type = CONFIG_STRINGS},
     {.name = "image-ca", .type = CONFIG_STRING},
     {.name = "image-patience-s",
@@ -144,6 +145,7 @@ static enum status image_networks_read(struct nodeagent_config *config, char *re
 static enum status images_read(struct nodeagent_config *config, char *ret_error)
 {
     config->image_cache_size = config_number(config->file, "image-cache-mib") << 20;
+    config->requires_verity = config_flag(config->file, "require-verity");
     config->image_patience_s = (unsigned)config_number(config->file, "image-patience-s");
     config->image_ca_path = optional_string(config, "image-ca");
     if (config->image_ca_path && config->image_ca_path[0] != '/') {

@@ -27,6 +27,7 @@ struct nodeagent_config {
     char image_networks[REACH_TEXT_SIZE]; /* for reach_parse() */
     const char *image_ca_path;            /* absolute; NULL: the system's CAs */
     unsigned image_patience_s;
+    bool requires_verity;
     const char *tcti;
     const char *ek_certificate_path; /* "": none */
     const char *event_log_path, *ima_log_path;

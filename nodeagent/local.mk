@@ -225,6 +225,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/image/image_fetch.c %D%/image/image_fetch.h \
 	%D%/image/image_jobs.c %D%/image/image_jobs.h \
 	%D%/image/image_overlay.c %D%/image/image_overlay.h \
+	%D%/image/verity.c %D%/image/verity.h \
 	%D%/image/image_shelf.c %D%/image/image_shelf.h \
 	%D%/image/image_source.c %D%/image/image_source.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \

@@ -501,7 +501,8 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .images = {images,
                        config->image_cache_size,
                        {program->fetch_program, config->image_networks, config->image_ca_path,
-                        config->image_patience_s}},
+                        config->image_patience_s},
+                       config->requires_verity},
             .shared_folder =
                 config->shared_directory ? program->directories[STORAGE_SHARED].marked_path : NULL,
             .migration_address = config->migration_address,

@@ -4,12 +4,14 @@
 #include "appliance/init/spawn.h"
 #include "lib/appliance/init_link.h"
 #include "lib/appliance/volume.h"
+#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
+#include <linux/fsverity.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
@@ -96,6 +98,37 @@ bool crypt_volume_unmount(struct crypt_volume *volume)
     return !volume->is_mounted;
 }
 
+static bool file_system_mount(struct crypt_volume *volume)
+{
+    volume->is_mounted =
+        mount(VOLUME_DEVICE, HOST_VOLUME_DIRECTORY, "ext4",
+              MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOATIME, "errors=remount-ro") == 0;
+    return volume->is_mounted;
+}
+
+static bool file_system_lacks_verity(void)
+{
+    OWN(fd) int root = open(HOST_VOLUME_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return ioctl(root, FS_IOC_MEASURE_VERITY, &(struct fsverity_digest){0}) != 0 &&
+           errno == EOPNOTSUPP;
+}
+
+/*
+ * New volumes and those of release 0.3 get fs-verity in the same way. The first mount lets the
+ * kernel replay the journal, which tune2fs would otherwise do. If tune2fs fails, the agent finds
+ * the feature missing and refuses to start.
+ */
+static bool file_system_mount_with_verity(struct crypt_volume *volume)
+{
+    if (file_system_mount(volume) && file_system_lacks_verity() && crypt_volume_unmount(volume)) {
+        (void)spawn_tool(volume->panel, PRIVILEGE_FILE_SYSTEM,
+                         SPAWN_ARGUMENTS("tune2fs", "-O", "verity", VOLUME_DEVICE), -1);
+        return file_system_mount(volume);
+    }
+    return volume->is_mounted;
+}
+
 const char *crypt_volume_mount(struct crypt_volume *volume, struct view key, bool formats)
 {
     const struct digest key_digest = sha256(key);
@@ -113,11 +146,9 @@ const char *crypt_volume_mount(struct crypt_volume *volume, struct view key, boo
     if (formats && !file_system_make(volume)) {
         return "creating its file system";
     }
-    if (mount(VOLUME_DEVICE, HOST_VOLUME_DIRECTORY, "ext4",
-              MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOATIME, "errors=remount-ro") != 0) {
+    if (!file_system_mount_with_verity(volume)) {
         return "mounting its file system";
     }
-    volume->is_mounted = true;
     volume->key_digest = key_digest;
     if (!state_directory_make(HOST_VOLUME_DIRECTORY "/tcd") ||
         !state_directory_make(HOST_VOLUME_DIRECTORY "/nodeagent")) {

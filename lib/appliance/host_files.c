@@ -212,6 +212,7 @@ static void launcher_write(const struct rendering *rendering, struct writer *tex
 static void agent_write(const struct rendering *rendering, struct writer *text)
 {
     service_write(rendering, SETTING_FOR_AGENT, text);
+    writer_format(text, "require-verity = true\n");
     writer_format(text, "epoch-min = %" PRIu64 "\n", rendering->image->epoch_min);
 }
 

@@ -27,7 +27,11 @@ static void on_problem(void *argument, const struct disk_answer *answer)
 
     disk->asks_why = false;
     if (disk->is_waited_for) {
-        problem_set(disk, answer->problem[0] ? answer->problem : "a read or write has failed");
+        problem_set(disk,
+                    answer->problem[0]
+                        ? answer->problem
+                        : "a read or write has failed; if the node's copy of the image is damaged, "
+                          "`tccpctl vm stop --force` and `vm start` replace it");
     }
 }
 

@@ -1,6 +1,7 @@
 #include "nodeagent/image/image_cache.h"
 
 #include "nodeagent/image/image_shelf.h"
+#include "nodeagent/image/verity.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
@@ -19,6 +20,8 @@ enum { HASH_STEP_SIZE = 256 * 1024, WAIT_STEP_NS = 100 * 1000 * 1000 };
 
 struct image_cache {
     struct download_settings download;
+    bool requires_verity;
+    atomic_uint read_error_count;
     uv_mutex_t mutex; /* over the shelf and its records */
     uv_cond_t claim_ended;
     struct shelf shelf;
@@ -93,6 +96,32 @@ static enum status file_hash(const struct errand *errand, int fd, struct refusal
                         hex_short(digest_view(&blob->digest)).text);
 }
 
+static bool file_describe(struct image_cache *cache, int fd, struct hashed_file *ret_file)
+{
+    ret_file->read_error_count = atomic_load(&cache->read_error_count);
+    ret_file->verity = verity_digest(fd);
+    return fstat(fd, &ret_file->info) == 0;
+}
+
+/* Protects the file, and then hashes it. ret_hashed describes it between these two steps. */
+static enum status file_verify(const struct errand *errand, int fd, struct hashed_file *ret_hashed,
+                               struct refusal *ret_refusal)
+{
+    const int error = verity_enable(fd) ? 0 : errno;
+
+    if (!file_describe(errand->cache, fd, ret_hashed)) {
+        return STATUS_IO;
+    }
+    if (errand->cache->requires_verity &&
+        digest_equal(&ret_hashed->verity, &(struct digest){{0}})) {
+        return error == 0 || error == EIO
+                   ? STATUS_IO
+                   : refuse(ret_refusal, REFUSAL_NO_ROOM,
+                            "the node cannot protect the file with fs-verity: %s", strerror(error));
+    }
+    return file_hash(errand, fd, ret_refusal);
+}
+
 static int file_open(const struct errand *errand, const struct shelf_file *file, int flags)
 {
     return openat(errand->cache->shelf.folder_fd, file->name.text,
@@ -100,11 +129,15 @@ static int file_open(const struct errand *errand, const struct shelf_file *file,
 }
 
 /* The rest of the part. Only a descriptor that cannot read leaves this process. */
-static enum status part_extend(struct errand *errand, int flags, struct refusal *ret_refusal)
+static enum status part_extend(struct errand *errand, struct refusal *ret_refusal)
 {
     const struct image_interest interest = {download_is_needed, errand};
-    OWN(fd) int fd = file_open(errand, errand->part, O_WRONLY | O_CREAT | flags);
+    OWN(fd) int fd = file_open(errand, errand->part, O_WRONLY | O_CREAT);
 
+    /* A part that fs-verity protects is complete. Only its hashing was interrupted. */
+    if (fd < 0 && errno == EPERM) {
+        return STATUS_OK;
+    }
     if (fd < 0) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no storage for the image: %s",
                       strerror(errno));
@@ -114,14 +147,17 @@ static enum status part_extend(struct errand *errand, int flags, struct refusal 
 }
 
 /* ret_hashed: the file as it was before its first byte was hashed. */
-static enum status part_complete(struct errand *errand, bool goes_on, struct stat *ret_hashed,
-                                 struct refusal *ret_refusal)
+static enum status part_complete(struct errand *errand, bool goes_on,
+                                 struct hashed_file *ret_hashed, struct refusal *ret_refusal)
 {
     OWN(fd) int fd = -1;
 
-    TRY(part_extend(errand, goes_on ? 0 : O_TRUNC, ret_refusal));
+    if (!goes_on) {
+        (void)unlinkat(errand->cache->shelf.folder_fd, errand->part->name.text, 0);
+    }
+    TRY(part_extend(errand, ret_refusal));
     fd = file_open(errand, errand->part, O_RDONLY);
-    return fd >= 0 && fstat(fd, ret_hashed) == 0 ? file_hash(errand, fd, ret_refusal) : STATUS_IO;
+    return fd >= 0 ? file_verify(errand, fd, ret_hashed, ret_refusal) : STATUS_IO;
 }
 
 /* --- with the lock, which is given up for what takes long --- */
@@ -147,33 +183,49 @@ static bool file_is_unchanged(const struct stat *before, const struct stat *now)
            before->st_ctim.tv_nsec == now->st_ctim.tv_nsec;
 }
 
+static bool is_still_verified(const struct shelf_file *file, const struct hashed_file *now)
+{
+    return file->is_hashed && file_is_unchanged(&file->hashed.info, &now->info) &&
+           digest_equal(&file->hashed.verity, &now->verity) &&
+           file->hashed.read_error_count == now->read_error_count;
+}
+
+static bool is_bad_copy(enum status status, const struct refusal *refusal)
+{
+    return status == STATUS_IO ||
+           (status == STATUS_REFUSED && refusal->code == REFUSAL_IMAGE_DIGEST);
+}
+
 /* STATUS_NOT_FOUND: it was not the blob, and is gone. */
-static enum status whole_open(struct errand *errand, int *ret_fd)
+static enum status whole_open(struct errand *errand, int *ret_fd, struct refusal *ret_refusal)
 {
     struct shelf_file *whole = errand->whole;
     const uint64_t size = errand->request->blob->size;
     OWN(fd) int fd = file_open(errand, whole, O_RDONLY);
     enum status status = STATUS_OK;
-    struct stat info;
+    struct hashed_file now;
 
-    if (fd < 0 && errno != ENOENT && errno != ELOOP && errno != EACCES) {
+    /* Any other error is about the file. A damaged fs-verity descriptor gives one of several. */
+    if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
         return STATUS_IO;
     }
-    if (fd < 0 || fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || fcntl(fd, F_SETFL, 0) != 0) {
-        status = STATUS_NOT_FOUND;
-    } else if (!whole->is_hashed || !file_is_unchanged(&whole->hashed, &info) ||
-               (size != 0 && (uint64_t)info.st_size != size)) {
+    if (fd < 0 || !file_describe(errand->cache, fd, &now) || !S_ISREG(now.info.st_mode) ||
+        fcntl(fd, F_SETFL, 0) != 0) {
+        status = STATUS_IO;
+    } else if (!is_still_verified(whole, &now) ||
+               (size != 0 && (uint64_t)now.info.st_size != size)) {
         claim_begin(errand->cache, whole);
-        status = file_hash(errand, fd, NULL);
+        status = file_verify(errand, fd, &now, ret_refusal);
         claim_end(errand->cache, whole);
     }
     if (status == STATUS_OK) {
+        whole->hashed = now;
         /* The order of use, for the next agent. */
-        whole->is_hashed = futimens(fd, NULL) == 0 && fstat(fd, &whole->hashed) == 0;
+        whole->is_hashed = futimens(fd, NULL) == 0 && fstat(fd, &whole->hashed.info) == 0;
         *ret_fd = fd_take(&fd);
         return STATUS_OK;
     }
-    if (status == STATUS_CLOSED || status == STATUS_NO_MEMORY) {
+    if (!is_bad_copy(status, ret_refusal)) {
         return status;
     }
     log_event(LOG_WARNING, "image-cache-damaged", "blob=%s",
@@ -183,7 +235,7 @@ static enum status whole_open(struct errand *errand, int *ret_fd)
 }
 
 /* The part was hashed, and becomes the blob. Renaming changes its ctime. */
-static enum status part_promote(struct errand *errand, const struct stat *hashed)
+static enum status part_promote(struct errand *errand, const struct hashed_file *hashed)
 {
     struct shelf *shelf = &errand->cache->shelf;
     struct shelf_file *whole = errand->whole;
@@ -195,17 +247,13 @@ static enum status part_promote(struct errand *errand, const struct stat *hashed
         return STATUS_IO;
     }
     shelf_measure(shelf, whole);
+    whole->hashed = *hashed;
     whole->is_hashed =
-        file_is_unchanged(hashed, &info) &&
-        fstatat(shelf->folder_fd, whole->name.text, &whole->hashed, AT_SYMLINK_NOFOLLOW) == 0;
+        file_is_unchanged(&hashed->info, &info) &&
+        fstatat(shelf->folder_fd, whole->name.text, &whole->hashed.info, AT_SYMLINK_NOFOLLOW) == 0;
     log_event(LOG_INFO, "image-fetched", "blob=%s bytes=%" PRIu64,
               hex_short(digest_view(&errand->request->blob->digest)).text, whole->size);
     return STATUS_OK;
-}
-
-static bool is_other_blob(enum status status, const struct refusal *refusal)
-{
-    return status == STATUS_REFUSED && refusal->code == REFUSAL_IMAGE_DIGEST;
 }
 
 static enum status part_fetch(struct errand *errand, struct refusal *ret_refusal)
@@ -214,21 +262,21 @@ static enum status part_fetch(struct errand *errand, struct refusal *ret_refusal
     struct shelf_file *part = errand->part;
     const struct image_blob *blob = errand->request->blob;
     const bool goes_on = part->exists && part->size <= blob->size;
-    struct stat hashed = {0};
+    struct hashed_file hashed = {0};
     enum status status;
 
     TRY(shelf_reserve(shelf, part, image_blob_size_max(blob), ret_refusal));
     claim_begin(errand->cache, part);
     status = part_complete(errand, goes_on, &hashed, ret_refusal);
     /* The fault may lie in the beginning: a power cut, or a file that has been replaced since. */
-    if (goes_on && is_other_blob(status, ret_refusal)) {
+    if (goes_on && is_bad_copy(status, ret_refusal)) {
         status = part_complete(errand, false, &hashed, ret_refusal);
     }
     claim_end(errand->cache, part);
     if (status == STATUS_OK && !errand->whole->exists) {
         status = part_promote(errand, &hashed);
     }
-    if (errand->whole->exists || is_other_blob(status, ret_refusal)) {
+    if (errand->whole->exists || is_bad_copy(status, ret_refusal)) {
         shelf_discard(shelf, part);
     } else {
         shelf_measure(shelf, part);
@@ -244,7 +292,7 @@ static enum status errand_run(struct errand *errand, int *ret_fd, struct refusal
 
     while (!errand_is_cancelled(errand)) {
         if (whole->exists && !whole->is_claimed) {
-            const enum status status = whole_open(errand, ret_fd);
+            const enum status status = whole_open(errand, ret_fd, ret_refusal);
 
             if (status != STATUS_NOT_FOUND || has_fetched) {
                 return status;
@@ -295,6 +343,11 @@ enum status image_cache_get(struct image_cache *cache, const struct blob_request
     return status;
 }
 
+void image_cache_note_read_error(struct image_cache *cache)
+{
+    atomic_fetch_add(&cache->read_error_count, 1);
+}
+
 enum status image_cache_open(const struct image_cache_config *config,
                              struct image_cache **ret_cache)
 {
@@ -305,6 +358,11 @@ enum status image_cache_open(const struct image_cache_config *config,
         return STATUS_NO_MEMORY;
     }
     status = shelf_open(&cache->shelf, config->folder, config->size_max);
+    if (status == STATUS_OK && config->requires_verity &&
+        !verity_is_available(cache->shelf.folder_fd)) {
+        shelf_close(&cache->shelf);
+        status = STATUS_UNSUPPORTED;
+    }
     if (status != STATUS_OK) {
         free(cache);
         return status;
@@ -312,6 +370,7 @@ enum status image_cache_open(const struct image_cache_config *config,
     /* On Linux neither takes anything that could be lacking. */
     ASSERT(uv_mutex_init(&cache->mutex) == 0 && uv_cond_init(&cache->claim_ended) == 0);
     cache->download = config->download;
+    cache->requires_verity = config->requires_verity;
     *ret_cache = cache;
     return STATUS_OK;
 }

@@ -1,6 +1,7 @@
 #include "nodeagent/image/image_jobs.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <uv.h>
 
 /* The agent's memory is locked, so a stack costs all of its size. */
@@ -40,6 +41,13 @@ static unsigned *count_of(struct image_jobs *jobs, const struct image_order *ord
     return order->profile ? &jobs->profile_count : &jobs->count;
 }
 
+void image_jobs_note_failure(struct image_jobs *jobs, const char *message)
+{
+    if (jobs && !jobs->is_closing && message && strcasestr(message, "input/output error")) {
+        image_cache_note_read_error(jobs->cache);
+    }
+}
+
 static void job_finish(struct image_jobs *jobs, struct image_job **place)
 {
     struct image_job *job = *place;
@@ -47,6 +55,9 @@ static void job_finish(struct image_jobs *jobs, struct image_job **place)
     *place = job->next;
     --*count_of(jobs, &job->order);
     (void)uv_thread_join(&job->thread);
+    image_jobs_note_failure(jobs, job->result.status == STATUS_REFUSED
+                                      ? job->result.refusal.detail
+                                      : status_text(job->result.status));
     job->done(job->argument, &job->result);
     free(job);
 }

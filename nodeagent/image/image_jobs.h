@@ -27,6 +27,10 @@ WARN_UNUSED enum status image_jobs_open(struct uv_loop_s *loop,
 /* Cancels all jobs, waits for them and runs their done(). NULL is fine. */
 void image_jobs_close(struct image_jobs *jobs);
 
+/* Takes the message of any failure in which a cached file may have had a part. QEMU reports a read
+ * error only as text, and without the file's name. Both arguments may be NULL. */
+void image_jobs_note_failure(struct image_jobs *jobs, const char *message);
+
 /* done() runs once, on the loop, and the job is gone then. What the order points to has to last
  * until then; its cache, is_cancelled and restoring are set here. STATUS_BUSY beyond
  * the limits above. */

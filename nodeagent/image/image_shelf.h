@@ -21,6 +21,13 @@ struct shelf_name {
     char text[SHELF_NAME_SIZE]; /* zeroes behind its end */
 };
 
+/* What is remembered of a file whose content has been verified. */
+struct hashed_file {
+    struct stat info;
+    struct digest verity;      /* All zeroes without fs-verity. */
+    unsigned read_error_count; /* The cache's count at that time. */
+};
+
 struct shelf_file {
     struct shelf_name name;
     bool exists;
@@ -30,7 +37,7 @@ struct shelf_file {
     /* The cache's own. */
     bool is_claimed; /* one user works on it, without the lock */
     bool is_hashed;  /* by this process, when it was as `hashed` says */
-    struct stat hashed;
+    struct hashed_file hashed;
     unsigned failure_count; /* of its downloads; the last one's words follow */
     enum status failure;
     struct refusal refusal;

@@ -160,6 +160,7 @@ void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *
     char detail[RECORD_DETAIL_SIZE];
 
     FORMAT_ARGUMENTS(detail, sizeof detail, format);
+    image_jobs_note_failure(entry->vms->image_jobs, detail);
     /* What a migration was to bring here is with its source still. */
     if (outcome == RECORD_FAILED && entry->record.migration != 0 && !entry->record.is_whole) {
         outcome = RECORD_NOT_MOVED;
@@ -441,6 +442,9 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
         console_set_frozen(entry->guest->console, strcmp(name, "STOP") == 0);
     }
     entry_power_event(entry, name);
+    if (strcmp(name, "BLOCK_IO_ERROR") == 0 && data) {
+        image_jobs_note_failure(entry->vms->image_jobs, qmp_value_string(data, "reason"));
+    }
     disk_set_on_event(entry->disks, name, data);
     if (strcmp(name, "SHUTDOWN") == 0 && data && qmp_value_flag(data, "guest", &by_guest)) {
         entry->record.was_shut_down = by_guest;

@@ -578,7 +578,21 @@ static enum status folder_empty(const char *path)
     return STATUS_OK;
 }
 
-static enum status launcher_open(struct vms *vms)
+static enum status images_open(struct vms *vms, char *ret_error)
+{
+    const enum status status =
+        image_jobs_open(vms->config.loop, &vms->config.images, &vms->image_jobs);
+
+    if (status == STATUS_UNSUPPORTED) {
+        (void)snprintf(ret_error, LISTENER_ERROR_SIZE,
+                       "require-verity is set, but the state directory's file system lacks "
+                       "fs-verity; on ext4, "
+                       "`tune2fs -O verity DEVICE` adds it");
+    }
+    return status;
+}
+
+static enum status launcher_open(struct vms *vms, char *ret_error)
 {
     static const struct launcher_client_handlers handlers = {on_notice, on_inventory,
                                                              on_launcher_closed};
@@ -590,7 +604,7 @@ static enum status launcher_open(struct vms *vms)
         return STATUS_OK;
     }
     TRY(folder_empty(vms->folder));
-    TRY(image_jobs_open(vms->config.loop, &vms->config.images, &vms->image_jobs));
+    TRY(images_open(vms, ret_error));
     if (vms->config.port_fd >= 0) {
         TRY(port_client_new(vms->config.loop, vms->config.port_fd, &vms->cards));
     }
@@ -678,7 +692,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         &vms->consoles));
     TRY(disks_open(vms));
     TRY(port_open(vms, ret_error));
-    TRY(launcher_open(vms));
+    TRY(launcher_open(vms, ret_error));
     if (config->launcher_fd >= 0 && config->must_keep_memory && !host_memory_stays_here(why)) {
         /* For the operator, before a customer hears of it. */
         log_event(LOG_WARNING, "no-vm-will-start", "detail=\"%s\"", why);

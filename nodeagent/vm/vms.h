@@ -52,8 +52,8 @@ struct vms_config {
 };
 
 /* ret_error (LISTENER_ERROR_SIZE characters) says in a line what is wrong with migration_address
- * when that is it: STATUS_MALFORMED, STATUS_EXISTS (it is in use), STATUS_DENIED, STATUS_IO; else
- * it is "". */
+ * when that is it: STATUS_MALFORMED, STATUS_EXISTS (it is in use), STATUS_DENIED, STATUS_IO. It
+ * also explains STATUS_UNSUPPORTED, for missing fs-verity. Otherwise it is "". */
 WARN_UNUSED enum status vms_open(const struct vms_config *config, struct vms **ret_vms,
                                  char *ret_error);
 /* Whether the node has a VM, running or frozen, that a new registration could readopt. */
