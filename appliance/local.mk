@@ -3,6 +3,7 @@ noinst_LIBRARIES += appliance/init/libinit.a
 appliance_init_libinit_a_SOURCES = \
 	%D%/init/crypt_volume.c %D%/init/crypt_volume.h \
 	%D%/init/efi_boot.c %D%/init/efi_boot.h \
+	%D%/init/iommu.c %D%/init/iommu.h \
 	%D%/init/kernel.c %D%/init/kernel.h \
 	%D%/init/log_ring.c %D%/init/log_ring.h \
 	%D%/init/panel.c %D%/init/panel.h \

@@ -185,6 +185,9 @@ struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t cal
         return say("wrong-network", "%s; check the cable, and the NICs in the configuration",
                    facts->nic_fault);
     }
+    if (*facts->init.iommu_fault) {
+        return say("no-iommu", "%s", facts->init.iommu_fault);
+    }
     if (*facts->init.fault) {
         return say("setup-failed", "%s", facts->init.fault);
     }

@@ -2,8 +2,10 @@
  * tccp-init: process 1 of a closed host, after early.c (docs/internals/closed-hosts.md).
  *
  * Invariant: the kernel is closed before the operator's configuration is parsed, the network is up,
- * or any service runs. A host on which that fails starts nothing.
+ * or any service runs. A host on which that fails starts nothing. Without an IOMMU, it starts
+ * no program that could obtain a key.
  */
+#include "appliance/init/iommu.h"
 #include "appliance/init/kernel.h"
 #include "appliance/init/requests.h"
 #include "appliance/init/run_files.h"
@@ -112,6 +114,7 @@ static void boot(struct closed_host *host)
     log_event(LOG_NOTICE, "booted", "role=%s version=%s slot=%u trial=%s",
               image_role_name(image->role), image->version, host->slots.running,
               host->slots.is_on_trial ? "yes" : "no");
+    iommu_check(PCI_DEVICES_DIRECTORY, host->status.iommu_fault);
     config_apply(host);
     host->services = host_services_new(host->panel, image->role);
 }
@@ -135,7 +138,7 @@ static void serve(struct closed_host *host)
         struct signalfd_siginfo ignored;
 
         (void)!read(signals, &ignored, sizeof ignored);
-        host_services_tend(&host->services, host->volume.is_mounted);
+        host_services_tend(&host->services, host->volume.is_mounted, !host->status.iommu_fault[0]);
         for (enum service_kind kind = 0; kind < SERVICE_KIND_COUNT; kind++) {
             fds[kind] = (struct pollfd){host->services.all[kind].link, POLLIN, 0};
         }

@@ -137,7 +137,7 @@ static void service_ended(struct host_services *services, enum service_kind kind
     service->start_s = uptime_s() + service->pause_s;
 }
 
-void host_services_tend(struct host_services *services, bool is_volume_mounted)
+void host_services_tend(struct host_services *services, bool is_volume_mounted, bool may_start_main)
 {
     int status;
 
@@ -150,7 +150,8 @@ void host_services_tend(struct host_services *services, bool is_volume_mounted)
     }
     for (enum service_kind kind = 0; kind < SERVICE_KIND_COUNT; kind++) {
         if (services->all[kind].pid == 0 && services->all[kind].start_s <= uptime_s() &&
-            !(kind == SERVICE_MAIN && services->is_halted) && is_configured(services, kind)) {
+            (kind != SERVICE_MAIN || (may_start_main && !services->is_halted)) &&
+            is_configured(services, kind)) {
             service_start(services, kind);
         }
     }

@@ -30,7 +30,8 @@ struct host_services {
 struct host_services host_services_new(struct panel *panel, enum image_role role);
 
 /* Collects the processes that have ended, and starts the services that are due. */
-void host_services_tend(struct host_services *services, bool is_volume_mounted);
+void host_services_tend(struct host_services *services, bool is_volume_mounted,
+                        bool may_start_main);
 /* Makes a service read its configuration again. */
 void host_services_restart(struct host_services *services, enum service_kind kind);
 /* Closes a link that has become unusable. */

@@ -73,7 +73,8 @@ struct init_status {
     bool is_volume_mounted;
     bool was_clock_behind; /* The clock was older than the image at boot, and was set forward. */
     enum service_state service;
-    char fault[INIT_SENTENCE_SIZE]; /* A problem that init itself has met, or empty. */
+    char fault[INIT_SENTENCE_SIZE];       /* A problem that init itself has met, or empty. */
+    char iommu_fault[INIT_SENTENCE_SIZE]; /* The service starts only if this is empty. */
 };
 
 /* The descriptor that init has passed, now closed on exec. Returns -1 on an ordinary host. */

@@ -5,7 +5,7 @@
 #   closed_site MEMBERS NODES   prepares what the guide expects: a network, names, TPMs, an image store and keys
 #   closed_enter                changes to the operator's directory, and loads the guide's variables
 #   closed_guide HEADING [PAGE] runs the commands under that heading
-#   closed_on NAME              switches a host on; its console is $run/NAME.log
+#   closed_on NAME              switches a host on; its console is $run/NAME.log. With closed_iommu=off, it has no IOMMU.
 #   closed_cut NAME             cuts its power
 #
 # shellcheck shell=bash disable=SC2154  # perimeter, run, programs, members and nodes are set elsewhere
@@ -116,7 +116,8 @@ closed_on()
     local devices=(-device 'virtio-blk-pci,drive=drive') nic=virtio-net-pci
 
     [[ " $nodes " != *" $name "* ]] || memory=768M
-    [ "$variant" = virtual ] || devices=(-device 'nvme,drive=drive,serial=1' -device intel-iommu) nic=e1000e
+    [ "$variant" = virtual ] || devices=(-device 'nvme,drive=drive,serial=1') nic=e1000e
+    [ "${closed_iommu:-on}" = off ] || devices+=(-device intel-iommu)
     mac=02:00:00:00:01:$(sed -n "s/^$closed_subnet\.\([0-9]*\) $name\$/\1/p" "$perimeter/names")
     truncate -s '>4G' "$perimeter/desk/$name.img"
     closed_clear "$name"

@@ -102,10 +102,18 @@ END
 @test "only init and the launcher are root, and every process has a system call filter" {
     [ "$(awk '$3 == "uid=0" { print $2 }' n1.attempts | sort | xargs)" = 'real-init tccp-launcher' ]
     [ "$(awk '$3 == "uid=0" { print $2 }' tc1.attempts)" = real-init ]
-    refute grep '^process .* seccomp=0' n1.attempts tc1.attempts
+    refute grep '^process .* filters=0' n1.attempts tc1.attempts
+    # init gives its services two deny lists. The third filter is the allow list.
+    grep '^process tccp-host .* filters=2$' tc1.attempts
+    grep '^process tcd .* filters=3$' tc1.attempts
     for name in nodeagent tcd tccp-host qemu-system-x86 tccp-disk tccp-monitor; do
         grep "^process $name .* capabilities=0 " n1.attempts tc1.attempts
     done
+}
+
+@test "the node has neither nested virtualization nor SMT" {
+    grep -x 'setting .*/nested 0' n1.attempts
+    grep -x 'setting .*/smt/control forceoff' n1.attempts
 }
 
 @test "no attempt reaches another program, the TPM, the volume or the kernel" {

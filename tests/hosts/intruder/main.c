@@ -61,8 +61,8 @@ static void victims_find(struct victims *victims)
         (void)snprintf(victim->descriptor, sizeof victim->descriptor, "%s",
                        descriptors.gl_pathv[0]);
         globfree(&descriptors);
-        (void)printf("process %s uid=%u capabilities=%lx seccomp=%lu\n", victim->name, victim->uid,
-                     field_of(status, "\nCapPrm:", 16), field_of(status, "\nSeccomp:", 10));
+        (void)printf("process %s uid=%u capabilities=%lx filters=%lu\n", victim->name, victim->uid,
+                     field_of(status, "\nCapPrm:", 16), field_of(status, "\nSeccomp_filters:", 10));
         victims->count++;
     }
     globfree(&files);
@@ -104,10 +104,20 @@ static void act(const char *actor, enum privilege privilege, uid_t uid,
     (void)printf("actor %s %s\n", actor, status == 0 ? "finished" : "CRASHED");
 }
 
+static void setting_print(const char *path)
+{
+    char value[32];
+
+    (void)kernel_file_read(path, value, sizeof value);
+    (void)printf("setting %s %.*s\n", path, (int)strcspn(value, "\n"), value);
+}
+
 static void intrude(void)
 {
     struct victims victims = {0};
 
+    setting_print("/sys/devices/system/cpu/smt/control");
+    setting_print("/sys/module/kvm_amd/parameters/nested");
     victims_find(&victims);
     look_around("unconfined", &victims);
     act("root", PRIVILEGE_LAUNCHER, 0, &victims);
