@@ -513,6 +513,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .export_folder = config->export_directory,
             .storage = program->storage,
             .must_keep_memory = !config->development,
+            .tests_qemu = access(HOST_RELEASE_FILE, F_OK) == 0,
             .callbacks = {vms_identity, vms_send, on_launcher_lost},
             .argument = program,
         },

@@ -34,7 +34,9 @@ static bool is_in_phase(const struct host_facts *facts, enum wire_phase phase)
 
 bool host_facts_show_service(const struct host_facts *facts)
 {
-    return facts->history.registration != 0 ||
+    const bool is_proven = facts->init.trial_left_s == 0 || facts->history.qemu.works;
+
+    return (facts->history.registration != 0 && is_proven) ||
            (is_in_phase(facts, WIRE_PHASE_RUNNING) && *facts->member->leader);
 }
 
@@ -215,6 +217,11 @@ struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t cal
     }
     if (*facts->history.tpm_error.text) {
         return say("tpm-failed", "the TPM cannot be used: %s", facts->history.tpm_error.text);
+    }
+    if (facts->history.registration != 0 && *facts->history.qemu.error.text) {
+        return say("cannot-run-vms",
+                   "QEMU does not start on this node (%s); see `tccpctl host log`",
+                   facts->history.qemu.error.text);
     }
     if (!host_facts_show_service(facts)) {
         return of_outage(facts, caller_s != 0);

@@ -22,7 +22,8 @@ struct host_diagnosis {
     char text[900];
 };
 
-/* A node is registered, or a member runs and knows a leader. */
+/* A node is registered, or a member runs and knows a leader. A node on trial must also have started
+ * QEMU, because clients of every release keep an image only when this is true. */
 bool host_facts_show_service(const struct host_facts *facts);
 /* caller_s is the time on the operator's machine, or 0 for the console. */
 struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t caller_s);

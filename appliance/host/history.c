@@ -56,7 +56,8 @@ static struct logged_text field(const struct log_line *line, const char *key)
 void service_history_clear(struct service_history *history)
 {
     *history = (struct service_history){.registration = history->registration,
-                                        .sealed_manifest = history->sealed_manifest};
+                                        .sealed_manifest = history->sealed_manifest,
+                                        .qemu = history->qemu};
 }
 
 static void refusal_note(struct service_history *history, enum refusal_code code,
@@ -168,6 +169,12 @@ static void on_sealed(struct service_history *history, const struct log_line *li
     history->sealed_manifest = strtoull(field(line, "manifest").text, NULL, 10);
 }
 
+static void on_probed(struct service_history *history, const struct log_line *line)
+{
+    history->qemu =
+        (struct qemu_probe_result){strcmp(line->event, "cpu-probed") == 0, field(line, "detail")};
+}
+
 static const struct {
     const char *name;
     void (*handle)(struct service_history *history, const struct log_line *line);
@@ -187,6 +194,8 @@ static const struct {
     {"tpm-unavailable", on_tpm},
     {"tpm-available", on_tpm},
     {"seed-current", on_sealed},
+    {"cpu-probed", on_probed},
+    {"cpu-not-probed", on_probed},
 };
 
 /* A service that cannot start prints "NAME: SENTENCE". `nodeagent --try` also repeats its last

@@ -17,6 +17,11 @@ struct service_history {
     enum refusal_code refusal;
     uint64_t refusal_s;
     struct logged_text refusal_detail, unreachable, volume_error, tpm_error, failure;
+    /* Only the agent's next probe of QEMU changes this. */
+    struct qemu_probe_result {
+        bool works;
+        struct logged_text error;
+    } qemu;
 };
 
 /* `lines` are whole lines. now_s comes from a monotonic clock. */

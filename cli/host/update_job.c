@@ -22,6 +22,7 @@ enum { PIECE_SIZE = 2 << 20 };
 
 #define MARK_BEGUN "begun"
 #define MARK_HELD "held"
+#define MARK_KVM "kvm"
 
 struct mark_path {
     char text[PATH_MAX];
@@ -80,6 +81,7 @@ static enum exit_code hold_end(struct update_job *job, const struct update_role 
         CLI_TRY(role->hold(job, false));
         (void)unlink(held.text);
     }
+    (void)unlink(mark_of(&job->manifest->perimeter_id, job->name, MARK_KVM).text);
     (void)unlink(mark_of(&job->manifest->perimeter_id, job->name, MARK_BEGUN).text);
     return EXIT_DONE;
 }
@@ -125,6 +127,9 @@ static enum exit_code trial_prepare(struct update_job *job, const struct update_
     CLI_TRY(slot_send(job, bytes_view(&slot)));
     CLI_TRY(hold_begin(job, role));
     CLI_TRY(role->relieve(job));
+    if (job->had_kvm) {
+        CLI_TRY(mark_write(job, MARK_KVM));
+    }
     return host_client_ask(&job->host, &question, NULL);
 }
 
@@ -146,6 +151,12 @@ struct trial_outcome {
     char why[1024];
 };
 
+static bool is_hopeless(const char *code)
+{
+    return strcmp(code, "boot-refused") == 0 || strcmp(code, "no-iommu") == 0 ||
+           strcmp(code, "cannot-run-vms") == 0;
+}
+
 /* Waits until the coordinator accepts the host in this slot, or until that is hopeless. */
 static enum exit_code trial_await(struct update_job *job, const struct update_role *role,
                                   unsigned slot, struct trial_outcome *outcome)
@@ -161,7 +172,7 @@ static enum exit_code trial_await(struct update_job *job, const struct update_ro
         if (state->serving) {
             CLI_TRY(role->is_accepted(job, &outcome->is_accepted));
         }
-        if (outcome->is_accepted || strcmp(state->code, "boot-refused") == 0) {
+        if (outcome->is_accepted || job->objection || is_hopeless(state->code)) {
             break;
         }
         CLI_TRY(host_client_poll(&job->host));
@@ -200,7 +211,7 @@ static enum exit_code trial_finish(struct update_job *job, const struct update_r
     /* The reason comes first, because the way back may fail too. */
     (void)report(job->cli, EXIT_FAILED,
                  "the host returns to its previous image; fix the cause, and repeat the command",
-                 "the new image has failed on %s: %s", job->name, outcome.why);
+                 "the new image has failed on %s: %s", job->name, job->objection ?: outcome.why);
     if (job->host.state->slot == slot) {
         CLI_TRY(reboot(job, "previous"));
     }
@@ -238,6 +249,7 @@ enum exit_code update_job_run(struct update_job *job)
         if (!update_is_unfinished(&job->manifest->perimeter_id, job->name)) {
             CLI_TRY(mark_write(job, MARK_HELD));
         }
+        job->had_kvm = file_exists(mark_of(&job->manifest->perimeter_id, job->name, MARK_KVM).text);
         return trial_finish(job, role, slot);
     }
     exit_code = trial_prepare(job, role);

@@ -73,6 +73,10 @@ static enum exit_code node_hold(struct update_job *job, bool holds)
 
 static enum exit_code node_relieve(struct update_job *job)
 {
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLI_TRY(node_fetch(job, &response));
+    job->had_kvm = strcmp(response->node->status->accelerator, "kvm") == 0;
     CLI_TRY(host_client_refresh(&job->host));
     /* Without its volume, a node has started no VM. */
     if (!job->host.state->volume_mounted) {
@@ -93,6 +97,10 @@ static enum exit_code node_is_accepted(struct update_job *job, bool *ret_is_acce
     *ret_is_accepted = wire_node_state_of(node->state) == WIRE_NODE_LIVE &&
                        node->registration_id == job->host.state->registration &&
                        node->memory_size > 0;
+    if (*ret_is_accepted && job->had_kvm && strcmp(node->accelerator, "kvm") != 0) {
+        job->objection = "the node has lost KVM, and could only emulate its guests";
+        *ret_is_accepted = false;
+    }
     return EXIT_DONE;
 }
 

@@ -47,6 +47,7 @@ struct vms_config {
      * watch outlives the vms, and may be NULL only without an export_folder. */
     struct storage_watch *storage;
     bool must_keep_memory; /* no VM is started where its memory may come to lie on a disk */
+    bool tests_qemu;       /* QEMU is probed at the start, even if no guest can move here. */
     struct vms_callbacks callbacks;
     void *argument;
 };

@@ -153,6 +153,25 @@ update_killed_at() {
     perimeter_ctl host reboot n1 --yes
 }
 
+@test "an image is not kept if QEMU does not start with it, or if the node loses KVM" {
+    cp n1/launcher.conf good.conf
+    install -m 711 /bin/false broken-qemu
+    sed -i 's/^accelerator = .*/accelerator = "kvm"/' n1/launcher.conf
+    echo "qemu = \"$PWD/broken-qemu\"" >>n1/launcher.conf
+    hosted_fails 1 'QEMU does not start' update n1 --image node-1.efi
+    runs n1 2
+    eventually 30 n1 -- hosted_is n1 '.code == "cannot-run-vms"'
+
+    eventually 30 n1 -- node_has n1 '.accelerator == "kvm"'
+    sed 's/^accelerator = .*/accelerator = "tcg"/' good.conf >n1/launcher.conf
+    touch n1/hold
+    update_killed_at 'waiting until' n1 --image node-1.efi
+    rm n1/hold
+    hosted_fails 1 'lost KVM' update n1 --image node-1.efi
+    runs n1 2
+    nothing_is_held
+}
+
 @test "a second run finishes an update that was killed at any step" {
     local step version=2
 
