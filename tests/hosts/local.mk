@@ -1,6 +1,6 @@
 # Closed hosts, booted in QEMU.
 TESTS += %D%/closed_node.bats %D%/closed_quickstart.bats
-LONG_TESTS += %D%/closed_rotation.bats
+LONG_TESTS += %D%/closed_rotation.bats %D%/closed_iommu.bats
 LONG_TESTS += %D%/closed_reboots.bats %D%/closed_perimeter.bats %D%/closed_server.bats %D%/closed_tampering.bats \
 	%D%/closed_image.bats
 tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
@@ -9,7 +9,8 @@ tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
 LONG_TESTS += %D%/whole_boot.bats
 # With --all it boots nine machines, and others may want the processor.
 tests/hosts/whole_boot.log: TEST_LIMIT_S = 1200
-TESTS += %D%/nfs.bats
+TESTS += %D%/nfs.bats %D%/verity.bats
+tests/hosts/verity.log: TEST_LIMIT_S = 1200
 LONG_TESTS += %D%/busy_migration.bats
 tests/hosts/busy_migration.log: TEST_LIMIT_S = 1200
 LONG_TESTS += %D%/quickstart_kvm.bats

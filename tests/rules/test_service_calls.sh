@@ -6,8 +6,8 @@ export LC_ALL=C
 
 # The C library makes other calls for these.
 renamed=(eventfd fork getrlimit lstat open setrlimit stat)
-# Only --check uses these, and it has no filter.
-unfiltered=(adjtimex getresuid setfsuid setgid setresuid setuid)
+# These are linked only for --check, which has no filter.
+unfiltered=(adjtimex getresuid mount setfsuid setgid setresuid setuid)
 
 calls=$(echo '#include <sys/syscall.h>' | cpp -dM | sed -n 's/^#define SYS_\([a-z0-9_]*\) .*/\1/p')
 allowed=$(sed '/^#ifdef __SANITIZE/,/^#endif/d' "${TOP_SRCDIR:?}/lib/daemon/service_filter.c" |

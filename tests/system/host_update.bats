@@ -155,9 +155,8 @@ update_killed_at() {
 
 @test "an image is not kept if QEMU does not start with it, or if the node loses KVM" {
     cp n1/launcher.conf good.conf
-    install -m 711 /bin/false broken-qemu
     sed -i 's/^accelerator = .*/accelerator = "kvm"/' n1/launcher.conf
-    echo "qemu = \"$PWD/broken-qemu\"" >>n1/launcher.conf
+    echo 'qemu = "/usr/bin/false"' >>n1/launcher.conf
     hosted_fails 1 'QEMU does not start' update n1 --image node-1.efi
     runs n1 2
     eventually 30 n1 -- hosted_is n1 '.code == "cannot-run-vms"'

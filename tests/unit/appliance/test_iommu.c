@@ -1,4 +1,4 @@
-/* Machines that QEMU cannot show. tests/hosts/closed_upgrade.bats boots one without an IOMMU. */
+/* Machines that QEMU cannot show. tests/hosts/closed_iommu.bats boots one without an IOMMU. */
 #include "appliance/init/iommu.h"
 #include "lib/appliance/init_link.h"
 #include "tests/support/base/test.h"

@@ -1,0 +1,23 @@
+#!/usr/bin/env bats
+# A closed node without an IOMMU. All other tests boot their hosts with one.
+# network: its own
+
+# shellcheck source=tests/hosts/closed.bash
+. "$TOP_SRCDIR/tests/hosts/closed.bash"
+
+setup_file() {
+    closed_begin tc1 n1
+}
+
+@test "a node without an IOMMU says so, and does not start its agent" {
+    closed_guide '1. Build the images'
+    closed_guide '2. Prepare the drives'
+    closed_iommu=off closed_on n1
+    # The diagnosis is repeated after a minute. An agent would have missed its coordinator by then.
+    closed_await n1 'diagnosis code=no-iommu'
+    closed_clear n1
+    closed_await n1 'diagnosis code=no-iommu'
+    [[ $(closed_status n1 .text) == *VT-d* ]]
+    run -0 tccpctl host log n1
+    [[ $output != *nodeagent:* ]]
+}
