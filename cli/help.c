@@ -220,6 +220,9 @@ void help_man(FILE *file)
                       "socket, and relay:HOST for that of a closed member."},
         {"TCCP_HOSTS", "The directory with the addresses and keys of closed hosts."},
         {"TCCP_PERIMETER", "The pinned perimeter id."},
+        {"TCCP_SUCCESSION_PIN",
+         "The pin that the key holders published when they last changed their keys. A coordinator "
+         "or bundle without that succession is refused."},
         {"TCCP_IDENTITY", "The file with your private key."},
         {"TCCP_PASSPHRASE_COMMAND",
          "A shell command whose first line of output is that key's passphrase."},
@@ -249,14 +252,15 @@ void help_man(FILE *file)
         roff_print(variables[i][1], file);
         (void)fprintf(file, "\n");
     }
-    (void)fprintf(file,
-                  ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
-                  "addr (a list), perimeter, identity, passphrase-command, format and "
-                  "needs-host-profile. If the last is true, launches and proofs require the host "
-                  "profile unless you pass \\-\\-allow\\-ordinary\\-hosts.\n.TP\n.I "
-                  "~/.local/state/tccp/\nThe newest epoch, manifest version and audit log head "
-                  "that tccpctl has seen of each perimeter. It refuses anything older. It also "
-                  "records which perimeters have had closed members.\n");
+    (void)fprintf(
+        file,
+        ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
+        "addr (a list), perimeter, succession-pin, identity, passphrase-command, format and "
+        "needs-host-profile. If the last is true, launches and proofs require the host "
+        "profile unless you pass \\-\\-allow\\-ordinary\\-hosts.\n.TP\n.I "
+        "~/.local/state/tccp/\nThe newest succession, epoch, manifest version and audit log head "
+        "that tccpctl has seen of each perimeter. It refuses anything older. It also "
+        "records which perimeters have had closed members.\n");
     (void)fprintf(file, ".SH EXIT STATUS\n");
     for (size_t i = 0; i < ARRAY_SIZE(exits); i++) {
         (void)fprintf(file, ".TP\n.B %s\n%s\n", exits[i][0], exits[i][1]);

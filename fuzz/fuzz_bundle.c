@@ -6,6 +6,7 @@
 #include "lib/perimeter/bundle.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
+#include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/recovery.h"
 
 #include <stdlib.h>
@@ -71,6 +72,9 @@ static void memory_try(struct view input)
 
         perimeter_id_print(&id, again_text);
         ASSERT(strcasecmp(again_text, id_text) == 0);
+    }
+    if (succession_pin_parse(input, &memory.chain) == STATUS_OK) {
+        ASSERT(strcasecmp(succession_pin_show(memory.chain).text, id_text) == 0);
     }
     if (perimeter_memory_parse(input, &memory) == STATUS_OK) {
         perimeter_memory_print(&memory, text);

@@ -2,6 +2,7 @@
 
 #include "lib/base/typed.h"
 #include "lib/daemon/daemon.h"
+#include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"
 #include "lib/protocol/disk/disk_export.h"
 #include "lib/tpm/host_evidence.h"
@@ -12,6 +13,7 @@
 
 static const struct config_key keys[] = {
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
+    {.name = "succession-pin", .type = CONFIG_STRING},
     {.name = "epoch-min", .type = CONFIG_NUMBER},
     {.name = "coordinators", .type = CONFIG_STRINGS, .is_required = true},
     {.name = "state-directory", .type = CONFIG_STRING, .default_string = "/var/lib/tccp/nodeagent"},
@@ -184,6 +186,11 @@ static enum status config_take(struct config_file *file, struct nodeagent_config
     TRY(images_read(&config, ret_error));
     if (perimeter_id_parse(config_string(file, "perimeter"), &config.perimeter_id) != STATUS_OK) {
         return config_error(file, "perimeter", ret_error, "not a perimeter id (tccp1-...)");
+    }
+    if (config_has(file, "succession-pin") &&
+        succession_pin_parse(view_string(config_string(file, "succession-pin")),
+                             &config.succession_pin) != STATUS_OK) {
+        return config_error(file, "succession-pin", ret_error, "not " SUCCESSION_PIN_FORM);
     }
     if (log_level_of_name(config_string(file, "log-level"), &config.log_level) != STATUS_OK) {
         return config_error(file, "log-level", ret_error,

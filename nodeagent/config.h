@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "lib/base/sha256.h"
 #include "lib/daemon/config_file.h"
+#include "lib/perimeter/memory.h"
 
 enum { COORDINATOR_COUNT_MAX = 16 };
 
@@ -14,6 +15,7 @@ struct nodeagent_config {
     struct config_file *file; /* owns the strings */
     struct digest perimeter_id;
     uint64_t epoch_min;
+    struct succession_pin succession_pin;
     const char *coordinators[COORDINATOR_COUNT_MAX]; /* host:port */
     size_t coordinator_count;
     const char *state_directory;

@@ -170,6 +170,7 @@ nodeagent_libregistrant_a_SOURCES = \
 	%D%/config.c %D%/config.h \
 	%D%/image/reach.c %D%/image/reach.h \
 	%D%/registration/lease.c %D%/registration/lease.h \
+	%D%/registration/memory_files.c %D%/registration/memory_files.h \
 	%D%/registration/registrant.c %D%/registration/registrant.h \
 	%D%/registration/registrant_internal.h \
 	%D%/registration/registrant_registration.c \

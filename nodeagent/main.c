@@ -433,6 +433,7 @@ static enum status registrant_begin(struct program *program)
             .memory_path = memory_path,
             .bundle_path = bundle_path,
             .epoch_min = config->epoch_min,
+            .succession_pin = config->succession_pin,
             .attempt_max =
                 program->options->try_once ? TRY_ROUNDS * (unsigned)config->coordinator_count : 0,
             .callbacks = {on_registered, on_registration_lost, on_refused, on_failure, on_renewed,
@@ -551,7 +552,7 @@ static enum exit_code program_start(struct program *program)
         status = registrant_begin(program);
     }
     if (status == STATUS_MALFORMED) {
-        (void)fprintf(stderr, "nodeagent: %s/" MEMORY_NAME " is damaged\n",
+        (void)fprintf(stderr, "nodeagent: %s/" MEMORY_NAME " or its .succession file is damaged\n",
                       config->state_directory);
         return EXIT_FAILED;
     }

@@ -32,6 +32,11 @@ static struct in_force *configured_documents(struct checkup *checkup, const stru
                                    refusal.detail[0] ? refusal.detail : status_text(status)),
                       "copy the output of `tccpctl perimeter bundle` there as a regular file, and "
                       "check the setting perimeter");
+    } else if (root_check_pin(&documents->bundle->root, &config->succession_pin, "the pinned",
+                              &refusal) != STATUS_OK) {
+        checkup_error(checkup, "bundle-invalid",
+                      CHECKUP_TEXT("%s cannot be used: %s", config->bundle_path, refusal.detail),
+                      "copy the current bundle there, and check the setting succession-pin");
     }
     return documents;
 }

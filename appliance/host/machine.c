@@ -149,6 +149,8 @@ static void bundle_observe(struct host_machine *machine)
 {
     struct host_facts *facts = &machine->facts;
     const struct bundle_expectation expectation = {.perimeter_id = facts->init.image.perimeter_id,
+                                                   .memory.pinned =
+                                                       facts->init.image.succession_pin,
                                                    .now_s = facts->now_s,
                                                    .tolerate_expired_manifest = true,
                                                    .tolerate_no_endorsement = true};

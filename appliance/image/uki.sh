@@ -14,6 +14,7 @@ uki_make()
     printf '%s\n' "ID=tccp-$role" "VARIANT_ID=$variant" "VERSION_ID=$version" "TCCP_TIME=$time" >"$identity/os-release"
     printf '%s tccp.perimeter=%s tccp.epoch=%s' "$(sed 's/#.*//; s/\r//' "$top/appliance/cmdline" | xargs)" \
         "$perimeter" "$epoch" >"$work/cmdline"
+    [ -z "$succession" ] || printf ' tccp.succession=%s' "$succession" >>"$work/cmdline"
     # The kernel unpacks one archive after the other, so the large one can come from the cache.
     cp "$1" "$work/initrd"
     cpio_pack "$identity" >>"$work/initrd"

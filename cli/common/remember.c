@@ -3,7 +3,7 @@
 #include "cli/common/files.h"
 #include "cli/common/settings.h"
 
-#include "lib/perimeter/root.h"
+#include "lib/perimeter/memory_text.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -20,50 +20,92 @@ static bool path_with(const struct digest *perimeter_id, const char *suffix,
     return path_of_state(name, PATH_MAX, ret_path);
 }
 
-static enum exit_code path_of(const struct cli *cli, const struct digest *perimeter_id,
-                              char ret_path[PATH_MAX])
+struct memory_paths {
+    char numbers[PATH_MAX], chain[PATH_MAX];
+};
+
+static enum exit_code paths_find(const struct cli *cli, const struct digest *perimeter_id,
+                                 struct memory_paths *ret_paths)
 {
-    if (!path_with(perimeter_id, ".seen", ret_path)) {
+    if (!path_with(perimeter_id, ".seen", ret_paths->numbers) ||
+        !path_with(perimeter_id, SUCCESSION_FILE_SUFFIX, ret_paths->chain)) {
         return report(cli, EXIT_FAILED, "set HOME or XDG_STATE_HOME",
                       "there is no directory in which to record the perimeter's latest version");
     }
     return EXIT_DONE;
 }
 
+static enum exit_code report_damaged(const struct cli *cli, const char *path)
+{
+    return report(cli, EXIT_FAILED,
+                  "remove it only if you know that the perimeter you are shown is the newest",
+                  "%s is damaged", path);
+}
+
 enum exit_code remember_load(const struct cli *cli, const struct digest *perimeter_id,
                              struct perimeter_memory *ret_memory)
 {
-    OWN(bytes) struct bytes text = {0};
-    char path[PATH_MAX];
+    OWN(bytes) struct bytes numbers = {0}, chain = {0};
+    struct memory_paths paths;
 
-    CLI_TRY(path_of(cli, perimeter_id, path));
     *ret_memory = (struct perimeter_memory){0};
-    if (!file_exists(path)) {
-        return EXIT_DONE;
+    CLI_TRY(paths_find(cli, perimeter_id, &paths));
+    if (file_exists(paths.numbers)) {
+        CLI_TRY(file_load(cli, paths.numbers, PERIMETER_MEMORY_TEXT_SIZE, &numbers));
+        if (perimeter_memory_parse(bytes_view(&numbers), ret_memory) != STATUS_OK) {
+            return report_damaged(cli, paths.numbers);
+        }
     }
-    CLI_TRY(file_load(cli, path, PERIMETER_MEMORY_TEXT_SIZE, &text));
-    if (perimeter_memory_parse(bytes_view(&text), ret_memory) != STATUS_OK) {
-        return report(cli, EXIT_FAILED,
-                      "remove it only if you know that the perimeter you are shown is the newest",
-                      "%s is damaged", path);
+    if (file_exists(paths.chain)) {
+        CLI_TRY(file_load(cli, paths.chain, SUCCESSION_PIN_TEXT_SIZE, &chain));
+        if (succession_pin_parse(bytes_view(&chain), &ret_memory->chain) != STATUS_OK) {
+            return report_damaged(cli, paths.chain);
+        }
+    }
+    return setting_succession_pin(cli, &ret_memory->pinned);
+}
+
+static enum exit_code chain_store(const struct cli *cli, const char *path,
+                                  const struct perimeter_root *root,
+                                  const struct perimeter_memory *memory)
+{
+    const struct succession_pin_text pin = succession_pin_show(root_pin(root));
+    struct refusal refusal;
+
+    /* Another process may have recorded a chain since this one loaded its memory. */
+    if (root_check_pin(root, &memory->chain, "the remembered", &refusal) != STATUS_OK) {
+        return report_refusal(cli, "trust the perimeter", &refusal);
+    }
+    folders_make(path);
+    if (root->succession > memory->succession) {
+        return file_store(cli, path, 0600, view_string(pin.text));
+    }
+    /* Earlier releases had nothing to write here, and so worked in a read-only directory. */
+    if (!file_try_store(path, 0600, view_string(pin.text))) {
+        note(cli, "warning: cannot record the succession: %s: %s", path, strerror(errno));
     }
     return EXIT_DONE;
 }
 
-enum exit_code remember(const struct cli *cli, const struct digest *perimeter_id,
+enum exit_code remember(const struct cli *cli, const struct perimeter_root *root,
                         const struct perimeter_memory *seen)
 {
-    char path[PATH_MAX], text[PERIMETER_MEMORY_TEXT_SIZE];
+    char text[PERIMETER_MEMORY_TEXT_SIZE];
     struct perimeter_memory memory;
+    struct memory_paths paths;
 
-    CLI_TRY(remember_load(cli, perimeter_id, &memory));
+    CLI_TRY(remember_load(cli, &root->id, &memory));
+    CLI_TRY(paths_find(cli, &root->id, &paths));
+    if (root->succession > memory.chain.number) {
+        CLI_TRY(chain_store(cli, paths.chain, root, &memory));
+        memory.chain = root_pin(root);
+    }
     if (!perimeter_memory_raise(&memory, seen)) {
         return EXIT_DONE;
     }
-    CLI_TRY(path_of(cli, perimeter_id, path));
-    folders_make(path);
+    folders_make(paths.numbers);
     perimeter_memory_print(&memory, text);
-    return file_store(cli, path, 0600, view_string(text));
+    return file_store(cli, paths.numbers, 0600, view_string(text));
 }
 
 void remember_closed(const struct cli *cli, const struct digest *perimeter_id)

@@ -621,7 +621,9 @@ enum exit_code session_ask(struct cli_session *session, enum session_kind kind, 
     } while (session->moves > moves);
     CLI_TRY(exit_code);
     if (session->trusted) {
-        CLI_TRY(remember(session->cli, &session->trust.root.id, &session->trust.seen));
+        CLI_TRY(remember(session->cli, &session->trust.root, &session->trust.seen));
+        /* A session can last for months, and connects again without reading the files. */
+        session->expectation.memory.chain = session->trust.seen.chain;
     }
     if ((*ret_response)->kind_case != admin_request_response_kind(request)) {
         return report(session->cli, EXIT_FAILED, "",

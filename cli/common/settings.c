@@ -5,6 +5,7 @@
 #include "cli/common/output.h"
 
 #include "lib/daemon/config_file.h"
+#include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"
 #include "lib/transport/address.h"
 
@@ -23,6 +24,7 @@ enum { TIMEOUT_DEFAULT_S = 30, TIMEOUT_MAX_S = 24 * 3600 };
 static const struct config_key config_keys[] = {
     {.name = "addr", .type = CONFIG_STRINGS},
     {.name = "perimeter", .type = CONFIG_STRING},
+    {.name = "succession-pin", .type = CONFIG_STRING},
     {.name = "identity", .type = CONFIG_STRING},
     {.name = "passphrase-command", .type = CONFIG_STRING},
     {.name = "format", .type = CONFIG_STRING},
@@ -189,6 +191,23 @@ enum exit_code setting_perimeter_id(const struct cli *cli, struct digest *ret_id
     return EXIT_DONE;
 }
 
+static const char *succession_pin_setting(const struct cli *cli)
+{
+    return environment("TCCP_SUCCESSION_PIN") ?: context_string(cli, "succession-pin");
+}
+
+enum exit_code setting_succession_pin(const struct cli *cli, struct succession_pin *ret_pin)
+{
+    const char *text = succession_pin_setting(cli);
+
+    *ret_pin = (struct succession_pin){0};
+    if (text && succession_pin_parse(view_string(text), ret_pin) != STATUS_OK) {
+        return report_setting(cli, "succession-pin", text == context_string(cli, "succession-pin"),
+                              text, "succession pin", "a pin is " SUCCESSION_PIN_FORM);
+    }
+    return EXIT_DONE;
+}
+
 /* Adds "a,b" to the text. */
 static bool addresses_add(struct address_list *list, const char *text)
 {
@@ -304,6 +323,7 @@ enum exit_code config_run(struct cli *cli)
         {"IDENTITY", "identity", 0},
         {"TIMEOUT", "timeout", 0},
         {"NEEDS HOST PROFILE", "needs_host_profile", COLUMN_WIDE},
+        {"SUCCESSION PIN", "succession_pin", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
@@ -320,5 +340,6 @@ enum exit_code config_run(struct cli *cli)
     value_set_string(object, "identity", setting_identity(cli));
     value_set_number(object, "timeout", cli->timeout_s);
     value_set_bool(object, "needs_host_profile", setting_needs_host_profile(cli));
+    value_set_string(object, "succession_pin", succession_pin_setting(cli));
     return output_object(cli, object, columns);
 }

@@ -5,6 +5,7 @@
  *                                 ~/.config/tccp/config
  *     --addr      TCCP_ADDR       addr = {"a:7001", "b:7001"}   members, or unix:/path
  *     --perimeter TCCP_PERIMETER  perimeter = "tccp1-..."       the pinned id
+ *            TCCP_SUCCESSION_PIN  succession-pin = "1-..."
  *     --identity  TCCP_IDENTITY   identity = "/path/alice.key"
  *     -o          TCCP_FORMAT     format = "table"
  *                                 needs-host-profile = true
@@ -13,6 +14,8 @@
 #define TCCP_CLI_SETTINGS_H
 
 #include "cli/common/cli.h"
+
+struct succession_pin;
 
 /* The form of error messages, found before the command line is read for real. */
 void settings_early(struct cli *cli, int argc, char **argv);
@@ -38,6 +41,8 @@ const char *address_relay_host(const char *text);
 enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret_list);
 /* The pinned id; required: reports where it is missing or malformed. */
 enum exit_code setting_perimeter_id(const struct cli *cli, struct digest *ret_id);
+/* The pin is optional, and is empty if it is not set. Reports a malformed one. */
+enum exit_code setting_succession_pin(const struct cli *cli, struct succession_pin *ret_pin);
 
 /* Where a file of this name lies: the folder for settings, or for what is remembered. False where
  * there is no home. */

@@ -14,8 +14,8 @@ static const char harmless_settings[] =
     " fence-seconds ima-log image-ca image-cache-mib image-networks image-patience-s interval-s"
     " listen log-level member memory-mib-max migration-address monitor-helper networks page-listen"
     " perimeter port-helper prepare-seconds-max qemu qemu-messages raft-listen shared-directory"
-    " shutdown-seconds state-directory storage-name tcti verifier-threads vm-count-max "
-    "vm-uid-first require-verity ";
+    " shutdown-seconds state-directory storage-name succession-pin tcti verifier-threads"
+    " vm-count-max vm-uid-first require-verity ";
 
 static struct view from(struct view text, size_t offset)
 {

@@ -67,7 +67,9 @@ static enum exit_code bundle_pack(const struct packing *packing, const char *pat
         return report_key(packing, SETTING_BUNDLE, path,
                           "was not written by `tccpctl perimeter bundle`");
     }
-    status = bundle_root_check(bundle, &packing->image->perimeter_id, &root, &refusal);
+    status = bundle_root_check(
+        bundle, &(struct bundle_expectation){.perimeter_id = packing->image->perimeter_id}, &root,
+        &refusal);
     tccp__perimeter_bundle__free_unpacked(bundle, NULL);
     if (status != STATUS_OK) {
         return report_key(packing, SETTING_BUNDLE, path,

@@ -84,6 +84,13 @@ static enum exit_code image_add(struct update_plan *plan, const char *path)
                       "%s needs epoch %" PRIu64 ", but the perimeter is in epoch %" PRIu64, path,
                       uki.identity.epoch_min, manifest->epoch);
     }
+    if (root_check_pin(&plan->bundle->root, &uki.identity.succession_pin, "its", NULL) !=
+        STATUS_OK) {
+        return report(plan->cli, EXIT_FAILED,
+                      "apply that succession first, or build with the pin in `tccpctl perimeter "
+                      "show -o wide`",
+                      "%s pins a succession that the perimeter does not have", path);
+    }
     *place = TAKE(uki);
     return EXIT_DONE;
 }

@@ -137,6 +137,26 @@ static enum status image_check(struct view file, const struct manifest *manifest
     return STATUS_OK;
 }
 
+static enum exit_code image_pin_review(const struct closed_review *review, const char *path,
+                                       const struct succession_pin *pin)
+{
+    const struct perimeter_root *root = &review->signing->files.root;
+    struct refusal refusal;
+
+    if (root_check_pin(root, pin, "the image's", &refusal) != STATUS_OK) {
+        return report_about(review->cli, "approve", path, STATUS_REFUSED, &refusal);
+    }
+    /* This is no refusal, because the running images must stay allowed during an update. */
+    if (pin->number < root->succession) {
+        note(review->cli,
+             "warning: %s does not pin succession %" PRIu64
+             ", so its hosts trust retired keys when they boot; build the next image with "
+             "--succession",
+             path, root->succession);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code image_review(struct closed_review *review, const char *path)
 {
     struct closed_image *image = review->images + review->image_count;
@@ -154,6 +174,7 @@ static enum exit_code image_review(struct closed_review *review, const char *pat
     if (status != STATUS_OK) {
         return report_about(review->cli, "approve", path, status, &refusal);
     }
+    CLI_TRY(image_pin_review(review, path, &image->identity.succession_pin));
     review->image_count++;
     note(review->cli,
          "%s: %s image %s, variant %s. Compare with your own build:\n  Authenticode SHA-256 %s",

@@ -5,6 +5,7 @@
 #include "lib/base/format.h"
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/manifest_text.h"
+#include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/tpm_lock.h"
 
 #include <errno.h>
@@ -274,11 +275,13 @@ void manifest_describe(struct value *object, const struct manifest *manifest)
 
 void root_describe(struct value *object, const struct perimeter_root *root)
 {
+    const struct succession_pin_text pin = succession_pin_show(root_pin(root));
     struct value *keys = value_list();
 
     value_set_perimeter(object, "perimeter", &root->id);
     value_set_string(object, "name", root->name);
     value_set_number(object, "succession", root->succession);
+    value_set_string(object, "succession_pin", root->succession > 0 ? pin.text : NULL);
     value_set_number(object, "threshold", root->threshold);
     for (size_t i = 0; i < root->key_count; i++) {
         char text[HEX_SIZE(SHA256_SIZE)];

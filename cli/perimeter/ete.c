@@ -20,6 +20,7 @@ static const struct column root_columns[] = {
     {"PERIMETER", "perimeter", 0},
     {"NAME", "name", 0},
     {"SUCCESSION", "succession", 0},
+    {"SUCCESSION PIN", "succession_pin", 0},
     {"THRESHOLD", "threshold", 0},
     {"KEYS", "keys", 0},
     {"FILE", "file", 0},
@@ -38,9 +39,7 @@ static void key_files_remove(const char *folder, unsigned number)
     (void)unlink(path);
 }
 
-/* ret_keys has those whose files were made, on failure too. */
-static enum exit_code keys_make(const struct cli *cli, const char *folder, unsigned count,
-                                struct private_key **ret_keys)
+static enum exit_code key_generate(const struct cli *cli, struct private_key **ret_key)
 {
     const char *algorithm = option_value(cli, "algorithm");
     bool ed25519 = algorithm && strcmp(algorithm, "ed25519") == 0;
@@ -48,14 +47,20 @@ static enum exit_code keys_make(const struct cli *cli, const char *folder, unsig
     if (algorithm && !ed25519 && strcmp(algorithm, "p256") != 0) {
         return report_usage(cli, "--algorithm takes p256 or ed25519, not %s", algorithm);
     }
+    return private_key_generate(ed25519 ? KEY_ED25519 : KEY_ECDSA_P256, ret_key) == STATUS_OK
+               ? EXIT_DONE
+               : report_status(cli, "make a key", STATUS_CRYPTO);
+}
+
+/* ret_keys has those whose files were made, on failure too. */
+static enum exit_code keys_make(const struct cli *cli, const char *folder, unsigned count,
+                                struct private_key **ret_keys)
+{
     for (unsigned i = 0; i < count; i++) {
         char path[PATH_MAX];
         enum exit_code exit_code;
 
-        if (private_key_generate(ed25519 ? KEY_ED25519 : KEY_ECDSA_P256, &ret_keys[i]) !=
-            STATUS_OK) {
-            return report_status(cli, "make a key", STATUS_CRYPTO);
-        }
+        CLI_TRY(key_generate(cli, &ret_keys[i]));
         (void)snprintf(path, sizeof path, KEY_PATH, folder, i + 1);
         exit_code = key_store(cli, path, ret_keys[i]);
         if (exit_code != EXIT_DONE) {
@@ -76,69 +81,118 @@ static enum exit_code root_show(const struct cli *cli, const struct perimeter_ro
     return output_object(cli, object, root_columns);
 }
 
-static enum exit_code root_make(const struct cli *cli, const char *folder,
-                                struct private_key *const *keys, unsigned count, unsigned threshold)
+struct root_plan {
+    const char *directory;
+    char path[PATH_MAX];
+    unsigned count, threshold;
+};
+
+static enum exit_code root_make(const struct cli *cli, const struct root_plan *plan,
+                                const struct view *keys)
 {
     uint8_t salt[PERIMETER_SALT_SIZE];
-    struct view spki[PERIMETER_KEY_COUNT_MAX];
     OWN(bytes) struct bytes bytes = {0};
     struct perimeter_root root;
-    char path[PATH_MAX];
 
     entropy_fill(salt, sizeof salt);
-    for (unsigned i = 0; i < count; i++) {
-        spki[i] = private_key_spki(keys[i]);
-    }
-    if (root_build(option_value(cli, "name"), spki, count, threshold, salt, &bytes) != STATUS_OK ||
+    if (root_build(option_value(cli, "name"), keys, plan->count, plan->threshold, salt, &bytes) !=
+            STATUS_OK ||
         root_parse(bytes_view(&bytes), &root, NULL) != STATUS_OK) {
         return report_usage(
             cli, "--name takes 1 to %d printable ASCII characters, without a space at either end",
             PERIMETER_NAME_SIZE - 1);
     }
-    (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
-    CLI_TRY(file_create(cli, path, 0644, bytes_view(&bytes)));
-    note(cli, "Give each key to a different person, and keep it offline. Customers pin the "
-              "perimeter's id.");
-    return root_show(cli, &root, path);
+    CLI_TRY(file_create(cli, plan->path, 0644, bytes_view(&bytes)));
+    note(cli, "Give perimeter.root to each key holder, who checks its keys and threshold with "
+              "`tccpctl ete show`. Customers pin the perimeter's id.");
+    return root_show(cli, &root, plan->path);
+}
+
+static enum exit_code init_from_holders(const struct cli *cli, const struct root_plan *plan)
+{
+    uint8_t copies[PERIMETER_KEY_COUNT_MAX][SPKI_SIZE_MAX];
+    struct view spki[PERIMETER_KEY_COUNT_MAX] = {{0}};
+
+    for (unsigned i = 0; i < plan->count; i++) {
+        OWN(public_key) struct public_key *key = NULL;
+        const char *path = option_value_at(cli, "holder", i);
+
+        CLI_TRY(public_key_load(cli, path, &key));
+        spki[i] = (struct view){copies[i], public_key_spki(key).size};
+        memcpy(copies[i], public_key_spki(key).data, spki[i].size);
+        for (unsigned other = 0; other < i; other++) {
+            if (view_equal(spki[other], spki[i])) {
+                return report_usage(cli, "%s and %s are the same key; each holder needs their own",
+                                    option_value_at(cli, "holder", other), path);
+            }
+        }
+    }
+    CLI_TRY(folder_make(cli, plan->directory));
+    return root_make(cli, plan, spki);
+}
+
+static enum exit_code init_with_new_keys(const struct cli *cli, const struct root_plan *plan)
+{
+    struct private_key *keys[PERIMETER_KEY_COUNT_MAX] = {NULL};
+    struct view spki[PERIMETER_KEY_COUNT_MAX] = {{0}};
+    enum exit_code exit_code;
+
+    CLI_TRY(folder_make(cli, plan->directory));
+    exit_code = keys_make(cli, plan->directory, plan->count, keys);
+    if (exit_code == EXIT_DONE) {
+        note(cli, "warning: all private keys were made here, so whoever controls this machine can "
+                  "control the perimeter. For production, have each holder run `tccpctl ete "
+                  "new-key`, and give the public keys as --holder.");
+        for (unsigned i = 0; i < plan->count; i++) {
+            spki[i] = private_key_spki(keys[i]);
+        }
+        exit_code = root_make(cli, plan, spki);
+    }
+    for (unsigned i = 0; i < plan->count && keys[i]; i++) {
+        private_key_free(keys[i]);
+        /* Keys of no root would stand in the way of the next attempt. */
+        if (exit_code != EXIT_DONE && !file_exists(plan->path)) {
+            key_files_remove(plan->directory, i + 1);
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code holders_count(const struct cli *cli, unsigned *ret_count)
+{
+    if (option_is_set(cli, "keys") || option_is_set(cli, "algorithm")) {
+        return report_usage(cli, "--holder creates no keys, so leave out --keys and --algorithm");
+    }
+    *ret_count = 0;
+    while (option_value_at(cli, "holder", *ret_count)) {
+        ++*ret_count;
+    }
+    return *ret_count <= PERIMETER_KEY_COUNT_MAX
+               ? EXIT_DONE
+               : report_usage(cli, "give at most %d holders", PERIMETER_KEY_COUNT_MAX);
 }
 
 static enum exit_code ete_init(struct cli *cli)
 {
-    struct private_key *keys[PERIMETER_KEY_COUNT_MAX] = {NULL};
-    const char *folder = argument_at(cli, 0);
-    unsigned count = 3, threshold;
-    char path[PATH_MAX];
-    enum exit_code exit_code;
+    struct root_plan plan = {.directory = argument_at(cli, 0), .count = 3};
+    const bool has_holders = option_is_set(cli, "holder");
 
     if (!option_value(cli, "name")) {
         return report_usage(cli, "--name is missing");
     }
-    CLI_TRY(option_count(cli, "keys", PERIMETER_KEY_COUNT_MAX, &count));
-    threshold = count / 2 + 1;
-    CLI_TRY(option_count(cli, "threshold", count, &threshold));
+    CLI_TRY(has_holders ? holders_count(cli, &plan.count)
+                        : option_count(cli, "keys", PERIMETER_KEY_COUNT_MAX, &plan.count));
+    plan.threshold = plan.count / 2 + 1;
+    CLI_TRY(option_count(cli, "threshold", plan.count, &plan.threshold));
     CLI_TRY(typed_check(cli, "--name", TYPED_ASCII, option_value(cli, "name")));
-    if (strlen(folder) > PATH_MAX - 64) {
-        return report_usage(cli, "the path %s is too long", folder);
+    if (strlen(plan.directory) > PATH_MAX - 64) {
+        return report_usage(cli, "the path %s is too long", plan.directory);
     }
-    (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
-    if (file_exists(path)) {
-        return report(cli, EXIT_FAILED, "choose another directory", "%s exists already", path);
+    (void)snprintf(plan.path, sizeof plan.path, "%s/perimeter.root", plan.directory);
+    if (file_exists(plan.path)) {
+        return report(cli, EXIT_FAILED, "choose another directory", "%s exists already", plan.path);
     }
-    exit_code = folder_make(cli, folder);
-    if (exit_code == EXIT_DONE) {
-        exit_code = keys_make(cli, folder, count, keys);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = root_make(cli, folder, keys, count, threshold);
-    }
-    for (unsigned i = 0; i < count && keys[i]; i++) {
-        private_key_free(keys[i]);
-        /* Keys of no root would stand in the way of the next attempt. */
-        if (exit_code != EXIT_DONE && !file_exists(path)) {
-            key_files_remove(folder, i + 1);
-        }
-    }
-    return exit_code;
+    return has_holders ? init_from_holders(cli, &plan) : init_with_new_keys(cli, &plan);
 }
 
 static enum exit_code ete_show(struct cli *cli)
@@ -160,9 +214,7 @@ static enum exit_code ete_new_key(struct cli *cli)
     OWN(value) struct value *object = value_object();
     struct digest key_id;
 
-    if (private_key_generate(KEY_ECDSA_P256, &key) != STATUS_OK) {
-        return report_status(cli, "make a key", STATUS_CRYPTO);
-    }
+    CLI_TRY(key_generate(cli, &key));
     CLI_TRY(key_store(cli, argument_at(cli, 0), key));
     key_id = sha256(private_key_spki(key));
     value_set_string(object, "file", argument_at(cli, 0));
@@ -190,7 +242,8 @@ static enum exit_code ete_new_key(struct cli *cli)
 /* clang-format on */
 OPTIONS(ete_init_options) = {
     {"name", 0, "NAME", "the perimeter's display name"},
-    {"keys", 0, "NUMBER", "the number of keys (default: 3)"},
+    {"holder", 0, "FILE", "a key holder's public key, from `ete new-key`; repeatable"},
+    {"keys", 0, "NUMBER", "without --holder, the number of keys to create (default: 3)"},
     {"threshold", 0, "NUMBER", "the number of keys that must sign (default: a majority)"},
     {"algorithm", 0, "NAME", "p256 or ed25519 (default: p256)"},
     NO_PASSPHRASE_OPTION,
@@ -245,22 +298,29 @@ OPTIONS(ete_verify_options) = {
     OPTIONS_END,
 };
 OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
-OPTIONS(new_key_options) = {NO_PASSPHRASE_OPTION, OPTIONS_END};
+OPTIONS(new_key_options) = {
+    {"algorithm", 0, "NAME", "p256 or ed25519 (default: p256)"},
+    NO_PASSPHRASE_OPTION,
+    OPTIONS_END,
+};
 
 const struct cli_command ete_commands[] = {
-    {"ete", "init", "DIR", 1, 1, "create a perimeter's root and signing keys",
+    {"ete", "init", "DIR", 1, 1, "create a perimeter's root from its holders' keys",
      "The ETE (external trusted entity) is the group of key holders who sign what the "
-     "perimeter trusts. This command writes DIR/perimeter.root and one encrypted file with "
-     "mode 0600 for each key, with the public key beside it. Give each key to a different "
-     "person, and keep it offline.\n"
+     "perimeter trusts. This command writes DIR/perimeter.root from their public keys. Each "
+     "holder creates a key on their own machine with `ete new-key`.\n"
+     "Without --holder, the command creates all private keys itself, as DIR/key-N.pem. Use that "
+     "only for a trial, because whoever controls this machine can keep them.\n"
      "Example:\n"
-     "  tccpctl ete init ete --name example --keys 3 --threshold 2",
+     "  tccpctl ete init ete --name example --holder a.pub --holder b.pub",
      ete_init_options, ete_init},
     {"ete", "new-key", "FILE", 1, 1, "create a key for a new key holder",
-     "The command writes the private key to FILE and the public key to FILE.pub. To add the "
-     "key to the perimeter, use `ete succeed --add FILE.pub`.",
+     "The command writes the private key to FILE and the public key to FILE.pub. Run it on "
+     "your own machine, and pass on only FILE.pub, for `ete init --holder` or `ete succeed --add`.",
      new_key_options, ete_new_key},
-    {"ete", "show", "[DIR]", 0, 1, "show a perimeter's root and its current keys", NULL,
+    {"ete", "show", "[DIR]", 0, 1, "show a perimeter's root and its current keys",
+     "After a succession, the command also prints the succession pin. Images, hosts and customers "
+     "that have this pin refuse a rival chain from retired keys, even at their first contact.",
      ete_show_options, ete_show},
     {"ete", "sign", "MANIFEST", 1, 1, "review a manifest and sign it with one key",
      "MANIFEST is the manifest's text, or the signed file from the previous key holder. The "

@@ -184,7 +184,7 @@ enum exit_code ete_succeed(struct cli *cli)
     signing_describe(object, &signing, &job, count);
     if (count >= signing.files.root.threshold) {
         note(cli, "Now have manifest and endorsement signed by the new keys, and apply all three "
-                  "together.");
+                  "together. Then publish the succession pin that `tccpctl ete show` prints.");
     }
     return output_object(cli, object, columns);
 }

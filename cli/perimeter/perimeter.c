@@ -21,6 +21,7 @@ static const struct column columns[] = {
     {"PERIMETER", "perimeter", 0},
     {"NAME", "name", 0},
     {"SUCCESSION", "succession", 0},
+    {"SUCCESSION PIN", "succession_pin", COLUMN_WIDE},
     {"THRESHOLD", "threshold", 0},
     {"KEYS", "keys", COLUMN_WIDE},
     {"VERSION", "version", 0},
@@ -79,7 +80,7 @@ enum exit_code bundle_verify(const struct cli *cli, const char *what, struct vie
     CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
     CLI_TRY(remember_load(cli, &expectation.perimeter_id, &expectation.memory));
     status = bundle_check(bytes, &expectation, ret_bundle, &refusal);
-    return status == STATUS_OK ? remember(cli, &expectation.perimeter_id, &(*ret_bundle)->seen)
+    return status == STATUS_OK ? remember(cli, &(*ret_bundle)->root, &(*ret_bundle)->seen)
                                : report_either(cli, what, status, &refusal);
 }
 

@@ -83,7 +83,7 @@ static enum exit_code ca_verify(const struct cli *cli, struct view der, struct v
     CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
     CLI_TRY(remember_load(cli, &expectation.perimeter_id, &expectation.memory));
     status = vtpm_ca_check(der, &expectation, ret_ca, ret_trust, &refusal);
-    return status == STATUS_OK ? remember(cli, &expectation.perimeter_id, &ret_trust->seen)
+    return status == STATUS_OK ? remember(cli, &ret_trust->root, &ret_trust->seen)
                                : report_untrusted(cli, "trust the vTPM's CA", status, &refusal);
 }
 

@@ -35,6 +35,7 @@ static const struct option_spec specs[] = {
 static const struct config_key keys[] = {
     {.name = "addr", .type = CONFIG_STRINGS, .is_required = true},
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
+    {.name = "succession-pin", .type = CONFIG_STRING},
     {.name = "identity", .type = CONFIG_STRING, .is_required = true},
     {.name = "passphrase-command", .type = CONFIG_STRING},
     {.name = "listen", .type = CONFIG_STRING, .default_string = "127.0.0.1:7450"},

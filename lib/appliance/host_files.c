@@ -4,6 +4,7 @@
 #include "lib/appliance/init_link.h"
 #include "lib/base/ip.h"
 #include "lib/base/text.h"
+#include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"
 
 #include <inttypes.h>
@@ -209,17 +210,26 @@ static void launcher_write(const struct rendering *rendering, struct writer *tex
     }
 }
 
+static void minimums_write(const struct image_identity *image, struct writer *text)
+{
+    writer_format(text, "epoch-min = %" PRIu64 "\n", image->epoch_min);
+    if (image->succession_pin.number > 0) {
+        writer_format(text, "succession-pin = \"%s\"\n",
+                      succession_pin_show(image->succession_pin).text);
+    }
+}
+
 static void agent_write(const struct rendering *rendering, struct writer *text)
 {
     service_write(rendering, SETTING_FOR_AGENT, text);
     writer_format(text, "require-verity = true\n");
-    writer_format(text, "epoch-min = %" PRIu64 "\n", rendering->image->epoch_min);
+    minimums_write(rendering->image, text);
 }
 
 static void tcd_write(const struct rendering *rendering, struct writer *text)
 {
     service_write(rendering, SETTING_FOR_TCD, text);
-    writer_format(text, "epoch-min = %" PRIu64 "\n", rendering->image->epoch_min);
+    minimums_write(rendering->image, text);
     writer_format(text, "member = \"%s\"\n",
                   host_settings_word(&rendering->settings, SETTING_NAME, 0).text);
     writer_format(text, "image-store-logins = \"" HOST_ETC_DIRECTORY "/" LOGINS_DIRECTORY "\"\n");

@@ -1,5 +1,6 @@
 #include "lib/appliance/image_identity.h"
 
+#include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"
 
 #include <stdlib.h>
@@ -50,6 +51,17 @@ static bool number_find(struct view text, const char *key, uint64_t *ret_number)
     return true;
 }
 
+/* The pin may be absent, but a malformed one must not count as none. */
+static bool pin_find(struct view command_line, struct succession_pin *ret_pin)
+{
+    static const char key[] = "tccp.succession=";
+    char value[SUCCESSION_PIN_TEXT_SIZE];
+
+    return !view_contains(command_line, key) ||
+           (value_find(command_line, key, value, sizeof value) &&
+            succession_pin_parse(view_string(value), ret_pin) == STATUS_OK);
+}
+
 static bool closes_kernel(struct view command_line)
 {
     return value_is(command_line, "lockdown=", "confidentiality") &&
@@ -75,7 +87,7 @@ enum status image_identity_parse(struct view os_release, struct view command_lin
         !number_find(command_line, "tccp.epoch=", &image.epoch_min) ||
         !value_find(command_line, "tccp.perimeter=", perimeter, sizeof perimeter) ||
         perimeter_id_parse(perimeter, &image.perimeter_id) != STATUS_OK ||
-        !closes_kernel(command_line)) {
+        !pin_find(command_line, &image.succession_pin) || !closes_kernel(command_line)) {
         return STATUS_MALFORMED;
     }
     *ret_identity = image;

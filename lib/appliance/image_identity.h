@@ -4,11 +4,13 @@
  *
  *     .osrel     ID=tccp-node or tccp-member, VARIANT_ID, VERSION_ID, TCCP_TIME (Unix time);
  * unquoted .cmdline   the words of appliance/cmdline, then tccp.perimeter=ID and tccp.epoch=N
+ *
+ * The command line may also have tccp.succession=PIN.
  */
 #ifndef TCCP_APPLIANCE_IMAGE_IDENTITY_H
 #define TCCP_APPLIANCE_IMAGE_IDENTITY_H
 
-#include "lib/base/sha256.h"
+#include "lib/perimeter/memory.h"
 
 enum image_role { IMAGE_NODE, IMAGE_MEMBER };
 
@@ -19,6 +21,7 @@ struct image_identity {
     uint64_t time_s; /* The time of its sources. A host's clock cannot be older. */
     struct digest perimeter_id;
     uint64_t epoch_min;
+    struct succession_pin succession_pin;
 };
 
 /* Returns STATUS_NOT_FOUND for an image that does not claim to be ours. Returns STATUS_MALFORMED if

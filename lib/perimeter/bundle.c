@@ -76,8 +76,9 @@ enum status bundle_check_message(const Tccp__PerimeterBundle *message,
     if (!bundle) {
         return STATUS_NO_MEMORY;
     }
-    TRY(bundle_root_check(message, &expectation->perimeter_id, &bundle->root, ret_refusal));
+    TRY(bundle_root_check(message, expectation, &bundle->root, ret_refusal));
     bundle->seen.succession = bundle->root.succession;
+    bundle->seen.chain = root_pin(&bundle->root);
     TRY(manifest_add(message, expectation, bundle, ret_refusal));
     TRY(perimeter_memory_check(&expectation->memory, &bundle->seen, ret_refusal));
     TRY(endorsement_add(message, expectation, bundle, ret_refusal));

@@ -16,15 +16,15 @@ enum status bundle_read(struct view bytes, Tccp__PerimeterBundle **ret_message,
 }
 
 enum status bundle_root_check(const Tccp__PerimeterBundle *message,
-                              const struct digest *perimeter_id, struct perimeter_root *ret_root,
-                              struct refusal *ret_refusal)
+                              const struct bundle_expectation *expectation,
+                              struct perimeter_root *ret_root, struct refusal *ret_refusal)
 {
     TRY(root_parse(protobuf_view(message->root), ret_root, ret_refusal));
-    if (!digest_equal(&ret_root->id, perimeter_id)) {
+    if (!digest_equal(&ret_root->id, &expectation->perimeter_id)) {
         char shown[PERIMETER_ID_TEXT_SIZE], pinned[PERIMETER_ID_TEXT_SIZE];
 
         perimeter_id_print(&ret_root->id, shown);
-        perimeter_id_print(perimeter_id, pinned);
+        perimeter_id_print(&expectation->perimeter_id, pinned);
         return refuse(ret_refusal, REFUSAL_WRONG_PERIMETER, "%s is shown; %s is pinned", shown,
                       pinned);
     }
@@ -34,7 +34,8 @@ enum status bundle_root_check(const Tccp__PerimeterBundle *message,
     for (size_t i = 0; i < message->n_successions; i++) {
         TRY(root_apply_succession(ret_root, message->successions[i], ret_refusal));
     }
-    return STATUS_OK;
+    TRY(root_check_pin(ret_root, &expectation->memory.pinned, "the pinned", ret_refusal));
+    return root_check_pin(ret_root, &expectation->memory.chain, "the remembered", ret_refusal);
 }
 
 static enum status trust_read(const Tccp__PerimeterBundle *message,
@@ -42,7 +43,7 @@ static enum status trust_read(const Tccp__PerimeterBundle *message,
                               const struct bundle_expectation *expectation,
                               struct cluster_trust *ret_trust, struct refusal *ret_refusal)
 {
-    TRY(bundle_root_check(message, &expectation->perimeter_id, &ret_trust->root, ret_refusal));
+    TRY(bundle_root_check(message, expectation, &ret_trust->root, ret_refusal));
     if (!message->endorsement) {
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_MISSING, "the CA certificate holds none");
     }
@@ -51,6 +52,7 @@ static enum status trust_read(const Tccp__PerimeterBundle *message,
     ret_trust->seen = (struct perimeter_memory){
         .succession = ret_trust->root.succession,
         .epoch = ret_trust->endorsement.epoch,
+        .chain = root_pin(&ret_trust->root),
     };
     TRY(perimeter_memory_check(&expectation->memory, &ret_trust->seen, ret_refusal));
     if (!view_equal((struct view){authority->spki, authority->spki_size},

@@ -49,9 +49,9 @@ WARN_UNUSED enum status cluster_trust_extension(const Tccp__PerimeterBundle *bun
  * caller frees the message. */
 WARN_UNUSED enum status bundle_read(struct view bytes, Tccp__PerimeterBundle **ret_message,
                                     struct refusal *ret_refusal);
-/* The pinned root with all its successions. */
+/* The pinned root with all its successions, which must contain the chains in the memory. */
 WARN_UNUSED enum status bundle_root_check(const Tccp__PerimeterBundle *message,
-                                          const struct digest *perimeter_id,
+                                          const struct bundle_expectation *expectation,
                                           struct perimeter_root *ret_root,
                                           struct refusal *ret_refusal);
 

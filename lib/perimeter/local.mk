@@ -21,7 +21,7 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/manifest_text.c %D%/manifest_text.h \
 	%D%/manifest_text_private.h \
 	%D%/manifest_values.c \
-	%D%/memory.c %D%/memory.h %D%/memory_text.c \
+	%D%/memory.c %D%/memory.h %D%/memory_text.c %D%/memory_text.h \
 	%D%/recovery.c %D%/recovery.h %D%/era.h \
 	%D%/restore_order.c %D%/restore_order.h \
 	%D%/root.c %D%/root.h %D%/root_build.c %D%/root_private.h %D%/root_succession.c \

@@ -39,5 +39,9 @@ bool perimeter_memory_raise(struct perimeter_memory *memory, const struct perime
 
     raised |= raise(&memory->epoch, shown->epoch);
     raised |= raise(&memory->manifest_version, shown->manifest_version);
+    if (shown->chain.number > memory->chain.number) {
+        memory->chain = shown->chain;
+        raised = true;
+    }
     return raised;
 }

@@ -1,5 +1,7 @@
 /* The memory as text. It is a file of its own because the launcher does not need to link it. */
-#include "lib/perimeter/memory.h"
+#include "lib/perimeter/memory_text.h"
+
+#include "lib/perimeter/root.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -39,7 +41,7 @@ static enum status number_read(struct reader *reader, char end, uint64_t *ret_nu
 enum status perimeter_memory_parse(struct view text, struct perimeter_memory *ret_memory)
 {
     struct reader reader = reader_of(text);
-    struct perimeter_memory memory;
+    struct perimeter_memory memory = {0};
 
     TRY(number_read(&reader, ' ', &memory.succession));
     TRY(number_read(&reader, ' ', &memory.epoch));
@@ -48,5 +50,30 @@ enum status perimeter_memory_parse(struct view text, struct perimeter_memory *re
         return STATUS_MALFORMED;
     }
     *ret_memory = memory;
+    return STATUS_OK;
+}
+
+struct succession_pin_text succession_pin_show(struct succession_pin pin)
+{
+    struct succession_pin_text shown;
+
+    (void)snprintf(shown.text, sizeof shown.text, "%" PRIu64 "-%s", pin.number,
+                   hex_digest(&pin.digest).text);
+    return shown;
+}
+
+enum status succession_pin_parse(struct view text, struct succession_pin *ret_pin)
+{
+    struct reader reader = reader_of(text);
+    char hex[HEX_SIZE(SHA256_SIZE)] = "";
+    struct succession_pin pin;
+
+    TRY(number_read(&reader, '-', &pin.number));
+    reader_copy(&reader, (uint8_t *)hex, sizeof hex - 1);
+    if (!reader_done(&reader) || pin.number < 1 || pin.number > SUCCESSION_COUNT_MAX) {
+        return STATUS_MALFORMED;
+    }
+    TRY(hex_decode(hex, pin.digest.bytes, sizeof pin.digest.bytes));
+    *ret_pin = pin;
     return STATUS_OK;
 }

@@ -123,6 +123,7 @@ enum status root_parse(struct view bytes, struct perimeter_root *ret_root,
     status = root_read(message, &root, ret_refusal);
     tccp__perimeter_root__free_unpacked(message, NULL);
     TRY(status);
+    root.chain[0] = root.id;
     *ret_root = root;
     return STATUS_OK;
 }

@@ -15,6 +15,7 @@
 #include "lib/base/canonical.h"
 #include "lib/base/refusal.h"
 #include "lib/base/text.h"
+#include "lib/perimeter/memory.h"
 #include "lib/perimeter/signed_document.h"
 
 enum {
@@ -51,6 +52,8 @@ struct perimeter_root {
     struct digest id;
     char name[PERIMETER_NAME_SIZE]; /* for people */
     uint64_t succession;            /* number of the last one applied; 0: the root itself */
+    /* chain[0] is the id, and chain[n] is SHA-256(chain[n - 1] || SHA-256(succession n)). */
+    struct digest chain[SUCCESSION_COUNT_MAX + 1];
     /* In force: */
     uint32_t threshold;
     size_t key_count;
@@ -84,6 +87,14 @@ WARN_UNUSED enum status succession_build(const struct perimeter_root *root, cons
 WARN_UNUSED enum status root_apply_succession(struct perimeter_root *root,
                                               const Tccp__SignedDocument *succession,
                                               struct refusal *ret_refusal);
+
+/* The pin of all successions that have been applied. */
+struct succession_pin root_pin(const struct perimeter_root *root);
+/* Refused (old-succession) unless the root's successions begin with those of the pin. `whose` is
+ * for the message, such as "the pinned". */
+WARN_UNUSED enum status root_check_pin(const struct perimeter_root *root,
+                                       const struct succession_pin *pin, const char *whose,
+                                       struct refusal *ret_refusal);
 
 /* The key in force with this id, or NULL. */
 const struct perimeter_key *root_key(const struct perimeter_root *root,

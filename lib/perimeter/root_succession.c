@@ -9,6 +9,8 @@ static enum status succession_read(const Tccp__RootSuccession *message,
                                    struct perimeter_root *root, struct refusal *ret_refusal)
 {
     const struct scope scope = {root->id, 0};
+    const struct digest link[] = {root->chain[root->succession],
+                                  sha256(protobuf_view(document->document))};
 
     if (message->format != SUCCESSION_FORMAT) {
         return refuse(ret_refusal, REFUSAL_VERSION, "succession of format %" PRIu32,
@@ -22,7 +24,7 @@ static enum status succession_read(const Tccp__RootSuccession *message,
                       "succession %" PRIu64 "; %" PRIu64 " is in force", message->number,
                       root->succession);
     }
-    if (message->number != root->succession + 1) {
+    if (message->number != root->succession + 1 || message->number > SUCCESSION_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_OUT_OF_ORDER,
                       "succession %" PRIu64 " cannot follow on %" PRIu64, message->number,
                       root->succession);
@@ -30,6 +32,7 @@ static enum status succession_read(const Tccp__RootSuccession *message,
     TRY(signed_document_check(document, DOCUMENT_SUCCESSION, &scope, root, ret_refusal));
     TRY(root_set_keys(root, message->keys, message->n_keys, message->threshold, ret_refusal));
     root->succession = message->number;
+    root->chain[root->succession] = sha256((struct view){(const uint8_t *)link, sizeof link});
     return STATUS_OK;
 }
 
@@ -51,5 +54,26 @@ enum status root_apply_succession(struct perimeter_root *root,
     tccp__root_succession__free_unpacked(message, NULL);
     TRY(status);
     *root = next;
+    return STATUS_OK;
+}
+
+struct succession_pin root_pin(const struct perimeter_root *root)
+{
+    return (struct succession_pin){root->succession, root->chain[root->succession]};
+}
+
+enum status root_check_pin(const struct perimeter_root *root, const struct succession_pin *pin,
+                           const char *whose, struct refusal *ret_refusal)
+{
+    if (pin->number > root->succession) {
+        return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION, "%s succession %" PRIu64 " is missing",
+                      whose, pin->number);
+    }
+    if (pin->number > 0 && !digest_equal(&pin->digest, &root->chain[pin->number])) {
+        return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
+                      "succession %" PRIu64 " is not %s one; tell the key holders, because retired "
+                      "keys may have signed a rival chain",
+                      pin->number, whose);
+    }
     return STATUS_OK;
 }

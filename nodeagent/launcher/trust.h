@@ -11,7 +11,7 @@
 
 struct trust {
     struct digest perimeter_id;     /* pinned */
-    struct perimeter_memory memory; /* the highest epoch seen; an older one is refused */
+    struct perimeter_memory memory; /* an older epoch or a rival succession is refused */
     struct scope scope;
     struct public_key *tc_sign; /* NULL: none yet; no grant holds */
 };

@@ -7,6 +7,8 @@
 #include "lib/protocol/wire/node_message.h"
 #include "nodeagent/registration/registrant_internal.h"
 
+#include "nodeagent/registration/memory_files.h"
+
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -235,6 +237,18 @@ enum status registrant_verify_member(void *argument, const struct view *chain, s
                               &registrant->trust, &certificate, ret_refusal);
 }
 
+/* A registered node gets no bundle, so it learns of a succession from the member's certificate. A
+ * full disk must not cost it the lease. The failure is logged, and the next registration writes. */
+static void succession_remember(struct registrant *registrant)
+{
+    const struct perimeter_memory *seen = &registrant->trust.seen;
+    const struct perimeter_memory keys = {.succession = seen->succession, .chain = seen->chain};
+
+    if (perimeter_memory_raise(&registrant->memory, &keys)) {
+        (void)!memory_files_store(registrant->memory_path, &registrant->memory);
+    }
+}
+
 static void on_open(struct client *client, void *argument, const struct connection_peer *peer)
 {
     struct registrant *registrant = argument;
@@ -246,6 +260,7 @@ static void on_open(struct client *client, void *argument, const struct connecti
         return;
     }
     if (registrant_id(registrant) != 0) {
+        succession_remember(registrant);
         registrant_renewal_resume(registrant);
     } else {
         registrant_registration_begin(registrant);
@@ -421,18 +436,6 @@ enum status registrant_identity(const struct registrant *registrant,
 
 /* --- start and end --- */
 
-static enum status memory_load(struct registrant *registrant)
-{
-    OWN(bytes) struct bytes text = {0};
-    enum status status = file_read(registrant->memory_path, PERIMETER_MEMORY_TEXT_SIZE, &text);
-
-    if (status == STATUS_NOT_FOUND) {
-        return STATUS_OK;
-    }
-    TRY(status);
-    return perimeter_memory_parse(bytes_view(&text), &registrant->memory);
-}
-
 static enum status anonymous_make(struct registrant *registrant)
 {
     static const char *const protocols[] = {ALPN_NODE, NULL};
@@ -479,7 +482,8 @@ enum status registrant_start(const struct registrant_config *config,
     registrant->memory_path = strdup(config->memory_path);
     registrant->bundle_path = strdup(config->bundle_path);
     if (registrant->memory_path && registrant->bundle_path) {
-        status = memory_load(registrant);
+        status = memory_files_load(registrant->memory_path, &registrant->memory);
+        registrant->memory.pinned = config->succession_pin;
         (void)perimeter_memory_raise(&registrant->memory,
                                      &(struct perimeter_memory){.epoch = config->epoch_min});
         /* Whatever it holds is only used if the coordinator names it, and is checked then. */

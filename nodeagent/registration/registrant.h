@@ -21,6 +21,7 @@
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
 #include "lib/crypto/keys.h"
+#include "lib/perimeter/memory.h"
 #include "lib/protocol/disk/storage_space.h"
 
 #include "proto/node.pb-c.h"
@@ -82,6 +83,7 @@ struct registrant_config {
      * the coordinator would send to each of them when a data centre is switched on. */
     const char *bundle_path; /* Both paths are empty on a host that can keep no files yet. */
     uint64_t epoch_min;
+    struct succession_pin succession_pin;
     unsigned
         attempt_max; /* connections in a row that fail before the registrant gives up; 0: never */
     struct registrant_callbacks callbacks;

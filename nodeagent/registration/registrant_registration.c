@@ -1,5 +1,7 @@
 #include "nodeagent/registration/registrant_internal.h"
 
+#include "nodeagent/registration/memory_files.h"
+
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
 #include "lib/protocol/registration/renewal.h"
@@ -16,14 +18,12 @@ static enum status on_verified(void *argument, const struct bundle *bundle)
 {
     struct registrant *registrant = argument;
     struct perimeter_memory memory = registrant->memory;
-    char text[PERIMETER_MEMORY_TEXT_SIZE];
 
     if (!perimeter_memory_raise(&memory, &bundle->seen)) {
         return STATUS_OK;
     }
-    perimeter_memory_print(&memory, text);
     /* What could not be written is not remembered, however often it is tried. */
-    TRY(file_keep(registrant->memory_path, view_string(text)));
+    TRY(memory_files_store(registrant->memory_path, &memory));
     registrant->memory = memory;
     return STATUS_OK;
 }

@@ -42,6 +42,11 @@ enum status catch_up_documents(const struct in_force *of_backup, const struct in
             : given->seen.succession > saved->seen.succession;
     OWN(in_force) struct in_force *documents = NULL;
 
+    if (!in_force_successions_agree(of_backup, configured)) {
+        return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
+                      "the backup and this member's bundle have rival chains of successions: tell "
+                      "the key holders");
+    }
     if (given->seen.epoch > saved->seen.epoch) {
         return refuse(ret_refusal, REFUSAL_OLD_EPOCH,
                       "the backup has the seed of epoch %" PRIu64

@@ -556,6 +556,16 @@ struct api_session *node_session_new(struct node_server *server, struct connecti
     return &session->api;
 }
 
+static void sessions_redirect(struct node_server *server)
+{
+    for (struct node_session *session = server->sessions, *next; session; session = next) {
+        next = session->next;
+        if (session->connection && session->state != NODE_SESSION_ENDING) {
+            node_session_redirect(session);
+        }
+    }
+}
+
 void node_server_leadership(struct node_server *server, bool leads)
 {
     if (leads) {
@@ -563,12 +573,7 @@ void node_server_leadership(struct node_server *server, bool leads)
     }
     /* Nobody ticks while another one leads: what was collected is answered now. */
     node_renewal_flush(server);
-    for (struct node_session *session = server->sessions, *next; session; session = next) {
-        next = session->next;
-        if (session->connection && session->state != NODE_SESSION_ENDING) {
-            node_session_redirect(session);
-        }
-    }
+    sessions_redirect(server);
 }
 
 static bool last_command_changed_nodes(const struct registry *registry)
@@ -589,6 +594,10 @@ void node_server_applied(struct node_server *server, const struct command *comma
     if (outcome->verdict == REFUSAL_NONE && command->kind != COMMAND_RENEWAL_BATCH &&
         last_command_changed_nodes(node_server_registry(server))) {
         server->registrations_moved = true;
+    }
+    /* Nodes see the new keys only in a handshake, and trust the retired ones until then. */
+    if (outcome->verdict == REFUSAL_NONE && command->kind == COMMAND_SUCCESSION_APPLIED) {
+        sessions_redirect(server);
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
+#include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/tpm/tcti.h"
@@ -9,6 +10,7 @@
 static const struct config_key keys[] = {
     {.name = "member", .type = CONFIG_STRING, .is_required = true},
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
+    {.name = "succession-pin", .type = CONFIG_STRING},
     {.name = "epoch-min", .type = CONFIG_NUMBER},
     {.name = "bundle", .type = CONFIG_STRING, .is_required = true},
     {.name = "state-directory", .type = CONFIG_STRING, .default_string = "/var/lib/tccp/tcd"},
@@ -89,6 +91,11 @@ enum status config_read(const char *path, struct config *ret_config, char *ret_e
     config.verifier_threads = (unsigned)config_number(file, "verifier-threads");
     if (perimeter_id_parse(config_string(file, "perimeter"), &config.perimeter_id) != STATUS_OK) {
         return config_error(file, "perimeter", ret_error, "not a perimeter id (tccp1-...)");
+    }
+    if (config_has(file, "succession-pin") &&
+        succession_pin_parse(view_string(config_string(file, "succession-pin")),
+                             &config.succession_pin) != STATUS_OK) {
+        return config_error(file, "succession-pin", ret_error, "not " SUCCESSION_PIN_FORM);
     }
     if (tcti_check(config.tcti, &why) != STATUS_OK) {
         return config_error(file, "tcti", ret_error, "%s", why);

@@ -5,6 +5,7 @@
 #include "lib/base/log.h"
 #include "lib/base/sha256.h"
 #include "lib/daemon/config_file.h"
+#include "lib/perimeter/memory.h"
 #include "lib/protocol/image/image_store.h"
 
 struct config {
@@ -12,6 +13,7 @@ struct config {
     const char *member;       /* its name in the manifest */
     struct digest perimeter_id;
     uint64_t epoch_min;
+    struct succession_pin succession_pin;
     const char *bundle_path; /* root and signed manifest; read once, before the member has a state
                                 of its own */
     const char *state_directory;

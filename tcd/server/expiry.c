@@ -31,6 +31,8 @@ static enum status configured_read(const struct tcd *tcd, uint64_t now_s,
     if (bundle->seen.succession < tcd->consensus.kept->bundle->seen.succession) {
         return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION, "it lacks a succession of the root");
     }
+    TRY(root_check_pin(&bundle->root, &tcd->consensus.kept->bundle->seen.chain, "the remembered",
+                       ret_refusal));
     if (bundle->endorsement.epoch != authority_scope(tcd->keyring.authority)->epoch ||
         authority_require_keys(tcd->keyring.authority,
                                perimeter_key_view(&bundle->endorsement.tc_sign),

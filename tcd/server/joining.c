@@ -171,6 +171,7 @@ enum status joining_start(struct tcd *tcd, const struct perimeter_memory *seen)
     struct perimeter_memory memory = *seen;
     size_t count = 0;
 
+    memory.pinned = tcd->config.succession_pin;
     (void)perimeter_memory_raise(&memory,
                                  &(struct perimeter_memory){.epoch = tcd->config.epoch_min});
     for (size_t i = 0; i < manifest->member_count; i++) {

@@ -45,6 +45,18 @@ static enum status epoch_check(const struct tcd *tcd, const struct in_force *doc
                         source, epoch, tcd->config.epoch_min);
 }
 
+static enum status pin_check(const struct tcd *tcd, const struct in_force *documents,
+                             const char *source, const char *hint, struct refusal *ret_refusal)
+{
+    const struct succession_pin *pin = &tcd->config.succession_pin;
+
+    return root_check_pin(&documents->bundle->root, pin, "the pinned", NULL) == STATUS_OK
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
+                        "%s lacks the pinned succession %" PRIu64 ": %s", source, pin->number,
+                        hint);
+}
+
 /* The documents of the member's own file. A member that has outlived its epoch takes those of the
  * configured one, has no seed for it, and so joins it. */
 static enum status kept_load(struct tcd *tcd, struct view bundle, struct refusal *ret_refusal)
@@ -55,12 +67,19 @@ static enum status kept_load(struct tcd *tcd, struct view bundle, struct refusal
     TRY(in_force_of_bundle(bundle, &tcd->config.perimeter_id, time_wall_s(), &tcd->consensus.kept,
                            ret_refusal));
     kept = tcd->consensus.kept->bundle;
+    if (!in_force_successions_agree(tcd->consensus.kept, tcd->founding)) {
+        return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
+                      "the bundle and the state have rival chains of successions: tell the key "
+                      "holders, and give this member the current bundle");
+    }
     if ((!kept->endorsed || kept->seen.epoch < tcd->config.epoch_min) && configured->endorsed &&
         configured->seen.epoch > kept->seen.epoch &&
         perimeter_memory_check(&kept->seen, &configured->seen, NULL) == STATUS_OK) {
         in_force_release(tcd->consensus.kept);
         tcd->consensus.kept = in_force_hold(tcd->founding);
     }
+    TRY(pin_check(tcd, tcd->consensus.kept, tcd->config.state_directory,
+                  "let this member catch up without the pin first", ret_refusal));
     return epoch_check(tcd, tcd->consensus.kept, tcd->config.state_directory, ret_refusal);
 }
 
@@ -384,6 +403,8 @@ enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
     enum status status;
 
     TRY(epoch_check(tcd, tcd->founding, tcd->config.bundle_path, ret_refusal));
+    TRY(pin_check(tcd, tcd->founding, tcd->config.bundle_path,
+                  "give this member the current bundle", ret_refusal));
     if (tcd->drive) {
         return closed_start(tcd, ret_refusal);
     }

@@ -25,7 +25,7 @@ closed_wrappers()
     cat >"$perimeter/bin/tccpctl" <<END
 #!/bin/bash
 case "\$1 \$2" in
-'ete init') set -- "\$@" --no-passphrase ;;
+'ete init' | 'ete new-key') set -- "\$@" --no-passphrase ;;
 'ete sign' | 'ete endorse' | 'ete recover' | 'perimeter apply' | 'host update' | 'cluster rotate') set -- "\$@" --yes ;;
 esac
 HOME=${perimeter@Q} XDG_CONFIG_HOME= exec ${programs@Q}/cli/tccpctl "\$@"

@@ -108,6 +108,7 @@ mirror_lists_make() {
 @test "options cannot add words to the command line or write outside the root" {
     run -2 build --perimeter "$id init=/x"
     run -2 build --epoch '1 lockdown=none'
+    run -2 build --succession '1 lockdown=none'
     run -2 build --version $'1\nID=other'
     run -2 build --add "/../outside=$lock"
     run -2 build --key "$lock"
@@ -166,10 +167,10 @@ mirror_lists_make() {
     local option
 
     digest_of member <"$images.txt" >digests
-    for option in "--perimeter=${id/aaa/bbb}" --epoch=2 --version=2; do
+    for option in "--perimeter=${id/aaa/bbb}" --epoch=2 --version=2 "--succession=1-$(printf %064d 0)"; do
         build "$option" member 2>>log | digest_of member >>digests
     done
-    [ "$(sort -u digests | wc -l)" = 4 ]
+    [ "$(sort -u digests | wc -l)" = 5 ]
     refute grep Packing log
 }
 

@@ -76,7 +76,7 @@ libcrypto.a:entropy.o RAND_.*
 
 # The launcher is privileged: it stays small, and holds no key and no connection.
 LAUNCHER=nodeagent/launcher/tccp-launcher
-LAUNCHER_LINES_MAX=11800
+LAUNCHER_LINES_MAX=11850
 # Nowhere in the linked program.
 LAUNCHER_FORBIDDEN='
 connect bind listen accept accept4 getaddrinfo SSL_.* BIO_.* uv_.* tls_.* connection_.*

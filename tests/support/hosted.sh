@@ -8,7 +8,7 @@
 hosted_evidence=$TOP_SRCDIR/tests/vectors/evidence/uki-sb
 
 # hosted_uki ROLE VERSION [PERIMETER] writes $perimeter/ROLE-VERSION.efi. Its boot can be predicted if $hosted_kernel
-# names a kernel.
+# names a kernel. It pins $hosted_succession, if that is set.
 hosted_uki()
 {
     local file=$perimeter/$1-$2.efi kernel=()
@@ -16,6 +16,7 @@ hosted_uki()
     printf 'ID=tccp-%s\nVARIANT_ID=test\nVERSION_ID=%s\nTCCP_TIME=1\n' "$1" "$2" >"$file.osrel"
     printf '%s tccp.epoch=1 tccp.perimeter=%s' "$(grep -v '^#' "$TOP_SRCDIR/appliance/cmdline" | xargs)" \
         "${3:-$(cat "$perimeter/id")}" >"$file.cmdline"
+    [ -z "${hosted_succession:-}" ] || printf ' tccp.succession=%s' "$hosted_succession" >>"$file.cmdline"
     [ -z "${hosted_kernel:-}" ] || kernel=(--add-section ".linux=$hosted_kernel" --change-section-vma .linux=0x2000000)
     objcopy --add-section ".osrel=$file.osrel" --change-section-vma .osrel=0x20000 \
         --add-section ".cmdline=$file.cmdline" --change-section-vma .cmdline=0x30000 "${kernel[@]}" \

@@ -200,6 +200,33 @@ perimeter_signed() {
     [ "$(json '.keys|length')" = 4 ]
 }
 
+@test "ete init makes a root from public keys, and warns only if it makes the keys itself" {
+    mkdir a b
+    t ete new-key a/key.pem --no-passphrase -o json
+    first=$(json .key_id)
+    t ete new-key b/key.pem --no-passphrase --algorithm ed25519 -o json
+    second=$(json .key_id)
+    for wrong in '--holder a/key.pem.pub' '--threshold 2' '--keys 1' "$(echo --holder={1..16})"; do
+        t ete init ete --name test --holder a/key.pem.pub $wrong
+        expect 64
+    done
+    t ete init ete --name test --holder a/key.pem
+    expect 1
+    contains "$errors" "it is a private key"
+    [ ! -e ete ]
+    t ete init ete --name test --holder a/key.pem.pub --holder b/key.pem.pub -o json
+    expect 0
+    [[ $errors != *warning* ]]
+    [ "$(json '"\(.threshold) \(.keys | join(" ")) \(.succession_pin)"')" = "2 $first $second null" ]
+    [ "$(ls ete)" = perimeter.root ]
+    t ete succeed --root ete/perimeter.root --key a/key.pem --threshold 1 --yes
+    t ete succeed --root ete/perimeter.root --key b/key.pem --yes -o json
+    [ "$(json .complete)" = true ]
+    t ete init together --name test --no-passphrase
+    expect 0
+    contains "$errors" "warning: all private keys were made here"
+}
+
 @test "ete init refuses impossible numbers and names" {
     t ete init --no-passphrase ete
     expect 64

@@ -175,6 +175,23 @@ swap_is_refused() {
     put_back latest tc1/drive
 }
 
+@test "a seed record without the pinned succession unlocks nothing" {
+    cp -rp ete later
+    cp bundle unpinned.bundle
+    perimeter_tool ete succeed --threshold 1 --key later/key-1.pem --yes
+    perimeter_tool ete succeed --key later/key-2.pem --yes
+    perimeter_tool perimeter bundle bundle --root later/perimeter.root --manifest manifest.signed
+    echo "succession-pin = $(perimeter_tool ete show later -o json | jq .succession_pin)" >>tc1/tcd.conf
+    closed_start tc1
+    says tc1 'volume-locked.*lacks the pinned succession 2'
+    [ ! -e tc1/drive/mounted ]
+    power_cut tc1
+    mv unpinned.bundle bundle
+    # The remaining tests run with the pin that the record satisfies.
+    sed -i /succession-pin/d tc1/tcd.conf
+    echo "succession-pin = $(perimeter_tool ete show ete -o json | jq .succession_pin)" >>tc1/tcd.conf
+}
+
 @test "an epoch below epoch-min unlocks nothing, whichever bundle is configured" {
     echo 'epoch-min = 2' >>tc1/tcd.conf
     closed_start tc1

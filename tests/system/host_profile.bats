@@ -166,6 +166,8 @@ request_renewal() {
     refuses "another perimeter" sign 1 --image foreign.efi
     image_make old.efi member 1 "$(cat id)" 0
     refuses "built for epoch 0" sign 1 --image old.efi
+    image_make pinned.efi member 1 "$(cat id)" "1 tccp.succession=1-$perimeter_pcr_zero"
+    refuses "succession 1 is missing" sign 1 --image pinned.efi
     closed_manifest 1 <(grep -v 'pcr 9 ' members.policy)
     refuses "any value in PCR 9" sign 1 --image member.efi
     closed_manifest 1 members.policy
@@ -478,6 +480,7 @@ request_renewal() {
     keys=ete
     run -0 sign 4 "${shown[@]}" --closed first.closed
     [[ $output == *"warning: the statement is by the former key holders"* ]]
+    [[ $output == *"does not pin succession 1"* ]]
     request_renewal
     endorse 2
     endorse 4

@@ -83,6 +83,8 @@ update_killed_at() {
     hosted_fails 64 'needs a node image' update n1 --image member-2.efi
     hosted_uki node 9 "tccp1-$(printf 'a%.0s' {1..52})"
     hosted_fails 1 'another perimeter' update n1 --image node-9.efi
+    hosted_succession=1-$perimeter_pcr_zero hosted_uki node 9
+    hosted_fails 1 'pins a succession' update n1 --image node-9.efi
     hosted_fails 4 'no host n7' update n7 --image node-2.efi
 }
 

@@ -212,3 +212,32 @@ struct bytes perimeter_test_bundle_at(const struct perimeter_test *perimeter, ui
     tccp__signed_document__free_unpacked(bundle.endorsement, NULL);
     return bytes;
 }
+
+struct bytes perimeter_test_bundle_after(const struct perimeter_test *perimeter, uint64_t version,
+                                         uint64_t epoch, const char *thresholds)
+{
+    OWN(bytes) struct bytes plain = perimeter_test_bundle(perimeter, version, epoch);
+    Tccp__PerimeterBundle *bundle = tccp__perimeter_bundle__unpack(NULL, plain.size, plain.data);
+    struct perimeter_root root = perimeter->root;
+    struct view keys[PERIMETER_TEST_KEY_COUNT];
+    struct bytes bytes;
+
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        keys[i] = private_key_spki(perimeter->keys[i]);
+    }
+    ASSERT(bundle);
+    bundle->successions = calloc(SUCCESSION_COUNT_MAX, sizeof(Tccp__SignedDocument *));
+    ASSERT(bundle->successions);
+    for (size_t i = 0; thresholds[i]; i++) {
+        OWN(bytes) struct bytes document = {0};
+
+        assert_ok(succession_build(&root, keys, ARRAY_SIZE(keys), (uint32_t)(thresholds[i] - '0'),
+                                   &document));
+        bundle->successions[bundle->n_successions++] =
+            perimeter_test_signed(perimeter, DOCUMENT_SUCCESSION, 0, bytes_view(&document), 3);
+        assert_ok(root_apply_succession(&root, bundle->successions[i], NULL));
+    }
+    assert_ok(protobuf_pack(&bundle->base, BUNDLE_SIZE_MAX, &bytes));
+    tccp__perimeter_bundle__free_unpacked(bundle, NULL);
+    return bytes;
+}

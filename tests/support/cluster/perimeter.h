@@ -50,6 +50,9 @@ struct bytes perimeter_test_bundle(const struct perimeter_test *perimeter, uint6
 /* The same around another point in time: for tests on real clocks. */
 struct bytes perimeter_test_bundle_at(const struct perimeter_test *perimeter, uint64_t version,
                                       uint64_t epoch, uint64_t now_s);
+/* A bundle with one succession for each digit of `thresholds`, which is 1 or 2. The keys stay. */
+struct bytes perimeter_test_bundle_after(const struct perimeter_test *perimeter, uint64_t version,
+                                         uint64_t epoch, const char *thresholds);
 /* A policy that accepts PCR 0 to 7 with these values: what both policies of the manifest say. */
 struct digest perimeter_test_pcr(unsigned pcr);
 

@@ -25,7 +25,7 @@ static struct sample sample_new(void)
     assert_non_null(test.message);
     test.expectation = (struct bundle_expectation){
         .perimeter_id = test.perimeter->root.id,
-        .memory = {0, 2, 3},
+        .memory = {.succession = 0, .epoch = 2, .manifest_version = 3},
         .now_s = PERIMETER_TEST_NOW_S,
     };
     return test;
@@ -98,14 +98,18 @@ TEST(a_client_refuses_to_go_back)
 {
     OWN(sample) struct sample test = sample_new();
 
-    test.expectation.memory = (struct perimeter_memory){0, 2, 4};
+    test.expectation.memory =
+        (struct perimeter_memory){.succession = 0, .epoch = 2, .manifest_version = 4};
     assert_check_refused(test, REFUSAL_OLD_VERSION);
-    test.expectation.memory = (struct perimeter_memory){0, 3, 3};
+    test.expectation.memory =
+        (struct perimeter_memory){.succession = 0, .epoch = 3, .manifest_version = 3};
     assert_check_refused(test, REFUSAL_OLD_EPOCH);
     /* Keys that were replaced, shown as if they never had been. */
-    test.expectation.memory = (struct perimeter_memory){1, 2, 3};
+    test.expectation.memory =
+        (struct perimeter_memory){.succession = 1, .epoch = 2, .manifest_version = 3};
     assert_check_refused(test, REFUSAL_OLD_SUCCESSION);
-    test.expectation.memory = (struct perimeter_memory){0, 1, 2};
+    test.expectation.memory =
+        (struct perimeter_memory){.succession = 0, .epoch = 1, .manifest_version = 2};
     assert_ok(check(&test, NULL));
 }
 

@@ -42,9 +42,10 @@ static struct sample sample_new(void)
                                         .not_before_s = PERIMETER_TEST_NOW_S - HOUR_S,
                                         .not_after_s = PERIMETER_TEST_NOW_S + HOUR_S};
     memcpy(test.content.spki, private_key_spki(test.key).data, test.content.spki_size);
-    test.expectation = (struct bundle_expectation){.perimeter_id = test.perimeter->root.id,
-                                                   .memory = {0, EPOCH, 3},
-                                                   .now_s = PERIMETER_TEST_NOW_S};
+    test.expectation = (struct bundle_expectation){
+        .perimeter_id = test.perimeter->root.id,
+        .memory = {.succession = 0, .epoch = EPOCH, .manifest_version = 3},
+        .now_s = PERIMETER_TEST_NOW_S};
     return test;
 }
 

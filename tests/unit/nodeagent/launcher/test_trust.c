@@ -10,10 +10,11 @@ enum { REGISTRATION = 7, EPOCH = 2 };
 
 static const struct digest vm = {{1}};
 
-static struct bytes ca_make(const struct perimeter_test *perimeter, uint64_t epoch,
-                            const struct private_key *key)
+static struct bytes ca_make_after(const struct perimeter_test *perimeter, uint64_t epoch,
+                                  const struct private_key *key, const char *thresholds)
 {
-    OWN(bytes) struct bytes bundle_bytes = perimeter_test_bundle(perimeter, 1, epoch);
+    OWN(bytes)
+    struct bytes bundle_bytes = perimeter_test_bundle_after(perimeter, 1, epoch, thresholds);
     OWN(bytes) struct bytes extension = {0};
     Tccp__PerimeterBundle *bundle =
         tccp__perimeter_bundle__unpack(NULL, bundle_bytes.size, bundle_bytes.data);
@@ -25,6 +26,12 @@ static struct bytes ca_make(const struct perimeter_test *perimeter, uint64_t epo
                                          PERIMETER_TEST_NOW_S + 100, &certificate));
     tccp__perimeter_bundle__free_unpacked(bundle, NULL);
     return certificate;
+}
+
+static struct bytes ca_make(const struct perimeter_test *perimeter, uint64_t epoch,
+                            const struct private_key *key)
+{
+    return ca_make_after(perimeter, epoch, key, "");
 }
 
 static struct bytes grant_make(const struct perimeter_test *perimeter, uint64_t epoch,
@@ -70,6 +77,29 @@ TEST(a_coordinator_of_another_perimeter_is_not_trusted)
     assert_refused(trust_set(&trust, bytes_view(&ca), PERIMETER_TEST_NOW_S, &is_new, &refusal),
                    refusal, REFUSAL_WRONG_PERIMETER);
     assert_null(trust.tc_sign);
+}
+
+TEST(a_rival_chain_of_successions_is_not_trusted)
+{
+    /* In "22", only the first succession differs from the remembered chain. */
+    static const char *const rivals[] = {"1", "11", "112", "22", "221"};
+    OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
+    OWN(bytes) struct bytes first = ca_make_after(perimeter, EPOCH, perimeter->tc_sign, "12");
+    OWN(bytes) struct bytes next = ca_make_after(perimeter, EPOCH, perimeter->tc_sign, "121");
+    OWN(trust) struct trust trust;
+    struct refusal refusal;
+    bool is_new;
+
+    trust_init(&trust, &perimeter->root.id);
+    assert_ok(trust_set(&trust, bytes_view(&first), PERIMETER_TEST_NOW_S, &is_new, &refusal));
+    for (size_t i = 0; i < ARRAY_SIZE(rivals); i++) {
+        OWN(bytes) struct bytes ca = ca_make_after(perimeter, EPOCH, perimeter->tc_sign, rivals[i]);
+
+        assert_refused(trust_set(&trust, bytes_view(&ca), PERIMETER_TEST_NOW_S, &is_new, &refusal),
+                       refusal, REFUSAL_OLD_SUCCESSION);
+    }
+    /* Its signatures were made again, and so differ from those that were seen. */
+    assert_ok(trust_set(&trust, bytes_view(&next), PERIMETER_TEST_NOW_S, &is_new, &refusal));
 }
 
 TEST(a_key_that_is_not_endorsed_is_not_trusted)

@@ -308,6 +308,29 @@ BACKUP_TEST(a_recovery_uses_the_later_manifest_and_the_later_endorsement)
     assert_int_equal(second->bundle->endorsement.not_after_s, now_s);
 }
 
+static struct in_force *documents_after(uint64_t version, const char *thresholds)
+{
+    OWN(bytes)
+    struct bytes bundle = perimeter_test_bundle_after(member.perimeter, version, 1, thresholds);
+    struct in_force *documents = NULL;
+
+    assert_ok(in_force_of_bundle(bytes_view(&bundle), &member.perimeter->root.id,
+                                 PERIMETER_TEST_NOW_S, &documents, NULL));
+    return documents;
+}
+
+BACKUP_TEST(a_recovery_refuses_a_rival_chain_of_successions)
+{
+    const uint64_t now_s = PERIMETER_TEST_NOW_S;
+    OWN(in_force) struct in_force *saved = documents_after(2, "1"), *result = NULL;
+    OWN(in_force) struct in_force *rival = documents_after(3, "22");
+    OWN(in_force) struct in_force *later = documents_after(3, "12");
+
+    assert_refusal(catch_up_documents(saved, rival, now_s, &result, &refusal), "old-succession");
+    assert_refusal(catch_up_documents(rival, saved, now_s, &result, &refusal), "old-succession");
+    assert_ok(catch_up_documents(saved, later, now_s, &result, NULL));
+}
+
 static Tccp__StatusReply status_on(uint64_t day)
 {
     Tccp__StatusReply reply = {.now_s = PERIMETER_TEST_NOW_S + day * DAY_S};

@@ -1,0 +1,64 @@
+/* A succession pin on its way from an image's command line to the services' configuration. */
+#include "lib/appliance/host_files.h"
+#include "lib/appliance/host_settings.h"
+#include "lib/appliance/init_link.h"
+#include "tests/support/base/test.h"
+
+#include <string.h>
+
+#define PIN "64-0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define RELEASE(role) view_string("ID=tccp-" role " VARIANT_ID=test VERSION_ID=1 TCCP_TIME=1")
+#define COMMAND_LINE(words)                                                                        \
+    view_string(                                                                                   \
+        "lockdown=confidentiality module.sig_enforce=1 ima_appraise=enforce tccp.epoch=1 "         \
+        "tccp.perimeter=tccp1-aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa " words)
+
+static enum status pin_count(void *count, const char *name, struct view content,
+                             UNUSED bool is_private)
+{
+    if (view_contains(content, "succession-pin")) {
+        assert_true(strcmp(name, HOST_FILE_AGENT) == 0 || strcmp(name, HOST_FILE_TCD) == 0);
+        assert_true(view_contains(content, "\nsuccession-pin = \"" PIN "\"\n"));
+        ++*(unsigned *)count;
+    }
+    return STATUS_OK;
+}
+
+static unsigned pins_rendered(struct view os_release, struct view command_line)
+{
+    OWN(writer) struct writer record = writer_new(HOST_SETTINGS_SIZE_MAX);
+    char sentence[INIT_SENTENCE_SIZE];
+    struct image_identity image;
+    unsigned count = 0;
+
+    assert_ok(image_identity_parse(os_release, command_line, &image));
+    host_settings_write(&record, SETTING_NAME, view_string("h"));
+    host_settings_write(&record, SETTING_OPERATORS, digest_view(&(struct digest){{1}}));
+    host_settings_write(&record, SETTING_ADDRESSES, view_string("192.0.2.5/24"));
+    host_settings_write(&record, image.role == IMAGE_NODE ? SETTING_COORDINATORS : SETTING_BUNDLE,
+                        view_string("tc1:7440"));
+    assert_ok(host_files_render((struct view){record.data, record.size}, &image, pin_count, &count,
+                                sentence));
+    return count;
+}
+
+TEST(a_malformed_or_repeated_pin_is_not_ignored)
+{
+    const struct view wrong[] = {
+        COMMAND_LINE("tccp.succession="),
+        COMMAND_LINE("tccp.succession=1-00"),
+        COMMAND_LINE("tccp.succession=" PIN " tccp.succession=" PIN),
+    };
+    struct image_identity image;
+
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_status(image_identity_parse(RELEASE("node"), wrong[i], &image), STATUS_MALFORMED);
+    }
+}
+
+TEST(the_pin_reaches_the_agent_and_tcd)
+{
+    assert_int_equal(pins_rendered(RELEASE("node"), COMMAND_LINE("tccp.succession=" PIN)), 1);
+    assert_int_equal(pins_rendered(RELEASE("member"), COMMAND_LINE("tccp.succession=" PIN)), 1);
+    assert_int_equal(pins_rendered(RELEASE("node"), COMMAND_LINE("")), 0);
+}
