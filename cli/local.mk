@@ -47,6 +47,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/ete_endorse.c \
 	%D%/perimeter/ete_verify.c \
 	%D%/perimeter/tpm_review.c %D%/perimeter/tpm_review.h \
+	%D%/perimeter/withdrawal_review.c %D%/perimeter/withdrawal_review.h \
 	%D%/perimeter/ete_sign.c \
 	%D%/perimeter/ete_succeed.c \
 	%D%/policy/evidence_folder.c %D%/policy/evidence_folder.h \
@@ -80,6 +81,7 @@ cli_libcli_a_SOURCES = \
 	%D%/host/update_roles.c \
 	%D%/policy/closed_image.c %D%/policy/closed_image.h \
 	%D%/perimeter/closed_review.c %D%/perimeter/closed_review.h \
+	%D%/perimeter/confirmations.c %D%/perimeter/confirmations.h \
 	%D%/common/identity.c %D%/common/identity.h \
 	%D%/image/image.c \
 	%D%/image/image_delivery.c %D%/image/image_delivery.h \

@@ -212,7 +212,7 @@ int main(int argc, char **argv)
     };
     struct arguments arguments = {.config_path = NULL};
     char error[CONFIG_ERROR_SIZE] = "", harden_error[DAEMON_ERROR_SIZE] = "";
-    struct member_drive drive = {init_link_inherited(), PTHREAD_MUTEX_INITIALIZER};
+    struct member_drive drive = {.link = init_link_inherited(), .lock = PTHREAD_MUTEX_INITIALIZER};
     struct tcd tcd = {.drive = drive.link >= 0 ? &drive : NULL};
     uv_loop_t loop;
     bool inspects;

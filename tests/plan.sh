@@ -30,7 +30,7 @@ part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster clu
 part fuzz "Fuzzing, targets a to l" 'fuzz/fuzz_[a-l]*'
 part fuzz "Fuzzing, the other targets" 'fuzz/fuzz_[!a-l]*'
 part plain "The coordinator: members, backups and rotation" faults resilience clock recovery emergencies \
-    tests/system/{cluster,custody,rotation,audit,member,closed_member,expiry}'*'
+    tests/system/{cluster,custody,withdrawal,rotation,audit,member,closed_member,expiry}'*'
 part rest "Attestation, the client and all other tests"
 part plain "VMs: launch, networks, policies and migration" tests/system/{vm_,test_vm_,test_port}'*' guest quarantine \
     console launch migration

@@ -482,7 +482,7 @@ enum exit_code closed_review_commit(const struct closed_review *review)
     CLI_TRY(tpm_review_commit(review));
     CLI_TRY(ledger_note(review->cli, key_path, LEDGER_CLOSED, epoch, &review->seed));
     CLI_TRY(ledger_note(review->cli, key_path, LEDGER_ENDORSEMENT, epoch, &review->seed));
-    return statement_sign(review);
+    return review->omits_file ? EXIT_DONE : statement_sign(review);
 }
 
 void closed_review_describe(const struct closed_review *review, struct value *object)
@@ -500,5 +500,6 @@ void closed_review_describe(const struct closed_review *review, struct value *ob
         value_add(images, item);
     }
     value_set(object, "images", images);
-    value_set_string(object, "closed_members", review->signs_statement ? review->path : NULL);
+    value_set_string(object, "closed_members",
+                     review->signs_statement && !review->omits_file ? review->path : NULL);
 }

@@ -40,6 +40,7 @@ struct closed_review {
     struct digest_set policies; /* that the manifest enforces */
     struct digest_set checked;  /* in this epoch, now or earlier */
     bool signs_statement;
+    bool omits_file;  /* A coordinator that is behind would refuse the statement's file. */
     bool is_founding; /* The statement begins with this request. */
     struct digest seed;
     char path[PATH_MAX];

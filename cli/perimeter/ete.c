@@ -263,6 +263,8 @@ OPTIONS(ete_endorse_options) = {
     {"manifest", 0, "FILE", "the signed manifest of this epoch"},
     {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
     {"backup", 0, "FILE", "first check that your key could recover from this backup"},
+    {"allow-behind", 0, NULL, "endorse for one day although your manifest is not in force"},
+    {"confirmation", 0, "FILE", "another closed member's request; repeatable"},
     REVIEW_OPTIONS,
     {"validity", 0, "DURATION", "how long the endorsement is valid (default: 30d)"},
     {"out", 0, "FILE", "write the endorsement to this file (default: REQUEST.endorsement)"},
@@ -353,6 +355,11 @@ const struct cli_command ete_commands[] = {
      "with .closed added. An epoch that began without it cannot get it later.\n"
      "A closed founder's TPM must be certified by a manufacturer in the manifest. Your signature "
      "is locked, so that only this TPM can open it.\n"
+     "A closed epoch is renewed only if your latest manifest is in force. For members of 0.3, "
+     "--backup shows that.\n"
+     "After each new manifest, give a request from every other closed member as --confirmation. It "
+     "shows that withdrawn images can no longer open that member's seed. Members that were updated "
+     "from 0.3 confirm once the command level is 8.\n"
      "Example:\n"
      "  tccpctl ete endorse request --manifest manifest.signed --key ete/key-1.pem",
      ete_endorse_options, ete_endorse},

@@ -4,10 +4,12 @@
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/closed_review.h"
+#include "cli/perimeter/confirmations.h"
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
 #include "cli/perimeter/tpm_review.h"
+#include "cli/perimeter/withdrawal_review.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
@@ -87,9 +89,23 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "make the endorsement", status);
 }
 
+static enum exit_code document_limit(struct closed_review *review, uint64_t endorsed_until_s,
+                                     bool is_from_file, struct bytes *document)
+{
+    struct endorsement endorsement;
+    enum status status;
+
+    ASSERT(endorsement_parse(bytes_view(document), &endorsement, NULL) == STATUS_OK);
+    CLI_TRY(withdrawal_review(review, endorsed_until_s, is_from_file, &endorsement));
+    bytes_free(document);
+    status = endorsement_build(&endorsement, document);
+    return status == STATUS_OK ? EXIT_DONE
+                               : report_status(review->cli, "make the endorsement", status);
+}
+
 static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
                              const struct signing_job *job, const struct tpm_verdict *verdict,
-                             size_t count)
+                             const struct confirmations *confirmations, size_t count)
 {
     OWN(value) struct value *object = value_object();
     struct endorsement endorsement;
@@ -101,6 +117,7 @@ static enum exit_code answer(const struct cli *cli, const struct closed_review *
     value_set_number(object, "epoch", endorsement.epoch);
     value_set_string(object, "member", review->request->member->name);
     value_set_bool(object, "tpms_verified", verdict->is_verified);
+    confirmations_describe(confirmations, review->manifest, object);
     endorsement_describe(object, &endorsement);
     return output_object(cli, object, columns);
 }
@@ -121,6 +138,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
     OWN(bytes) struct bytes document = {0};
     struct digest seed = endorsement_seed(&request->endorsement);
+    struct confirmations confirmations;
     struct tpm_verdict verdict;
     char question[160];
     size_t count = 0;
@@ -132,6 +150,9 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     CLI_TRY(closed_review_run(&review));
     CLI_TRY(tpm_review_endorsement(&review, request_bytes, &verdict));
     CLI_TRY(ete_backup_drill(cli, signing, &request->endorsement));
+    CLI_TRY(document_limit(&review, verdict.endorsed_until_s, so_far != NULL, &document));
+    job.document = bytes_view(&document);
+    CLI_TRY(confirmations_review(&review, &confirmations));
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
     note(cli,
@@ -150,8 +171,9 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     CLI_TRY(closed_review_commit(&review));
     CLI_TRY(
         ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT, request->endorsement.epoch, &seed));
+    CLI_TRY(confirmations_commit(&confirmations, &review));
     CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
-    return answer(cli, &review, &job, &verdict, count);
+    return answer(cli, &review, &job, &verdict, &confirmations, count);
 }
 
 enum exit_code ete_endorse(struct cli *cli)

@@ -23,6 +23,8 @@ enum ledger_kind {
     LEDGER_LOCKED,   /* the oldest succession whose endorsement shows that an epoch has begun */
     LEDGER_VERIFIED, /* the seed of an epoch that only members with genuine TPMs can run */
     LEDGER_PROBE,    /* a probe of `ete verify`, with the EK and AK to which it was locked */
+    /* A member that has confirmed a manifest (cli/perimeter/confirmations.h). */
+    LEDGER_CONFIRMED,
 };
 
 /* The text is empty if the key has no ledger yet. */

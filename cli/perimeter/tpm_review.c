@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #define WHAT "verify the member's TPM"
 
@@ -101,11 +102,11 @@ enum exit_code tpm_review_commit(const struct closed_review *review)
 
 /* The dates do not matter: even an expired endorsement shows that the locks were opened. */
 static enum status last_endorsement_check(const struct closed_review *review,
-                                          const Tccp__SignedDocument *document)
+                                          const Tccp__SignedDocument *document, uint64_t *ret_end_s)
 {
     const struct root_files *files = &review->signing->files;
     const struct scope scope = {files->root.id, review->manifest->epoch};
-    const uint64_t oldest = oldest_succession(review);
+    const uint64_t oldest = MAX(oldest_succession(review), review->request->applied.succession);
     struct endorsement endorsement;
     struct perimeter_root root;
     struct digest seed;
@@ -116,6 +117,7 @@ static enum status last_endorsement_check(const struct closed_review *review,
     if (!digest_equal(&seed, &review->seed)) {
         return STATUS_UNTRUSTED;
     }
+    *ret_end_s = endorsement.not_after_s;
     TRY(root_parse(bytes_view(&files->root_bytes), &root, NULL));
     for (size_t i = 0; i < files->succession_count; i++) {
         if (i >= oldest && signed_document_check(document, DOCUMENT_ENDORSEMENT, &scope, &root,
@@ -128,17 +130,21 @@ static enum status last_endorsement_check(const struct closed_review *review,
 }
 
 static enum exit_code renewal_review(const struct closed_review *review,
-                                     const Tccp__EndorsementRequest *request, bool is_verified)
+                                     const Tccp__EndorsementRequest *request,
+                                     struct tpm_verdict *verdict)
 {
     const bool predates_locks =
         ledger_says(review, LEDGER_CLOSED, NULL) && !ledger_says(review, LEDGER_LOCKED, NULL);
+    uint64_t end_s = 0;
 
-    if (!predates_locks && last_endorsement_check(review, request->last_endorsement) != STATUS_OK) {
+    if (last_endorsement_check(review, request->last_endorsement, &end_s) == STATUS_OK) {
+        verdict->endorsed_until_s = end_s;
+    } else if (!predates_locks) {
         return object_to(review->cli, "nothing shows that this seed has been endorsed before",
                          "the operator completes the founding, and then runs `tccpctl cluster "
                          "request` of 0.4 or later");
     }
-    if (is_verified && !review->request->is_signed_with_seed) {
+    if (verdict->is_verified && !review->request->is_signed_with_seed) {
         return object_to(review->cli, "the quote is not signed with the seed",
                          "the operator runs `tccpctl cluster request` again; both tccpctl and the "
                          "member must be of 0.4 or later");
@@ -168,7 +174,7 @@ enum exit_code tpm_review_endorsement(const struct closed_review *review, struct
              review->manifest->epoch);
     }
     if (review->request->has_challenge) {
-        return renewal_review(review, message, ret_verdict->is_verified);
+        return renewal_review(review, message, ret_verdict);
     }
     ret_verdict->needs_lock = true;
     if (!message->can_unlock) {

@@ -23,7 +23,8 @@
 struct tpm_verdict {
     bool is_verified; /* The signature is of use only to members with genuine TPMs. */
     bool needs_lock;
-    struct member_tpm tpm; /* Set with needs_lock. */
+    struct member_tpm tpm;     /* Set with needs_lock. */
+    uint64_t endorsed_until_s; /* The end of a renewal's last endorsement, or 0 if it shows none. */
 };
 
 /* For `ete endorse`, after closed_review_run(). `request` has the bytes of the review's request. */

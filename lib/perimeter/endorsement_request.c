@@ -51,13 +51,17 @@ struct digest closed_founding_qualifying(const struct digest *request,
     return canonical_hash(&canonical);
 }
 
-enum status seed_signature_input(const struct scope *scope, struct view quote,
+enum status seed_signature_input(const struct scope *scope, const Tccp__EndorsementRequest *request,
                                  struct bytes *ret_input)
 {
     struct canonical canonical = canonical_begin("tccp-renewal-quote", scope);
-    const struct digest digest = sha256(quote);
+    const struct digest digest = sha256(protobuf_view(request->evidence->quote));
 
     canonical_digest(&canonical, &digest);
+    canonical_number(&canonical, request->manifest_version);
+    canonical_field(&canonical, protobuf_view(request->manifest_digest));
+    canonical_number(&canonical, request->succession);
+    canonical_number(&canonical, request->retired_before);
     return canonical_take(&canonical, ret_input);
 }
 
@@ -68,7 +72,7 @@ static enum status seed_signature_check(const Tccp__EndorsementRequest *message,
     OWN(bytes) struct bytes input = {0};
 
     TRY(public_key_parse(protobuf_view(message->tc_sign), &key));
-    TRY(seed_signature_input(scope, protobuf_view(message->evidence->quote), &input));
+    TRY(seed_signature_input(scope, message, &input));
     return signature_check(key, bytes_view(&input), protobuf_view(message->seed_signature));
 }
 
@@ -147,6 +151,13 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
     TRY(status);
     ret_request->is_signed_with_seed =
         message->seed_signature.len > 0 && seed_signature_check(message, &scope) == STATUS_OK;
+    if (ret_request->is_signed_with_seed) {
+        TRY(digest_of_view(protobuf_view(message->manifest_digest),
+                           &ret_request->applied.manifest));
+        ret_request->applied.version = message->manifest_version;
+        ret_request->applied.succession = message->succession;
+        ret_request->retired_before = message->retired_before;
+    }
     return STATUS_OK;
 }
 

@@ -47,8 +47,10 @@ struct digest closed_founding_qualifying(const struct digest *request,
                                          const struct perimeter_root *root,
                                          const struct manifest *manifest);
 
-/* What a member signs with tc_sign to show that its quote comes from a host that has the seed. */
-WARN_UNUSED enum status seed_signature_input(const struct scope *scope, struct view quote,
+/* What a member signs with tc_sign to show that its quote comes from a host that has the seed,
+ * and which documents are in force there. The request must have evidence. */
+WARN_UNUSED enum status seed_signature_input(const struct scope *scope,
+                                             const Tccp__EndorsementRequest *request,
                                              struct bytes *ret_input);
 
 /* Of any request to the ETE: the quote is by this member over `qualifying`, in a boot that members
@@ -61,13 +63,21 @@ WARN_UNUSED enum status member_request_appraise(const struct manifest *manifest,
                                                 struct appraisal *ret_appraisal,
                                                 struct refusal *ret_refusal);
 
+/* The documents that a coordinator has committed. */
+struct applied_documents {
+    uint64_t version, succession;
+    struct digest manifest;
+};
+
 /* What a request that was found good asks for. */
 struct endorsement_request {
     struct endorsement endorsement;       /* validity not yet set */
     const struct manifest_member *member; /* points into the manifest */
     struct appraisal appraisal;
     bool has_challenge;
-    bool is_signed_with_seed;
+    bool is_signed_with_seed; /* Otherwise the rest is zero. */
+    struct applied_documents applied;
+    uint64_t retired_before;
 };
 
 /*

@@ -1,10 +1,14 @@
 #include "lib/base/log.h"
 #include "lib/tpm/device.h"
+#include "lib/tpm/seal_policy.h"
+
+#include <endian.h>
+#include <string.h>
 
 enum { COUNTER_SIZE = 8 };
 
 /* In the owner's range of NV indexes. */
-static const TPM2_HANDLE counter_index = 0x01817463;
+static const TPM2_HANDLE state_index = 0x01817463, seal_index = 0x01817464;
 static const TPMA_NV counter_attributes = (TPMA_NV)(TPM2_NT_COUNTER << TPMA_NV_TPM2_NT_SHIFT) |
                                           TPMA_NV_AUTHREAD | TPMA_NV_AUTHWRITE | TPMA_NV_NO_DA;
 
@@ -28,7 +32,8 @@ static enum status counter_status(struct tpm *tpm, const char *command, TSS2_RC 
 
 struct counter {
     struct tpm *tpm;
-    ESYS_TR handle; /* tss2's own name for the index; nothing in the TPM */
+    ESYS_TR handle;  /* tss2's own name for the index; nothing in the TPM */
+    TPM2B_NAME name; /* Set by counter_find(). It covers the index and its attributes. */
 };
 
 static void counter_free(struct counter *counter)
@@ -40,10 +45,12 @@ static void counter_free(struct counter *counter)
 DEFINE_OWN_VALUE(counter, counter_free)
 
 /* STATUS_NOT_FOUND: there is no such index. */
-static enum status counter_find(struct tpm *tpm, struct counter *ret_counter)
+static enum status counter_find(struct tpm *tpm, TPM2_HANDLE counter_index,
+                                struct counter *ret_counter)
 {
     OWN(counter) struct counter counter = {0};
     OWN_ESYS TPM2B_NV_PUBLIC *public = NULL;
+    OWN_ESYS TPM2B_NAME *name = NULL;
     ESYS_TR handle;
     TSS2_RC rc = TPM_RUN(Esys_TR_FromTPMPublic(tpm->esys, counter_index, ESYS_TR_NONE, ESYS_TR_NONE,
                                                ESYS_TR_NONE, &handle));
@@ -52,21 +59,23 @@ static enum status counter_find(struct tpm *tpm, struct counter *ret_counter)
         return STATUS_NOT_FOUND;
     }
     TRY(counter_status(tpm, "NV_ReadPublic", rc));
-    counter = (struct counter){tpm, handle};
+    counter = (struct counter){.tpm = tpm, .handle = handle};
     TRY(counter_status(tpm, "NV_ReadPublic",
                        TPM_RUN(Esys_NV_ReadPublic(tpm->esys, handle, ESYS_TR_NONE, ESYS_TR_NONE,
-                                                  ESYS_TR_NONE, &public, NULL))));
+                                                  ESYS_TR_NONE, &public, &name))));
     if ((public->nvPublic.attributes & ~TPMA_NV_WRITTEN) != counter_attributes) {
         log_event(LOG_WARNING, "tpm-counter-refused",
                   "reason=\"NV index 0x%x is somebody else's\" attributes=0x%x", counter_index,
                   public->nvPublic.attributes);
         return STATUS_UNSUPPORTED;
     }
+    counter.name = *name;
     *ret_counter = TAKE(counter);
     return STATUS_OK;
 }
 
-static enum status counter_make(struct tpm *tpm, struct counter *ret_counter)
+static enum status counter_make(struct tpm *tpm, TPM2_HANDLE counter_index,
+                                struct counter *ret_counter)
 {
     const TPM2B_AUTH no_password = {0};
     const TPM2B_NV_PUBLIC public = {
@@ -81,7 +90,7 @@ static enum status counter_make(struct tpm *tpm, struct counter *ret_counter)
         tpm, "NV_DefineSpace",
         TPM_RUN(Esys_NV_DefineSpace(tpm->esys, ESYS_TR_RH_OWNER, ESYS_TR_PASSWORD, ESYS_TR_NONE,
                                     ESYS_TR_NONE, &no_password, &public, &handle))));
-    *ret_counter = (struct counter){tpm, handle};
+    *ret_counter = (struct counter){.tpm = tpm, .handle = handle};
     return STATUS_OK;
 }
 
@@ -102,25 +111,87 @@ static enum status counter_value(const struct counter *counter, uint64_t *ret_va
     return reader_done(&reader) ? STATUS_OK : STATUS_UNSUPPORTED;
 }
 
-enum status tpm_counter_read(struct tpm *tpm, uint64_t *ret_value)
+static enum status counter_read(struct tpm *tpm, TPM2_HANDLE index, uint64_t *ret_value)
 {
     OWN(counter) struct counter counter = {0};
 
-    TRY(counter_find(tpm, &counter));
+    TRY(counter_find(tpm, index, &counter));
     return counter_value(&counter, ret_value);
 }
 
-enum status tpm_counter_raise(struct tpm *tpm, uint64_t *ret_value)
+static enum status counter_raise(struct tpm *tpm, TPM2_HANDLE index, uint64_t *ret_value)
 {
     OWN(counter) struct counter counter = {0};
-    enum status status = counter_find(tpm, &counter);
+    enum status status = counter_find(tpm, index, &counter);
 
     if (status == STATUS_NOT_FOUND) {
-        status = counter_make(tpm, &counter);
+        status = counter_make(tpm, index, &counter);
     }
     TRY(status);
     TRY(counter_status(tpm, "NV_Increment",
                        TPM_RUN(Esys_NV_Increment(tpm->esys, counter.handle, counter.handle,
                                                  ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE))));
     return counter_value(&counter, ret_value);
+}
+
+enum status tpm_counter_read(struct tpm *tpm, uint64_t *ret_value)
+{
+    return counter_read(tpm, state_index, ret_value);
+}
+
+enum status tpm_counter_raise(struct tpm *tpm, uint64_t *ret_value)
+{
+    return counter_raise(tpm, state_index, ret_value);
+}
+
+enum status tpm_seal_counter_read(struct tpm *tpm, uint64_t *ret_value)
+{
+    return counter_read(tpm, seal_index, ret_value);
+}
+
+enum status tpm_seal_counter_raise(struct tpm *tpm, uint64_t *ret_value)
+{
+    return counter_raise(tpm, seal_index, ret_value);
+}
+
+/* --- the limit of a sealed secret --- */
+
+static TPM2B_OPERAND operand_of(uint64_t limit)
+{
+    const uint64_t big_endian = htobe64(limit);
+    TPM2B_OPERAND operand = {.size = COUNTER_SIZE};
+
+    memcpy(operand.buffer, &big_endian, COUNTER_SIZE);
+    return operand;
+}
+
+enum status seal_limit_add(struct tpm *tpm, uint64_t limit, struct digest *policy)
+{
+    const uint8_t command[] = {0, 0, TPM2_CC_PolicyNV >> 8, TPM2_CC_PolicyNV & 0xff};
+    const uint8_t offset_and_operation[] = {0, 0, 0, TPM2_EO_UNSIGNED_LE};
+    const TPM2B_OPERAND operand = operand_of(limit);
+    const struct digest arguments = sha256_two((struct view){operand.buffer, operand.size},
+                                               VIEW_OF_ARRAY(offset_and_operation));
+    struct view views[4] = {digest_view(policy), VIEW_OF_ARRAY(command), digest_view(&arguments)};
+    OWN(counter) struct counter counter = {0};
+
+    TRY(counter_find(tpm, seal_index, &counter));
+    views[3] = (struct view){counter.name.name, counter.name.size};
+    *policy = sha256_list(views, ARRAY_SIZE(views));
+    return STATUS_OK;
+}
+
+enum status seal_limit_satisfy(struct tpm *tpm, ESYS_TR session, uint64_t limit)
+{
+    const TPM2B_OPERAND operand = operand_of(limit);
+    OWN(counter) struct counter counter = {0};
+    const enum status status = counter_find(tpm, seal_index, &counter);
+    TSS2_RC rc;
+
+    TRY(status == STATUS_NOT_FOUND ? STATUS_EXPIRED : status);
+    rc = TPM_RUN(Esys_PolicyNV(tpm->esys, counter.handle, counter.handle, session, ESYS_TR_PASSWORD,
+                               ESYS_TR_NONE, ESYS_TR_NONE, &operand, 0, TPM2_EO_UNSIGNED_LE));
+    return tpm_answer(rc) == TPM2_RC_POLICY || tpm_answer(rc) == TPM2_RC_NV_UNINITIALIZED
+               ? STATUS_EXPIRED
+               : counter_status(tpm, "PolicyNV", rc);
 }

@@ -34,6 +34,12 @@ static void kept_input_overwrite(struct tpm *tpm)
 enum status tpm_seal(struct tpm *tpm, const struct secret *secret, const struct pcr_policy *pcrs,
                      struct bytes *ret_blob)
 {
+    return tpm_seal_until(tpm, secret, pcrs, 0, ret_blob);
+}
+
+enum status tpm_seal_until(struct tpm *tpm, const struct secret *secret,
+                           const struct pcr_policy *pcrs, uint64_t limit, struct bytes *ret_blob)
+{
     const TPM2B_DATA outside_info = {0};
     const TPML_PCR_SELECTION creation_pcrs = {0};
     OWN(tpm_slot) struct tpm_slot srk = {0};
@@ -51,6 +57,10 @@ enum status tpm_seal(struct tpm *tpm, const struct secret *secret, const struct 
         return STATUS_TOO_LARGE;
     }
     TRY(seal_policy_make(pcrs, &blob.policy, &digest));
+    if (limit != 0) {
+        blob.policy.limit = limit;
+        TRY(seal_limit_add(tpm, limit, &digest));
+    }
     memcpy(policy.buffer, digest.bytes, SHA256_SIZE);
     TRY(srk_make(tpm, &srk));
     TRY(tpm_session(tpm, TPM2_SE_HMAC, srk.handle, TPMA_SESSION_DECRYPT | TPMA_SESSION_ENCRYPT,

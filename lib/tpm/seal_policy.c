@@ -210,5 +210,5 @@ enum status seal_policy_satisfy(struct tpm *tpm, ESYS_TR session, const struct s
             TRY(choice_join(tpm, session, at, &policy->choices, pcr, &digest));
         }
     }
-    return STATUS_OK;
+    return policy->limit != 0 ? seal_limit_satisfy(tpm, session, policy->limit) : STATUS_OK;
 }

@@ -13,6 +13,7 @@
 struct seal_policy {
     uint32_t fixed;            /* PCRs with one value, which the policy's digest holds */
     struct pcr_policy choices; /* the others, with two or more each */
+    uint64_t limit;            /* of the seal counter, or 0 */
 };
 void seal_policy_free(struct seal_policy *policy);
 DEFINE_OWN_VALUE(seal_policy, seal_policy_free)
@@ -24,5 +25,10 @@ WARN_UNUSED enum status seal_policy_make(const struct pcr_policy *pcrs,
  * its values. Whether the fixed ones do is found out when the secret is asked for. */
 WARN_UNUSED enum status seal_policy_satisfy(struct tpm *tpm, ESYS_TR session,
                                             const struct seal_policy *policy);
+
+/* A limit adds a last step, PolicyNV (part 3, 23.9). These two are in counter.c. The first extends
+ * a policy's digest, and the second a session; it returns STATUS_EXPIRED if the TPM refuses. */
+WARN_UNUSED enum status seal_limit_add(struct tpm *tpm, uint64_t limit, struct digest *policy);
+WARN_UNUSED enum status seal_limit_satisfy(struct tpm *tpm, ESYS_TR session, uint64_t limit);
 
 #endif

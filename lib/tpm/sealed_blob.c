@@ -5,7 +5,7 @@
 #include <string.h>
 #include <tss2/tss2_mu.h>
 
-enum { FORMAT_FIRST = 1, FORMAT = 2, CHOICE_COUNT_MIN = 2 };
+enum { FORMAT_FIRST = 1, FORMAT = 2, FORMAT_LIMITED = 3, CHOICE_COUNT_MIN = 2 };
 
 void sealed_blob_free(struct sealed_blob *blob)
 {
@@ -23,7 +23,10 @@ enum status sealed_blob_write(const struct sealed_blob *blob, struct bytes *ret_
         TSS2_RC_SUCCESS) {
         return STATUS_TPM;
     }
-    writer_u32(&writer, FORMAT);
+    writer_u32(&writer, blob->policy.limit != 0 ? FORMAT_LIMITED : FORMAT);
+    if (blob->policy.limit != 0) {
+        writer_u64(&writer, blob->policy.limit);
+    }
     writer_u32(&writer, blob->policy.fixed);
     writer_u32(&writer, choices->listed);
     for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
@@ -72,10 +75,14 @@ enum status sealed_blob_parse(struct view bytes, struct sealed_blob *ret_blob)
 
     reader_require(&reader, bytes.size <= TPM_SEALED_BLOB_SIZE_MAX);
     format = reader_u32(&reader);
-    reader_require(&reader, format == FORMAT_FIRST || format == FORMAT);
+    reader_require(&reader, format >= FORMAT_FIRST && format <= FORMAT_LIMITED);
+    if (format == FORMAT_LIMITED) {
+        policy->limit = reader_u64(&reader);
+        reader_require(&reader, policy->limit != 0);
+    }
     blob.is_first_format = format == FORMAT_FIRST;
     policy->fixed = reader_u32(&reader);
-    if (format == FORMAT) {
+    if (!blob.is_first_format) {
         TRY(choices_read(&reader, &policy->choices));
     }
     reader_require(&reader, policy->fixed >> PCR_COUNT == 0 &&

@@ -160,11 +160,17 @@ WARN_UNUSED enum status tpm_pcr_allow_present(struct tpm *tpm, uint32_t pcr_mask
  */
 WARN_UNUSED enum status tpm_seal(struct tpm *tpm, const struct secret *secret,
                                  const struct pcr_policy *pcrs, struct bytes *ret_blob);
+/* The same, but the blob also opens only while the seal counter, which must exist, is at most
+ * `limit`. A limit of 0 means none. Releases before 0.4 cannot read a blob with a limit. */
+WARN_UNUSED enum status tpm_seal_until(struct tpm *tpm, const struct secret *secret,
+                                       const struct pcr_policy *pcrs, uint64_t limit,
+                                       struct bytes *ret_blob);
 /* Whether tpm_seal() with these PCRs would make the blob's policy again. */
 bool tpm_is_sealed_to(struct view blob, const struct pcr_policy *pcrs);
 /*
  * STATUS_REFUSED when a PCR has another value, or the blob is of another TPM; STATUS_MALFORMED when
- * it is no blob of tpm_seal(), of this or of an earlier version.
+ * it is no blob of tpm_seal(), of this or of an earlier version. STATUS_EXPIRED when the seal
+ * counter has passed the blob's limit, or was removed.
  */
 WARN_UNUSED enum status tpm_unseal(struct tpm *tpm, struct view blob, struct secret *ret_secret);
 
@@ -177,5 +183,8 @@ WARN_UNUSED enum status tpm_unseal(struct tpm *tpm, struct view blob, struct sec
  */
 WARN_UNUSED enum status tpm_counter_read(struct tpm *tpm, uint64_t *ret_value);
 WARN_UNUSED enum status tpm_counter_raise(struct tpm *tpm, uint64_t *ret_value);
+/* The same for the seal counter, which is a second one. */
+WARN_UNUSED enum status tpm_seal_counter_read(struct tpm *tpm, uint64_t *ret_value);
+WARN_UNUSED enum status tpm_seal_counter_raise(struct tpm *tpm, uint64_t *ret_value);
 
 #endif

@@ -157,17 +157,18 @@ bool authority_is_stored(const struct authority *authority, const struct pcr_pol
 }
 
 enum status authority_seal(const struct authority *authority, struct tpm *tpm,
-                           const struct pcr_policy *pcrs, struct bytes *ret_file)
+                           const struct pcr_policy *pcrs, const struct seed_terms *terms,
+                           struct bytes *ret_file)
 {
-    return seed_file_make(&authority->scope, tpm, pcrs, &authority->seed, ret_file);
+    return seed_file_make(&authority->scope, tpm, pcrs, &authority->seed, terms, ret_file);
 }
 
 enum status authority_unseal(const struct scope *scope, struct tpm *tpm, struct view file,
-                             struct authority **ret_authority)
+                             struct authority **ret_authority, struct seed_terms *ret_terms)
 {
     OWN(secret) struct secret seed = {0};
 
-    TRY(seed_file_open(file, "seed record", scope, tpm, CLUSTER_SEED_SIZE, &seed));
+    TRY(seed_file_open(file, "seed record", scope, tpm, CLUSTER_SEED_SIZE, &seed, ret_terms));
     return authority_of_seed(scope, secret_view(&seed), ret_authority);
 }
 

@@ -72,11 +72,14 @@ WARN_UNUSED enum status authority_store(const struct authority *authority, struc
 bool authority_is_stored(const struct authority *authority, const struct pcr_policy *pcrs,
                          const char *folder);
 
+struct seed_terms;
 /* As authority_store() and authority_load(), for the seed record of a closed member. */
 WARN_UNUSED enum status authority_seal(const struct authority *authority, struct tpm *tpm,
-                                       const struct pcr_policy *pcrs, struct bytes *ret_file);
+                                       const struct pcr_policy *pcrs,
+                                       const struct seed_terms *terms, struct bytes *ret_file);
 WARN_UNUSED enum status authority_unseal(const struct scope *scope, struct tpm *tpm,
-                                         struct view file, struct authority **ret_authority);
+                                         struct view file, struct authority **ret_authority,
+                                         struct seed_terms *ret_terms);
 
 /* --- what is public of it --- */
 

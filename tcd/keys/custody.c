@@ -80,33 +80,87 @@ enum status custody_store(const struct custody *custody, const struct authority 
     return authority_store(authority, tpm, &pcrs, custody->state_directory);
 }
 
-enum status custody_keep_record(const struct custody *custody, const struct authority *authority,
+/* --- a closed member's record --- */
+
+static void terms_adopt(struct member_drive *drive, const struct seed_terms *terms)
+{
+    drive->sealed_version = terms->manifest_version;
+    drive->retired_before = terms->retired_before;
+}
+
+static enum status seal_counter_get(struct tpm *tpm, uint64_t *ret_value)
+{
+    const enum status status = tpm_seal_counter_read(tpm, ret_value);
+
+    return status == STATUS_NOT_FOUND ? tpm_seal_counter_raise(tpm, ret_value) : status;
+}
+
+static enum status record_store(struct member_drive *drive, const struct authority *authority,
                                 const struct manifest *manifest, struct tpm *tpm,
-                                struct seed_record record)
+                                struct seed_record record, const struct seed_terms *terms)
 {
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
     OWN(bytes) struct bytes sealed_seed = {0};
+    OWN(authority) struct authority *opened = NULL;
 
     TRY(sealing_pcrs_make(authority, manifest, tpm, &pcrs));
-    TRY(authority_seal(authority, tpm, &pcrs, &sealed_seed));
+    TRY(authority_seal(authority, tpm, &pcrs, terms, &sealed_seed));
     record.seed = bytes_view(&sealed_seed);
-    TRY(seed_record_write(custody->drive, &record));
+    /* All members get their first limit together, so TPMs that mishandle it would lose the seed. */
+    if (drive->sealed_version == 0 && custody_check_boot(manifest, tpm, NULL) != STATUS_REFUSED) {
+        TRY(authority_unseal(authority_scope(authority), tpm, record.seed, &opened,
+                             &(struct seed_terms){0}));
+    }
+    TRY(seed_record_write(drive, &record));
+    terms_adopt(drive, terms);
     log_event(LOG_NOTICE, "seed-stored", "file=\"seed record\" epoch=%llu pcrs=%s manifest=%llu",
               (unsigned long long)authority_scope(authority)->epoch, pcr_names(pcrs.listed).text,
               (unsigned long long)manifest->version);
     return STATUS_OK;
 }
 
-enum status custody_load(const struct custody *custody, const struct scope *scope, struct tpm *tpm,
-                         struct authority **ret_authority)
+enum status custody_keep_record(const struct custody *custody, const struct authority *authority,
+                                const struct manifest *manifest, struct tpm *tpm,
+                                struct seed_record record)
+{
+    /* Any host but a perimeter's first founder may have been a member before it was wiped. */
+    const bool is_first_copy = record.mark.size > 0 && manifest->epoch == 1;
+    struct seed_terms terms = {.manifest_version = manifest->version,
+                               .retired_before = is_first_copy ? manifest->version : 0};
+
+    TRY(seal_counter_get(tpm, &terms.limit));
+    return record_store(custody->drive, authority, manifest, tpm, record, &terms);
+}
+
+static enum status record_open(struct member_drive *drive, const struct scope *scope,
+                               struct tpm *tpm, struct authority **ret_authority,
+                               struct seed_terms *ret_terms)
 {
     OWN(seed_record) struct seed_record record = {0};
 
+    TRY(seed_record_read(drive, &record));
+    return authority_unseal(scope, tpm, record.seed, ret_authority, ret_terms);
+}
+
+enum status custody_load(const struct custody *custody, const struct scope *scope, struct tpm *tpm,
+                         struct authority **ret_authority)
+{
+    return custody->drive
+               ? record_open(custody->drive, scope, tpm, ret_authority, &(struct seed_terms){0})
+               : authority_load(scope, tpm, custody->state_directory, ret_authority);
+}
+
+enum status custody_resume(const struct custody *custody, const struct scope *scope,
+                           struct tpm *tpm, struct authority **ret_authority)
+{
+    struct seed_terms terms;
+
     if (!custody->drive) {
-        return authority_load(scope, tpm, custody->state_directory, ret_authority);
+        return custody_load(custody, scope, tpm, ret_authority);
     }
-    TRY(seed_record_read(custody->drive, &record));
-    return authority_unseal(scope, tpm, record.seed, ret_authority);
+    TRY(record_open(custody->drive, scope, tpm, ret_authority, &terms));
+    terms_adopt(custody->drive, &terms);
+    return STATUS_OK;
 }
 
 /* --- a manifest took effect --- */
@@ -114,6 +168,7 @@ enum status custody_load(const struct custody *custody, const struct scope *scop
 struct sealing {
     const struct custody *custody;
     struct in_force *in_force;
+    uint32_t level;
     struct refusal refusal; /* of the present boot */
 };
 
@@ -146,9 +201,15 @@ enum status custody_check_boot(const struct manifest *manifest, struct tpm *tpm,
     return boot_check(tpm, &pcrs, ret_refusal);
 }
 
-static bool is_stored(const struct custody *custody, const struct pcr_policy *pcrs,
-                      struct view bundle)
+static bool needs_limit(const struct sealing *sealing)
 {
+    return sealing->level >= LEVEL_SEAL_COUNTER || sealing->custody->drive->sealed_version != 0;
+}
+
+static bool is_stored(const struct sealing *sealing, const struct pcr_policy *pcrs)
+{
+    const uint64_t version = sealing->in_force->bundle->manifest->version;
+    const struct custody *custody = sealing->custody;
     OWN(seed_record) struct seed_record record = {0};
     struct scope scope;
     struct view blob;
@@ -156,9 +217,41 @@ static bool is_stored(const struct custody *custody, const struct pcr_policy *pc
     if (!custody->drive) {
         return authority_is_stored(custody->keyring->authority, pcrs, custody->state_directory);
     }
-    return seed_record_read(custody->drive, &record) == STATUS_OK && record.mark.size == 0 &&
-           view_equal(record.bundle, bundle) &&
-           seed_file_parse(record.seed, &scope, &blob) == STATUS_OK && tpm_is_sealed_to(blob, pcrs);
+    /* The anchor can have older documents than the log, until the log has been applied. */
+    if (version < custody->drive->sealed_version) {
+        return true;
+    }
+    if (seed_record_read(custody->drive, &record) != STATUS_OK || record.mark.size > 0 ||
+        !view_equal(record.bundle, bytes_view(&sealing->in_force->bundle_bytes)) ||
+        seed_file_parse(record.seed, &scope, &blob) != STATUS_OK) {
+        return false;
+    }
+    return needs_limit(sealing) ? custody->drive->retired_before == version
+                                : tpm_is_sealed_to(blob, pcrs);
+}
+
+static enum status record_renew(const struct sealing *sealing, struct tpm *tpm)
+{
+    const struct seed_record record = {.bundle = bytes_view(&sealing->in_force->bundle_bytes)};
+    const struct authority *authority = sealing->custody->keyring->authority;
+    const struct manifest *manifest = sealing->in_force->bundle->manifest;
+    struct member_drive *drive = sealing->custody->drive;
+    struct seed_terms terms = {.manifest_version = manifest->version,
+                               .retired_before = drive->retired_before};
+
+    if (!needs_limit(sealing)) {
+        return record_store(drive, authority, manifest, tpm, record, &(struct seed_terms){0});
+    }
+    TRY(seal_counter_get(tpm, &terms.limit));
+    /* An interrupted attempt for an earlier manifest may have left a copy that survives one raise.
+     */
+    for (int raises = terms.retired_before < manifest->version ? 2 : 0; raises > 0; raises--) {
+        terms.limit++;
+        TRY(record_store(drive, authority, manifest, tpm, record, &terms));
+        TRY(tpm_seal_counter_raise(tpm, &terms.limit));
+    }
+    terms.retired_before = manifest->version;
+    return record_store(drive, authority, manifest, tpm, record, &terms);
 }
 
 static enum status seal_anew(void *argument, struct tpm *tpm)
@@ -166,16 +259,15 @@ static enum status seal_anew(void *argument, struct tpm *tpm)
     struct sealing *sealing = argument;
     const struct custody *custody = sealing->custody;
     const struct manifest *manifest = sealing->in_force->bundle->manifest;
-    const struct seed_record record = {.bundle = bytes_view(&sealing->in_force->bundle_bytes)};
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
     enum status status;
 
     TRY(sealing_pcrs_make(custody->keyring->authority, manifest, tpm, &pcrs));
-    if (is_stored(custody, &pcrs, record.bundle)) {
+    if (is_stored(sealing, &pcrs)) {
         return STATUS_OK;
     }
     TRY(custody->drive
-            ? custody_keep_record(custody, custody->keyring->authority, manifest, tpm, record)
+            ? record_renew(sealing, tpm)
             : authority_store(custody->keyring->authority, tpm, &pcrs, custody->state_directory));
     status = boot_check(tpm, &pcrs, &sealing->refusal);
     return status == STATUS_REFUSED ? STATUS_OK : status;
@@ -212,7 +304,8 @@ void custody_follow(const struct custody *custody, uint32_t level, struct in_for
     }
     sealing = calloc(1, sizeof *sealing);
     if (sealing) {
-        *sealing = (struct sealing){.custody = custody, .in_force = in_force_hold(in_force)};
+        *sealing = (struct sealing){
+            .custody = custody, .in_force = in_force_hold(in_force), .level = level};
         status = host_send(
             custody->host,
             &(struct host_work){.run = seal_anew, .free = sealing_free, .argument = sealing},

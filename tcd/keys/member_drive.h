@@ -21,6 +21,10 @@
 struct member_drive {
     int link;
     pthread_mutex_t lock; /* Held while the link is in use. */
+    /* The terms under which this process last opened or sealed its seed (seed_store.h). Only
+     * custody.c writes them, while it has the TPM. The loop reads retired_before. */
+    uint64_t sealed_version;
+    _Atomic uint64_t retired_before;
 };
 
 struct seed_record {

@@ -3,6 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
 
+#include <endian.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -23,30 +24,41 @@ static bool scope_equal(const struct scope *left, const struct scope *right)
 
 /* What the TPM seals. */
 static enum status content_make(const struct scope *scope, const struct secret *seed,
-                                struct secret *ret_content)
+                                const struct seed_terms *terms, struct secret *ret_content)
 {
-    uint8_t epoch[sizeof scope->epoch];
+    const uint64_t numbers[] = {htobe64(scope->epoch), htobe64(terms->limit),
+                                htobe64(terms->manifest_version), htobe64(terms->retired_before)};
+    const size_t size = terms->limit != 0 ? sizeof numbers : sizeof numbers[0];
 
-    for (size_t i = 0; i < sizeof epoch; i++) {
-        epoch[i] = (uint8_t)(scope->epoch >> (8 * (sizeof epoch - 1 - i)));
-    }
-    TRY(secret_new(seed->size + SHA256_SIZE + sizeof epoch, ret_content));
+    TRY(secret_new(seed->size + SHA256_SIZE + size, ret_content));
     memcpy(ret_content->data, seed->data, seed->size);
     memcpy(ret_content->data + seed->size, scope->perimeter_id.bytes, SHA256_SIZE);
-    memcpy(ret_content->data + seed->size + SHA256_SIZE, epoch, sizeof epoch);
+    memcpy(ret_content->data + seed->size + SHA256_SIZE, numbers, size);
     return STATUS_OK;
+}
+
+static struct seed_terms terms_of(const struct secret *content, size_t seed_size)
+{
+    struct reader reader = reader_of(secret_view(content));
+    struct seed_terms terms;
+
+    (void)reader_view(&reader, seed_size + SHA256_SIZE + sizeof(uint64_t));
+    terms.limit = reader_u64(&reader);
+    terms.manifest_version = reader_u64(&reader);
+    terms.retired_before = reader_u64(&reader);
+    return reader_done(&reader) ? terms : (struct seed_terms){0};
 }
 
 enum status seed_file_make(const struct scope *scope, struct tpm *tpm,
                            const struct pcr_policy *pcrs, const struct secret *seed,
-                           struct bytes *ret_file)
+                           const struct seed_terms *terms, struct bytes *ret_file)
 {
     OWN(writer) struct writer writer = writer_new(SEED_FILE_SIZE_MAX);
     OWN(secret) struct secret content = {0};
     OWN(bytes) struct bytes blob = {0};
 
-    TRY(content_make(scope, seed, &content));
-    TRY(tpm_seal(tpm, &content, pcrs, &blob));
+    TRY(content_make(scope, seed, terms, &content));
+    TRY(tpm_seal_until(tpm, &content, pcrs, terms->limit, &blob));
     writer_view(&writer, view_string(magic));
     writer_u32(&writer, FORMAT);
     writer_view(&writer, digest_view(&scope->perimeter_id));
@@ -74,7 +86,7 @@ enum status seed_store_write(const char *folder, const struct scope *scope, stru
     char path[PATH_MAX];
 
     path_print(folder, scope->epoch, path);
-    TRY(seed_file_make(scope, tpm, pcrs, seed, &content));
+    TRY(seed_file_make(scope, tpm, pcrs, seed, &(struct seed_terms){0}, &content));
     TRY(file_replace(path, bytes_view(&content)));
     log_event(LOG_NOTICE, "seed-stored", "file=\"%s\" epoch=%" PRIu64 " pcrs=%s", path,
               scope->epoch, pcr_names(pcrs->listed).text);
@@ -114,11 +126,13 @@ enum status seed_store_read(const char *folder, const struct scope *scope, struc
         return damaged(path, "it is larger than any");
     }
     TRY(status);
-    return seed_file_open(bytes_view(&file), path, scope, tpm, seed_size, ret_seed);
+    return seed_file_open(bytes_view(&file), path, scope, tpm, seed_size, ret_seed,
+                          &(struct seed_terms){0});
 }
 
 enum status seed_file_open(struct view file, const char *path, const struct scope *scope,
-                           struct tpm *tpm, size_t seed_size, struct secret *ret_seed)
+                           struct tpm *tpm, size_t seed_size, struct secret *ret_seed,
+                           struct seed_terms *ret_terms)
 {
     OWN(secret) struct secret content = {0};
     OWN(secret) struct secret expected = {0};
@@ -137,7 +151,8 @@ enum status seed_file_open(struct view file, const char *path, const struct scop
         return damaged(path, "what is sealed in it is no seed");
     }
     TRY(secret_copy((struct view){content.data, seed_size}, &seed));
-    TRY(content_make(scope, &seed, &expected));
+    *ret_terms = terms_of(&content, seed_size);
+    TRY(content_make(scope, &seed, ret_terms, &expected));
     if (!secret_equal(secret_view(&content), secret_view(&expected))) {
         return damaged(path, "what is sealed in it belongs to another perimeter or epoch");
     }

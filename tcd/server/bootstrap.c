@@ -126,13 +126,29 @@ enum status bootstrap_pack_request(const struct tcd *tcd, const struct authority
     return protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, ret_request);
 }
 
+/* The documents come from the log, and never from the operator's bundle. The request owns the
+ * bytes that it gains. */
+static enum status renewal_sign(const struct tcd *tcd, Tccp__EndorsementRequest *request)
+{
+    const struct bundle *applied = tcd->consensus.kept->bundle;
+    OWN(bytes) struct bytes input = {0};
+    struct bytes digest, signature;
+
+    TRY(bytes_copy(digest_view(&applied->manifest->digest), &digest));
+    request->manifest_digest = protobuf_data(bytes_view(&digest));
+    request->manifest_version = applied->manifest->version;
+    request->succession = applied->root.succession;
+    request->retired_before = tcd->drive ? tcd->drive->retired_before : 0;
+    TRY(seed_signature_input(authority_scope(tcd->keyring.authority), request, &input));
+    TRY(authority_sign(tcd->keyring.authority, bytes_view(&input), &signature));
+    request->seed_signature = protobuf_data(bytes_view(&signature));
+    return STATUS_OK;
+}
+
 /* An earlier client gets no new field, because it would not overwrite a file that has one. */
 static enum status request_extend(const struct admin_call *call, Tccp__EndorsementRequest *request)
 {
-    const struct authority *authority = tcd_of_call(call)->keyring.authority;
     const Tccp__AdminRequest *asked = call->request;
-    OWN(bytes) struct bytes input = {0};
-    struct bytes signature;
 
     if (asked->kind_case == TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN) {
         request->can_unlock = asked->bootstrap_begin->can_unlock;
@@ -140,10 +156,7 @@ static enum status request_extend(const struct admin_call *call, Tccp__Endorseme
     /* Only a quote that the TPM has just made is signed, and never a stored one. */
     if (asked->kind_case == TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK &&
         asked->endorsement_ask->can_unlock) {
-        TRY(seed_signature_input(authority_scope(authority),
-                                 protobuf_view(request->evidence->quote), &input));
-        TRY(authority_sign(authority, bytes_view(&input), &signature));
-        request->seed_signature = protobuf_data(bytes_view(&signature)); /* The request frees it. */
+        TRY(renewal_sign(tcd_of_call(call), request));
         request->can_unlock = true;
     }
     return STATUS_OK;

@@ -110,7 +110,7 @@ enum status closed_founding_resume(struct tcd *tcd, const struct seed_record *re
     if (record->bundle.size == 0) {
         TRY(configured_require(tcd, documents, ret_refusal));
     }
-    TRY(authority_unseal(&scope, host_tpm(tcd->host), record->seed, &authority));
+    TRY(custody_resume(&tcd->custody, &scope, host_tpm(tcd->host), &authority));
     status = tpm_counter_read(host_tpm(tcd->host), &tcd->founding_number);
     TRY(status == STATUS_NOT_FOUND ? STATUS_CONFLICT : status);
     TRY(mark_make(tcd, authority, documents, &mark));

@@ -124,7 +124,7 @@ static enum status seed_load(struct tcd *tcd)
     /* A closed member has opened it already, for its volume. */
     authority = TAKE(tcd->keyring.authority);
     if (!authority) {
-        TRY(custody_load(&tcd->custody, &scope, host_tpm(tcd->host), &authority));
+        TRY(custody_resume(&tcd->custody, &scope, host_tpm(tcd->host), &authority));
     }
     /* The same public keys prove nothing, because a later epoch's endorsement can name any. */
     if (!custody_is_in_scope(authority, bundle->manifest)) {
@@ -154,6 +154,7 @@ static const char *seed_loss(const struct tcd *tcd, enum status status, char *te
         return text;
     }
     return status == STATUS_REFUSED     ? "the sealed seed does not open in this boot of this TPM"
+           : status == STATUS_EXPIRED   ? "the sealed seed is an older copy, or its counter is gone"
            : status == STATUS_NOT_FOUND ? "the sealed seed is missing"
            : status == STATUS_MALFORMED ? "the sealed seed does not open: it is damaged"
            : status == STATUS_UNTRUSTED ? "the sealed seed is not the one that was endorsed"

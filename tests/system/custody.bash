@@ -36,6 +36,28 @@ epoch_prepare()
     done
 }
 
+# members_allow VERSION IMAGE...: keys 1 and 2 sign a manifest that allows these images.
+members_allow()
+{
+    local images=("${@:2}")
+
+    predict --values --name members "${images[@]/#/--image=}" --out members.policy
+    closed_manifest "$1" members.policy
+    sign 1 "${images[@]/#/--image=}"
+    sign 2 "${images[@]/#/--image=}"
+}
+
+# manifest_apply VERSION MEMBER...: also waits until these members have sealed the seed for it.
+manifest_apply()
+{
+    local name
+
+    perimeter_ctl perimeter apply manifest.signed --yes --wait
+    for name in "${@:2}"; do
+        says "$name" "seed-current manifest=$1"
+    done
+}
+
 # renewal_ask MEMBER FILE
 renewal_ask()
 {

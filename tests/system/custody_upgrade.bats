@@ -74,6 +74,31 @@ old_start() {
     cp request before-update
 }
 
+@test "a request in the form of 0.3 needs a backup to show that a later manifest is in force" {
+    members_allow 2 member.efi
+    old renewal_ask tc1 request
+    fails_with "does not show that manifest 2 is in force" endorse 1
+    fails_with "manifest 1 is still in force" endorse 1 --backup saved
+    endorse 1 --allow-behind --out emergency
+    manifest_apply 2 tc1 tc2
+    old perimeter_ctl cluster backup saved --wait
+    endorse 1 --backup saved
+}
+
+@test "while the level is held, an updated member seals a seed that 0.3 can open" {
+    perimeter_local tc1 cluster hold-level
+    process_end tc1
+    closed_start tc1
+    members_allow 3 member.efi
+    manifest_apply 3 tc1
+    renewal_ask tc1 request
+    [ "$(endorse 1 -o json | jq -c .unconfirmed_members)" = '["tc1","tc2"]' ]
+    process_end tc1
+    : >"$run/tc1.log"
+    old_start tc1
+    says tc1 "seed-current manifest=3"
+}
+
 @test "after an update in place, the epoch is verified only when every TPM has opened its own probe" {
     for name in tc1 tc2; do
         process_end $name
@@ -107,4 +132,18 @@ old_start() {
     [ "$(endorse 1 -o json | jq .tpms_verified)" = true ]
     old endorse 2
     perimeter_ctl perimeter apply --endorsement request.endorsement --wait
+}
+
+tc1_confirms() {
+    renewal_ask tc1 request || return
+    endorse 1 -o json 2>warnings | jq -e '.unconfirmed_members == ["tc2"]'
+}
+
+@test "at the next level a member confirms, but holders are told that the copies of 0.3 remain" {
+    perimeter_ctl cluster raise-level --wait
+    eventually 30 tc1 -- tc1_confirms
+    grep "cannot be retired" warnings
+    process_end tc1
+    closed_start tc1
+    says tc1 "seed-current manifest=3"
 }

@@ -196,6 +196,7 @@ LONG_TESTS += %D%/cluster_backup_faults.bats %D%/cluster_backup_vms.bats
 TESTS += %D%/custody.bats %D%/custody_upgrade.bats
 # Retired root keys sign a rival chain of successions.
 TESTS += %D%/successions.bats
+TESTS += %D%/custody.bats %D%/custody_upgrade.bats %D%/withdrawal.bats
 check_PROGRAMS += tests/support/tools/request_mix
 tests_support_tools_request_mix_LDADD = $(LINK_ATTESTER)
 

@@ -35,6 +35,7 @@ enum {
     LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
     LEVEL_CPU_RECORDS = 8,    /* the CPU features of nodes and guests */
     LEVEL_NODE_VERSIONS = 8,  /* the version and commit of each agent */
+    LEVEL_SEAL_COUNTER = 8,   /* closed members retire old copies of the seed */
     LEVEL_LATEST = 8,         /* that this version knows */
 };
 

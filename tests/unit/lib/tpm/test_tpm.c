@@ -344,6 +344,46 @@ TEST_WITH(a_counter_only_grows_over_resets_and_removals, setup, teardown)
     assert_no_leak(fixture->tpm);
 }
 
+TEST_WITH(a_secret_never_opens_once_the_seal_counter_has_passed_its_limit, setup, teardown)
+{
+    enum { FORMAT_END = 4, LIMIT_END = 12 };
+    struct fixture *fixture = *state;
+    OWN(secret) struct secret secret = {0}, opened = {0};
+    OWN(pcr_policy) struct pcr_policy pcrs = {0};
+    OWN(bytes) struct bytes blob = {0};
+    char command[2 * SWTPM_PATH_SIZE];
+    uint64_t value;
+
+    secret_make("secret", &secret);
+    assert_ok(tpm_pcr_allow_present(fixture->tpm, 0xff, &pcrs));
+    assert_ok(tpm_seal_counter_raise(fixture->tpm, &value));
+    assert_ok(tpm_seal_until(fixture->tpm, &secret, &pcrs, value + 1, &blob));
+    assert_opens(fixture->tpm, &blob, true);
+    assert_ok(tpm_seal_counter_raise(fixture->tpm, &value));
+    assert_opens(fixture->tpm, &blob, true);
+    assert_ok(tpm_seal_counter_raise(fixture->tpm, &value));
+    assert_status(tpm_unseal(fixture->tpm, bytes_view(&blob), &opened), STATUS_EXPIRED);
+
+    /* A counter that is made again continues where the old one stopped. */
+    tpm_close(fixture->tpm);
+    (void)snprintf(command, sizeof command, "tpm2_nvundefine -T %s -C o 0x1817464",
+                   fixture->swtpm.tcti);
+    assert_int_equal(system(command), 0);
+    assert_ok(tpm_open(fixture->swtpm.tcti, &fixture->tpm));
+    assert_status(tpm_unseal(fixture->tpm, bytes_view(&blob), &opened), STATUS_EXPIRED);
+    assert_ok(tpm_seal_counter_raise(fixture->tpm, &value));
+    assert_status(tpm_unseal(fixture->tpm, bytes_view(&blob), &opened), STATUS_EXPIRED);
+
+    /* The TPM enforces the limit, whether the blob claims a higher one or none. */
+    blob.data[FORMAT_END] = 1;
+    assert_opens(fixture->tpm, &blob, false);
+    blob.data[FORMAT_END - 1] = 2;
+    memmove(blob.data + FORMAT_END, blob.data + LIMIT_END, blob.size - LIMIT_END);
+    blob.size -= LIMIT_END - FORMAT_END;
+    assert_opens(fixture->tpm, &blob, false);
+    assert_no_leak(fixture->tpm);
+}
+
 TEST_WITH(a_sealed_secret_opens_again_after_a_reset, setup, teardown)
 {
     struct fixture *fixture = *state;
