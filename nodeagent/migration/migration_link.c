@@ -55,6 +55,8 @@ struct migration_link {
     enum migration_side side;
     struct scope scope;
     struct public_key *tc_sign;
+    struct view vm_subkey;
+    bool needs_vm_key;
     struct migration_link_callbacks callbacks;
     void *argument;
 
@@ -63,6 +65,7 @@ struct migration_link {
     struct timer *lifetime_timer;
     struct timer *timer;           /* of the phase */
     struct connection *connection; /* the session */
+    enum migration_keying keying;  /* of the session */
     struct secret secret;          /* K_S of the session */
     struct digest session;
     char reason[REASON_SIZE]; /* why the last attempt failed, or the link */
@@ -219,9 +222,11 @@ static void ready(struct migration_link *link, int fd)
     timer_stop(link->lifetime_timer);
     expect_nothing(link);
     link->phase = LINK_READY;
-    log_event(LOG_NOTICE, "migration-link-ready", "migration=%llu peer=%s",
-              (unsigned long long)link->ticket.migration,
-              connection_peer(link->connection)->address);
+    log_event(
+        link->keying == KEYING_VM_KEY ? LOG_NOTICE : LOG_WARNING, "migration-link-ready",
+        "migration=%llu peer=%s keying=%s needs_vm_key=%s",
+        (unsigned long long)link->ticket.migration, connection_peer(link->connection)->address,
+        link->keying == KEYING_VM_KEY ? "vm-key" : "tls-only", link->needs_vm_key ? "yes" : "no");
     log_begin(link);
     /* Whatever is made of K_S is made in there. */
     secret = TAKE(link->secret);
@@ -348,15 +353,26 @@ static void dial_channel(struct migration_link *link)
 
 /* --- the session --- */
 
-/* K_S, and what it is called. */
+static const char not_keyed[] = "the other agent does not use the VM's key: choose another node";
+static const char not_proved[] =
+    "the other agent has another session: it lacks the VM's key, or its ticket is not ours";
+
+/* Derives K_S and the session's id. STATUS_REFUSED: this migration forbids the session's keying. */
 static enum status session_begin(struct migration_link *link)
 {
     struct digest exported;
     enum status status;
 
+    link->keying = strcmp(connection_peer(link->connection)->alpn, MIGRATION_ALPN_TLS_ONLY) == 0
+                       ? KEYING_TLS_ONLY
+                       : KEYING_VM_KEY;
+    if (link->keying == KEYING_TLS_ONLY && link->needs_vm_key) {
+        return STATUS_REFUSED;
+    }
     TRY(tls_exporter(connection_tls(link->connection), MIGRATION_EXPORTER_LABEL,
                      digest_view(&link->ticket.digest), &exported));
-    status = secret_copy(digest_view(&exported), &link->secret);
+    status = migration_session_secret(&link->scope, link->keying, link->vm_subkey, &exported,
+                                      &link->secret);
     secret_wipe(&exported, sizeof exported);
     if (status == STATUS_OK) {
         link->session = migration_session_id(&link->scope, secret_view(&link->secret));
@@ -364,19 +380,27 @@ static enum status session_begin(struct migration_link *link)
     return status;
 }
 
+static struct digest proof_of(const struct migration_link *link, enum migration_side sender)
+{
+    return migration_session_proof(&link->scope, link->keying, secret_view(&link->secret), sender);
+}
+
 static enum status say_hello(struct migration_link *link)
 {
+    const struct migration_hello hello = {link->ticket.migration, proof_of(link, link->side)};
     OWN(bytes) struct bytes frame = {0};
 
-    TRY(migration_hello_pack(&(struct migration_hello){link->ticket.migration, link->session},
-                             &frame));
+    TRY(migration_hello_pack(&hello, &frame));
     return connection_send(link->connection, bytes_view(&frame));
 }
 
 static bool is_our_session(const struct migration_link *link, const struct migration_hello *hello)
 {
+    const struct digest expected =
+        proof_of(link, link->side == SIDE_SOURCE ? SIDE_DESTINATION : SIDE_SOURCE);
+
     return hello->migration == link->ticket.migration &&
-           secret_equal(digest_view(&hello->session), digest_view(&link->session));
+           secret_equal(digest_view(&hello->session), digest_view(&expected));
 }
 
 static void on_open(struct connection *connection, void *argument,
@@ -386,6 +410,10 @@ static void on_open(struct connection *connection, void *argument,
     enum status status = session_begin(link);
 
     (void)connection, (void)peer;
+    if (status == STATUS_REFUSED) {
+        fail(link, "%s", not_keyed);
+        return;
+    }
     if (status == STATUS_OK) {
         status = say_hello(link);
     }
@@ -405,7 +433,7 @@ static void take_answer(struct migration_link *link, struct view frame)
     if (migration_hello_parse(frame, &hello) != STATUS_OK) {
         fail(link, "the other agent's answer is malformed");
     } else if (!is_our_session(link, &hello)) {
-        fail(link, "the other agent has another session: its ticket is not ours");
+        fail(link, "%s", not_proved);
     } else {
         dial_channel(link);
     }
@@ -485,6 +513,13 @@ static enum status verify_source(void *argument, struct view certificate,
                                 link->tc_sign, ret_refusal);
 }
 
+static void session_refuse(struct migration_link *link, const char *reason)
+{
+    log_event(LOG_WARNING, "migration-session-refused", "peer=%s detail=\"%s\"",
+              connection_peer(link->connection)->address, reason);
+    attempt_over(link, "%s", reason);
+}
+
 static void on_session(void *argument, struct connection *connection,
                        const struct migration_hello *hello)
 {
@@ -495,14 +530,16 @@ static void on_session(void *argument, struct connection *connection,
     link->connection = connection;
     connection_hand_over(connection, &session_callbacks, link);
     status = session_begin(link);
+    if (status == STATUS_REFUSED) {
+        session_refuse(link, not_keyed);
+        return;
+    }
     if (status != STATUS_OK) {
         attempt_over(link, "the session cannot begin: %s", status_text(status));
         return;
     }
     if (!is_our_session(link, hello)) {
-        log_event(LOG_WARNING, "migration-session-refused", "peer=%s detail=\"%s\"",
-                  connection_peer(connection)->address, "its ticket is not ours");
-        attempt_over(link, "the other agent has another session: its ticket is not ours");
+        session_refuse(link, not_proved);
         return;
     }
     /* Expected before it is asked for: the channel may come as soon as the answer is out. */
@@ -607,6 +644,8 @@ static enum status link_new(const struct migration_link_config *config, enum mig
     link->ticket = *config->ticket;
     link->side = side;
     link->scope = config->scope;
+    link->vm_subkey = config->vm_subkey;
+    link->needs_vm_key = migration_needs_vm_key(config->ticket, config->vm_format);
     link->console = config->console;
     link->callbacks = config->callbacks;
     link->argument = config->argument;
@@ -646,7 +685,7 @@ enum status migration_link_expect(struct migration_port *port,
 enum status migration_link_dial(const struct migration_link_config *config, const char *address,
                                 struct migration_link **ret_link)
 {
-    static const char *const protocols[] = {MIGRATION_ALPN, NULL};
+    static const char *const protocols[] = {MIGRATION_ALPN, MIGRATION_ALPN_TLS_ONLY, NULL};
     OWN(migration_link) struct migration_link *link = NULL;
     struct address parsed;
 

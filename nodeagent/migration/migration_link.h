@@ -9,6 +9,12 @@
  *
  * Until it is ready, a connection that fails costs nothing: the source dials again, the destination
  * waits again, as long as the ticket lives. What fails for good is said once.
+ *
+ * Invariants:
+ * - K_S depends on K_VM, unless the other agent does not offer that in the authenticated handshake
+ *   and migration_needs_vm_key() is false. A failure never leads to an attempt without K_VM.
+ * - No channel is opened or accepted, and no console log passes, before the other agent's proof of
+ *   K_S has been verified.
  */
 #ifndef TCCP_NODEAGENT_MIGRATION_LINK_H
 #define TCCP_NODEAGENT_MIGRATION_LINK_H
@@ -40,7 +46,9 @@ struct migration_link_config {
     const struct migration_ticket *ticket; /* that was checked for this side; copied */
     uint64_t received_ms; /* CLOCK_BOOTTIME: from here on the ticket's lifetime counts */
     struct scope scope;
-    struct view tc_sign; /* the endorsed key, SubjectPublicKeyInfo; copied */
+    struct view tc_sign;   /* the endorsed key, SubjectPublicKeyInfo; copied */
+    struct view vm_subkey; /* K_M; outlives the link */
+    unsigned vm_format;
     /* Source only: the own TK. Copied. */
     struct view certificate;
     const struct private_key *tk_sign;

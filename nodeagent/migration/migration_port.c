@@ -432,7 +432,8 @@ static void drop_sessions(struct migration_port *port)
 enum status migration_port_set_identity(struct migration_port *port, struct view certificate,
                                         const struct private_key *tk_sign)
 {
-    static const char *const protocols[] = {MIGRATION_ALPN, NULL};
+    /* The first one that the source offers is chosen, so the order matters. */
+    static const char *const protocols[] = {MIGRATION_ALPN, MIGRATION_ALPN_TLS_ONLY, NULL};
     struct tls_config config = {.role = TLS_SERVER,
                                 .chain = &certificate,
                                 .chain_count = 1,

@@ -48,6 +48,8 @@ struct migrator {
     struct migrator_config config;
     struct vm_record *record; /* config.record, which nearly every function reads */
     struct vm_move *move;     /* NULL: the VM has taken part in none */
+    struct secret vm_subkey;  /* K_M; empty until this agent has had an order for the VM */
+    unsigned vm_format;
 };
 
 static struct migrating_vm vm_of(const struct migrator *migrator)
@@ -158,13 +160,27 @@ struct migrator *migrator_new(const struct migrator_config *config)
 void migrator_free(struct migrator *migrator)
 {
     move_free(migrator);
+    secret_free(&migrator->vm_subkey);
     free(migrator);
+}
+
+enum status migrator_set_key(struct migrator *migrator, struct view vm_key, unsigned vm_format)
+{
+    /* Neither ever changes, and a link may be using the subkey. */
+    if (migrator->vm_subkey.size > 0) {
+        return STATUS_OK;
+    }
+    migrator->vm_format = vm_format;
+    return migration_vm_subkey(vm_key, &migrator->record->vm, &migrator->vm_subkey);
 }
 
 void migrator_drop(struct migrator *migrator)
 {
     struct vm_move *move = migrator ? migrator->move : NULL;
 
+    if (migrator) {
+        secret_free(&migrator->vm_subkey);
+    }
     if (!move) {
         return;
     }
@@ -504,6 +520,8 @@ static struct migration_link_config link_config(struct migrator *migrator,
         .received_ms = migrator->move->until_ms - migrator->move->ticket.lifetime_ms,
         .scope = identity->scope,
         .tc_sign = identity->tc_sign,
+        .vm_subkey = secret_view(&migrator->vm_subkey),
+        .vm_format = migrator->vm_format,
         .certificate = identity->certificate,
         .tk_sign = identity->tk_sign,
         .console = vm_of(migrator).console,
@@ -656,7 +674,9 @@ static void ticket_accept(struct migrator *migrator, const struct migration_tick
     move->until_ms = time_boot_ms() + ticket->lifetime_ms;
     migrator->record->generation = ticket->generation;
     log_move(migrator, LOG_NOTICE, "migration-ticket", "");
-    if (side == SIDE_DESTINATION) {
+    if (migrator->vm_subkey.size == 0) {
+        move_fail(migrator, "its agent has not received the VM's key: reload the node's launcher");
+    } else if (side == SIDE_DESTINATION) {
         move_expect(migrator, identity);
     } else if (!vm.can_move) {
         move_fail(migrator,

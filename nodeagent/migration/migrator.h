@@ -68,6 +68,11 @@ struct migrator *migrator_new(const struct migrator_config *config);
 /* Reports nothing. Call it before the QEMU session is closed and the disks are freed. */
 void migrator_free(struct migrator *migrator);
 
+/* Call this with K_VM and the VM format of each launch order. The migrator keeps a subkey until the
+ * VM ends, and fails every migration while it has none. */
+WARN_UNUSED enum status migrator_set_key(struct migrator *migrator, struct view vm_key,
+                                         unsigned vm_format);
+
 /* Whether the last ticket was for this migration. */
 bool migrator_has_ticket(const struct migrator *migrator, uint64_t migration);
 /* True from a ticket until the migration has failed, or this side is complete. */

@@ -93,6 +93,13 @@ static enum status take_keys(struct vm_entry *entry, const struct launch_order *
                                          order->header.start_generation, &entry->overlay_key);
 }
 
+static enum status migration_key_set(struct vm_entry *entry, const struct launch_order *order,
+                                     struct view key)
+{
+    return migrator_set_key(entry->migrator, key,
+                            order->guest ? order->guest->version : GUEST_VERSION_FIRST);
+}
+
 /* Also of one that an earlier agent started, which decided the same. */
 static enum overlay_mode overlay_mode_of(const struct vm_entry *entry,
                                          const struct order_header *header,
@@ -142,6 +149,9 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     entry->needs_keys = header->purpose == ORDER_MIGRATE;
     entry_suspend_ordered(entry, order, policy);
     status = take_keys(entry, order, secret, policy);
+    if (status == STATUS_OK) {
+        status = migration_key_set(entry, order, secret->key);
+    }
     if (status == STATUS_OK && order->guest) {
         status = entry_guest_ordered(entry, order, secret->key, &refusal);
     }
@@ -183,6 +193,10 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     entry_suspend_ordered(entry, order, policy);
     if (entry->record.state == RECORD_ENDING) {
         return;
+    }
+    status = migration_key_set(entry, order, secret->key);
+    if (status != STATUS_OK) {
+        log_vm_refusal("migration-key-not-derived", &order->header.vm, status, &refusal);
     }
     entry_cpu_ordered(entry, order);
     if (!(may_reopen_disks(entry, policy) || entry->needs_keys) ||

@@ -129,6 +129,7 @@ struct registration {
     uint64_t ek_not_after_s; /* 0: not known */
     uint32_t traits;         /* that its evidence has shown */
     bool failed_isolation;   /* by a verdict on one of its VMs */
+    bool keyed_migration;    /* Its agent can key a migration with K_VM. */
     struct appraisal_progress progress;
     struct digest evidence;
     uint64_t registered_at_s, renewed_at_s;

@@ -398,6 +398,9 @@ static struct command node_registered(const struct node_session *session)
     if (registry_level(node_server_registry(session->server)) < LEVEL_HOST_PROFILE) {
         command.node_registered.traits &= ~(1U << TRAIT_HOST_PROFILE); /* A renewal adds it. */
     }
+    if (registry_level(node_server_registry(session->server)) >= LEVEL_MIGRATION_KEY) {
+        command.node_registered.keyed_migration = facts->keyed_migration;
+    }
     return command;
 }
 

@@ -172,6 +172,25 @@ TEST(a_hello_without_a_protocol_version_is_refused)
     assert_ok(verifier_hello(run.verifier, bytes_view(&bytes), &run.leaf, &run.refusal));
 }
 
+TEST(a_node_whose_hello_lost_keyed_migration_on_the_way_is_not_registered)
+{
+    OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
+    OWN(bytes) struct bytes bytes = {0};
+    Tccp__RegisterHello *hello;
+
+    assert_ok(step_hello(&run));
+    hello = tccp__register_hello__unpack(NULL, run.hello.size, run.hello.data);
+    assert_true(hello->keyed_migration);
+    hello->keyed_migration = false;
+    assert_ok(protobuf_pack(&hello->base, 1 << 20, &bytes));
+    tccp__register_hello__free_unpacked(hello, NULL);
+    verifier_free(run.verifier);
+    assert_ok(verifier_new(&run.verifier_config, &run.verifier));
+    assert_ok(verifier_hello(run.verifier, bytes_view(&bytes), &run.leaf, &run.refusal));
+    assert_ok(step_challenge(&run));
+    assert_refused(step_evidence(&run), run.refusal, REFUSAL_CREDENTIAL);
+}
+
 /* By a verifier that has heard nothing yet. */
 static void assert_hello_is_malformed(struct run *run, const Tccp__RegisterHello *hello)
 {

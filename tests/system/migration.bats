@@ -202,6 +202,16 @@ proved_where_it_is()
     qemu_count "$node" 1
 }
 
+@test "the new agent migrates the VM, and the ticket makes both nodes use the VM's key" {
+    : >"$run/n1.log"
+    : >"$run/n2.log"
+    eventually 30 n1 n2 -- perimeter_ctl vm migrate web --wait --timeout 60s
+    perimeter_logged n1 "migration-link-ready.*keying=vm-key needs_vm_key=yes"
+    perimeter_logged n2 "migration-link-ready.*keying=vm-key needs_vm_key=yes"
+    has_one_copy() { [ "$({ perimeter_qemus n1; perimeter_qemus n2; } | wc -l)" = 1 ]; }
+    eventually 20 n1 n2 -- has_one_copy
+}
+
 @test "a VM that is stopped after a migration takes its disk with it" {
     customer vm stop web --wait
     eventually 20 n1 n2 -- vm_is web stopped

@@ -266,6 +266,7 @@ snapshots_are() {
     needs_root
     customer vm migrate web --node n2 --wait --timeout 60s
     vm_is web running
+    [ "$release_level" -ge 8 ] || perimeter_logged n1 "migration-link-ready.*keying=tls-only"
 }
 
 @test "a node that is upgraded as a whole opens the release's disks and restores its snapshot" {

@@ -1,7 +1,7 @@
 /*
  * MigrationHello: the first message on the session between two node agents, from the source, and
- * back as the answer (docs/internals/protocol.md, section 5). That both name one session shows that
- * both have the same connection and the same ticket.
+ * back as the answer (docs/internals/protocol.md, section 5). With it each side shows that it has
+ * K_S.
  */
 #ifndef TCCP_PROTOCOL_MIGRATION_HELLO_H
 #define TCCP_PROTOCOL_MIGRATION_HELLO_H
@@ -12,7 +12,7 @@ enum { MIGRATION_HELLO_SIZE_MAX = 1 + 10 + 2 + SHA256_SIZE };
 
 struct migration_hello {
     uint64_t migration;    /* not 0 */
-    struct digest session; /* migration_session_id(), not zeroes; compare it in constant time */
+    struct digest session; /* migration_session_proof(), not zeroes; compare it in constant time */
 };
 
 /* The one encoding of it, at most MIGRATION_HELLO_SIZE_MAX bytes. */

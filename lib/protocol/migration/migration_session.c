@@ -1,6 +1,28 @@
 #include "lib/protocol/migration/migration_session.h"
 
 #include "lib/crypto/kdf.h"
+#include "lib/protocol/vm/vm_keys.h"
+
+enum status migration_vm_subkey(struct view vm_key, const struct digest *vm,
+                                struct secret *ret_subkey)
+{
+    return vm_subkey(vm_key, "tccp-migration-key", vm, ret_subkey);
+}
+
+enum status migration_session_secret(const struct scope *scope, enum migration_keying keying,
+                                     struct view subkey, const struct digest *exported,
+                                     struct secret *ret_secret)
+{
+    struct canonical info = canonical_begin("tccp-migration-secret", scope);
+    const struct digest info_hash = canonical_hash(&info);
+
+    if (keying == KEYING_TLS_ONLY) {
+        return secret_copy(digest_view(exported), ret_secret);
+    }
+    ASSERT(subkey.size == MIGRATION_SECRET_SIZE);
+    return hkdf_secret(subkey, digest_view(exported), digest_view(&info_hash),
+                       MIGRATION_SECRET_SIZE, ret_secret);
+}
 
 /* What may be known: it is of no use for finding K_S or what else comes from it. */
 static struct digest derive_public(struct view secret, const struct digest *info)
@@ -19,6 +41,21 @@ struct digest migration_session_id(const struct scope *scope, struct view secret
     struct canonical info = canonical_begin("tccp-migration-session", scope);
     struct digest info_hash = canonical_hash(&info);
 
+    return derive_public(secret, &info_hash);
+}
+
+struct digest migration_session_proof(const struct scope *scope, enum migration_keying keying,
+                                      struct view secret, enum migration_side sender)
+{
+    struct canonical info;
+    struct digest info_hash;
+
+    if (keying == KEYING_TLS_ONLY) {
+        return migration_session_id(scope, secret);
+    }
+    info = canonical_begin("tccp-migration-proof", scope);
+    canonical_field(&info, view_string(sender == SIDE_SOURCE ? "source" : "destination"));
+    info_hash = canonical_hash(&info);
     return derive_public(secret, &info_hash);
 }
 

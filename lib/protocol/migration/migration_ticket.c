@@ -1,6 +1,7 @@
 #include "lib/protocol/migration/migration_ticket.h"
 
 #include "lib/crypto/x509.h"
+#include "lib/protocol/vm/guest_format.h"
 #include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
@@ -53,6 +54,7 @@ static bool ticket_document_parse(struct view document, struct migration_ticket 
     ticket->migration = message->migration;
     ticket->generation = message->generation;
     ticket->lifetime_ms = message->lifetime_ms;
+    ticket->needs_vm_key = message->needs_vm_key;
     ticket->digest = sha256(document);
     return true;
 }
@@ -73,6 +75,7 @@ enum status migration_ticket_make(const struct migration_ticket *ticket, const s
     message.source_nonce = protobuf_data(VIEW_OF_ARRAY(ticket->nonces[SIDE_SOURCE]));
     message.destination_nonce = protobuf_data(VIEW_OF_ARRAY(ticket->nonces[SIDE_DESTINATION]));
     message.lifetime_ms = ticket->lifetime_ms;
+    message.needs_vm_key = ticket->needs_vm_key;
     TRY(protobuf_pack(&message.base, MIGRATION_TICKET_SIZE_MAX, &document));
     if (!ticket_document_parse(bytes_view(&document), &again)) {
         return STATUS_MALFORMED;
@@ -160,4 +163,9 @@ enum status migration_peer_check(const struct migration_ticket *ticket,
                       seen.subject, seen.registration_id, peer->registration);
     }
     return STATUS_OK;
+}
+
+bool migration_needs_vm_key(const struct migration_ticket *ticket, unsigned vm_format)
+{
+    return ticket->needs_vm_key || guest_format_has(vm_format, FEATURE_KEYED_MIGRATION_ONLY);
 }

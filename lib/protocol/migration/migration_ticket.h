@@ -24,6 +24,7 @@ struct migration_ticket {
     struct migration_party parties[SIDE_COUNT];
     uint8_t nonces[SIDE_COUNT][MIGRATION_NONCE_SIZE];
     uint64_t lifetime_ms; /* from its receipt, by CLOCK_BOOTTIME */
+    bool needs_vm_key;    /* Both nodes have registered as able to key the migration with K_VM. */
     /* H(ticket): of the document, so that it is the same however often the ticket was signed. Set
      * by migration_ticket_check(). */
     struct digest digest;
@@ -74,5 +75,8 @@ WARN_UNUSED enum status migration_peer_check(const struct migration_ticket *tick
                                              const struct scope *scope,
                                              const struct public_key *tc_sign,
                                              struct refusal *refusal);
+
+/* Whether K_S has to depend on K_VM, whatever the other agent offers. */
+bool migration_needs_vm_key(const struct migration_ticket *ticket, unsigned vm_format);
 
 #endif

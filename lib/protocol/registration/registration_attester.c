@@ -122,6 +122,7 @@ enum status attester_begin(struct attester *attester, struct bytes *ret_hello)
         hello.bundle = protobuf_data(digest_view(&attester->bundle_digest));
     }
     hello.command_level = config->command_level;
+    hello.keyed_migration = config->role == ATTESTER_NODE;
     TRY(protobuf_pack(&hello.base, REGISTRATION_MESSAGE_SIZE_MAX, &attester->hello));
     TRY(bytes_copy(bytes_view(&attester->hello), ret_hello));
     attester->state = ATTESTER_SAID_HELLO;

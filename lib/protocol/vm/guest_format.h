@@ -26,6 +26,8 @@ enum guest_feature {
     FEATURE_EPOCH = GUEST_VERSION_DISPLAY,
     /* They also verify an owner's policy change, for VMs of format 2 as well. */
     FEATURE_POLICY_CHANGE = GUEST_VERSION_DISPLAY,
+    /* Every node that runs a later format can key a migration with K_VM, and so has to. */
+    FEATURE_KEYED_MIGRATION_ONLY = GUEST_VERSION_DISPLAY + 1,
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

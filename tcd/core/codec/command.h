@@ -499,6 +499,7 @@ struct command {
             uint64_t firmware_version;
             uint64_t ek_not_after_s; /* 0: not known */
             uint32_t traits;         /* that its evidence has shown: bits of enum host_trait */
+            bool keyed_migration;    /* from LEVEL_MIGRATION_KEY on */
             struct appraisal_progress progress;
             struct digest evidence;
         } node_registered;

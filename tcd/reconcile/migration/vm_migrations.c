@@ -55,14 +55,19 @@ static enum status make_ticket(const struct vm_orders *orders, const struct vm *
                                struct bytes *ret_ticket)
 {
     const struct registry *registry = vm_orders_registry(orders);
+    const struct node *source = registry_node(registry, vm->owner.node);
+    const struct node *destination = registry_node(registry, vm->peer.node);
     struct signer signer = keyring_signer(orders->config.keyring);
     struct migration_ticket ticket = {.migration = vm->migration,
                                       .vm = vm->id,
                                       .generation = vm->generation,
                                       .lifetime_ms = vm->lifetime_ms};
 
-    TRY(party_of(registry_node(registry, vm->owner.node), &ticket.parties[SIDE_SOURCE]));
-    TRY(party_of(registry_node(registry, vm->peer.node), &ticket.parties[SIDE_DESTINATION]));
+    /* An agent of an earlier release refuses a ticket that has this field. */
+    ticket.needs_vm_key =
+        source->registration.keyed_migration && destination->registration.keyed_migration;
+    TRY(party_of(source, &ticket.parties[SIDE_SOURCE]));
+    TRY(party_of(destination, &ticket.parties[SIDE_DESTINATION]));
     memcpy(ticket.nonces[SIDE_SOURCE], vm->source_nonce.bytes, MIGRATION_NONCE_SIZE);
     memcpy(ticket.nonces[SIDE_DESTINATION], vm->destination_nonce.bytes, MIGRATION_NONCE_SIZE);
     return migration_ticket_make(&ticket, authority_scope(orders->config.keyring->authority),

@@ -50,6 +50,8 @@ struct migration_link_config config_of(struct fixture *fixture, struct owner *ow
         .tc_sign = public_key_spki(fixture->vm->tc_public),
         .certificate = bytes_view(&fixture->source_certificate),
         .tk_sign = fixture->vm->tk_sign,
+        .vm_subkey = digest_view(&fixture->vm_subkey),
+        .vm_format = fixture->vm_format,
         .callbacks = {on_ready, on_failed},
         .argument = owner,
     };
@@ -114,6 +116,11 @@ static struct tls_context *context_of(enum tls_role role, struct view certificat
     return context;
 }
 
+static const char *agent_alpn(const struct fixture *fixture)
+{
+    return fixture->agent_is_old ? "tccp-migration/1" : "tccp-migration/2";
+}
+
 static void agent_say(struct agent *agent, uint64_t migration, const struct digest *session)
 {
     OWN(bytes) struct bytes frame = {0};
@@ -124,18 +131,28 @@ static void agent_say(struct agent *agent, uint64_t migration, const struct dige
 
 struct digest agent_secret(const struct agent *agent, const struct migration_ticket *ticket)
 {
+    const struct fixture *fixture = agent->fixture;
+    OWN(secret) struct secret keyed = {0};
     struct digest secret;
 
     assert_ok(tls_exporter(connection_tls(agent->connection), MIGRATION_EXPORTER_LABEL,
                            digest_view(&ticket->digest), &secret));
+    if (!fixture->agent_is_old) {
+        assert_ok(migration_session_secret(&fixture->vm->scope, KEYING_VM_KEY,
+                                           digest_view(&fixture->vm_subkey), &secret, &keyed));
+        assert_ok(digest_of_view(secret_view(&keyed), &secret));
+    }
     return secret;
 }
 
-static struct digest agent_session(const struct agent *agent, const struct migration_ticket *ticket)
+static struct digest agent_proof(const struct agent *agent, const struct migration_ticket *ticket)
 {
-    struct digest secret = agent_secret(agent, ticket);
+    const struct scope *scope = &agent->fixture->vm->scope;
+    const struct digest secret = agent_secret(agent, ticket);
 
-    return migration_session_id(&agent->fixture->vm->scope, digest_view(&secret));
+    return agent->fixture->agent_is_old
+               ? migration_session_id(scope, digest_view(&secret))
+               : migration_session_proof(scope, KEYING_VM_KEY, digest_view(&secret), agent->side);
 }
 
 static void on_agent_open(struct connection *connection, void *argument,
@@ -152,7 +169,7 @@ static void on_agent_open(struct connection *connection, void *argument,
 
 static void agent_answer(struct agent *agent)
 {
-    struct digest session = agent_session(agent, &agent->fixture->ticket);
+    struct digest session = agent_proof(agent, &agent->fixture->ticket);
     struct digest other = vm_other_digest(&session);
 
     switch (agent->answer) {
@@ -160,6 +177,9 @@ static void agent_answer(struct agent *agent)
         break;
     case ANSWER_TRUE:
         agent_say(agent, agent->heard.migration, &session);
+        break;
+    case ANSWER_ECHO:
+        agent_say(agent, agent->heard.migration, &agent->heard.session);
         break;
     case ANSWER_OTHER_SESSION:
         agent_say(agent, agent->heard.migration, &other);
@@ -209,8 +229,9 @@ void agent_dial_as(struct fixture *fixture, struct view certificate, const struc
     struct agent *agent = &fixture->agent;
 
     tls_context_release(agent->tls);
-    *agent =
-        (struct agent){.fixture = fixture, .tls = context_of(TLS_CLIENT, certificate, key, alpn)};
+    *agent = (struct agent){.fixture = fixture,
+                            .side = SIDE_SOURCE,
+                            .tls = context_of(TLS_CLIENT, certificate, key, alpn)};
     assert_ok(connection_dial(&(struct dial_config){.loop = &fixture->loop,
                                                     .address = fixture->address,
                                                     .tls = agent->tls,
@@ -222,13 +243,13 @@ void agent_dial_as(struct fixture *fixture, struct view certificate, const struc
 void agent_dial(struct fixture *fixture)
 {
     agent_dial_as(fixture, bytes_view(&fixture->source_certificate), fixture->vm->tk_sign,
-                  MIGRATION_ALPN);
+                  agent_alpn(fixture));
     turn_until(fixture, &fixture->agent.is_open);
 }
 
 void agent_say_hello(struct fixture *fixture, const struct migration_ticket *ticket)
 {
-    struct digest session = agent_session(&fixture->agent, ticket);
+    struct digest session = agent_proof(&fixture->agent, ticket);
 
     agent_say(&fixture->agent, ticket->migration, &session);
 }
@@ -240,7 +261,8 @@ void agent_listen_as(struct fixture *fixture, struct view certificate,
 
     *agent = (struct agent){.fixture = fixture,
                             .answer = answer,
-                            .tls = context_of(TLS_SERVER, certificate, key, MIGRATION_ALPN)};
+                            .side = SIDE_DESTINATION,
+                            .tls = context_of(TLS_SERVER, certificate, key, agent_alpn(fixture))};
     assert_ok(listener_open(&(struct listener_config){.loop = &fixture->loop,
                                                       .address = "127.0.0.1:0",
                                                       .tls = agent->tls,
@@ -264,8 +286,9 @@ void agent_accept(struct fixture *fixture, int listening)
 
     *agent =
         (struct agent){.fixture = fixture,
+                       .side = SIDE_DESTINATION,
                        .tls = context_of(TLS_SERVER, bytes_view(&fixture->destination_certificate),
-                                         fixture->vm->peer_sign, MIGRATION_ALPN)};
+                                         fixture->vm->peer_sign, agent_alpn(fixture))};
     while (fd < 0) {
         loop_for(&fixture->loop, 1);
         fd = accept4(listening, NULL, NULL, SOCK_CLOEXEC);
@@ -345,6 +368,8 @@ struct fixture *fixture_new(void **state)
     assert_int_equal(uv_loop_init(&fixture->loop), 0);
     fixture->ticket = vm_migration_ticket(vm);
     fixture->ticket.digest = sha256(view_string("the ticket"));
+    fixture->vm_subkey = sha256(view_string("the subkey"));
+    fixture->vm_format = 3;
     fixture->source_certificate =
         vm_certificate(vm, ROLE_NODE, 5, vm->tk_public, vm->tk_point, vm->tc_sign);
     fixture->destination_certificate =

@@ -31,6 +31,7 @@ struct owner {
 /* An agent made by hand: one end of a session. */
 struct agent {
     struct fixture *fixture;
+    enum migration_side side;
     struct tls_context *tls;
     struct connection *connection;
     bool is_open, is_closed, has_hello;
@@ -40,6 +41,7 @@ struct agent {
     enum answer {
         ANSWER_TRUE,
         ANSWER_NOTHING,
+        ANSWER_ECHO,
         ANSWER_OTHER_SESSION,
         ANSWER_OTHER_MIGRATION,
         ANSWER_GARBAGE,
@@ -56,6 +58,9 @@ struct fixture {
     struct migration_port *port;
     char address[ADDRESS_TEXT_SIZE];
     struct migration_ticket ticket;
+    struct digest vm_subkey; /* K_M */
+    unsigned vm_format;
+    bool agent_is_old; /* The agent made by hand speaks only the protocol of release 0.3. */
     struct bytes source_certificate, destination_certificate;
     struct owner source, destination;
     struct agent agent;

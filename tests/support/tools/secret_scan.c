@@ -272,7 +272,8 @@ static void overlay_take(char *text)
 static void record_take(const char *path)
 {
     static const char *const tags[] = {"tccp-ssh-host-key", "tccp-box-image-key",
-                                       "tccp-box-boot-data", "tccp-box-last-words"};
+                                       "tccp-box-boot-data", "tccp-box-last-words",
+                                       "tccp-migration-key"};
     static uint8_t bytes[1 << 20];
     OWN(secret) struct secret image_key = TAKE(vm_key);
     FILE *file = fopen(path, "rb");

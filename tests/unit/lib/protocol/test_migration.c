@@ -1,3 +1,4 @@
+#include "lib/base/text.h"
 #include "tests/support/vm/vm.h"
 
 #include "lib/protocol/migration/migration_session.h"
@@ -183,7 +184,7 @@ TEST(both_sides_see_one_ticket)
 TEST(the_digest_of_a_ticket_depends_on_every_field)
 {
     struct vm_fixture *vm = *state;
-    struct migration_ticket tickets[14];
+    struct migration_ticket tickets[15];
     struct digest digests[ARRAY_SIZE(tickets)];
 
     for (size_t i = 0; i < ARRAY_SIZE(tickets); i++) {
@@ -215,6 +216,9 @@ TEST(the_digest_of_a_ticket_depends_on_every_field)
             tickets[i].generation += i % 2;
             tickets[i].lifetime_ms += 1 - i % 2;
             break;
+        case 7:
+            tickets[i].needs_vm_key = true;
+            break;
         }
         assert_ok(migration_ticket_make(&tickets[i], &vm->scope, &vm->by_tc, &bytes));
         assert_ok(signed_message_parse(SIGNED_MIGRATION_TICKET, bytes_view(&bytes), &parts, NULL));
@@ -226,6 +230,30 @@ TEST(the_digest_of_a_ticket_depends_on_every_field)
 }
 
 /* ---- the other end of the connection ---- */
+
+/* Agents of different releases must agree on these. They were computed with Python's hmac. */
+TEST(the_proofs_follow_from_the_vm_key_and_the_exporter_as_documented)
+{
+    static const char *const expected[] = {
+        [SIDE_SOURCE] = "13eab39e68ad0b649bb25d2f2a97655463f4336982e10e5d97d8b5e02e69bdb5",
+        [SIDE_DESTINATION] = "9ce26bd88db446f7145f45a9b57b3cce3ed467d67f36f7ce53c6a32cf886bf8f",
+    };
+    const struct scope scope = {.perimeter_id = {{1}}, .epoch = 2};
+    const struct digest vm_key = {{3}}, vm = {{4}}, exported = {{5}};
+    OWN(secret) struct secret subkey = {0}, secret = {0};
+
+    assert_ok(migration_vm_subkey(digest_view(&vm_key), &vm, &subkey));
+    assert_ok(
+        migration_session_secret(&scope, KEYING_VM_KEY, secret_view(&subkey), &exported, &secret));
+    for (enum migration_side side = SIDE_SOURCE; side < SIDE_COUNT; side++) {
+        const struct digest proof =
+            migration_session_proof(&scope, KEYING_VM_KEY, secret_view(&secret), side);
+        char text[HEX_SIZE(SHA256_SIZE)];
+
+        hex_encode(digest_view(&proof), text);
+        assert_string_equal(text, expected[side]);
+    }
+}
 
 TEST(a_peer_that_the_ticket_does_not_name_is_refused)
 {

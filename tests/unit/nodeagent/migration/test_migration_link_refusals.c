@@ -24,6 +24,104 @@ static void assert_agent_fails_the_handshake(struct fixture *fixture)
     assert_status(fixture->agent.reason, STATUS_UNTRUSTED);
 }
 
+/* --- the VM's key --- */
+
+static void assert_source_fails(struct fixture *fixture, const char *reason)
+{
+    turn_until(fixture, &fixture->source.is_failed);
+    assert_false(fixture->source.is_ready);
+    assert_non_null(strstr(fixture->source.reason, reason));
+}
+
+TEST(a_source_without_the_vm_key_gets_no_answer)
+{
+    struct fixture *fixture = fixture_new(state);
+    struct migration_link_config config = config_of(fixture, &fixture->destination);
+    const struct digest other = vm_other_digest(&fixture->vm_subkey);
+
+    config.vm_subkey = digest_view(&other);
+    assert_ok(migration_link_expect(fixture->port, &config, &fixture->destination.link));
+    agent_dial(fixture);
+    agent_say_hello(fixture, &fixture->ticket);
+    assert_agent_is_shut_out(fixture);
+    fixture_free(fixture);
+}
+
+TEST(a_destination_without_the_vm_key_can_neither_compute_nor_echo_a_proof)
+{
+    static const enum answer answers[] = {ANSWER_TRUE, ANSWER_ECHO};
+
+    for (size_t i = 0; i < ARRAY_SIZE(answers); i++) {
+        struct fixture *fixture = fixture_new(state);
+        struct migration_link_config config = config_of(fixture, &fixture->source);
+        const struct digest other = vm_other_digest(&fixture->vm_subkey);
+
+        config.vm_subkey = digest_view(&other);
+        agent_listen(fixture, answers[i]);
+        assert_ok(migration_link_dial(&config, fixture->address, &fixture->source.link));
+        assert_source_fails(fixture, "lacks the VM's key");
+        fixture_free(fixture);
+    }
+}
+
+TEST(two_current_agents_use_the_vm_key_although_the_ticket_does_not_need_it)
+{
+    struct fixture *fixture = fixture_new(state);
+    struct migration_link_config config = config_of(fixture, &fixture->source);
+    const struct digest other = vm_other_digest(&fixture->vm_subkey);
+
+    assert_false(migration_needs_vm_key(&fixture->ticket, fixture->vm_format));
+    fixture->ticket.lifetime_ms = SHORT_LIFE_MS;
+    config.vm_subkey = digest_view(&other);
+    expect(fixture);
+    assert_ok(migration_link_dial(&config, fixture->address, &fixture->source.link));
+    assert_source_fails(fixture, "time is over");
+    assert_false(fixture->destination.is_ready);
+    fixture_free(fixture);
+}
+
+static void assert_old_agent(void **state, bool needs_vm_key, unsigned vm_format, bool is_accepted)
+{
+    for (enum migration_side side = SIDE_SOURCE; side < SIDE_COUNT; side++) {
+        struct fixture *fixture = fixture_new(state);
+
+        fixture->agent_is_old = true;
+        fixture->ticket.needs_vm_key = needs_vm_key;
+        fixture->vm_format = vm_format;
+        if (side == SIDE_SOURCE) {
+            expect(fixture);
+            agent_dial(fixture);
+            agent_say_hello(fixture, &fixture->ticket);
+        } else {
+            agent_listen(fixture, ANSWER_TRUE);
+            dial(fixture);
+        }
+        if (is_accepted) {
+            turn_until(fixture,
+                       side == SIDE_SOURCE ? &fixture->agent.has_hello : &fixture->source.is_ready);
+        } else if (side == SIDE_SOURCE) {
+            assert_agent_is_shut_out(fixture);
+        } else {
+            assert_source_fails(fixture, "does not use the VM's key");
+        }
+        fixture_free(fixture);
+    }
+}
+
+TEST(a_ticket_that_needs_the_vm_key_rules_out_the_old_keying)
+{
+    for (unsigned format = 1; format <= 3; format++) {
+        assert_old_agent(state, true, format, false);
+        assert_old_agent(state, false, format, true);
+    }
+}
+
+TEST(a_format_above_3_needs_the_vm_key_whatever_the_ticket_says)
+{
+    assert_old_agent(state, false, 4, false);
+    assert_old_agent(state, false, 5, false);
+}
+
 /* --- who is not the source --- */
 
 struct impostor {

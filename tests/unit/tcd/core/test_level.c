@@ -881,6 +881,32 @@ TEST(the_end_of_an_ek_certificate_is_kept_from_level_3_on)
     fixture_stop(&fixture);
 }
 
+TEST(keyed_migration_needs_level_8_and_lasts_as_long_as_the_registration)
+{
+    OWN(registry) struct registry *restored = NULL;
+    OWN(bytes) struct bytes snapshot = {0};
+    struct fixture fixture;
+    struct command command;
+    size_t cursor = 0;
+
+    fixture_start(&fixture, 1);
+    command = fixture_registration(&fixture, 0);
+    command.node_registered.keyed_migration = true;
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_LEVEL);
+    fixture_raise_level(fixture.registry);
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
+    assert_ok(registry_snapshot(fixture.registry, &snapshot));
+    assert_ok(registry_restore(bytes_view(&snapshot), &restored));
+    assert_true(registry_node_next(restored, &cursor)->registration.keyed_migration);
+
+    /* The node goes back to an earlier release. */
+    command = fixture_registration(&fixture, 0);
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
+    cursor = 0;
+    assert_false(registry_node_next(fixture.registry, &cursor)->registration.keyed_migration);
+    fixture_stop(&fixture);
+}
+
 /* The number of a property is no enum of the schema, so its level is in no table. */
 TEST(whatever_names_the_sixth_property_is_of_level_6)
 {
