@@ -1,6 +1,8 @@
 /* What another node's tccp-disk might seal as the head of a frame. */
 #include "nodeagent/helpers/disk/disk_frame.h"
 
+#include "lib/disk/store_format.h"
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -17,7 +19,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(view_equal(VIEW_OF_ARRAY(again), input));
     ASSERT(frame.size <= DISK_FRAME_DATA_SIZE_MAX);
     if (disk_frame_fits(&frame, limit)) {
-        ASSERT(frame.offset <= limit && frame.offset + frame.size <= limit);
+        const uint64_t end = limit + (uint64_t)STORE_SPARE_BLOCKS_MAX * STORE_BLOCK_SIZE;
+
+        ASSERT(frame.offset <= end && frame.offset + frame.size <= end);
     }
     return 0;
 }
