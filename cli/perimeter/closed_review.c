@@ -382,6 +382,25 @@ static enum exit_code seed_review(struct closed_review *review)
     return EXIT_DONE;
 }
 
+/* Closed nodes obey any later epoch, and the operator can read the seed of an open one. */
+static enum exit_code opening_review(const struct closed_review *review)
+{
+    if (!review->request || has_endorsed(review) ||
+        !ledger_has_kind(bytes_view(&review->ledger), LEDGER_CLOSED) ||
+        option_is_set(review->cli, "allow-open")) {
+        return EXIT_DONE;
+    }
+    return object_to(review,
+                     refusal_make(REFUSAL_NOT_CLOSED,
+                                  "epoch %" PRIu64
+                                  " would be open after a closed one, which exposes the VMs on "
+                                  "closed nodes to the operator",
+                                  review->manifest->epoch),
+                     "give --image to found a closed epoch, or --closed FILE if it is running "
+                     "already; to open the "
+                     "perimeter once no protected VM is left, give --allow-open");
+}
+
 static enum exit_code outcome_show(const struct closed_review *review)
 {
     const struct perimeter_root *root = &review->signing->files.root;
@@ -419,9 +438,7 @@ enum exit_code closed_review_run(struct closed_review *review)
         CLI_TRY(members_review(review));
         CLI_TRY(review->request ? seed_review(review) : EXIT_DONE);
     }
-    if (review->signs_statement) {
-        CLI_TRY(unchecked_refuse(review));
-    }
+    CLI_TRY(review->signs_statement ? unchecked_refuse(review) : opening_review(review));
     return outcome_show(review);
 }
 

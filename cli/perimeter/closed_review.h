@@ -10,6 +10,7 @@
  *  - It first signs the statement either when the epoch is founded, or after it has verified a
  *    complete statement of the other holders. Former holders count only for a key that the last
  *    succession added, and only until that key has endorsed a seed.
+ *  - A key that has known a closed epoch endorses a new open one only with --allow-open.
  */
 #ifndef TCCP_CLI_CLOSED_REVIEW_H
 #define TCCP_CLI_CLOSED_REVIEW_H

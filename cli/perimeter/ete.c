@@ -264,6 +264,7 @@ OPTIONS(ete_endorse_options) = {
     {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
     {"backup", 0, "FILE", "first check that your key could recover from this backup"},
     {"allow-behind", 0, NULL, "endorse for one day although your manifest is not in force"},
+    {"allow-open", 0, NULL, "endorse ordinary members after a closed epoch"},
     {"confirmation", 0, "FILE", "another closed member's request; repeatable"},
     REVIEW_OPTIONS,
     {"validity", 0, "DURATION", "how long the endorsement is valid (default: 30d)"},

@@ -253,3 +253,16 @@ last_endorsement_add() {
     later perimeter_tool perimeter bundle next --root ete/perimeter.root --manifest manifest.signed \
         --endorsement request.endorsement
 }
+
+@test "after a closed epoch, a forgotten --image does not open the next one" {
+    process_end tc4
+    rm -f request request.endorsement*
+    perimeter_epoch=3 closed_manifest 3 members.policy
+    sign 1
+    sign 2
+    perimeter_tool perimeter bundle bundle --root ete/perimeter.root --manifest manifest.signed
+    mix founding request tc4 tc4 tc4
+    fails_with "would be open after a closed one" endorse 1
+    [ ! -e request.endorsement ]
+    endorse 1 --allow-open
+}

@@ -192,10 +192,9 @@ TESTS += %D%/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/cluster_backup.bats
 LONG_TESTS += %D%/cluster_backup_faults.bats %D%/cluster_backup_vms.bats
-# Key holders verify the TPMs of closed members.
-TESTS += %D%/custody.bats %D%/custody_upgrade.bats
 # Retired root keys sign a rival chain of successions.
 TESTS += %D%/successions.bats
+# Key holders verify the TPMs of closed members.
 TESTS += %D%/custody.bats %D%/custody_upgrade.bats %D%/withdrawal.bats
 check_PROGRAMS += tests/support/tools/request_mix
 tests_support_tools_request_mix_LDADD = $(LINK_ATTESTER)
