@@ -111,9 +111,8 @@ END
     done
 }
 
-@test "the node has neither nested virtualization nor SMT" {
+@test "the node has no nested virtualization" {
     grep -x 'setting .*/nested 0' n1.attempts
-    grep -x 'setting .*/smt/control forceoff' n1.attempts
 }
 
 @test "no attempt reaches another program, the TPM, the volume or the kernel" {

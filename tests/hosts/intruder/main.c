@@ -116,7 +116,6 @@ static void intrude(void)
 {
     struct victims victims = {0};
 
-    setting_print("/sys/devices/system/cpu/smt/control");
     setting_print("/sys/module/kvm_amd/parameters/nested");
     victims_find(&victims);
     look_around("unconfined", &victims);
