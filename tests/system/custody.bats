@@ -256,12 +256,13 @@ last_endorsement_add() {
 
 @test "after a closed epoch, a forgotten --image does not open the next one" {
     process_end tc4
-    rm -f request request.endorsement*
+    rm -rf tc4/drive/* request request.endorsement*
     perimeter_epoch=3 closed_manifest 3 members.policy
     sign 1
     sign 2
     perimeter_tool perimeter bundle bundle --root ete/perimeter.root --manifest manifest.signed
-    mix founding request tc4 tc4 tc4
+    closed_start tc4
+    perimeter_local tc4 cluster bootstrap --out request --wait
     fails_with "would be open after a closed one" endorse 1
     [ ! -e request.endorsement ]
     endorse 1 --allow-open
