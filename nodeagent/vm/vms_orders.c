@@ -97,7 +97,8 @@ static enum status migration_key_set(struct vm_entry *entry, const struct launch
                                      struct view key)
 {
     return migrator_set_key(entry->migrator, key,
-                            order->guest ? order->guest->version : GUEST_VERSION_FIRST);
+                            order->guest ? order->guest->version
+                                         : guest_machine_of(&order->manifest).version);
 }
 
 /* Also of one that an earlier agent started, which decided the same. */
