@@ -98,3 +98,8 @@ bench_store_get_LDADD = lib/protocol/libprotocol.a $(LINK_PROTO) $(LINK_OBJECTS)
 check_PROGRAMS += bench/vtpm
 bench_vtpm_SOURCES = %D%/vtpm.c %D%/meter.c %D%/meter.h $(VTPM_WORLD)
 bench_vtpm_LDADD = $(LINK_DISK_WORLD)
+
+# bench/verity: see its head
+check_PROGRAMS += bench/verity
+bench_verity_SOURCES = %D%/verity.c %D%/meter.c %D%/meter.h
+bench_verity_LDADD = $(LINK_VMS)
