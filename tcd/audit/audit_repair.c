@@ -41,6 +41,7 @@ struct audit_repair {
     struct pass pass;
     unsigned turn;       /* It selects the member to ask. */
     unsigned pass_count; /* Since something new was found to be missing. */
+    uint64_t term;       /* The Raft term in which entries were last found to be missing. */
     uint64_t pass_due_ms;
     uint64_t missing_count; /* As the last pass has counted them. */
     struct backoff backoff;
@@ -326,13 +327,17 @@ void audit_repair_check(struct audit_repair *repair, uint64_t first, uint64_t en
 bool audit_repair_fetch(struct audit_repair *repair, uint64_t first, uint64_t end)
 {
     const struct span known[] = {repair->missing, repair->pass.whole};
+    struct replica_statistics raft;
 
     ASSERT(first < end && end <= audit_store_tree(repair->config.store).size);
-    for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
+    consensus_statistics(repair->config.consensus, &raft);
+    /* An import reaches only the leader, so the answers of an earlier term may be outdated. */
+    for (size_t i = 0; i < ARRAY_SIZE(known) && repair->term == raft.term; i++) {
         if (first >= known[i].first && first < known[i].end) {
             return repair->pass_count < passes_needed(repair);
         }
     }
+    repair->term = raft.term;
     span_add(&repair->missing, first, end);
     passes_restart(repair);
     timer_start(repair->timer, 0);

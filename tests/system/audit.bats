@@ -74,6 +74,10 @@ setup_file() {
     stores "$(leader)" migration-authorized
 }
 
+all_have_given_up() {
+    [ "$(grep -l audit-entries-missing "$run"/tc[123].log | wc -l)" = 3 ]
+}
+
 @test "an entry that all members have lost is named, and an import brings it back" {
     local name index
 
@@ -85,6 +89,9 @@ setup_file() {
     [[ $output == *"entry $index "* ]]
     [ "$(field ada .gaps audit verify --allow-gaps)" = "[{\"first\":$index,\"last\":$index}]" ]
     [ "$(field operator 'map(.audit_missing) | max' cluster members)" = 1 ]
+    # The next leader has also asked for the entry in vain, and must not go by that answer.
+    eventually 60 tc1 tc2 tc3 -- all_have_given_up
     as operator audit import all.audit
+    as operator cluster step-down
     releases_are carol web launch-authorized migration-authorized restart-authorized
 }
