@@ -270,7 +270,9 @@ perimeter_start()
     if [ -f "$perimeter/$name/launcher.conf" ]; then
         process_start "$name" "$programs/nodeagent/launcher/tccp-launcher" --config="$perimeter/$name/launcher.conf"
     elif [ -f "$perimeter/$name/tcd.conf" ]; then
-        process_start "$name" "$programs/tcd/tcd" --config="$perimeter/$name/tcd.conf"
+        process_start "$name" "$programs/tcd/tcd" --config="$perimeter/$name/tcd.conf" || return
+        # A leader that waits a quarter of a second for the processor loses its place.
+        process_favour "$name"
     else
         process_start "$name" "$programs/nodeagent/nodeagent" --config="$perimeter/$name/nodeagent.conf"
     fi
