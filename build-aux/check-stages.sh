@@ -91,6 +91,13 @@ stage()
     stage_end "$1"
 }
 
+# For stage_begin: after STAGE COMMAND... runs the command once that stage's program has ended.
+after()
+{
+    tail --pid="${background[$1]}" -f /dev/null
+    "${@:2}"
+}
+
 # For stage_begin: until stage_end, the program gets only the processor time that nothing else wants. Where the kernel
 # schedules each session as a group, a priority counts only within a session, so the program needs one of its own.
 when_idle()
