@@ -38,6 +38,8 @@ tccp_retries: 120
 # What the role sets up: member, node, store, web or backup. The playbooks set it.
 tccp_kind: member
 tccp_perimeter: "{{ lookup('ansible.builtin.env', 'TCCP_PERIMETER') }}"
+# Set this once a root key has been replaced (docs/operate/key-holders.md, "Pin the succession").
+tccp_succession_pin: ""
 # The host's name in the manifest.
 tccp_name: "{{ inventory_hostname_short }}"
 # The members' addresses.

@@ -10,6 +10,7 @@
     path: /etc/tccp/tccp-web.conf
     settings:
       perimeter: "{{ tccp_perimeter }}"
+      succession-pin: "{{ tccp_succession_pin }}"
       addr: "{{ tccp_coordinators }}"
       identity: /var/lib/tccp-web/auditor.key
       listen: "{{ tccp_web_listen }}"

@@ -23,6 +23,7 @@ tccp_store_ca: "{{ '/etc/tccp/store-ca.pem' if tccp_store_host and tccp_store_se
 
 tccp_host_settings:
   perimeter: "{{ tccp_perimeter }}"
+  succession-pin: "{{ tccp_succession_pin }}"
   tcti: "{{ tccp_tcti }}"
   ek-certificate: "{{ tccp_ek_certificate }}"
   log-level: "{{ tccp_log_level }}"
