@@ -12,7 +12,8 @@ memory_tests=(test_secrets_in_memory test_store)
 first_tests=(closed_node quickstart faults clock migration_faults health 'tests/system/[a-h]*' closed_quickstart
     'tests/system/*.bats')
 # These can do nothing without earlier releases, which are built from the git history.
-upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade)
+upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
+    closed_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #
@@ -47,7 +48,8 @@ part plain "Playbooks in a lab" 'tests/lab/*'
 part plain "Debian 13 and QEMU 10" test_debian_13 test_quickstart_qemu_10
 part plain "The demo under KVM, and with a guest that hangs" quickstart_kvm quickstart_silent
 part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs busy_migration
-part plain "Closed hosts: images and the demo" closed_node closed_image closed_iommu closed_quickstart
+part plain "Closed hosts: images, upgrade and the demo" closed_node closed_image closed_iommu closed_quickstart \
+    closed_upgrade
 part plain "Closed hosts: tampering, servers and rotation" closed_tampering closed_rotation closed_server
 part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=20 closed_reboots
 part alone "Closed hosts: reboots" TCCP_REBOOTS=30 TCCP_UPDATES=0 closed_reboots

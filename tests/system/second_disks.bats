@@ -712,7 +712,12 @@ has_no_snapshots() {
     discard revived
 }
 
-@test "disks that are removed while their node is away are erased when that is back" {
+# Deleted disks are kept for a while in a directory of their own.
+has_no_disks() {
+    [ -d "$1" ] && [ -z "$(ls -A -I '.tccp-*' -I deleted "$1")" ]
+}
+
+@test "disks that are removed while their node is away are deleted when that is back" {
     local name
 
     only_with_all
@@ -726,8 +731,8 @@ has_no_snapshots() {
     [ "$(customer vm disk list -o name)" = '' ]
     customer vm disk list --all | grep -q '^logs .*erased'
     perimeter_start n2
-    eventually 60 n1 tc1 tc2 tc3 -- is_empty n1/state/disks
-    eventually 60 n2 tc1 tc2 tc3 -- is_empty n2/state/disks
+    eventually 60 n1 tc1 tc2 tc3 -- has_no_disks n1/state/disks
+    eventually 60 n2 tc1 tc2 tc3 -- has_no_disks n2/state/disks
 }
 
 @test "a second key adds a disk that the customer can attach, and a detached one counts in the quota" {
@@ -805,8 +810,8 @@ has_no_snapshots() {
 @test "deleting the VM and removing its disks leaves nothing in the shared folder" {
     only_with_all
     stop app
-    customer vm delete app --yes
-    customer vm disk remove data --yes
-    customer vm disk remove logs --yes
+    customer vm delete app --yes --erase-now
+    customer vm disk remove data --yes --erase-now
+    customer vm disk remove logs --yes --erase-now
     eventually 30 n1 n2 -- is_empty shared
 }
