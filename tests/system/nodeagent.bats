@@ -134,7 +134,7 @@ complains() {
     complains "$folder: File exists"
 }
 
-@test "it runs without a coordinator, keeps its memory to itself, and ends when asked" {
+@test "it runs without a coordinator, keeps its memory to itself, filters its calls, and ends when asked" {
     swtpm_create "$work/tpm" "$work/ca" p256
     swtpm_start "$work/tpm"
     "$agent" -c "$work/conf" 2>"$work/log" 3>&- &
@@ -148,6 +148,9 @@ complains() {
     [ "$(stat -c %U "/proc/$pid/environ")" = root ]
     [ "$(awk '/^Max core file size/ {print $5}' "/proc/$pid/limits")" = 0 ]
     grep -q '^NoNewPrivs:.1' "/proc/$pid/status"
+    # Every thread has the allow list of system calls, on top of any filter of the container.
+    inherited=$(awk '/^Seccomp_filters:/ { print $2 }' /proc/self/status)
+    [ "$(awk '/^Seccomp_filters:/ { print $2 }' /proc/"$pid"/task/*/status | sort -n | head -n 1)" -gt "$inherited" ]
     kill "$pid"
     # Not by `run`: its subshell is not the parent. A status other than 0 fails the test.
     wait "$pid"
