@@ -15,6 +15,7 @@ static const struct config_key keys[] = {
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
     {.name = "succession-pin", .type = CONFIG_STRING},
     {.name = "epoch-min", .type = CONFIG_NUMBER},
+    {.name = "volume-pin", .type = CONFIG_STRING},
     {.name = "coordinators", .type = CONFIG_STRINGS, .is_required = true},
     {.name = "state-directory", .type = CONFIG_STRING, .default_string = "/var/lib/tccp/nodeagent"},
     {.name = "shared-directory", .type = CONFIG_STRING},
@@ -174,6 +175,7 @@ static enum status config_take(struct config_file *file, struct nodeagent_config
     OWN(nodeagent_config) struct nodeagent_config config = {.file = file};
 
     config.epoch_min = config_number(file, "epoch-min");
+    config.volume_pin_path = optional_string(&config, "volume-pin");
     config.state_directory = config_string(file, "state-directory");
     config.ek_certificate_path = config_string(file, "ek-certificate");
     config.event_log_path = config_string(file, "event-log");

@@ -16,6 +16,7 @@ struct nodeagent_config {
     struct digest perimeter_id;
     uint64_t epoch_min;
     struct succession_pin succession_pin;
+    const char *volume_pin_path;                     /* NULL on an ordinary node */
     const char *coordinators[COORDINATOR_COUNT_MAX]; /* host:port */
     size_t coordinator_count;
     const char *state_directory;

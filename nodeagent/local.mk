@@ -174,7 +174,8 @@ nodeagent_libregistrant_a_SOURCES = \
 	%D%/registration/registrant.c %D%/registration/registrant.h \
 	%D%/registration/registrant_internal.h \
 	%D%/registration/registrant_registration.c \
-	%D%/registration/registrant_renewal.c
+	%D%/registration/registrant_renewal.c \
+	%D%/registration/volume_pin.c %D%/registration/volume_pin.h
 LINK_REGISTRANT = nodeagent/libregistrant.a $(LINK_ATTESTER)
 
 # Between the agents of two nodes, for a migration.

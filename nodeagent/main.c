@@ -6,6 +6,7 @@
 #include "nodeagent/mark_command.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/registration/registrant.h"
+#include "nodeagent/registration/volume_pin.h"
 #include "nodeagent/software_list.h"
 #include "nodeagent/unlock.h"
 #include "nodeagent/vm/vms.h"
@@ -210,6 +211,7 @@ struct program {
     uv_loop_t *loop;
     struct host *host;
     struct registrant *registrant;
+    struct volume_pin volume_pin;
     bool memory_is_locked;
     int launcher_fd; /* -1: not started by a launcher */
     int port_fd;     /* -1: it has no networks */
@@ -269,8 +271,8 @@ static void on_registered(void *argument, uint64_t registration_id, const char *
         vms_registered(program->vms);
     }
     if (program->options->init_link >= 0) {
-        const bool is_open = node_volume_unlock(program->options->init_link,
-                                                program->config->epoch_min, program->registrant);
+        const bool is_open =
+            node_volume_unlock(program->options->init_link, program->config, program->registrant);
 
         program_end(program, is_open ? EXIT_DONE : EXIT_FAILED);
     } else if (program->options->try_once) {
@@ -412,6 +414,12 @@ static enum status timers_start(struct program *program)
     return signals_open(program->loop, on_signal, NULL, program, &program->signals);
 }
 
+/* The run that unlocks the volume writes the pin, and all later ones read it. */
+static bool needs_volume_pin(const struct program *program)
+{
+    return program->config->volume_pin_path && program->options->init_link < 0;
+}
+
 static enum status registrant_begin(struct program *program)
 {
     const struct nodeagent_config *config = program->config;
@@ -434,6 +442,8 @@ static enum status registrant_begin(struct program *program)
             .bundle_path = bundle_path,
             .epoch_min = config->epoch_min,
             .succession_pin = config->succession_pin,
+            .volume_pin = needs_volume_pin(program) ? &program->volume_pin : NULL,
+            .volume_pin_path = config->volume_pin_path,
             .attempt_max =
                 program->options->try_once ? TRY_ROUNDS * (unsigned)config->coordinator_count : 0,
             .callbacks = {on_registered, on_registration_lost, on_refused, on_failure, on_renewed,
@@ -531,6 +541,11 @@ static enum exit_code program_start(struct program *program)
         errno != EEXIST) {
         (void)fprintf(stderr, "nodeagent: %s: %s\n", config->state_directory, strerror(errno));
         return EXIT_FAILED;
+    }
+    if (needs_volume_pin(program) &&
+        volume_pin_load(config->volume_pin_path, &program->volume_pin) != STATUS_OK) {
+        return complain("the file that `volume-pin` names is missing or damaged: reboot a closed "
+                        "node, or remove that key on an ordinary one");
     }
     status = host_open(&(struct host_config){.loop = program->loop,
                                              .tcti = config->tcti,

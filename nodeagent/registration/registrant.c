@@ -259,12 +259,18 @@ static void on_open(struct client *client, void *argument, const struct connecti
         registrant_fail(registrant, STATUS_CRYPTO, "the connection cannot be bound to");
         return;
     }
-    if (registrant_id(registrant) != 0) {
-        succession_remember(registrant);
-        registrant_renewal_resume(registrant);
-    } else {
+    if (registrant_id(registrant) == 0) {
         registrant_registration_begin(registrant);
+        return;
     }
+    succession_remember(registrant);
+    /* Only the connection authenticates commands about VMs (CLOSED-19). */
+    if (!view_equal(perimeter_key_view(&registrant->trust.endorsement.tc_sign),
+                    perimeter_key_view(&registrant->own.tc_sign))) {
+        registrant_fail(registrant, STATUS_UNTRUSTED, "the coordinator has another seed");
+        return;
+    }
+    registrant_renewal_resume(registrant);
 }
 
 /* A node's certificate ends with the endorsement under which it registered. */

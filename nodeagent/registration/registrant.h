@@ -27,6 +27,7 @@
 #include "proto/node.pb-c.h"
 
 struct registrant;
+struct volume_pin;
 
 /* What acts under a registration needs. Pointers and views live until the registration is lost, or
  * the next one begins. */
@@ -84,6 +85,9 @@ struct registrant_config {
     const char *bundle_path; /* Both paths are empty on a host that can keep no files yet. */
     uint64_t epoch_min;
     struct succession_pin succession_pin;
+    /* The pin is NULL unless a closed node's volume is open. Both outlive the registrant. */
+    struct volume_pin *volume_pin;
+    const char *volume_pin_path;
     unsigned
         attempt_max; /* connections in a row that fail before the registrant gives up; 0: never */
     struct registrant_callbacks callbacks;

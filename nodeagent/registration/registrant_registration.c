@@ -1,6 +1,7 @@
 #include "nodeagent/registration/registrant_internal.h"
 
 #include "nodeagent/registration/memory_files.h"
+#include "nodeagent/registration/volume_pin.h"
 
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
@@ -14,9 +15,8 @@ static enum status file_keep(const char *path, struct view content)
 }
 
 /* What was verified is remembered before anything is done that rests on it. */
-static enum status on_verified(void *argument, const struct bundle *bundle)
+static enum status remember(struct registrant *registrant, const struct bundle *bundle)
 {
-    struct registrant *registrant = argument;
     struct perimeter_memory memory = registrant->memory;
 
     if (!perimeter_memory_raise(&memory, &bundle->seen)) {
@@ -26,6 +26,36 @@ static enum status on_verified(void *argument, const struct bundle *bundle)
     TRY(memory_files_store(registrant->memory_path, &memory));
     registrant->memory = memory;
     return STATUS_OK;
+}
+
+static bool owes_volume_key(const struct registrant *registrant, const struct bundle *bundle)
+{
+    const struct volume_pin *pin = registrant->config.volume_pin;
+    const struct digest tc_sign = sha256(perimeter_key_view(&bundle->endorsement.tc_sign));
+
+    return pin && !digest_equal(&pin->tc_sign, &tc_sign);
+}
+
+/* Remembering an epoch that is then refused would shut the node out of its own for good. */
+static enum status on_verified(void *argument, const struct bundle *bundle)
+{
+    return owes_volume_key(argument, bundle) ? STATUS_OK : remember(argument, bundle);
+}
+
+/* This is CLOSED-18 in section 9 of docs/internals/protocol.md. */
+static enum status seed_accept(struct registrant *registrant, const struct bundle *bundle,
+                               const struct admission *admission, struct refusal *ret_refusal)
+{
+    struct volume_pin *pin = registrant->config.volume_pin;
+
+    if (!owes_volume_key(registrant, bundle)) {
+        return STATUS_OK;
+    }
+    TRY(volume_pin_check(pin, bytes_view(&admission->sealed_volume_keys),
+                         registrant->attempt.key.kem, ret_refusal));
+    TRY(remember(registrant, bundle));
+    pin->tc_sign = sha256(perimeter_key_view(&bundle->endorsement.tc_sign));
+    return volume_pin_store(pin, registrant->config.volume_pin_path);
 }
 
 /* From now on connections are made under the certificate that names the registration. */
@@ -71,7 +101,14 @@ static enum status on_accepted(void *argument, struct admission *admission)
         manifest_node_by_ek(manifest, bytes_view(&host_ek(registrant->config.host)->name));
     const uint64_t sent_ms = registrant->attempt.outbox.sent_ms;
     struct digest key_id; /* as public_key_id() */
+    struct refusal refusal = {0};
+    const enum status status = seed_accept(registrant, bundle, admission, &refusal);
 
+    if (status == STATUS_REFUSED) {
+        registrant_refused(registrant, &refusal, true);
+        return STATUS_OK;
+    }
+    TRY(status);
     TRY(use_certificate(registrant, admission));
     registrant->return_spread_ms = renewal_return_spread_ms(manifest->node_count);
     *own = (struct own_registration){

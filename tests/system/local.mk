@@ -200,7 +200,7 @@ check_PROGRAMS += tests/support/tools/request_mix
 tests_support_tools_request_mix_LDADD = $(LINK_ATTESTER)
 
 # The seed is replaced under running VMs.
-TESTS += %D%/rotation.bats
+TESTS += %D%/rotation.bats %D%/rotation_nodes.bats
 LONG_TESTS += %D%/rotation_closed.bats %D%/rotation_faults.bats
 check_DATA += tests/support/tools/die_at_sync.so
 CLEANFILES += tests/support/tools/die_at_sync.so

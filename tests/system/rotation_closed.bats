@@ -142,7 +142,7 @@ has_voters() {
 
 @test "a volume from the open epoch is refused, and a new VM on a new volume has the host profile" {
     image_boot n1 node2.efi
-    echo 'epoch-min = 2' >>n1/nodeagent.conf
+    printf 'epoch-min = 2\nvolume-pin = "%s"\n' "$perimeter/n1/pin" >>n1/nodeagent.conf
     cp n1/drive/label label
     fails_with "belongs to epoch 1" unlock n1
     cmp label n1/drive/label

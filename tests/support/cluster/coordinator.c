@@ -452,21 +452,12 @@ void coordinator_disconnect(struct coordinator *coordinator)
     connection_abort(coordinator->session->connection, STATUS_IO, "the test says so");
 }
 
-void coordinator_open(struct coordinator *coordinator, uv_loop_t *loop, const char *folder,
-                      struct view node_ek_name, unsigned lease_ms)
+static void tls_make(struct coordinator *coordinator, struct private_key *leaf)
 {
     static const char *const protocols[] = {"tccp-node/1", NULL};
-    OWN(private_key) struct private_key *leaf = NULL;
-    char error[LISTENER_ERROR_SIZE];
-
-    *coordinator = (struct coordinator){.loop = loop, .lease_ms = lease_ms};
-    swtpm_new(folder, "tc1", "p256", &coordinator->swtpm);
-    assert_ok(tpm_open(coordinator->swtpm.tcti, &coordinator->tpm));
-    assert_ok(tpm_identity(coordinator->tpm, NULL, &coordinator->identity));
-    assert_ok(private_key_generate(KEY_ECDSA_P256, &leaf));
-    perimeter_make(coordinator, folder, node_ek_name, leaf);
     const struct view chain[] = {bytes_view(&coordinator->certificate),
                                  bytes_view(&coordinator->ca_certificate)};
+
     assert_ok(tls_context_new(&(struct tls_config){.role = TLS_SERVER,
                                                    .chain = chain,
                                                    .chain_count = 2,
@@ -476,6 +467,44 @@ void coordinator_open(struct coordinator *coordinator, uv_loop_t *loop, const ch
                                                    .verify = verify_node,
                                                    .verify_argument = coordinator},
                               &coordinator->tls));
+}
+
+void coordinator_show_other_seed(struct coordinator *coordinator)
+{
+    struct perimeter_test *perimeter = coordinator->perimeter;
+    Tccp__PerimeterBundle bundle = TCCP__PERIMETER_BUNDLE__INIT;
+    OWN(private_key) struct private_key *leaf = NULL;
+    OWN(bytes) struct bytes endorsement = {0};
+
+    private_key_free(perimeter->tc_sign);
+    assert_ok(private_key_generate(KEY_ECDSA_P256, &perimeter->tc_sign));
+    assert_ok(private_key_generate(KEY_ECDSA_P256, &leaf));
+    endorsement = endorsement_make(coordinator);
+    bundle.root = protobuf_data(bytes_view(&perimeter->root_bytes));
+    bundle.endorsement =
+        perimeter_test_signed(perimeter, DOCUMENT_ENDORSEMENT, 2, bytes_view(&endorsement), 3);
+    bytes_free(&coordinator->ca_certificate);
+    bytes_free(&coordinator->certificate);
+    certificates_make(coordinator, &bundle, leaf);
+    tccp__signed_document__free_unpacked(bundle.endorsement, NULL);
+    tls_context_release(coordinator->tls);
+    tls_make(coordinator, leaf);
+    listener_set_tls(coordinator->listener, coordinator->tls);
+}
+
+void coordinator_open(struct coordinator *coordinator, uv_loop_t *loop, const char *folder,
+                      struct view node_ek_name, unsigned lease_ms)
+{
+    OWN(private_key) struct private_key *leaf = NULL;
+    char error[LISTENER_ERROR_SIZE];
+
+    *coordinator = (struct coordinator){.loop = loop, .lease_ms = lease_ms};
+    swtpm_new(folder, "tc1", "p256", &coordinator->swtpm);
+    assert_ok(tpm_open(coordinator->swtpm.tcti, &coordinator->tpm));
+    assert_ok(tpm_identity(coordinator->tpm, NULL, &coordinator->identity));
+    assert_ok(private_key_generate(KEY_ECDSA_P256, &leaf));
+    perimeter_make(coordinator, folder, node_ek_name, leaf);
+    tls_make(coordinator, leaf);
     if (listener_open(&(struct listener_config){.loop = loop,
                                                 .address = "127.0.0.1:0",
                                                 .tls = coordinator->tls,

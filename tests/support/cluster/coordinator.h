@@ -61,6 +61,8 @@ void coordinator_renew(struct coordinator *coordinator);
 void coordinator_end_registration(struct coordinator *coordinator);
 /* Drops the last connection. */
 void coordinator_disconnect(struct coordinator *coordinator);
+/* New connections see another endorsed tc_sign. It still accepts the node's certificate. */
+void coordinator_show_other_seed(struct coordinator *coordinator);
 /* Then the loop must run until it is empty, then coordinator_free(). */
 void coordinator_close(struct coordinator *coordinator);
 void coordinator_free(struct coordinator *coordinator);

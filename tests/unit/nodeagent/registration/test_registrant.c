@@ -5,6 +5,7 @@
 #include "lib/crypto/x509.h"
 #include "lib/daemon/file.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/registration/volume_pin.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/coordinator.h"
 #include "tests/support/transport/loop.h"
@@ -405,6 +406,44 @@ TEST(a_lost_connection_goes_on_with_the_registration)
     assert_int_equal(fixture->coordinator.registrations, 1);
     assert_int_equal(registrant_id(fixture->registrant), id);
     assert_false(fixture->lost);
+}
+
+TEST(a_registration_is_not_resumed_under_another_seed)
+{
+    struct fixture *fixture = *state;
+
+    start(fixture);
+    wait_for(fixture, &fixture->registered);
+    coordinator_show_other_seed(&fixture->coordinator);
+    coordinator_disconnect(&fixture->coordinator);
+    while (fixture->failure != STATUS_UNTRUSTED) {
+        wait_for(fixture, &fixture->failed);
+        assert_int_equal(fixture->coordinator.resumes, 0);
+    }
+}
+
+static enum status pin_check_with(const struct volume_pin *pin, struct view key)
+{
+    OWN(private_key) struct private_key *tk_kem = NULL;
+    OWN(writer) struct writer list = writer_new(1024);
+    OWN(volume_keys) struct volume_keys keys = {0};
+    const uint8_t entropy[HPKE_ENTROPY_SIZE] = {1};
+    uint8_t point[P256_POINT_SIZE];
+
+    assert_ok(private_key_generate(KEY_ECDSA_P256, &tk_kem));
+    private_key_point(tk_kem, point);
+    assert_ok(volume_keys_add(&keys, &(struct digest){{1}}, key));
+    assert_ok(volume_keys_seal(&keys, &pin->scope, VIEW_OF_ARRAY(point), entropy, &list));
+    return volume_pin_check(pin, (struct view){list.data, list.size}, tk_kem, NULL);
+}
+
+TEST_WITH(an_invented_key_for_the_volumes_epoch_is_refused, NULL, NULL)
+{
+    const uint8_t key[VOLUME_WRAPPING_KEY_SIZE] = {1}, invented[VOLUME_WRAPPING_KEY_SIZE] = {2};
+    const struct volume_pin pin = {.scope.epoch = 1, .key = sha256(VIEW_OF_ARRAY(key))};
+
+    assert_status(pin_check_with(&pin, VIEW_OF_ARRAY(invented)), STATUS_REFUSED);
+    assert_ok(pin_check_with(&pin, VIEW_OF_ARRAY(key)));
 }
 
 TEST(a_lost_lease_means_a_new_key_and_a_new_registration)
