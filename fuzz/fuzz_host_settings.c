@@ -33,6 +33,7 @@ static const char *const grammars[][2] = {
      "^(perimeter = \"tccp1-a+\"|epoch-min = 7|log-level = \"(notice|info)\""
      "|agent = [{]\"/usr/sbin/nodeagent\"[}]|agent-user = \"tccp\"|qemu-messages = false"
      "|agent-config = \"/run/etc/nodeagent.conf\"|require-verity = true"
+     "|volume-pin = \"/run/tccp/volume-pin\""
      "|(bundle|ek-certificate|image-ca|image-store-ca|image-store-logins) = \"/run/etc/[-a-z]+\""
      "|(memory-mib-max|vm-count-max|disk-space-mib|image-cache-mib) = [0-9]+"
      "|(image-patience-s|verifier-threads) = [0-9]+"

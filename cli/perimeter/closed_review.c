@@ -382,7 +382,7 @@ static enum exit_code seed_review(struct closed_review *review)
     return EXIT_DONE;
 }
 
-/* Closed nodes obey any later epoch, and the operator can read the seed of an open one. */
+/* A booting closed node accepts any later epoch, and the operator has an open one's seed. */
 static enum exit_code opening_review(const struct closed_review *review)
 {
     if (!review->request || has_endorsed(review) ||

@@ -132,6 +132,20 @@ static enum exit_code changes_find(const struct cli *cli, const struct manifest 
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "compare the manifests", status);
 }
 
+/* A forged --previous would hide a change, such as a new manufacturer's CA. */
+static enum exit_code previous_review(const struct cli *cli, const struct signing *signing,
+                                      const struct manifest *previous)
+{
+    OWN(bytes) struct bytes ledger = {0};
+
+    CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
+    if (!ledger_has(bytes_view(&ledger), LEDGER_MANIFEST, previous->version, &previous->digest)) {
+        note(cli, "warning: this key has not signed the --previous manifest, which could hide "
+                  "changes; omit that option to see the whole manifest");
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
                              const struct signing_job *job, const struct manifest *manifest,
                              size_t count, struct view changes, struct value *warnings)
@@ -192,6 +206,9 @@ enum exit_code ete_sign(struct cli *cli)
     if (!previous.manifest && file.manifest->version > 1) {
         note(cli, "warning: this does not show what was added or removed; to see that, give the "
                   "manifest in force as --previous");
+    }
+    if (previous.manifest) {
+        CLI_TRY(previous_review(cli, &signing, previous.manifest));
     }
     warnings_note(cli, warnings);
     review.manifest = file.manifest;

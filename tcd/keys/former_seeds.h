@@ -38,4 +38,11 @@ WARN_UNUSED enum status former_seeds_pass_on(struct view list, const struct auth
                                              const struct endorsement *next,
                                              struct bytes *ret_list);
 
+/* The same for a closed epoch. If an epoch is skipped, the seeds open only in a list that ends with
+ * the current one. Otherwise the skipped epoch's seed could be appended, and sign a forged state.
+ * Release 0.3 cannot open such a list. */
+WARN_UNUSED enum status former_seeds_hand_over(struct view list, const struct authority *current,
+                                               const struct endorsement *next,
+                                               struct bytes *ret_list);
+
 #endif

@@ -17,6 +17,7 @@
 #include "tcd/admin/rotation_check.h"
 #include "tcd/backup/handover_check.h"
 #include "tcd/core/cluster/rotation.h"
+#include "tcd/keys/former_seeds.h"
 #include "tcd/replication/replica_import.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/closed_member.h"
@@ -30,15 +31,28 @@
 
 /* --- the old leader --- */
 
+/* The operator may have withheld this epoch's statement. */
+static bool is_closed(const struct tcd *tcd)
+{
+    return registry_perimeter(tcd_registry(tcd))->closed_members.size > 0 ||
+           (tcd->drive && !tcd->consensus.kept->bundle->manifest->development);
+}
+
 static enum status closed_check(const struct tcd *tcd, struct view statement,
                                 const struct bundle *next, struct refusal *ret_refusal)
 {
-    /* The operator may have withheld this epoch's statement. */
-    const bool is_closed = registry_perimeter(tcd_registry(tcd))->closed_members.size > 0 ||
-                           (tcd->drive && !tcd->consensus.kept->bundle->manifest->development);
+    return is_closed(tcd) || statement.size > 0 ? closed_members_check(statement, next, ret_refusal)
+                                                : STATUS_OK;
+}
 
-    return is_closed || statement.size > 0 ? closed_members_check(statement, next, ret_refusal)
-                                           : STATUS_OK;
+static enum status seeds_wrap(const struct tcd *tcd, const struct bundle *next,
+                              struct bytes *ret_list)
+{
+    const struct view list = bytes_view(&registry_perimeter(tcd_registry(tcd))->former_seeds);
+
+    return is_closed(tcd)
+               ? former_seeds_hand_over(list, tcd->keyring.authority, &next->endorsement, ret_list)
+               : rotation_wrap_seeds(&tcd->admin, next, ret_list);
 }
 
 /* The successor accepts the manifest without the review that `perimeter apply` would give it. */
@@ -104,7 +118,7 @@ static enum status give(struct admin_call *call, struct refusal *ret_refusal)
     }
     TRY(closed_check(tcd, protobuf_view(step->closed_members), next->bundle, ret_refusal));
     TRY(manifest_review(tcd_registry(tcd), next, ret_refusal));
-    TRY(rotation_wrap_seeds(&tcd->admin, next->bundle, &former_seeds));
+    TRY(seeds_wrap(tcd, next->bundle, &former_seeds));
     if (step->rehearsal) {
         rotation_answer(call, NULL, bytes_view(&former_seeds));
         return STATUS_OK;

@@ -12,9 +12,8 @@ fof(tickets, axiom, ![From, To]: (
     & has(sign(seed, ticket(victim, old, pk(tk(source)), pk(own_key))))
     & has(sign(seed, ticket(own_vm, current, From, To))) )).
 
-% A node obeys the coordinator of any later epoch that the key holders endorse, and keeps its VMs. That has happened to
-% the node of the VM `left_over`. The later epoch is open, so the operator has its seed.
-fof(coordinators, axiom, (obeys(victim, seed) & obeys(left_over, own_key))).
+% later_epoch.p shows that the node obeys no coordinator whose seed the operator has.
+fof(coordinators, axiom, obeys(victim, seed)).
 
 % --- Each agent (lib/protocol/migration/migration_ticket.c) ---
 
@@ -73,6 +72,3 @@ fof(memory_leaks, axiom, (knows(memory(victim)) => goal(memory_leaks))).
 
 % impossible: memory_is_replaced
 fof(memory_is_replaced, axiom, ![Memory]: ((loaded(victim, Memory) & knows(Memory)) => goal(memory_is_replaced))).
-
-% gap: later_open_epoch_reads_memory
-fof(later_epoch, axiom, (knows(memory(left_over)) => goal(later_open_epoch_reads_memory))).

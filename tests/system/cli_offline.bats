@@ -341,6 +341,40 @@ perimeter_signed() {
     contains "$errors" "perimeter diff"
 }
 
+@test "before signing, a holder is shown the values that no program can verify" {
+    local lines line previous
+
+    perimeter_signed
+    manifest_make 2 1
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=maker -keyout ca.key \
+        -outform der -out ca.der
+    t ete new-key --no-passphrase ete/new.pem -o json
+    new=$(json .key_id)
+    lines=("manufacturer_ca = $(base64 -w 0 ca.der)" "pcr 7 = $(digest firmware)" "ek = 000b$(digest node)"
+        "attribute zone = abroad" "key = $(cat ete/new.pem.pub)")
+    sed -i -e "/member_policy/a ${lines[0]}" -e "/pcr 7/c ${lines[1]}" ete/manifest-2.txt
+    printf '%s\n' 'node n1 {' 'policy = members' "${lines[@]:2:2}" '}' \
+        'operator eve {' 'role = operator' "${lines[4]}" '}' >>ete/manifest-2.txt
+    for previous in '' --previous=ete/manifest-1.signed; do
+        t ete sign ete/manifest-2.txt $previous --key ete/key-1.pem
+        expect 64
+        for line in "${lines[@]}"; do
+            contains "$errors" "+ $line"
+        done
+        [[ $errors != *"could hide"* ]]
+    done
+    sed 's/version = 2/version = 1/' ete/manifest-2.txt >forged.txt
+    t ete sign ete/manifest-2.txt --previous forged.txt --key ete/key-1.pem
+    contains "$errors" "could hide changes"
+    [ ! -e ete/manifest-2.signed ]
+
+    t ete succeed --key ete/key-1.pem --add ete/new.pem.pub --threshold 3
+    expect 64
+    contains "$errors" "+ $new"
+    contains "$errors" "threshold 3 (now 2 of 3)"
+    [ ! -e ete/succession-1.signed ]
+}
+
 @test "a key signs only one manifest of a version" {
     perimeter_signed
     sed 's/7001/7003/' ete/manifest-1.txt >ete/other.txt

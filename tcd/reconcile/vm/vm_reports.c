@@ -192,6 +192,15 @@ static void take_paused(struct vm_orders *orders, const struct vm *vm, const str
     }
 }
 
+/* The operator can make an ordinary node say anything. A closed node that loses the profile is
+ * still believed under the registration that has the VM's key. */
+static bool is_credible(const struct vm *vm, const struct node *node)
+{
+    return !launch_policy_needs_closed_hosts(&vm->policy) ||
+           (node_traits(node) >> TRAIT_HOST_PROFILE & 1) ||
+           (vm->owner.registration == node->registration.id && !vm_has_ended(vm));
+}
+
 static void take_end(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                      const Tccp__VmReport *report)
 {
@@ -207,10 +216,13 @@ static void take_end(struct vm_orders *orders, const struct vm *vm, const struct
     if (vm_has_setup(vm) && report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
         command.vm.last_words = protobuf_view(report->last_words);
     }
-    vm_disks_take_end(vm, report, &command);
-    command.vm.saved_generation = suspension_is_supported(vm) ? report->saved_generation : 0;
-    if (command.vm.cause == STOP_FAILED && suspension_may_be_found(vm, report->saved_generation)) {
-        command.kind = COMMAND_VM_MEMORY_FOUND;
+    if (is_credible(vm, node)) {
+        vm_disks_take_end(vm, report, &command);
+        command.vm.saved_generation = suspension_is_supported(vm) ? report->saved_generation : 0;
+        if (command.vm.cause == STOP_FAILED &&
+            suspension_may_be_found(vm, report->saved_generation)) {
+            command.kind = COMMAND_VM_MEMORY_FOUND;
+        }
     }
     vm_orders_propose(orders, vm, node, &command);
 }
@@ -400,7 +412,9 @@ void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
         vm_unknown_found(orders, id, copy->generation, node);
         return;
     case COPY_SOUGHT:
-        vm_search_sighted(orders, vm, node, copy);
+        if (is_credible(vm, node)) {
+            vm_search_sighted(orders, vm, node, copy);
+        }
         return;
     case COPY_KEEP:
         return;

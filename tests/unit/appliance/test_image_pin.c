@@ -16,6 +16,8 @@
 static enum status pin_count(void *count, const char *name, struct view content,
                              UNUSED bool is_private)
 {
+    assert_int_equal(view_contains(content, "\nvolume-pin = \"/run/"),
+                     strcmp(name, HOST_FILE_AGENT) == 0);
     if (view_contains(content, "succession-pin")) {
         assert_true(strcmp(name, HOST_FILE_AGENT) == 0 || strcmp(name, HOST_FILE_TCD) == 0);
         assert_true(view_contains(content, "\nsuccession-pin = \"" PIN "\"\n"));

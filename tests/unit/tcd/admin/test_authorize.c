@@ -146,7 +146,8 @@ TEST(customers_and_auditors_do_not_run_the_cloud)
         TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE,     TCCP__ADMIN_REQUEST__KIND_NODE_CORDON,
         TCCP__ADMIN_REQUEST__KIND_REFERENCE_ADD,   TCCP__ADMIN_REQUEST__KIND_NETWORK_ADD,
         TCCP__ADMIN_REQUEST__KIND_NETWORK_REMOVE,  TCCP__ADMIN_REQUEST__KIND_QUOTA_SET,
-        TCCP__ADMIN_REQUEST__KIND_QUOTA_REMOVE,
+        TCCP__ADMIN_REQUEST__KIND_QUOTA_REMOVE,    TCCP__ADMIN_REQUEST__KIND_LEVEL_HOLD,
+        TCCP__ADMIN_REQUEST__KIND_LEVEL_RAISE,
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(operators); i++) {
@@ -154,6 +155,8 @@ TEST(customers_and_auditors_do_not_run_the_cloud)
         assert_false(may(CALLER_AUDITOR, operators[i]));
         assert_true(may(CALLER_OPERATOR, operators[i]));
     }
+    assert_false(may(CALLER_AUDITOR, TCCP__ADMIN_REQUEST__KIND_VM_STOP));
+    assert_false(may(CALLER_AUDITOR, TCCP__ADMIN_REQUEST__KIND_VM_REBOOT));
     /* By what nodes are appraised everybody may see. */
     assert_true(may(CALLER_CUSTOMER, TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET));
     /* Which hosts there are is no customer's business. */

@@ -8,6 +8,7 @@
 #include "tcd/state/split_bundle.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/backup_fixture.h"
+#include "tests/support/vm/guest_fixture.h"
 
 enum { NEXT_EPOCH = 3, NEXT_VERSION = 4 };
 
@@ -63,14 +64,20 @@ static void seeds_append(const struct authority *seed)
     assert_ok(bytes_copy((struct view){list.data, list.size}, &seeds));
 }
 
-static int begin(UNUSED void **state)
+static int begin_unsigned(UNUSED void **state)
 {
     fixture_start(&fixture, 1);
     backup_member_start(&old, &fixture);
-    state_found();
     next_seed = seed_invent(NEXT_EPOCH);
     next = backup_documents_of(old.perimeter, next_seed, NEXT_VERSION, PERIMETER_TEST_NOW_S + 1);
     seeds_append(old.keyring.authority);
+    return 0;
+}
+
+static int begin(void **state)
+{
+    (void)begin_unsigned(state);
+    state_found();
     return 0;
 }
 
@@ -160,6 +167,20 @@ TEST(an_invented_seed_for_a_later_epoch_is_refused)
     assert_offer_refused("not sealed for this member's seed");
 }
 
+TEST(a_closed_epochs_seed_cannot_come_with_the_state_of_a_skipped_epoch)
+{
+    OWN(authority) struct authority *skipped = seed_invent(NEXT_EPOCH - 1);
+    OWN(authority) struct authority *opened = NULL;
+
+    bytes_free(&seeds);
+    assert_ok(former_seeds_hand_over((struct view){0}, old.keyring.authority,
+                                     &next->bundle->endorsement, &seeds));
+    hand_over(NEXT_EPOCH);
+    assert_int_equal(offer(false).code, REFUSAL_NONE);
+    seeds_append(skipped);
+    assert_status(former_seeds_open(bytes_view(&seeds), next_seed, 1, &opened), STATUS_UNTRUSTED);
+}
+
 TEST(a_changed_or_missing_seed_is_refused)
 {
     hand_over(NEXT_EPOCH);
@@ -210,4 +231,23 @@ TEST(a_state_cannot_hide_other_key_holders_behind_an_honest_header)
     documents_forge(NEXT_VERSION - 1, bytes_view(&succession));
     hand_over(NEXT_EPOCH);
     assert_offer_refused("other key holders");
+}
+
+TEST_WITH(a_state_without_the_statement_cannot_bring_a_protected_vm, begin_unsigned, end)
+{
+    struct command command = fixture_registration(&fixture, 0);
+
+    fixture_raise_level(fixture.registry);
+    command.node_registered.traits = 1U << TRAIT_HOST_PROFILE;
+    fixture_must(&fixture, command);
+    fixture_add_guests(&fixture);
+    command = fixture_host(&fixture, 0);
+    command.host_reported.health_version = HEALTH_VERSION_FIRST;
+    fixture_must(&fixture, command);
+    command = fixture_guest_launch(&fixture, 1, 0);
+    command.launch_authorized.ticket_expiry_s = PERIMETER_TEST_NOW_S + 60;
+    command.launch_authorized.policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    fixture_must(&fixture, command);
+    hand_over(NEXT_EPOCH);
+    assert_int_equal(offer(false).code, REFUSAL_NOT_CLOSED);
 }

@@ -196,6 +196,62 @@ TEST(a_state_that_is_none_does_not_cost_the_report)
     assert_true(vm()->state == VM_STOPPED && !vm()->disk.state.closed);
 }
 
+/* --- a VM that needs the host profile --- */
+
+static void register_closed(unsigned node)
+{
+    struct command command = fixture_registration(&world.core, node);
+
+    command.node_registered.traits = 1U << TRAIT_HOST_PROFILE;
+    fixture_must(&world.core, command);
+}
+
+static void bring_up_protected(void)
+{
+    struct vm *record = table_find(&world.core.registry->vms, &vm()->id);
+
+    bring_up();
+    record->policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+}
+
+TEST(an_ordinary_boot_of_its_node_cannot_set_the_state_of_a_protected_disk)
+{
+    bring_up_protected();
+    fixture_register(&world.core, 0);
+    (void)report(0, EVENT(ENDED), fixture_disk_state(1, 5, true));
+    assert_int_equal(vm()->state, VM_STOPPED);
+    assert_false(vm()->disk.state.closed);
+}
+
+TEST(the_registration_that_runs_a_protected_vm_closes_its_disk_even_without_the_profile)
+{
+    bring_up_protected();
+    (void)report(0, EVENT(ENDED), fixture_disk_state(1, 5, true));
+    assert_true(vm()->disk.state.closed);
+}
+
+TEST(after_a_recovery_an_ordinary_node_cannot_claim_a_protected_vm)
+{
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    Tccp__VmCopy copy = TCCP__VM_COPY__INIT, *copies[] = {&copy};
+
+    bring_up_protected();
+    fixture_must(&world.core, fixture_recovery(&world.core));
+    vm_orders_restart(world.leader.orders, world.now_ms);
+    register_closed(0);
+    fixture_register(&world.core, 1);
+    copy.vm = protobuf_data(digest_view(&vm()->id));
+    inventory.copies = copies;
+    inventory.n_copies = 1;
+    for (unsigned node = 0; node < 2; node++) {
+        copy.generation = vm()->generation + node;
+        (void)say(node, vm_orders_inventory, &inventory.base);
+    }
+    (void)told_after(0);
+    (void)told_after(LATER_MS);
+    assert_int_equal(vm()->owner.registration, fixture_node(&world.core, 0)->registration.id);
+}
+
 /* --- sizes, and the end of the files --- */
 
 TEST(a_new_size_is_told_until_the_guest_has_it)
