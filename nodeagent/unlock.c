@@ -18,15 +18,16 @@ static enum status unlock(int init_link, const struct nodeagent_config *config,
         scope = own->scope;
         TRY(volume_keys_open(own->sealed_volume_keys, &scope, own->tk_kem, &keys));
     }
-    TRY(volume_unlock(init_link, scope.epoch, keys.wrappings, keys.count, ret_sentence));
-    if (!config->volume_pin_path) {
-        return STATUS_OK;
+    /* The pin comes first, because this run is not repeated once the volume is mounted. */
+    if (config->volume_pin_path &&
+        volume_pin_store(
+            &(struct volume_pin){scope, sha256(keys.wrappings[0].key), sha256(own->tc_sign)},
+            config->volume_pin_path) != STATUS_OK) {
+        (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
+                       "the volume's pin cannot be written; reboot the host");
+        return STATUS_IO;
     }
-    (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
-                   "the volume's pin cannot be written; reboot the host");
-    return volume_pin_store(
-        &(struct volume_pin){scope, sha256(keys.wrappings[0].key), sha256(own->tc_sign)},
-        config->volume_pin_path);
+    return volume_unlock(init_link, scope.epoch, keys.wrappings, keys.count, ret_sentence);
 }
 
 bool node_volume_unlock(int init_link, const struct nodeagent_config *config,
