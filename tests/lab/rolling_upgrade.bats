@@ -57,9 +57,10 @@ all:
 END
 }
 
-# The guide up to the sealed image, but with the release's site.yml.
+# The guide up to the sealed image, but with the release's site.yml, and its way to make the root keys.
 install_release() {
     lab_start_shell "$(manual install.md | sed -e '/inventory.lab.yml/d; /access.yml/d; /vm launch/,$d' \
+        -e '/ete new-key/d; s/--holder=.*/--keys 3 --no-passphrase/' \
         -e "s|\"\$playbooks/site.yml\"|'$release/source/ansible/site.yml'; ansible-playbook|")"
 }
 
