@@ -148,11 +148,10 @@ static enum exit_code image_pin_review(const struct closed_review *review, const
     }
     /* This is no refusal, because the running images must stay allowed during an update. */
     if (pin->number < root->succession) {
-        note(review->cli,
-             "warning: %s does not pin succession %" PRIu64
-             ", so its hosts trust retired keys when they boot; build the next image with "
-             "--succession",
-             path, root->succession);
+        holder_warn("%s does not pin succession %" PRIu64
+                    ", so its hosts trust retired keys when they boot; build the next image with "
+                    "--succession",
+                    path, root->succession);
     }
     return EXIT_DONE;
 }
@@ -204,7 +203,7 @@ static enum exit_code set_review(struct closed_review *review, const char *path)
         return digest_keep(review->cli, &review->checked, &set->digest);
     }
     if (host_profile_holds(set) && !has_image(review, IMAGE_NODE)) {
-        note(review->cli, "warning: %s claims the host profile; --image checks that claim", path);
+        holder_warn("%s claims the host profile; --image checks that claim", path);
         return EXIT_DONE;
     }
     status = closed_images_check_set(review->images, review->image_count, set, &refusal);
@@ -237,10 +236,9 @@ static enum status open_by_former_keys(const struct closed_review *review, struc
                       "only a new key may rely on the former key holders: give a statement by the "
                       "current ones");
     }
-    note(review->cli,
-         "warning: the statement is by the former key holders; ask a current holder whether epoch "
-         "%" PRIu64 " was closed before the succession",
-         ret_statement->scope.epoch);
+    holder_warn("the statement is by the former key holders; ask a current holder whether epoch "
+                "%" PRIu64 " was closed before the succession",
+                ret_statement->scope.epoch);
     return STATUS_OK;
 }
 
@@ -419,8 +417,8 @@ static enum exit_code outcome_show(const struct closed_review *review)
          "You also state that the members have been closed since epoch %" PRIu64 " began.",
          review->manifest->epoch);
     if (root->threshold <= root->key_count / 2) {
-        note(review->cli, "warning: the threshold is not a majority, so other holders could open "
-                          "the members without you");
+        holder_warn("the threshold is not a majority, so other holders could open "
+                    "the members without you");
     }
     return EXIT_DONE;
 }

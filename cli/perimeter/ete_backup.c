@@ -64,9 +64,9 @@ static enum exit_code drill(const struct cli *cli, const struct signing *signing
     note(cli, "%s is intact, and your key opens its share. It has the state of %s.", path,
          time_show(state_time_s).text);
     if (ledger_highest(bytes_view(&ledger), LEDGER_ENDORSEMENT) > backup->bundle->seen.epoch) {
-        note(cli, "warning: you have endorsed a later epoch; once that has begun, " HINT_FETCH);
+        holder_warn("you have endorsed a later epoch; once that has begun, " HINT_FETCH);
     } else if (now_s() > state_time_s + DRILL_AGE_MAX_S) {
-        note(cli, "warning: that is more than a week ago; " HINT_FETCH);
+        holder_warn("the backup was made more than a week ago; " HINT_FETCH);
     }
     return EXIT_DONE;
 }
@@ -77,6 +77,7 @@ enum exit_code ete_check(struct cli *cli)
     OWN(signing) struct signing signing = {.key = NULL};
     const char *path = argument_at(cli, 0);
 
+    cli->assume_yes = true; /* This command asks nothing, so --quiet stays in effect. */
     CLI_TRY(signing_begin(cli, &signing));
     CLI_TRY(cluster_backup_load(cli, path, &signing.files.root.id, &backup));
     CLI_TRY(drill(cli, &signing, path, &backup.verified));

@@ -61,7 +61,7 @@ enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle)
         endorsement_describe(object, &bundle->endorsement);
     }
     if (bundle->manifest->development) {
-        note(cli, "warning: this is a development perimeter: its PCRs protect nothing");
+        holder_warn("this is a development perimeter: its PCRs protect nothing");
     }
     return output_object(cli, object, columns);
 }

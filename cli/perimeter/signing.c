@@ -18,8 +18,9 @@ void signing_free(struct signing *signing)
     root_files_free(&signing->files);
 }
 
-enum exit_code signing_begin(const struct cli *cli, struct signing *ret_signing)
+enum exit_code signing_begin(struct cli *cli, struct signing *ret_signing)
 {
+    cli->quiet &= cli->assume_yes;
     ret_signing->key_path = option_value(cli, "key");
     if (!ret_signing->key_path) {
         return report_usage(cli, "--key is missing: the file of the key that signs");

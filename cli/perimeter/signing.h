@@ -18,8 +18,8 @@ void signing_free(struct signing *signing);
 DEFINE_OWN_VALUE(signing, signing_free)
 
 /* Reads --key and the root beside it (or --root). Reports unknown-signer where the key is not in
- * force. */
-enum exit_code signing_begin(const struct cli *cli, struct signing *ret_signing);
+ * force. Without --yes, it turns --quiet off, so that nobody confirms what they were not shown. */
+enum exit_code signing_begin(struct cli *cli, struct signing *ret_signing);
 
 /* Reads --manifest, under which a member is appraised: signed by enough keys, of this perimeter. */
 enum exit_code signing_manifest(const struct cli *cli, const struct signing *signing,

@@ -168,10 +168,9 @@ enum exit_code tpm_review_endorsement(const struct closed_review *review, struct
     ret_verdict->is_verified =
         review->is_founding || ledger_says(review, LEDGER_VERIFIED, &review->seed);
     if (!ret_verdict->is_verified) {
-        note(review->cli,
-             "warning: this key has not verified the members' TPMs in epoch %" PRIu64
-             "; see `tccpctl help ete verify`",
-             review->manifest->epoch);
+        holder_warn("this key has not verified the members' TPMs in epoch %" PRIu64
+                    "; see `tccpctl help ete verify`",
+                    review->manifest->epoch);
     }
     if (review->request->has_challenge) {
         return renewal_review(review, message, ret_verdict);

@@ -139,12 +139,12 @@ enum exit_code withdrawal_review(struct closed_review *review, uint64_t endorsed
         return EXIT_DONE;
     }
     if (review->request->has_challenge && !option_value(cli, "challenge")) {
-        note(cli, "warning: without --challenge, nothing shows that this request is recent");
+        holder_warn("without --challenge, nothing shows that this request is recent");
     }
     CLI_TRY(applied_find(review, &applied));
     if (applied.version > review->manifest->version) {
-        note(cli, "warning: manifest %" PRIu64 " is in force, which is newer than your copy",
-             applied.version);
+        holder_warn("manifest %" PRIu64 " is in force, which is newer than your copy",
+                    applied.version);
     }
     if (applied_check(review, &applied, &refusal, &hint) == STATUS_OK) {
         return end_limit(review, start_s + ENDORSEMENT_VALIDITY_MAX_S, is_from_file, endorsement);
@@ -159,7 +159,7 @@ enum exit_code withdrawal_review(struct closed_review *review, uint64_t endorsed
     review->omits_file = !lacks_succession(review, &applied) &&
                          !digest_equal(&applied.manifest, &review->manifest->digest);
     CLI_TRY(end_limit(review, limit_s, is_from_file, endorsement));
-    note(cli, "warning: %s, so this endorsement ends at %s; renew it before then", refusal.detail,
-         time_show(endorsement->not_after_s).text);
+    holder_warn("%s, so this endorsement ends at %s; renew it before then", refusal.detail,
+                time_show(endorsement->not_after_s).text);
     return EXIT_DONE;
 }
