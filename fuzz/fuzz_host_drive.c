@@ -24,6 +24,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (image_identity_parse(input, input, &image) == STATUS_OK) {
         ASSERT(view_contains(input, "lockdown=confidentiality"));
+        ASSERT((image.nts.count > 0) == view_contains(input, "tccp.nts"));
+        ASSERT(!strpbrk(image.nts.list, "\" #\n\033\233"));
         ASSERT(strlen(image.version) < sizeof image.version && !strpbrk(image.version, "\" \033"));
     }
     (void)!efi_guid_parse(input, guid);

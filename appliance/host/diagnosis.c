@@ -10,8 +10,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define CLOCK_HINT "check time-servers in its configuration"
-
 /* A node refuses launches when it has less free space than this. */
 enum { FREE_SHARE_MIN = 20, FREE_SIZE_ENOUGH = 1 << 30 };
 enum { CLOCK_SKEW_MAX_S = 300 };
@@ -25,6 +23,12 @@ PRINTF_LIKE(2, 3) static struct host_diagnosis say(const char *code, const char 
     (void)vsnprintf(diagnosis.text, sizeof diagnosis.text, format, arguments);
     va_end(arguments);
     return diagnosis;
+}
+
+static const char *clock_hint(const struct host_facts *facts)
+{
+    return facts->init.image.nts.count > 0 ? "check the NTS servers that its image pins"
+                                           : "check time-servers in its configuration";
 }
 
 static bool is_in_phase(const struct host_facts *facts, enum wire_phase phase)
@@ -57,9 +61,9 @@ static struct host_diagnosis of_expiry(const struct host_facts *facts, bool is_c
                    "`tccpctl cluster request --addr relay:MEMBER`");
     }
     return say("wrong-clock",
-               "the host's clock says %s, when the cluster's endorsement is not valid; " CLOCK_HINT
-               ", or renew the endorsement if that time is right",
-               time_show(facts->now_s).text);
+               "the host's clock says %s, when the cluster's endorsement is not valid; %s, "
+               "or renew the endorsement if that time is right",
+               time_show(facts->now_s).text, clock_hint(facts));
 }
 
 static struct host_diagnosis of_refusal(const struct host_facts *facts, enum refusal_code code,
@@ -76,7 +80,7 @@ static struct host_diagnosis of_refusal(const struct host_facts *facts, enum ref
                    perimeter);
     }
     if (code == REFUSAL_NOT_YET_VALID) {
-        return say("wrong-clock", "the host's clock is behind (%s); " CLOCK_HINT, detail);
+        return say("wrong-clock", "the host's clock is behind (%s); %s", detail, clock_hint(facts));
     }
     if (code == REFUSAL_CERTIFICATE_EXPIRED || code == REFUSAL_ENDORSEMENT_EXPIRED) {
         return of_expiry(facts, is_clock_confirmed);
@@ -193,6 +197,13 @@ struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t cal
     if (*facts->init.fault) {
         return say("setup-failed", "%s", facts->init.fault);
     }
+    if (facts->init.awaits_time) {
+        return say("awaiting-time",
+                   "the host waits for the time from its image's NTS servers (%s); if this lasts, "
+                   "check that it can resolve and reach them (by default on TCP port 4460 and UDP "
+                   "port 123), and see chronyd's lines in `tccpctl host log`",
+                   facts->init.image.nts.list);
+    }
     if (facts->volume_free < MIN(facts->volume_size / FREE_SHARE_MIN, FREE_SIZE_ENOUGH)) {
         return say("disk-full", "the disk is full, with %" PRIu64 " of %" PRIu64 " MiB free; %s",
                    facts->volume_free >> 20, facts->volume_size >> 20,
@@ -201,19 +212,18 @@ struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t cal
                        : "give the member a larger drive");
     }
     if (caller_s != 0 && !times_agree(caller_s, facts->now_s)) {
-        return say("wrong-clock", "the host's clock says %s, but yours says %s; " CLOCK_HINT,
-                   now.text, time_show(caller_s).text);
+        return say("wrong-clock", "the host's clock says %s, but yours says %s; %s", now.text,
+                   time_show(caller_s).text, clock_hint(facts));
     }
     if (caller_s == 0 && facts->init.was_clock_behind &&
         times_agree(facts->now_s, facts->init.image.time_s + facts->uptime_s)) {
-        return say(
-            "wrong-clock",
-            "the host's clock was older than its image, and has not been set since; " CLOCK_HINT);
+        return say("wrong-clock",
+                   "the host's clock was older than its image, and has not been set since; %s",
+                   clock_hint(facts));
     }
     if (members_dispute_clock(facts->member)) {
-        return say("wrong-clock",
-                   "the host's clock says %s, and the other members disagree; " CLOCK_HINT,
-                   now.text);
+        return say("wrong-clock", "the host's clock says %s, and the other members disagree; %s",
+                   now.text, clock_hint(facts));
     }
     if (*facts->history.tpm_error.text) {
         return say("tpm-failed", "the TPM cannot be used: %s", facts->history.tpm_error.text);

@@ -47,7 +47,7 @@ def own_package($id; $name):
     creationInfo: {created: ($time | todate), creators: ["Tool: tccp-appliance-build"]},
     packages: [
         own_package("SPDXRef-image"; $name) + {
-            comment: (["Authenticode SHA-256: \($digest)", "Added with --add: \($ARGS.positional[])"] | join("\n"))
+            comment: (["Authenticode SHA-256: \($digest)", "Added by an option: \($ARGS.positional[])"] | join("\n"))
         },
         own_package("SPDXRef-tccp"; "tccp") + {
             sourceInfo: (if "compiler" | among($used) then "Compiled with the pinned toolchain."

@@ -15,6 +15,7 @@ uki_make()
     printf '%s tccp.perimeter=%s tccp.epoch=%s' "$(sed 's/#.*//; s/\r//' "$top/appliance/cmdline" | xargs)" \
         "$perimeter" "$epoch" >"$work/cmdline"
     [ -z "$succession" ] || printf ' tccp.succession=%s' "$succession" >>"$work/cmdline"
+    printf %s "$nts_words" >>"$work/cmdline"
     # The kernel unpacks one archive after the other, so the large one can come from the cache.
     cp "$1" "$work/initrd"
     cpio_pack "$identity" >>"$work/initrd"

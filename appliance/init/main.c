@@ -2,8 +2,8 @@
  * tccp-init: process 1 of a closed host, after early.c (docs/internals/closed-hosts.md).
  *
  * Invariant: the kernel is closed before the operator's configuration is parsed, the network is up,
- * or any service runs. A host on which that fails starts nothing. Without an IOMMU, it starts
- * no program that could obtain a key.
+ * or any service runs. A host on which that fails starts nothing. It starts no program that could
+ * obtain a key without an IOMMU, or before the image's NTS servers, if any, have set the clock.
  */
 #include "appliance/init/iommu.h"
 #include "appliance/init/kernel.h"
@@ -18,10 +18,11 @@
 #include <string.h>
 #include <sys/reboot.h>
 #include <sys/signalfd.h>
+#include <sys/timex.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { DRIVE_WAIT_S = 60, FAILURE_PAUSE_S = 10 };
+enum { DRIVE_WAIT_S = 60, FAILURE_PAUSE_S = 10, TIME_RETRY_S = 60 };
 
 _Noreturn static void machine_end(struct panel *panel, int how, unsigned pause_s)
 {
@@ -48,6 +49,7 @@ static void image_read(struct closed_host *host)
                              &status->image) != STATUS_OK) {
         boot_fail(host->panel, "reading the command line", "it is not that of a closed host");
     }
+    status->awaits_time = status->image.nts.count > 0;
     status->was_clock_behind = time(NULL) < (time_t)status->image.time_s;
     if (status->was_clock_behind &&
         clock_settime(CLOCK_REALTIME, &(struct timespec){(time_t)status->image.time_s, 0}) != 0) {
@@ -129,6 +131,24 @@ static int child_signals_open(void)
     return signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
 }
 
+/*
+ * The kernel boots with STA_UNSYNC. chronyd clears it only after it has corrected the clock, and
+ * only if the remaining error is below 16 seconds. Once is enough: the clock's rate is bounded, and
+ * an outage of the time servers must not stop VMs.
+ */
+static void time_check(struct closed_host *host)
+{
+    struct timex clock = {0};
+
+    if (adjtimex(&clock) >= 0 && !(clock.status & STA_UNSYNC)) {
+        host->status.awaits_time = host->status.was_clock_behind = false;
+        log_event(LOG_NOTICE, "clock-synchronized", "servers=%s", host->status.image.nts.list);
+    } else if (uptime_s() >= host->services.all[SERVICE_CLOCK].start_s + TIME_RETRY_S) {
+        /* chronyd's own pauses between attempts grow to days. */
+        host_services_restart(&host->services, SERVICE_CLOCK);
+    }
+}
+
 static void serve(struct closed_host *host)
 {
     const int signals = child_signals_open();
@@ -138,7 +158,11 @@ static void serve(struct closed_host *host)
         struct signalfd_siginfo ignored;
 
         (void)!read(signals, &ignored, sizeof ignored);
-        host_services_tend(&host->services, host->volume.is_mounted, !host->status.iommu_fault[0]);
+        host_services_tend(&host->services, host->volume.is_mounted,
+                           !host->status.iommu_fault[0] && !host->status.awaits_time);
+        if (host->status.awaits_time) {
+            time_check(host);
+        }
         for (enum service_kind kind = 0; kind < SERVICE_KIND_COUNT; kind++) {
             fds[kind] = (struct pollfd){host->services.all[kind].link, POLLIN, 0};
         }

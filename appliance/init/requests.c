@@ -119,7 +119,10 @@ static enum status config_write(struct closed_host *host, struct view config, st
     }
     TRY(drive_record_write(host->slots.drive.fd, DRIVE_RECORD_CONFIG, config));
     TRY(run_files_switch());
-    host_services_restart(&host->services, SERVICE_CLOCK);
+    /* By killing chronyd again and again, the operator could keep a brief correction going. */
+    if (host->status.image.nts.count == 0 || host->status.awaits_time) {
+        host_services_restart(&host->services, SERVICE_CLOCK);
+    }
     if (!host->volume.is_mounted) {
         host_services_restart(&host->services, SERVICE_MAIN);
     }

@@ -156,6 +156,15 @@ static enum exit_code image_pin_review(const struct closed_review *review, const
     return EXIT_DONE;
 }
 
+static void nts_show(const struct cli *cli, const struct nts_pin *pin)
+{
+    if (pin->count == 0) {
+        note(cli, "  It pins no NTS servers, so the operator sets its date.");
+    } else {
+        note(cli, "  NTS servers %s\n  NTS CA SHA-256 %s", pin->list, pin->ca_sha256);
+    }
+}
+
 static enum exit_code image_review(struct closed_review *review, const char *path)
 {
     struct closed_image *image = review->images + review->image_count;
@@ -179,6 +188,7 @@ static enum exit_code image_review(struct closed_review *review, const char *pat
          "%s: %s image %s, variant %s. Compare with your own build:\n  Authenticode SHA-256 %s",
          path, image_role_name(image->identity.role), image->identity.version,
          image->identity.variant, hex_digest(&image->digest).text);
+    nts_show(review->cli, &image->identity.nts);
     return EXIT_DONE;
 }
 
@@ -500,6 +510,22 @@ enum exit_code closed_review_commit(const struct closed_review *review)
     return review->omits_file ? EXIT_DONE : statement_sign(review);
 }
 
+static struct value *nts_describe(const struct nts_pin *pin)
+{
+    struct value *object = value_object(), *servers = value_list();
+
+    for (unsigned i = 0; i < pin->count; i++) {
+        char address[NTS_HOST_SIZE + 16];
+
+        (void)snprintf(address, sizeof address, "%s:%u", pin->servers[i].host,
+                       pin->servers[i].port);
+        value_add(servers, value_string(address));
+    }
+    value_set(object, "servers", servers);
+    value_set_string(object, "ca_sha256", pin->count > 0 ? pin->ca_sha256 : NULL);
+    return object;
+}
+
 void closed_review_describe(const struct closed_review *review, struct value *object)
 {
     struct value *images = value_list();
@@ -512,6 +538,7 @@ void closed_review_describe(const struct closed_review *review, struct value *ob
         value_set_string(item, "version", image->identity.version);
         value_set_string(item, "variant", image->identity.variant);
         value_set_hex(item, "digest", digest_view(&image->digest));
+        value_set(item, "nts", nts_describe(&image->identity.nts));
         value_add(images, item);
     }
     value_set(object, "images", images);

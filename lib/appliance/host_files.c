@@ -150,14 +150,34 @@ static void hosts_write(const struct rendering *rendering, struct writer *text)
 }
 
 /*
- * chronyd is only a client, and takes no commands. The operator chooses its servers, and a change
- * of rate also applies to the clock that counts leases. With these limits (in ppm), two hosts'
- * clocks differ by about 2% at most, which must stay below the 5% of vm_orders_fence_ms().
+ * Until the clock is set, it is the operator's, so the dates of a certificate would prove nothing.
+ * NTS cannot prevent that an answer is held back. That shifts the time by half of the delay, so
+ * answers that take more than three seconds are dropped. Growing delays also fake a rate, from
+ * which chronyd extrapolates, so it may step the clock only once.
  */
+static void nts_write(const struct nts_pin *pin, struct writer *text)
+{
+    writer_format(text, "authselectmode require\nnosystemcert\nntstrustedcerts /etc/nts-ca.pem\n"
+                        "nocerttimecheck 1\nmakestep 1 1\n");
+    for (unsigned i = 0; i < pin->count; i++) {
+        writer_format(text, "server %s iburst nts ntsport %u maxdelay 3\n", pin->servers[i].host,
+                      pin->servers[i].port);
+    }
+}
+
+/* chronyd is only a client, takes no commands, and stores nothing. With rtcsync, it tells the
+ * kernel when the clock is synchronized, which init relies on. */
 static void chrony_write(const struct rendering *rendering, struct writer *text)
 {
-    writer_format(text, "port 0\ncmdport 0\nbindcmdaddress /\npidfile /run/chrony/chronyd.pid\n"
-                        "makestep 1 3\nrtcsync\nmaxdrift 500\nmaxslewrate 10000\n");
+    writer_format(text,
+                  "port 0\ncmdport 0\nbindcmdaddress /\npidfile /run/chrony/chronyd.pid\n"
+                  "rtcsync\nmaxdrift %d\nmaxslewrate %d\n",
+                  HOST_CLOCK_DRIFT_MAX_PPM, HOST_CLOCK_SLEW_MAX_PPM);
+    if (rendering->image->nts.count > 0) {
+        nts_write(&rendering->image->nts, text);
+        return;
+    }
+    writer_format(text, "makestep 1 3\n");
     for (unsigned i = 0; i < rendering->settings.counts[SETTING_TIME_SERVERS]; i++) {
         writer_format(text, "server %s iburst\n",
                       host_settings_word(&rendering->settings, SETTING_TIME_SERVERS, i).text);
@@ -266,7 +286,8 @@ static enum status copies_render(const struct rendering *rendering)
 
 static enum status texts_render(const struct rendering *rendering)
 {
-    static const struct {
+    const bool has_nts = rendering->image->nts.count > 0;
+    const struct {
         const char *name;
         enum host_setting needs;
         void (*write)(const struct rendering *rendering, struct writer *text);
@@ -274,7 +295,7 @@ static enum status texts_render(const struct rendering *rendering)
         {HOST_FILE_NETWORK, SETTING_ADDRESSES, network_write},
         {"resolv.conf", SETTING_ADDRESSES, resolver_write},
         {"hosts", SETTING_ADDRESSES, hosts_write},
-        {HOST_FILE_CHRONY, SETTING_TIME_SERVERS, chrony_write},
+        {HOST_FILE_CHRONY, has_nts ? SETTING_ADDRESSES : SETTING_TIME_SERVERS, chrony_write},
         {HOST_FILE_AGENT, SETTING_COORDINATORS, agent_write},
         {HOST_FILE_LAUNCHER, SETTING_COORDINATORS, launcher_write},
         {HOST_FILE_TCD, SETTING_BUNDLE, tcd_write},

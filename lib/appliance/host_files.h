@@ -2,8 +2,8 @@
  * Turns a closed host's unmeasured configuration into the files that its programs read. Pure.
  *
  * Invariant: the configuration is the operator's, and may be hostile. No value in it chooses a
- * program, user, path, TPM or `development`. The perimeter and the lowest epoch come from the
- * image.
+ * program, user, path, TPM or `development`. The perimeter, the lowest epoch and any NTS servers
+ * come from the image.
  */
 #ifndef TCCP_APPLIANCE_HOST_FILES_H
 #define TCCP_APPLIANCE_HOST_FILES_H
@@ -18,6 +18,14 @@
 #define HOST_FILE_CHRONY "chrony.conf"
 /* For --ek-certificate. It is rendered whenever it is configured, even without a service. */
 #define HOST_FILE_EK_CERTIFICATE "ek-certificate"
+
+/* How far time servers can change the rate of a host's clocks, including the one that counts
+ * leases. A fast and a slow host must together stay within the 5% of vm_orders_fence_ms(). */
+enum {
+    HOST_CLOCK_DRIFT_MAX_PPM = 500,
+    HOST_CLOCK_SLEW_MAX_PPM = 10000,
+    HOST_CLOCK_ERROR_MAX_PPM = HOST_CLOCK_DRIFT_MAX_PPM + HOST_CLOCK_SLEW_MAX_PPM,
+};
 
 /* Receives a file for HOST_ETC_DIRECTORY. The name has at most one directory. A private file is
  * readable only by the service's user. */

@@ -6,13 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { VALUE_SIZE = 80, NUMBER_DIGITS_MAX = 18 };
+enum { VALUE_SIZE = 80, NUMBER_DIGITS_MAX = 18, NTS_DEFAULT_PORT = 4460 };
 
 #define DIGITS "0123456789"
+#define HOST_CHARACTERS "abcdefghijklmnopqrstuvwxyz.-" DIGITS
 #define VALUE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ._+~-" DIGITS
 
 /* Finds the only word that begins with `key`, and copies the rest of it. */
-static bool value_find(struct view text, const char *key, char *ret_value, size_t size)
+static bool word_find(struct view text, const char *key, char *ret_value, size_t size)
 {
     const size_t key_size = strlen(key);
     unsigned count = 0;
@@ -30,7 +31,12 @@ static bool value_find(struct view text, const char *key, char *ret_value, size_
         memset(ret_value, 0, size);
         memcpy(ret_value, text.data + start + key_size, end - start - key_size);
     }
-    return count == 1 && ret_value[0] && !ret_value[strspn(ret_value, VALUE_CHARACTERS)];
+    return count == 1 && ret_value[0];
+}
+
+static bool value_find(struct view text, const char *key, char *ret_value, size_t size)
+{
+    return word_find(text, key, ret_value, size) && !ret_value[strspn(ret_value, VALUE_CHARACTERS)];
 }
 
 static bool value_is(struct view text, const char *key, const char *wanted)
@@ -62,6 +68,44 @@ static bool pin_find(struct view command_line, struct succession_pin *ret_pin)
             succession_pin_parse(view_string(value), ret_pin) == STATUS_OK);
 }
 
+static bool nts_server_parse(char *text, struct nts_server *ret_server)
+{
+    const char *host = strsep(&text, ":");
+    const size_t length = strspn(host, HOST_CHARACTERS);
+    const unsigned long port = text ? strtoul(text, NULL, 10) : NTS_DEFAULT_PORT;
+
+    if (length == 0 || length >= NTS_HOST_SIZE || host[length] ||
+        (text && text[strspn(text, DIGITS)]) || port == 0 || port > UINT16_MAX) {
+        return false;
+    }
+    memcpy(ret_server->host, host, length + 1);
+    ret_server->port = (unsigned)port;
+    return true;
+}
+
+/* Here too, half a pin or a malformed one must not count as none. */
+static bool nts_find(struct view command_line, struct nts_pin *pin)
+{
+    char list[NTS_LIST_SIZE];
+
+    if (!view_contains(command_line, "tccp.nts")) {
+        return true;
+    }
+    if (!word_find(command_line, "tccp.nts=", pin->list, sizeof pin->list) ||
+        !word_find(command_line, "tccp.nts_ca=", pin->ca_sha256, sizeof pin->ca_sha256) ||
+        strspn(pin->ca_sha256, DIGITS "abcdef") != sizeof pin->ca_sha256 - 1) {
+        return false;
+    }
+    memcpy(list, pin->list, sizeof list);
+    for (char *rest = list; rest; pin->count++) {
+        if (pin->count == NTS_SERVER_COUNT_MAX ||
+            !nts_server_parse(strsep(&rest, ","), &pin->servers[pin->count])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool closes_kernel(struct view command_line)
 {
     return value_is(command_line, "lockdown=", "confidentiality") &&
@@ -87,7 +131,8 @@ enum status image_identity_parse(struct view os_release, struct view command_lin
         !number_find(command_line, "tccp.epoch=", &image.epoch_min) ||
         !value_find(command_line, "tccp.perimeter=", perimeter, sizeof perimeter) ||
         perimeter_id_parse(perimeter, &image.perimeter_id) != STATUS_OK ||
-        !pin_find(command_line, &image.succession_pin) || !closes_kernel(command_line)) {
+        !pin_find(command_line, &image.succession_pin) || !nts_find(command_line, &image.nts) ||
+        !closes_kernel(command_line)) {
         return STATUS_MALFORMED;
     }
     *ret_identity = image;

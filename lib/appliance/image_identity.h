@@ -5,7 +5,8 @@
  *     .osrel     ID=tccp-node or tccp-member, VARIANT_ID, VERSION_ID, TCCP_TIME (Unix time);
  * unquoted .cmdline   the words of appliance/cmdline, then tccp.perimeter=ID and tccp.epoch=N
  *
- * The command line may also have tccp.succession=PIN.
+ * The command line may also have tccp.succession=PIN, and tccp.nts=HOST[:PORT],... together with
+ * tccp.nts_ca=SHA256.
  */
 #ifndef TCCP_APPLIANCE_IMAGE_IDENTITY_H
 #define TCCP_APPLIANCE_IMAGE_IDENTITY_H
@@ -13,6 +14,19 @@
 #include "lib/perimeter/memory.h"
 
 enum image_role { IMAGE_NODE, IMAGE_MEMBER };
+
+enum { NTS_SERVER_COUNT_MAX = 4, NTS_HOST_SIZE = 101, NTS_LIST_SIZE = 432 };
+
+/* The only time servers that a host believes. It is all zeros if the operator chooses them. */
+struct nts_pin {
+    unsigned count;
+    struct nts_server {
+        char host[NTS_HOST_SIZE];
+        unsigned port; /* The port for key establishment. */
+    } servers[NTS_SERVER_COUNT_MAX];
+    char list[NTS_LIST_SIZE]; /* The servers as the command line has them, for messages. */
+    char ca_sha256[2 * SHA256_SIZE + 1]; /* It covers the CA certificates in DER. */
+};
 
 struct image_identity {
     enum image_role role;
@@ -22,6 +36,7 @@ struct image_identity {
     struct digest perimeter_id;
     uint64_t epoch_min;
     struct succession_pin succession_pin;
+    struct nts_pin nts;
 };
 
 /* Returns STATUS_NOT_FOUND for an image that does not claim to be ours. Returns STATUS_MALFORMED if

@@ -72,6 +72,7 @@ struct init_status {
     uint64_t drive_size;
     bool is_volume_mounted;
     bool was_clock_behind; /* The clock was older than the image at boot, and was set forward. */
+    bool awaits_time; /* The service is held back until the image's NTS servers set the clock. */
     enum service_state service;
     char fault[INIT_SENTENCE_SIZE];       /* A problem that init itself has met, or empty. */
     char iommu_fault[INIT_SENTENCE_SIZE]; /* The service starts only if this is empty. */

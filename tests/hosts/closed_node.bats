@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # One closed member and one closed node, by the guide, and a VM on them. An update then adds one program to their images,
-# tests/hosts/intruder/, which makes root's attempts.
+# tests/hosts/intruder/, which makes root's attempts. It also pins an NTS server.
 # The tests of this file build on each other: the first one boots the hosts.
 # network: its own
 
@@ -13,6 +13,34 @@ setup_file() {
 
 is_quarantined() {
     [ "$(tccpctl node get "$1" -o json | jq -r .state)" = quarantined ]
+}
+
+# nts_certify NAME: makes NAME-ca.pem, and has it certify a time server.
+nts_certify() {
+    local request=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
+
+    "${request[@]}" -subj /CN=ca -keyout "$1-ca.key" -out "$1-ca.pem"
+    "${request[@]}" -subj /CN=time -CA "$1-ca.pem" -CAkey "$1-ca.key" -keyout "$1.key" -out "$1.pem" \
+        -addext basicConstraints=CA:false -addext subjectAltName=DNS:time.test
+}
+
+# nts_serve NAME: this server also answers plain NTP, at the address in the hosts' time-servers. With -x, it leaves this
+# machine's clock alone.
+nts_serve() {
+    local libraries=$PWD/v1/member.root/usr/lib/x86_64-linux-gnu
+
+    process_end nts
+    rm -f nts.pid
+    process_start nts "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries" v1/member.root/usr/sbin/chronyd \
+        -x -d -4 -u root 'local stratum 1' "allow $closed_subnet" "bindaddress $closed_subnet.1" 'cmdport 0' \
+        'bindcmdaddress /' "pidfile $PWD/nts.pid" 'ntsprocesses 0' \
+        "ntsservercert $PWD/$1.pem" "ntsserverkey $PWD/$1.key"
+    wait_until 60 bash -c ": </dev/tcp/$closed_subnet.1/4460"
+}
+
+# waited_for_time NAME PROGRAM: in the last boot, the program wrote its first line after the clock was set.
+waited_for_time() {
+    [[ $(tccpctl host log "$1" --wait | grep -E "^$2: | clock-synchronized " | sed -n 1p) == *clock-synchronized* ]]
 }
 
 @test "closed hosts go from blank drives to a working perimeter" {
@@ -56,14 +84,36 @@ END
     refute grep -qaF lost+found volume
 }
 
-@test "host update replaces both images, and the VM resumes with its memory, its disk and its vTPM" {
+@test "the key holders see the NTS server and the CA that the next images pin" {
+    nts_certify pinned
+    openssl x509 -in pinned-ca.pem -outform DER -out pinned-ca.der
+    for name in tc1 n1; do
+        sed -i "s/^hosts = {/&\"time.test=$closed_subnet.1\",/" $name.conf
+        tccpctl host configure $name $name.conf
+    done
     printf '%s\n' "--add=/usr/sbin/tccp-init=$programs/tests/hosts/intruder/intruder" \
-        "--add=/usr/sbin/real-init=$programs/appliance/init/tccp-init" >../build-options
+        "--add=/usr/sbin/real-init=$programs/appliance/init/tccp-init" \
+        --nts-server=time.test --nts-ca=pinned-ca.der >../build-options
     closed_guide Update
+    grep -x '  NTS servers time.test' "$run/guide.log"
+    grep -x "  NTS CA SHA-256 $(sha256sum <pinned-ca.der | cut -c 1-64)" "$run/guide.log"
+}
+
+@test "a node returns to its old image if the new one does not reach its NTS server" {
+    only_with_all
+    run -1 tccpctl host update n1 --image v2/node.efi
+    [[ $output == *'the new image has failed on n1: the host waits for the time'* ]]
+    closed_works n1
+    [ "$(closed_status n1 .version)" = 1 ]
+}
+
+@test "host update replaces both images, and the VM resumes with its memory, its disk and its vTPM" {
+    nts_serve pinned
     closed_guide 'Roll it out'
     for name in tc1 n1; do
         [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left)"')" = '2 1 null' ]
     done
+    waited_for_time tc1 tcd
     closed_guide 'Withdraw the old images'
     closed_eventually carol vm resume web --wait --timeout "${closed_patience_s}s"
     next=$(carol vm log web | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
@@ -129,11 +179,42 @@ END
     [[ $output == *file-not-allowed*memfd:copy* ]]
 }
 
-@test "the approved image is refused with Secure Boot turned off" {
+# The remaining tests share one boot.
+@test "a host does not believe the operator's time server, and says why it waits" {
+    nts_certify other
+    nts_serve other
     closed_cut n1
     mv ../n1.vars good.vars
     virt-fw-vars --input good.vars --set-false SecureBootEnable --output ../n1.vars
-    closed_on n1
+    # A second thread makes the boot much slower. QEMU emulates threads only for Intel's processors.
+    threads=(-smp '2,threads=2' -cpu "$closed_cpu,vendor=GenuineIntel")
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || threads=()
+    closed_on n1 -rtc "base=$(date -d '2 years' +%F)" "${threads[@]}"
+    closed_await n1 'chronyd: .*certificate is NOT trusted'
+    closed_await n1 'diagnosis code=awaiting-time .*time.test'
+    [ "$(closed_status n1 .code)" = awaiting-time ]
+}
+
+@test "the pinned server corrects a clock that is years off, and only then does the agent start" {
+    nts_serve pinned
+    # This saves the minute after which the host tries again by itself.
+    if [ "${TCCP_CHECK_LEVEL:-}" != all ]; then
+        sed -i '/^time-servers/d' n1.conf
+        tccpctl host configure n1 n1.conf
+    fi
+    closed_await n1 'clock was stepped by -6[0-9]{7}\.'
+    closed_await n1 'nodeagent: '
+    waited_for_time n1 nodeagent
+}
+
+@test "the approved image is refused with Secure Boot turned off" {
     closed_await n1 'diagnosis code=boot-refused|volume-mounted'
     grep -aE 'diagnosis code=boot-refused .*Secure ?Boot' "$run/n1.log"
+}
+
+@test "the node uses only one thread of its core" {
+    only_with_all
+    timeout 600 head -n 3 </dev/tcp/n1/7999 | tee settings
+    grep -x 'setting .*/cpu/present 0-1' settings
+    grep -x 'setting .*/cpu/online 0' settings
 }

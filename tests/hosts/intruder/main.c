@@ -117,6 +117,8 @@ static void intrude(void)
     struct victims victims = {0};
 
     setting_print("/sys/module/kvm_amd/parameters/nested");
+    setting_print("/sys/devices/system/cpu/present");
+    setting_print("/sys/devices/system/cpu/online");
     victims_find(&victims);
     look_around("unconfined", &victims);
     act("root", PRIVILEGE_LAUNCHER, 0, &victims);

@@ -112,3 +112,13 @@ TEST(lines_that_the_rate_limit_held_back_do_not_undo_later_ones)
     assert_int_equal(facts.history.sealed_manifest, 2);
     expect(&facts, 0, "ok", "registered");
 }
+
+TEST(a_host_with_pinned_time_servers_names_them_and_not_its_configuration)
+{
+    struct host_facts facts = facts_of("");
+
+    facts.init.image.nts = (struct nts_pin){.count = 1, .list = "a.test"};
+    expect(&facts, NOW_S + 3600, "wrong-clock", "NTS servers");
+    facts.init.awaits_time = true;
+    expect(&facts, NOW_S + 3600, "awaiting-time", "a.test");
+}

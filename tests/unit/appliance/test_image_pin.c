@@ -1,4 +1,4 @@
-/* A succession pin on its way from an image's command line to the services' configuration. */
+/* Pins on their way from an image's command line to the services' configuration. */
 #include "lib/appliance/host_files.h"
 #include "lib/appliance/host_settings.h"
 #include "lib/appliance/init_link.h"
@@ -63,4 +63,69 @@ TEST(the_pin_reaches_the_agent_and_tcd)
     assert_int_equal(pins_rendered(RELEASE("node"), COMMAND_LINE("tccp.succession=" PIN)), 1);
     assert_int_equal(pins_rendered(RELEASE("member"), COMMAND_LINE("tccp.succession=" PIN)), 1);
     assert_int_equal(pins_rendered(RELEASE("node"), COMMAND_LINE("")), 0);
+}
+
+#define CA " tccp.nts_ca=0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define HOST_25 "abcdefghijklmnopqrstuvwxy"
+#define HOST_100 HOST_25 HOST_25 HOST_25 HOST_25
+#define LONGEST HOST_100 ":65535"
+
+TEST(a_partial_or_malformed_nts_pin_is_not_ignored)
+{
+    const struct view wrong[] = {
+        COMMAND_LINE(CA),
+        COMMAND_LINE("tccp.nts=a"),
+        COMMAND_LINE("tccp.nts=a tccp.nts_ca=00"),
+        COMMAND_LINE("tccp.nts=" CA),
+        COMMAND_LINE("tccp.nts=a," CA),
+        COMMAND_LINE("tccp.nts=a:" CA),
+        COMMAND_LINE("tccp.nts=a:1x" CA),
+        COMMAND_LINE("tccp.nts=a:65536" CA),
+        COMMAND_LINE("tccp.nts=a#" CA),
+        COMMAND_LINE("tccp.nts=a" HOST_100 CA),
+        COMMAND_LINE("tccp.nts=a,b,c,d,e" CA),
+        COMMAND_LINE("tccp.nts=a tccp.nts=b" CA),
+    };
+    struct image_identity image;
+
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_status(image_identity_parse(RELEASE("node"), wrong[i], &image), STATUS_MALFORMED);
+    }
+    assert_ok(image_identity_parse(
+        RELEASE("node"), COMMAND_LINE("tccp.nts=" LONGEST "," LONGEST "," LONGEST "," LONGEST CA),
+        &image));
+}
+
+static enum status chrony_check(void *count, const char *name, struct view content,
+                                UNUSED bool is_private)
+{
+    if (strcmp(name, HOST_FILE_CHRONY) == 0) {
+        assert_true(view_contains(content, "\nserver a.test iburst nts ntsport 4460 maxdelay 3\n"));
+        assert_true(view_contains(content, "\nserver 192.0.2.9 iburst nts ntsport 99 "));
+        assert_true(view_contains(content, "\nnosystemcert\n"));
+        assert_true(view_contains(content, "\nmakestep 1 1\n"));
+        assert_false(view_contains(content, "operator.test"));
+        ++*(unsigned *)count;
+    }
+    return STATUS_OK;
+}
+
+TEST(the_operator_can_neither_add_to_the_pinned_time_servers_nor_remove_them)
+{
+    OWN(writer) struct writer record = writer_new(HOST_SETTINGS_SIZE_MAX);
+    char sentence[INIT_SENTENCE_SIZE];
+    struct image_identity image;
+    unsigned count = 0;
+
+    assert_ok(image_identity_parse(RELEASE("member"),
+                                   COMMAND_LINE("tccp.nts=a.test,192.0.2.9:99" CA), &image));
+    host_settings_write(&record, SETTING_NAME, view_string("h"));
+    host_settings_write(&record, SETTING_OPERATORS, digest_view(&(struct digest){{1}}));
+    host_settings_write(&record, SETTING_ADDRESSES, view_string("192.0.2.5/24"));
+    assert_ok(host_files_render((struct view){record.data, record.size}, &image, chrony_check,
+                                &count, sentence));
+    host_settings_write(&record, SETTING_TIME_SERVERS, view_string("operator.test"));
+    assert_ok(host_files_render((struct view){record.data, record.size}, &image, chrony_check,
+                                &count, sentence));
+    assert_int_equal(count, 2);
 }
