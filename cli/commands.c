@@ -12,7 +12,7 @@ const struct option_spec common_options[] = {
     {"wait", 0, NULL, "wait for a member and for the result, up to --timeout"},
     {"passphrase-file", 0, "FILE", "read a passphrase from this file's first line"},
     {"yes", 'y', NULL, "do not ask for confirmation"},
-    {"quiet", 'q', NULL, "print no messages except errors"},
+    {"quiet", 'q', NULL, "print no messages except errors and some warnings"},
     {"verbose", 'v', NULL, "print more messages"},
     {"no-color", 0, NULL, "do not use colours"},
     {"help", 'h', NULL, "show help"},

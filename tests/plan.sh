@@ -49,7 +49,7 @@ part plain "Debian 13 and QEMU 10" test_debian_13 test_quickstart_qemu_10
 part plain "The demo under KVM, and with a guest that hangs" quickstart_kvm quickstart_silent
 part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs busy_migration
 part plain "Closed hosts: images, upgrade and the demo" closed_node closed_image closed_iommu closed_quickstart \
-    closed_upgrade
+    closed_upgrade clock_rate
 part plain "Closed hosts: tampering, servers and rotation" closed_tampering closed_rotation closed_server
 part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=20 closed_reboots
 part alone "Closed hosts: reboots" TCCP_REBOOTS=30 TCCP_UPDATES=0 closed_reboots

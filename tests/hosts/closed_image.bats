@@ -115,18 +115,53 @@ mirror_lists_make() {
     [ ! -e out ]
 }
 
+ca_make() {
+    openssl req -x509 -newkey ed25519 -nodes -subj "/CN=$1" -keyout "$1.key" -out "$1.pem"
+    openssl x509 -in "$1.pem" -outform DER -out "$1.der"
+}
+
+@test "an unusable NTS server or CA is refused with its cause" {
+    ca_make a
+    run -2 build --nts-server time.test
+    run -2 build --nts-ca a.pem
+    run -2 build --nts-ca a.pem --nts-server={a..e}
+    for server in 'a init=/x' a,b a:0 a:65536; do
+        run -2 build --nts-ca a.pem --nts-server "$server"
+    done
+    : >empty
+    head -n 3 a.pem | cat a.pem - >short
+    cat a.der a.der >joined
+    for wrong in 'a.key:private key' 'empty:no certificate' 'short:cut short' 'joined:other data' 'none:Cannot read'; do
+        run -1 build --nts-server time.test --nts-ca "${wrong%:*}"
+        [[ $output == *"${wrong#*:}"* ]]
+    done
+    [ ! -e out ]
+}
+
+@test "an image holds only the certificates of the NTS CA, however their files are encoded" {
+    ca_make a
+    ca_make b
+    openssl x509 -text -in b.pem | cat a.pem a.key - | sed '1s/^/\xef\xbb\xbf/; s/$/\r/' >'a bundle'
+    iconv -t UTF-16 b.pem >wide
+    build member --nts-server={Time.test,192.0.2.1:99} --nts-ca 'a bundle' >first
+    cat a.pem b.pem | cmp - out/member.root/etc/nts-ca.pem
+    grep -qaF "tccp.nts=time.test,192.0.2.1:99 tccp.nts_ca=$(cat a.der b.der | sha256sum | cut -c 1-64)" out/member.efi
+    build member --nts-server={time.test,192.0.2.1:99} --nts-ca a.der --nts-ca wide | cmp - first
+}
+
 @test "the virtual images keep their size limits" {
     [ "$(stat -c %s "$images/node.efi")" -le 50000000 ]
     [ "$(stat -c %s "$images/member.efi")" -le 30000000 ]
 }
 
 @test "the roots have no shell, script or program beyond the known ones" {
-    local common=(chronyd ip mke2fs modprobe tccp-host tccp-init)
+    local common=(chronyd ip mke2fs modprobe tccp-host tccp-init tune2fs)
 
     programs_of() { find "$images/$1.root" -type f -perm /111 ! -name '*.so' ! -name '*.so.*' -printf '%f\n' | sort; }
     diff <(programs_of member) <(printf '%s\n' "${common[@]}" tcd | sort)
     diff <(programs_of node) \
-        <(printf '%s\n' "${common[@]}" nodeagent qemu-system-x86_64 tccp-{disk,fetch,launcher,monitor,port} | sort)
+        <(printf '%s\n' "${common[@]}" nodeagent qemu-system-x86_64 swtpm tccp-{disk,fetch,launcher,monitor,port,tpm} |
+            sort)
     refute grep -rIl '^#!' "$images"/*.root
     [ -z "$(find "$images"/*.root -perm /6000 -o -name '*pstore*')" ]
     [ "$(stat -c %a "$images/node.root/usr/bin/qemu-system-x86_64")" = 711 ]

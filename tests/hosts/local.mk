@@ -23,3 +23,8 @@ check_DATA += %D%/sha256_tpm.so
 CLEANFILES += %D%/sha256_tpm.so
 tests/hosts/sha256_tpm.so: %D%/sha256_tpm.c
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -D_GNU_SOURCE $(TCCP_WARNINGS) $(WERROR) -shared -fPIC -o $@ $<
+
+LONG_TESTS += %D%/clock_rate.bats
+tests/hosts/clock_rate.log: TEST_LIMIT_S = 1200
+check_PROGRAMS += %D%/drifting_time
+tests_hosts_drifting_time_LDADD = $(LINK_APPLIANCE)

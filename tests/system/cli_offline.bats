@@ -222,7 +222,7 @@ perimeter_signed() {
     t ete succeed --root ete/perimeter.root --key a/key.pem --threshold 1 --yes
     t ete succeed --root ete/perimeter.root --key b/key.pem --yes -o json
     [ "$(json .complete)" = true ]
-    t ete init together --name test --no-passphrase
+    t ete init together --name test --no-passphrase -q
     expect 0
     contains "$errors" "warning: all private keys were made here"
 }
@@ -752,8 +752,12 @@ compute_make() {
     printf 'policy values {\n    pcr 0 = %s\n}\n' "$(digest pcr)" >>ete/manifest-1.txt
     t policy enable compute weak.policy --manifest ete/manifest-1.txt
     expect 0
-    t ete sign ete/manifest-1.txt --with weak.policy --key ete/key-1.pem --yes
+    t ete sign ete/manifest-1.txt --with weak.policy --key ete/key-1.pem -q
+    expect 64
+    contains "$errors" "The whole manifest"
+    t ete sign ete/manifest-1.txt --with weak.policy --key ete/key-1.pem --yes -q
     expect 0
+    [[ $errors != *"The whole manifest"* ]]
     contains "$errors" "warning: policy compute, set weak (no-secure-boot): "
     contains "$errors" "warning: policy compute, set weak (no-files): "
     contains "$errors" "warning: policy compute names the reference set $(digest old), which you were not shown"

@@ -11,3 +11,7 @@ tests_unit_appliance_test_volume_LDADD = $(LINK_APPLIANCE) $(LINK_TEST)
 check_PROGRAMS += tests/unit/appliance/test_diagnosis
 TESTS += tests/unit/appliance/test_diagnosis
 tests_unit_appliance_test_diagnosis_LDADD = $(LINK_TEST) $(LINK_HOST)
+
+check_PROGRAMS += %D%/test_clock_bound
+TESTS += %D%/test_clock_bound
+tests_unit_appliance_test_clock_bound_LDADD = nodeagent/launcher/liblauncher.a $(LINK_TCD) $(LINK_TEST)
