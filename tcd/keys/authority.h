@@ -143,11 +143,8 @@ WARN_UNUSED enum status authority_seal_seed_for(const struct authority *authorit
  */
 typedef void (*ticket_opened)(void *argument, enum status status, struct secret *plaintext);
 
-/*
- * Opens a customer's ticket (docs/internals/protocol.md, section 4). This version has the whole key
- * and calls `opened` before it returns; one in which only a quorum of members opens a ticket
- * together will call it later: callers must be ready for both.
- */
+/* Opens a customer's ticket (docs/internals/protocol.md, section 4), and calls `opened` before it
+ * returns. */
 void authority_open_ticket(const struct authority *authority, struct view ticket,
                            const struct digest *image_manifest, ticket_opened opened,
                            void *argument);
