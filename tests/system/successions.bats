@@ -226,3 +226,24 @@ wiped_node_refuses() {
     [ "$(cat "$memory.succession")" = "$pin" ]
     [ "$(cat n1/state/perimeter-memory.succession)" = "$pin" ]
 }
+
+later() {
+    LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so TEST_WALL_CLOCK=$PWD/clock "$@"
+}
+
+@test "a member that waits for an endorsement takes none from a rival chain" {
+    local key
+
+    process_end tc1
+    printf '%d' $((40 * 86400)) >clock
+    for key in 1 2; do
+        later rival perimeter_tool -q ete endorse request --manifest manifest.signed --key "ete/key-$key.pem" --yes \
+            --out late.endorsement
+    done
+    later rival perimeter_tool perimeter bundle late.bundle --root ete/perimeter.root --manifest manifest.signed \
+        --endorsement late.endorsement
+    later perimeter_start tc1
+    eventually 30 tc1 -- perimeter_logged tc1 phase=endorsement-expired
+    mv rival/late.bundle bundle
+    eventually 30 tc1 -- perimeter_logged tc1 'endorsement-expired.*not the remembered one'
+}
