@@ -138,6 +138,7 @@ cli_libcli_a_SOURCES = \
 	%D%/cluster/rotate.c %D%/cluster/rotate.h \
 	%D%/cluster/unlock.c %D%/cluster/unlock.h \
 	%D%/common/remember.c %D%/common/remember.h \
+	%D%/common/rollback_memory.c %D%/common/rollback_memory.h \
 	%D%/common/report.c \
 	%D%/common/request.c %D%/common/request.h \
 	%D%/common/wire.c %D%/common/wire.h \

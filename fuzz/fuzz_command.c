@@ -93,6 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     OWN(bytes) struct bytes first = {0}, second = {0};
 
     (void)command_takes_trust((struct view){data, size});
+    (void)command_guards_replay((struct view){data, size}, 1);
     if (command_unpack((struct view){data, size}, &unpacked) != STATUS_OK ||
         command_read(&unpacked, &command) != STATUS_OK) {
         return 0;

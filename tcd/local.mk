@@ -19,6 +19,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/server/closed_member.c %D%/server/closed_member.h \
 	%D%/server/config.c %D%/server/config.h \
 	%D%/server/expiry.c %D%/server/expiry.h \
+	%D%/server/rollback_check.c %D%/server/rollback_check.h \
 	%D%/server/joining.c %D%/server/joining.h \
 	%D%/server/lifecycle.c %D%/server/lifecycle.h \
 	%D%/nodes/console_relay.c %D%/nodes/console_relay.h \
@@ -92,6 +93,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/members/membership.c %D%/members/membership.h \
 	%D%/members/membership_plan.c %D%/members/membership_plan.h \
 	%D%/members/own_pcrs.c %D%/members/own_pcrs.h \
+	%D%/members/rollback.c %D%/members/rollback.h \
 	%D%/members/peers.c %D%/members/peers.h \
 	%D%/nodes/api_session.h \
 	%D%/nodes/boot_record.c %D%/nodes/boot_record.h \

@@ -21,7 +21,7 @@ struct reading {
     struct audit_verifier verifier;
     struct value *releases, *gaps;
     char first_gap[64];
-    bool was_recovered;
+    bool was_recovered, suspects_rollback;
 
     struct audit_file *copy;  /* For `export`. */
     struct output_rows *rows; /* For `list`, */
@@ -62,6 +62,7 @@ static void on_entry(void *argument, const struct audit_entry *entry)
     }
     reading->was_recovered |= view_equal(entry->kind, view_string("vm-located")) ||
                               view_equal(entry->kind, view_string("recovered"));
+    reading->suspects_rollback |= view_equal(entry->kind, view_string("rollback-suspected"));
     if (reading->rows && entry->index >= reading->from &&
         (!kind || view_equal(entry->kind, view_string(kind)))) {
         OWN(value)
@@ -107,6 +108,10 @@ static void warn(const struct reading *reading)
     if (verifier->release_count < subject->releases) {
         note(cli, "warning: only %" PRIu64 " of the %" PRIu64 " key releases of %s can be shown",
              verifier->release_count, subject->releases, subject->name);
+    }
+    if (reading->suspects_rollback && !reading->rows) {
+        note(cli, "warning: the coordinator may have been rolled back; the last decisions before "
+                  "each rollback-suspected entry may be neither listed nor counted");
     }
     if (reading->was_recovered && !reading->rows) {
         note(cli, "warning: the coordinator was recovered; the last decisions before that may be "

@@ -2,6 +2,7 @@
 
 #include "cli/common/output.h"
 #include "cli/common/remember.h"
+#include "cli/common/rollback_memory.h"
 #include "cli/common/settings.h"
 #include "cli/common/wire.h"
 #include "cli/host/host_dial.h"
@@ -28,6 +29,7 @@ enum {
     MOVE_COUNT_MAX = 4,
     ELECTION_MS = 2000, /* several of them, where votes are split */
     RIVAL_MS = 250,
+    HEAD_TIMEOUT_S = 3,
 };
 
 struct cli_session {
@@ -65,6 +67,7 @@ struct cli_session {
     bool saw_no_leader;
     const char *waiting, *waiting_hint;
     bool keeps_refusals;
+    bool was_answered;                   /* the last question, if only with a refusal */
     char detail[DETAIL_SIZE];            /* of the last failure */
     enum refusal_code answered;          /* the refusal that was the answer */
     struct refusal said;                 /* all of it */
@@ -509,6 +512,7 @@ enum exit_code session_stream(struct cli_session *session, const char *what,
     session->sent = session->done = session->saw_no_leader = false;
     session->detail[0] = '\0';
     session->stream = stream;
+    session->was_answered = false;
     session_restart_timeout(session);
     stream_open(session);
     run_until_done(session);
@@ -572,6 +576,7 @@ static enum exit_code ask(struct cli_session *session, enum session_kind kind,
     }
     run_until_done(session);
     bytes_free(&session->question);
+    session->was_answered = session->answer || session->answered != REFUSAL_NONE;
     *ret_response = session->answer;
     return session->result;
 }
@@ -590,6 +595,10 @@ static enum exit_code request_id_fill(struct cli_session *session, Tccp__Request
             return report(session->cli, EXIT_FAILED, "", "the coordinator opened no session");
         }
         session->server_session = response->session_opened->session;
+        if (session->role == ROLE_CUSTOMER) {
+            rollback_warn_of_suspicion(&session->expectation.perimeter_id,
+                                       response->session_opened->rollback_suspected_at_s);
+        }
     }
     ret_id->session = session->server_session;
     ret_id->number = ++session->number;
@@ -794,8 +803,29 @@ enum exit_code cli_session_open_at(const struct cli *cli, const char *address,
     return session_open(cli, address, false, ret_session);
 }
 
+/* This comes last, so that the remembered head covers what the command has done. The command's
+ * result is decided by now, so a failure is not reported. */
+static void head_check(struct cli_session *session)
+{
+    const struct cli *cli = session->cli;
+    struct cli_failure ignored;
+    struct cli silent = *cli;
+
+    silent.failure = &ignored;
+    silent.timeout_s = HEAD_TIMEOUT_S;
+    session->cli = &silent;
+    session->overlapped = NULL;
+    session_set_waiting(session, NULL, NULL);
+    session_restart_timeout(session);
+    rollback_check_head(&session->expectation.perimeter_id, session);
+    session->cli = cli;
+}
+
 void cli_session_close(struct cli_session *session)
 {
+    if (session->role == ROLE_CUSTOMER && session->was_answered) {
+        head_check(session);
+    }
     session->done = true;
     uv_close((uv_handle_t *)&session->timer, NULL);
     uv_close((uv_handle_t *)&session->interruption_timer, NULL);

@@ -405,8 +405,8 @@ OPTIONS(vm_resume_options) = {
     {"node", 0, "NODE",
      "resume a VM from its disk on this node (default: the coordinator chooses)"},
     {"accept-replay", 0, NULL,
-     "after a recovery of the coordinator, resume from memory that was saved before it; if the VM "
-     "has run since, the guest and its disks are rolled back"},
+     "after a recovery or a suspected rollback of the coordinator, resume from memory that was "
+     "saved before it; if the VM has run since, the guest and its disks are rolled back"},
     IF_NEEDED_OPTION,
     OPTIONS_END,
 };

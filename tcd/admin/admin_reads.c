@@ -218,6 +218,7 @@ static void status_answer(struct admin_call *call, const struct vm_tally *tally)
     reply.state_digest = digest_data(&digest);
     reply.audit_size = registry_audit(registry)->size;
     reply.audit_root = digest_data(&root);
+    reply.rollback_suspected_at_s = registry_perimeter(registry)->rollback_suspected_s;
     reply.version = protobuf_string(PACKAGE_VERSION);
     reply.now_s = time_wall_s();
     count_nodes(admin, &reply);

@@ -138,6 +138,8 @@ static void answer_outcome(struct admin_call *call, const struct outcome *outcom
 
     if (call->request->kind_case == TCCP__ADMIN_REQUEST__KIND_SESSION_OPEN) {
         opened.session = outcome->id;
+        opened.rollback_suspected_at_s =
+            registry_perimeter(admin_registry(call->session->admin))->rollback_suspected_s;
         response.kind_case = TCCP__ADMIN_RESPONSE__KIND_SESSION_OPENED;
         response.session_opened = &opened;
     } else {

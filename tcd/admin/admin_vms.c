@@ -477,7 +477,7 @@ static void start_tried(void *argument, enum status status)
                !call->request->vm_start->accept_replay) {
         refusal =
             refusal_make(REFUSAL_WRONG_STATE,
-                         "the coordinator was recovered, and may have forgotten a resume. If the "
+                         "a recovery or a rollback may have forgotten a resume. If the "
                          "VM has not run since its suspension, an owner can use `tccpctl vm "
                          "resume` with --accept-replay; `tccpctl vm stop` discards the memory");
     } else {

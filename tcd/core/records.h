@@ -46,8 +46,9 @@ struct perimeter {
     struct {
         uint64_t fetched_s, epoch, succession;
     } backup;
-    uint64_t succession_epoch; /* The last epoch during which the key holders changed, or 0. */
-    struct bytes former_seeds; /* See tcd/keys/former_seeds.h. */
+    uint64_t rollback_suspected_s; /* The time of the last ROLLBACK_SUSPECTED, or 0. */
+    uint64_t succession_epoch;     /* The last epoch during which the key holders changed, or 0. */
+    struct bytes former_seeds;     /* See tcd/keys/former_seeds.h. */
     struct successor successor;
 };
 
@@ -371,9 +372,17 @@ enum suspension_wake {
 };
 
 /* See suspension.h. */
+/* What a suspected rollback of the members means for a VM's memory. These values are stored. */
+enum suspension_doubt {
+    DOUBT_NONE,
+    DOUBT_FOUND_MEMORY, /* It has run since, but the lost history may have used the same labels. */
+    DOUBT_LAST_RUN,     /* The memory of its last known run may have been resumed already. */
+};
+
 struct vm_suspension {
     enum suspension_phase phase;
     enum suspension_wake wake;
+    enum suspension_doubt doubt;
     uint64_t size;         /* bytes of memory that count as disk space */
     uint64_t largest_size; /* The boot disk's files may extend this far beyond the disk. */
     uint64_t former_start; /* until a start's grant, the start_generation of the last run */

@@ -265,6 +265,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_REFERENCE_CHUNK] = reference_add_chunk,
     [COMMAND_LEVEL_RAISED] = level_raise,
     [COMMAND_RECOVERED] = recovery_apply,
+    [COMMAND_ROLLBACK_SUSPECTED] = recovery_suspect_rollback,
     [COMMAND_HANDED_OVER] = rotation_hand_over,
     [COMMAND_BACKUP_FETCHED] = recovery_note_backup,
     [COMMAND_NETWORK_ADDED] = network_add,

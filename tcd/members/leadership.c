@@ -35,6 +35,9 @@ static struct peer_report own_report(const struct leadership *leadership)
     report.applied_index = statistics.applied_index;
     report.last_index = statistics.last_index;
     report.term = statistics.term;
+    report.acknowledged_term = statistics.acknowledged_term;
+    report.is_log_intact = statistics.is_intact;
+    report.is_serving = consensus_leads(consensus);
     report.disk_free = statistics.disk_free;
     report.is_disk_low = statistics.is_disk_low;
     /* A member that is about to be removed hands over like one that is in trouble. */
@@ -140,7 +143,9 @@ void leadership_tick(struct leadership *leadership, uint64_t now_ms)
     } else if (leadership->attentive_ms == 0) {
         leadership->attentive_ms = now_ms;
     }
-    if (consensus_leads(leadership->config.consensus)) {
+    /* With a full disk, a leader could never finish its check. */
+    if (consensus_leads(leadership->config.consensus) ||
+        leadership->config.consensus->is_checking_rollback) {
         hand_over_when_hindered(leadership, now_ms);
     }
 }

@@ -32,6 +32,9 @@ enum status peer_report_pack(const struct peer_report *report, struct bytes *ret
     message.applied_index = report->applied_index;
     message.last_index = report->last_index;
     message.term = report->term;
+    message.acknowledged_term = report->acknowledged_term;
+    message.log_intact = report->is_log_intact;
+    message.serving = report->is_serving;
     message.disk_free = report->disk_free;
     message.ek_not_after_s = report->ek_not_after_s;
     message.audit_missing = report->audit_missing;
@@ -72,6 +75,9 @@ static bool take(const Tccp__MemberReport *message, struct peer_report *ret_repo
         .applied_index = message->applied_index,
         .last_index = message->last_index,
         .term = message->term,
+        .acknowledged_term = message->acknowledged_term,
+        .is_log_intact = message->log_intact,
+        .is_serving = message->serving,
         .disk_free = message->disk_free,
         .ek_not_after_s = message->ek_not_after_s,
         .audit_missing = message->audit_missing,

@@ -33,6 +33,8 @@ struct peer_report {
     uint64_t ek_not_after_s; /* tcd/members/ek_ends.h; 0: not known */
     uint64_t audit_missing;  /* entries of the audit log that it lacks */
     bool is_disk_low, is_tpm_well;
+    uint64_t acknowledged_term; /* This and the next two are for tcd/members/rollback.h. */
+    bool is_log_intact, is_serving;
     bool is_level_held;      /* it was asked to hold the command level (tcd/members/levels.h) */
     bool is_address_unbound; /* it cannot listen where the manifest says (tcd/server/addresses.h) */
     bool can_lead;           /* as far as it knows itself */

@@ -608,6 +608,20 @@ static bool is_unfinished(const struct vm_orders *orders, const struct vm *vm)
     return false;
 }
 
+/* After a suspected rollback, a new proof shows that the guest still runs, so that its next
+ * suspension needs no consent. Each leader asks once. Returns true while it has yet to ask. */
+static bool confirm_run(struct vm_orders *orders, const struct vm *vm)
+{
+    const struct order_state *state = table_find(&orders->table, &vm->id);
+
+    if (vm->suspension.doubt != DOUBT_LAST_RUN || vm->state != VM_RUNNING ||
+        (state && state->sent_ms != 0)) {
+        return false;
+    }
+    vm_orders_prove(orders, vm);
+    return true;
+}
+
 /* Returns when the VM is due again. */
 static uint64_t look_at(struct vm_orders *orders, const struct vm *vm)
 {
@@ -622,6 +636,7 @@ static uint64_t look_at(struct vm_orders *orders, const struct vm *vm)
     is_busy |= vm_guests_look(orders, vm);
     health_due_ms = vm_health_look(orders, vm);
     is_busy |= vm_search_look(orders, vm);
+    is_busy |= confirm_run(orders, vm);
     return is_busy ? orders->now_ms : health_due_ms;
 }
 

@@ -24,6 +24,7 @@ struct log_anchor {
     uint64_t term, vote;
     struct digest run;         /* Random at each start. It marks the snapshots of this run. */
     uint64_t installing_index; /* Of a leader's snapshot that is replacing the log, or 0. */
+    bool is_intact;            /* See tcd/members/rollback.h. Only a clean stop stores it. */
 };
 
 struct snapshot_trailer {

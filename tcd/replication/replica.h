@@ -275,6 +275,9 @@ uint64_t replica_leader(const struct replica *replica);
 /* It has an entry that matters (replica_memory) and has not applied it: the leader may have. */
 bool replica_awaits_what_matters(const struct replica *replica);
 
+/* For an authenticated log: sets log_anchor.is_intact, until entries are removed from its end. */
+void replica_mark_intact(struct replica *replica);
+
 struct replica_member {
     uint64_t raft_id;
     char address[REPLICA_ADDRESS_SIZE]; /* under which it was added */
@@ -295,6 +298,9 @@ struct view replica_last_loaded(const struct replica *replica);
 
 struct replica_statistics {
     uint64_t applied_index, last_index, term;
+    /* The last entry that this member has acknowledged. Its term is 0 where it is not known. */
+    uint64_t stored_index, acknowledged_term;
+    bool is_intact; /* A log without authentication is taken on trust. */
     uint64_t entries_proposed, commands_proposed; /* since the start */
     uint64_t snapshots_taken, snapshots_restored;
     uint64_t disk_free; /* bytes */

@@ -134,9 +134,10 @@ struct replica {
     uint64_t disk_free;
     bool is_disk_low;
 
-    struct promise *promises; /* entries that are not acknowledged yet, in order */
-    uint64_t mattering_index; /* no entry after it matters */
-    uint64_t promised_term;   /* of the last entry that this run has appended */
+    struct promise *promises;   /* entries that are not acknowledged yet, in order */
+    uint64_t mattering_index;   /* no entry after it matters */
+    uint64_t promised_term;     /* of the last entry that this run has appended */
+    uint64_t acknowledged_term; /* as in replica_statistics */
     int (*append_stored)(struct raft_io *io, struct raft_io_append *request,
                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done);
 

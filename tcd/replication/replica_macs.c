@@ -51,6 +51,12 @@ void replica_anchor_vote(struct replica *replica, uint64_t term, uint64_t vote)
     anchor_report(replica, false);
 }
 
+void replica_mark_intact(struct replica *replica)
+{
+    replica->macs.anchor.is_intact = true;
+    anchor_report(replica, false);
+}
+
 /* --- entries --- */
 
 struct linked_append {
@@ -138,6 +144,7 @@ static int truncate_linked(struct raft_io *io, raft_index index)
     require(replica, macs->chain.first < index && index <= macs->chain.last + 1);
     if (index <= macs->chain.last) {
         macs->chain.last = index - 1;
+        macs->anchor.is_intact = false;
         appends_limit(macs, index - 1);
         anchor_move(replica, MIN(macs->anchor.index, index - 1), true);
     }
@@ -178,6 +185,7 @@ static void installation_begin(struct replica *replica, uint64_t index)
     require(replica, log_chain_begin(&replica->macs.chain, index, &link) == STATUS_OK);
     appends_limit(&replica->macs, 0);
     replica->macs.anchor.installing_index = index;
+    replica->macs.anchor.is_intact = false;
     anchor_report(replica, true);
 }
 
@@ -262,7 +270,9 @@ static int load_linked(struct raft_io *io, raft_term *term, raft_id *vote,
         loaded_log_free(&log);
         return RAFT_CORRUPT;
     }
-    macs->anchor = (struct log_anchor){.term = *term, .vote = *vote};
+    macs->anchor =
+        (struct log_anchor){.term = *term, .vote = *vote, .is_intact = macs->anchor.is_intact};
+    replica->acknowledged_term = log.count > 0 ? log.entries[log.count - 1].term : 0;
     entropy_fill(macs->anchor.run.bytes, SHA256_SIZE);
     anchor_move(replica, macs->chain.last, true);
     return 0;

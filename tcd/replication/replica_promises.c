@@ -13,6 +13,7 @@ struct promise {
     struct raft_io_append request;
     struct raft_io_append *outer;
     raft_io_append_cb done;
+    uint64_t term; /* of its last entry */
     bool matters, is_on_disk, is_kept;
 };
 
@@ -34,6 +35,10 @@ static void promises_flush(struct replica *replica)
         struct raft_io_append *outer = first->outer;
         raft_io_append_cb done = first->done;
 
+        if (replica->acknowledged_term != first->term) {
+            replica->acknowledged_term = first->term;
+            replica->said_ms = 0; /* A new leader waits to hear this. */
+        }
         replica->promises = first->next;
         free(first);
         done(outer, 0);
@@ -105,6 +110,7 @@ static int append_promise(struct raft_io *io, struct raft_io_append *outer,
     }
     *promise = (struct promise){.replica = replica, .outer = outer, .done = done};
     promise->request.data = promise;
+    promise->term = entries[count - 1].term;
     if (replica_is_authenticated(replica)) {
         promise->matters = entries[count - 1].term != replica->promised_term;
         replica->promised_term = entries[count - 1].term;

@@ -256,6 +256,7 @@ static void on_tick(void *argument)
     }
     addresses_tick(tcd, time_boot_ms());
     own_pcrs_tick(&tcd->own_pcrs, tcd->host, tcd_registry(tcd));
+    rollback_check_tick(tcd, time_boot_ms());
     leadership_tick(&tcd->leadership, time_boot_ms());
     levels_settle(&tcd->levels, time_boot_ms());
     survivor_tick(tcd);
@@ -338,6 +339,7 @@ static void on_leadership(void *argument, bool is_leader, uint64_t term)
 
     log_event(LOG_NOTICE, is_leader ? "leading" : "following", "member=%s term=%llu",
               tcd->config.member, (unsigned long long)term);
+    rollback_check_restart(tcd, is_leader, time_boot_ms());
     leases_restart(tcd->leases, tcd_registry(tcd), time_boot_ms());
     evidence_tap_clear(tcd->evidence_tap);
     vm_orders_restart(tcd->vm_orders, time_boot_ms());
@@ -443,8 +445,10 @@ static void on_in_force(void *argument, struct in_force *in_force)
 
 static bool matters(void *argument, struct view command)
 {
-    (void)argument;
-    return command_takes_trust(command);
+    const struct tcd *tcd = argument;
+
+    return command_takes_trust(command) ||
+           (tcd->anchor && command_guards_replay(command, registry_level(tcd_registry(tcd))));
 }
 
 static void keep(void *argument, void (*done)(void *done_argument), void *done_argument)
@@ -808,9 +812,14 @@ static void finish(struct tcd *tcd)
     backups_close(tcd->backups);
     daemon_end_within(TPM_PATIENCE_S);
     host_close(tcd->host);
+    daemon_end_within(0);
+    /* Only now has the TPM's thread stopped changing the anchor. */
+    if (tcd->anchor && tcd->state_keeper && state_anchor_mark_stop(tcd->anchor) != STATUS_OK) {
+        log_event(LOG_WARNING, "stop-not-marked",
+                  "hint=\"check the drive; the next start counts as one after a crash\"");
+    }
     state_keeper_free(tcd->state_keeper);
     state_anchor_free(tcd->anchor);
-    daemon_end_within(0);
     reference_sets_free(tcd->reference_sets);
     node_server_free(tcd->node_server);
     console_relay_free(tcd->console_relay);

@@ -19,6 +19,7 @@
 #include "tcd/server/chores.h"
 #include "tcd/server/config.h"
 #include "tcd/server/epoch_switch.h"
+#include "tcd/server/rollback_check.h"
 #include "tcd/server/rotation.h"
 #include "tcd/state/split_bundle.h"
 
@@ -61,6 +62,7 @@ struct tcd {
     /* Only on a closed member (closed_member.h). */
     struct member_drive *drive;
     struct state_anchor *anchor;
+    struct rollback_check rollback_check;
     uint64_t founding_number;
     char log_fault[REPLICA_ERROR_SIZE]; /* why its log was refused; main() passes it to one start */
 

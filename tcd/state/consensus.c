@@ -27,7 +27,7 @@ bool consensus_leads(const struct consensus *consensus)
 {
     return consensus->calls->is_leader(consensus) && consensus_is_in_its_era(consensus) &&
            !consensus->starts_again && !is_behind_its_seed(consensus) &&
-           !consensus_has_handed_over(consensus);
+           !consensus_has_handed_over(consensus) && !consensus->is_checking_rollback;
 }
 
 const char *consensus_leader_address(const struct consensus *consensus)
@@ -73,12 +73,17 @@ static uint64_t call_leader(const struct consensus *consensus)
 static void call_propose(const struct consensus *consensus, struct command *command,
                          proposal_done done, void *argument)
 {
+    if (consensus->is_checking_rollback) {
+        done(argument, STATUS_NOT_LEADER, NULL);
+        return;
+    }
     propose(consensus->replica, command, done, argument);
 }
 
 static enum status call_read(const struct consensus *consensus, replica_done done, void *argument)
 {
-    return replica_read(consensus->replica, done, argument);
+    return consensus->is_checking_rollback ? STATUS_NOT_LEADER
+                                           : replica_read(consensus->replica, done, argument);
 }
 
 static enum status call_step_down(const struct consensus *consensus, uint64_t raft_id,

@@ -42,6 +42,7 @@ struct consensus {
      * NULL until it belongs to a cluster. */
     struct in_force *kept;
     bool starts_again; /* the member is about to restart from its disk, and decides nothing more */
+    bool is_checking_rollback; /* it was elected, but may not serve yet (tcd/members/rollback.h) */
 };
 
 /* The calls that use `machine` and `replica`. Without a log, nobody leads. */

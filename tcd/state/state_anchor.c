@@ -18,11 +18,12 @@ enum {
 };
 
 struct state_anchor {
-    char path[PATH_MAX];
+    char path[PATH_MAX], mark_path[PATH_MAX];
     struct secret key;
     pthread_mutex_t lock; /* For the file, and all fields below. */
     uint64_t number;
     struct log_anchor log;
+    struct digest mac; /* Of the file that was last written. */
     struct bytes files[ANCHORED_COUNT];
 };
 
@@ -48,9 +49,11 @@ enum status state_anchor_new(const char *directory, struct view key, uint64_t nu
     }
     *anchor = (struct state_anchor){.lock = PTHREAD_MUTEX_INITIALIZER, .number = number};
     (void)snprintf(anchor->path, sizeof anchor->path, "%s/number", directory);
+    (void)snprintf(anchor->mark_path, sizeof anchor->mark_path, "%s/stopped", directory);
     /* Nothing from an earlier log of this member continues a random link. */
     entropy_fill(anchor->log.link.bytes, SHA256_SIZE);
     TRY(secret_copy(key, &anchor->key));
+    anchor->log.is_intact = true; /* Nothing was acknowledged under its new Raft id. */
     *ret_anchor = TAKE(anchor);
     return STATUS_OK;
 }
@@ -77,10 +80,9 @@ enum status state_anchor_parse(struct view file, struct anchor_content *ret_cont
 }
 
 /* The caller holds the lock. */
-static enum status save(const struct state_anchor *anchor)
+static enum status save(struct state_anchor *anchor)
 {
     OWN(writer) struct writer writer = writer_new(FILE_SIZE_MAX);
-    struct digest mac;
 
     writer_view(&writer, view_string(MAGIC));
     writer_u64(&writer, anchor->number);
@@ -93,10 +95,26 @@ static enum status save(const struct state_anchor *anchor)
     for (size_t i = 0; i < ANCHORED_COUNT; i++) {
         writer_sized32(&writer, bytes_view(&anchor->files[i]));
     }
-    mac = hmac_sha256(secret_view(&anchor->key), (struct view){writer.data, writer.size});
-    writer_view(&writer, digest_view(&mac));
+    anchor->mac = hmac_sha256(secret_view(&anchor->key), (struct view){writer.data, writer.size});
+    writer_view(&writer, digest_view(&anchor->mac));
     TRY(writer.status);
     return file_replace(anchor->path, (struct view){writer.data, writer.size});
+}
+
+static struct digest mark_of(const struct state_anchor *anchor, const struct digest *mac)
+{
+    const struct view pieces[] = {view_string("TCCPSTOP"), digest_view(mac)};
+
+    return hmac_sha256_list(secret_view(&anchor->key), pieces, ARRAY_SIZE(pieces));
+}
+
+static bool is_marked(const struct state_anchor *anchor, const struct digest *mac)
+{
+    const struct digest mark = mark_of(anchor, mac);
+    OWN(bytes) struct bytes file = {0};
+
+    return file_read(anchor->mark_path, SHA256_SIZE, &file) == STATUS_OK &&
+           secret_equal(digest_view(&mark), bytes_view(&file));
 }
 
 enum status state_anchor_load(const char *directory, struct view key,
@@ -122,6 +140,7 @@ enum status state_anchor_load(const char *directory, struct view key,
     }
     anchor->number = content.number;
     anchor->log = content.log;
+    anchor->log.is_intact = is_marked(anchor, &mac);
     for (size_t i = 0; i < ANCHORED_COUNT; i++) {
         TRY(bytes_copy(content.files[i], &anchor->files[i]));
     }
@@ -139,6 +158,21 @@ static enum status unlock(struct state_anchor *anchor, enum status result)
 {
     (void)pthread_mutex_unlock(&anchor->lock);
     return result;
+}
+
+enum status state_anchor_mark_stop(struct state_anchor *anchor)
+{
+    struct digest mark;
+    enum status status;
+
+    if (!anchor->log.is_intact) {
+        return STATUS_OK;
+    }
+    lock(anchor);
+    status = save(anchor);
+    mark = mark_of(anchor, &anchor->mac);
+    TRY(unlock(anchor, status));
+    return file_replace(anchor->mark_path, digest_view(&mark));
 }
 
 uint64_t state_anchor_number(struct state_anchor *anchor)

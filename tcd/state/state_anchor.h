@@ -9,6 +9,8 @@
  * - The file is read once, at the start. After that the copy in memory decides.
  * - It is replaced as a whole, so its parts cannot be mixed with older ones.
  * - It never names the number 0, which would match any TPM.
+ * - The file "stopped" beside it is the stop mark: a MAC of the anchor that a clean stop wrote for
+ *   an intact log. It fits no other anchor, and each start outdates that one before it speaks.
  * - The loop and the TPM's thread may use it at the same time.
  */
 #ifndef TCCP_TCD_STATE_ANCHOR_H
@@ -29,6 +31,9 @@ WARN_UNUSED enum status state_anchor_new(const char *directory, struct view key,
 /* Returns STATUS_UNTRUSTED if the file is missing, or was not written under this key. */
 WARN_UNUSED enum status state_anchor_load(const char *directory, struct view key,
                                           struct state_anchor **ret_anchor);
+
+/* After the log was closed: stores its end and the stop mark, if the log is intact. */
+WARN_UNUSED enum status state_anchor_mark_stop(struct state_anchor *anchor);
 
 /* For state_number.c. The new number is durable when the call returns. */
 uint64_t state_anchor_number(struct state_anchor *anchor);

@@ -322,6 +322,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_REFERENCE_CHUNK:
     case COMMAND_LEVEL_RAISED:
     case COMMAND_BACKUP_FETCHED:
+    case COMMAND_ROLLBACK_SUSPECTED:
     case COMMAND_HANDED_OVER:
     case COMMAND_NODE_CORDONED:
     case COMMAND_TOMBSTONES_PURGED:

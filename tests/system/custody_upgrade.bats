@@ -134,6 +134,11 @@ old_start() {
     perimeter_ctl perimeter apply --endorsement request.endorsement --wait
 }
 
+@test "below level 8, a suspected rollback is only noted in the audit log" {
+    perimeter_ctl audit list --kind audit-note -o json | grep rollback-suspected
+    [ "$(perimeter_json .rollback_suspected_at status)" = null ]
+}
+
 tc1_confirms() {
     renewal_ask tc1 request || return
     endorse 1 -o json 2>warnings | jq -e '.unconfirmed_members == ["tc2"]'

@@ -267,7 +267,7 @@ TESTS += %D%/host.bats
 LONG_TESTS += %D%/host_update.bats
 
 # Closed members, without booting a host.
-TESTS += %D%/closed_member.bats
+TESTS += %D%/closed_member.bats %D%/rollback.bats
 LONG_TESTS += %D%/closed_members.bats
 check_PROGRAMS += tests/support/tools/member_init
 tests_support_tools_member_init_LDADD = $(LINK_TCD)

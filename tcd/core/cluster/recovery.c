@@ -1,5 +1,6 @@
 #include "tcd/core/cluster/recovery.h"
 
+#include "lib/base/arithmetic.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/cluster/rotation.h"
@@ -114,6 +115,33 @@ enum refusal_code recovery_note_backup(struct registry *registry, const struct c
     digest_touch_perimeter(registry);
     audit_begin(registry);
     audit_digest(registry, "backup", &command->backup_fetched.id);
+    return REFUSAL_NONE;
+}
+
+/* --- ROLLBACK_SUSPECTED --- */
+
+enum refusal_code recovery_suspect_rollback(struct registry *registry,
+                                            const struct command *command)
+{
+    struct perimeter *perimeter = &registry->perimeter;
+    struct vm *vm;
+    size_t cursor = 0;
+
+    if (!perimeter->adopted) {
+        return state_refuse(registry, REFUSAL_NOT_READY, "no perimeter was adopted");
+    }
+    /* Clients tell suspicions apart by this time, and the operator can stop the clock. */
+    perimeter->rollback_suspected_s =
+        max_u64(registry->time_s, perimeter->rollback_suspected_s + 1);
+    digest_touch_perimeter(registry);
+    /* Customers can read only the entries about their own VMs, so each VM gets one. */
+    while ((vm = table_next(&registry->vms, &cursor))) {
+        if (vm->state != VM_DELETED) {
+            suspension_suspect_rollback(registry, vm);
+        }
+    }
+    audit_begin(registry);
+    audit_number(registry, "term", command->rollback_suspected.term);
     return REFUSAL_NONE;
 }
 

@@ -33,7 +33,9 @@ struct sighting {
 const struct sighting *recovery_choose(const struct vm *vm, const struct sighting *sightings,
                                        size_t count);
 
-/* Internal to the core: COMMAND_BACKUP_FETCHED, COMMAND_RECOVERED and COMMAND_VM_LOCATED. */
+/* Internal to the core: ROLLBACK_SUSPECTED, BACKUP_FETCHED, RECOVERED and VM_LOCATED. */
+enum refusal_code recovery_suspect_rollback(struct registry *registry,
+                                            const struct command *command);
 enum refusal_code recovery_note_backup(struct registry *registry, const struct command *command);
 enum refusal_code recovery_apply(struct registry *registry, const struct command *command);
 enum refusal_code recovery_locate(struct registry *registry, const struct command *command);

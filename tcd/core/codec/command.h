@@ -44,6 +44,7 @@
     X(REFERENCE_CHUNK, "reference-chunk", 0, BY_OPERATOR)                                          \
     X(LEVEL_RAISED, "level-raised", 0, BY_OPERATOR)                                                \
     X(RECOVERED, "recovered", 0, 0)                                                                \
+    X(ROLLBACK_SUSPECTED, "rollback-suspected", 0, 0)                                              \
     X(HANDED_OVER, "handed-over", RESTS_MANIFEST | RESTS_EPOCH, BY_OPERATOR)                       \
     X(BACKUP_FETCHED, "backup-fetched", 0, BY_OPERATOR | BY_AUDITOR)                               \
     X(NETWORK_ADDED, "network-added", 0, BY_OPERATOR)                                              \
@@ -481,6 +482,9 @@ struct command {
             uint64_t epoch, succession;
         } backup_fetched;
         struct {
+            uint64_t term;
+        } rollback_suspected;
+        struct {
             uint64_t epoch;
             struct view former_seeds, closed_members;
         } handed_over;
@@ -623,6 +627,8 @@ void read_command_cleanup(struct command *command);
 /* Whether the bytes hold a command that ends trust in somebody, or says who votes: one that a
  * member must never forget. False for anything that is no command. Cheap. */
 bool command_takes_trust(struct view command);
+/* Likewise for what else a closed member must never forget while its state is at this level. */
+bool command_guards_replay(struct view command, uint32_t level);
 
 /*
  * Serialises a command, which may be one on the stack whose views point anywhere; `digest`,

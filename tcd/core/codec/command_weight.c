@@ -2,6 +2,7 @@
 
 #include "lib/base/envelope.h"
 #include "proto/command.pb-c.h"
+#include "tcd/core/codec/level.h"
 
 enum { ACTOR_FIELD = 4, KIND_FIELD_MIN = 10 };
 
@@ -31,4 +32,20 @@ bool command_takes_trust(struct view command)
         }
     }
     return false;
+}
+
+/* The operator can hold the level below the one at which saved memory is doubted. Until then no
+ * grant may be forgotten, which wears the TPM more, and a rollback must not lower the level. */
+bool command_guards_replay(struct view command, uint32_t level)
+{
+    struct reader reader = reader_of(command);
+    struct view content;
+    uint32_t field;
+
+    do {
+        field = envelope_next_field(&reader, &content);
+    } while (field != 0 && field < KIND_FIELD_MIN);
+    return field == TCCP__LOG__COMMAND__KIND_LEVEL_RAISED ||
+           field == TCCP__LOG__COMMAND__KIND_ROLLBACK_SUSPECTED ||
+           (field == TCCP__LOG__COMMAND__KIND_GRANT_ISSUED && level < LEVEL_ROLLBACKS);
 }

@@ -136,7 +136,7 @@ static bool suspension_is_empty(const void *part)
 
     return suspension->phase == SUSPENSION_NONE && suspension->wake == WAKE_ON_REQUEST &&
            suspension->largest_size == 0 && suspension->former_start == 0 &&
-           suspension->former_grant == 0;
+           suspension->former_grant == 0 && suspension->doubt == DOUBT_NONE;
 }
 
 static bool baseline_is_empty(const void *baseline)
@@ -438,6 +438,8 @@ BODY(BACKUP_FETCHED, backup_fetched,
     DIGEST(id, backup_fetched.id),
     VALUE(epoch, backup_fetched.epoch),
     VALUE(succession, backup_fetched.succession));
+BODY(ROLLBACK_SUSPECTED, rollback_suspected,
+    VALUE(term, rollback_suspected.term));
 BODY(RECOVERED, recovered,
     VALUE_IN(era, recovered.era, 0, ERA_MAX),
     NAME(member, recovered.member),
@@ -760,6 +762,7 @@ LAYOUT(perimeter_record, struct perimeter,
     VALUE(expired, expired),
     VALUE(era, era),
     VALUE(manifest_version_min, manifest_version_min),
+    VALUE(rollback_suspected_s, rollback_suspected_s),
     VALUE(backup_fetched_s, backup.fetched_s),
     VALUE(backup_epoch, backup.epoch),
     VALUE(backup_succession, backup.succession),
@@ -892,6 +895,7 @@ static LAYOUT(suspension_record, struct vm_suspension,
     VALUE_IN(wake, wake, 0, WAKE_AFTER_SHUTDOWN),
     VALUE(size, size),
     VALUE_IN(largest_size, largest_size, 0, DISK_SIZE_MAX),
+    VALUE_IN(doubt, doubt, 0, DOUBT_LAST_RUN),
     VALUE(former_start, former_start),
     VALUE(former_grant, former_grant));
 

@@ -30,7 +30,8 @@ uint64_t suspension_generation(const struct vm *vm)
 
 bool suspension_is_in_doubt(const struct registry *registry, const struct vm *vm)
 {
-    return suspension_is_saved(vm) && era_of(vm->granted_generation) < registry->perimeter.era;
+    return suspension_is_saved(vm) && (vm->suspension.doubt == DOUBT_LAST_RUN ||
+                                       era_of(vm->granted_generation) < registry->perimeter.era);
 }
 
 bool suspension_ends_by_itself(const struct vm *vm)
@@ -77,6 +78,16 @@ static void phase_enter(struct registry *registry, struct vm *vm, enum suspensio
     suspension->size = phase == SUSPENSION_NONE ? 0 : vm->memory_size;
     suspension->largest_size = max_u64(suspension->largest_size, suspension->size);
     vm_count(registry, vm);
+}
+
+static void await_consent(struct vm *vm)
+{
+    vm->suspension.doubt = DOUBT_LAST_RUN;
+    vm->suspension.wake = WAKE_ON_REQUEST;
+    state_text(
+        vm->detail, sizeof vm->detail,
+        "the coordinator may have been rolled back, and may have forgotten a resume: only an "
+        "owner can resume it, with --accept-replay");
 }
 
 /* --- commands --- */
@@ -141,16 +152,22 @@ enum refusal_code suspension_fail(struct registry *registry, const struct comman
 enum refusal_code suspension_find(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
+    const bool needs_consent = vm->suspension.doubt != DOUBT_NONE && !suspension_is_saved(vm);
 
     TRY_VERDICT(vm_check_owner(registry, vm, command));
     if (!suspension_may_be_found(vm, command->vm.saved_generation)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "that memory may not be resumed");
     }
     phase_enter(registry, vm, SUSPENSION_SAVED, WAKE_WHEN_PLACED);
-    state_text(vm->detail, sizeof vm->detail, "");
-    disk_restart(registry, vm);
-    vm_decide(registry, vm, VM_LAUNCHING);
-    vm->start_generation = vm->generation;
+    if (needs_consent) {
+        await_consent(vm);
+        vm_decide_stopped(registry, vm);
+    } else {
+        state_text(vm->detail, sizeof vm->detail, "");
+        disk_restart(registry, vm);
+        vm_decide(registry, vm, VM_LAUNCHING);
+        vm->start_generation = vm->generation;
+    }
     audit_number(registry, "saved-generation", command->vm.saved_generation);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
@@ -174,7 +191,9 @@ enum refusal_code suspension_check_command(struct registry *registry, const stru
     if (kind == COMMAND_RESTART_AUTHORIZED && suspension_is_in_doubt(registry, vm) &&
         !vm_is_owned_by(vm, actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
-                            "it was suspended before a recovery, so only an owner can resume it");
+                            "it was suspended before %s, so only an owner can resume it",
+                            vm->suspension.doubt == DOUBT_LAST_RUN ? "a suspected rollback"
+                                                                   : "a recovery");
     }
     if (suspension_is_saved(vm) && conflicts[kind]) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is %s",
@@ -229,6 +248,9 @@ bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_caus
         state_text(vm->detail, sizeof vm->detail,
                    "its host is under maintenance; it resumes by itself when a node is available");
     }
+    if (suspension->doubt == DOUBT_LAST_RUN) {
+        await_consent(vm);
+    }
     phase_enter(registry, vm, SUSPENSION_SAVED, suspension->wake);
     return true;
 }
@@ -281,6 +303,29 @@ void suspension_doubt(struct vm *vm)
     }
 }
 
+void suspension_suspect_rollback(struct registry *registry, struct vm *vm)
+{
+    if (suspension_is_saved(vm)) {
+        await_consent(vm);
+    } else if (suspension_is_supported(vm)) {
+        vm->suspension.doubt = DOUBT_LAST_RUN;
+    }
+    /* The lost history may have granted this very resume, and used up any consent with it. */
+    if (suspension_is_saved(vm) && vm->state == VM_LAUNCHING) {
+        vm_decide_stopped(registry, vm);
+        digest_touch_vm(registry, vm);
+    } else {
+        vm_note_aside(registry, vm);
+    }
+}
+
+void suspension_confirm_run(struct vm *vm)
+{
+    if (vm->suspension.doubt == DOUBT_LAST_RUN) {
+        vm->suspension.doubt = DOUBT_FOUND_MEMORY;
+    }
+}
+
 static bool phase_fits_state(const struct vm *vm)
 {
     switch (vm->suspension.phase) {
@@ -301,7 +346,8 @@ void suspension_follow_state(struct vm *vm)
         vm->suspension.former_grant = 0;
     }
     if (!phase_fits_state(vm)) {
-        vm->suspension = (struct vm_suspension){.largest_size = vm->suspension.largest_size};
+        vm->suspension = (struct vm_suspension){.doubt = vm->suspension.doubt,
+                                                .largest_size = vm->suspension.largest_size};
     }
 }
 

@@ -8,6 +8,8 @@
  *   which changes that number, so no saved memory is resumed twice.
  * - Until that grant, a resume that fails leaves the VM suspended. The grant is taken back only if
  *   its holder, in good standing, reports that the VM has ended and that the guest never ran.
+ * - After a suspected rollback, memory resumes without an owner's consent only if its node has
+ *   proved that the guest ran later, and has then reported the suspension.
  * - The CPUs, the memory size and the set of disks do not change while the memory is saved.
  */
 #ifndef TCCP_CORE_SUSPENSION_H
@@ -21,7 +23,7 @@ bool suspension_is_supported(const struct vm *vm);
 bool suspension_is_saved(const struct vm *vm);
 /* The label of the memory that its next start may load, or 0 if it has to boot. */
 uint64_t suspension_generation(const struct vm *vm);
-/* Whether it was suspended before a recovery, which may have forgotten a resume. */
+/* Whether a recovery or a rollback may have forgotten a resume of its saved memory. */
 bool suspension_is_in_doubt(const struct registry *registry, const struct vm *vm);
 /* Whether the coordinator resumes it as soon as a node takes it. */
 bool suspension_ends_by_itself(const struct vm *vm);
@@ -49,6 +51,10 @@ void suspension_grant(struct registry *registry, struct vm *vm);
 void suspension_discard(struct vm *vm);
 /* Called by a recovery, after which the state may have forgotten a resume. */
 void suspension_doubt(struct vm *vm);
+/* Applies ROLLBACK_SUSPECTED to one VM, and writes its audit entry. */
+void suspension_suspect_rollback(struct registry *registry, struct vm *vm);
+/* Called when its node has proved to the present leader that the guest runs. */
+void suspension_confirm_run(struct vm *vm);
 /* Called when the VM's state has changed, while the VM is not counted. */
 void suspension_follow_state(struct vm *vm);
 bool suspension_is_consistent(const struct vm *vm);

@@ -270,6 +270,7 @@ enum refusal_code vm_launched(struct registry *registry, const struct command *c
     }
     vm->measurement = command->vm.measurement;
     vm->proof = command->vm.proof;
+    suspension_confirm_run(vm);
     vm_note(registry, vm, VM_RUNNING);
     audit_digest(registry, "measurement", &vm->measurement);
     audit_digest(registry, "proof", &vm->proof);

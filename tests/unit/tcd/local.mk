@@ -20,6 +20,7 @@ UNIT_TCD = \
 	tests/unit/tcd/members/test_leadership \
 	tests/unit/tcd/members/test_levels \
 	tests/unit/tcd/members/test_peers \
+	tests/unit/tcd/members/test_rollback \
 	tests/unit/tcd/nodes/test_console_relay \
 	tests/unit/tcd/nodes/test_console_routes \
 	tests/unit/tcd/nodes/test_evidence_budget \
@@ -101,6 +102,7 @@ tests_unit_tcd_test_joining_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_members_test_leadership_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_members_test_conditions_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_members_test_peers_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_members_test_rollback_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_leases_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_keys_test_quoter_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_tcd_keys_test_quoter_LDADD = $(LINK_SWTPM) $(LINK_TCD) $(LINK_TEST)

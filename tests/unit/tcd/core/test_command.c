@@ -45,6 +45,23 @@ TEST(an_unknown_kind_or_field_is_unsupported)
     command_free(command);
 }
 
+static bool guards_replay(enum command_kind kind, uint32_t level)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    assert_ok(command_encode(&(struct command){.kind = kind, .time_s = 1700000000}, &bytes));
+    return command_guards_replay(bytes_view(&bytes), level);
+}
+
+TEST(no_grant_may_be_forgotten_until_the_level_has_risen_for_good)
+{
+    assert_true(guards_replay(COMMAND_GRANT_ISSUED, 7));
+    assert_true(guards_replay(COMMAND_LEVEL_RAISED, 7));
+    assert_true(guards_replay(COMMAND_ROLLBACK_SUSPECTED, 8));
+    assert_false(guards_replay(COMMAND_GRANT_ISSUED, 8));
+    assert_false(guards_replay(COMMAND_SESSION_OPENED, 7));
+}
+
 static bool takes_trust(enum command_kind kind, bool has_actor)
 {
     struct command command = {.kind = kind, .time_s = 1700000000};

@@ -292,6 +292,69 @@ TEST(after_a_recovery_only_an_owner_resumes_it)
     assert_true(disk_order_of(&vm()->disk).must_resume);
 }
 
+static void suspect_rollback(void)
+{
+    assert_done(fixture_command(&fixture, COMMAND_ROLLBACK_SUSPECTED));
+}
+
+static void assert_needs_consent(void)
+{
+    assert_state("stopped");
+    assert_true(suspension_is_in_doubt(fixture.registry, vm()));
+    assert_false(suspension_ends_by_itself(vm()));
+    assert_verdict_as(FIXTURE_OPERATOR, OF_VM_AT(COMMAND_RESTART_AUTHORIZED, ALONE),
+                      "not-authorized");
+    assert_string_equal(start_on(ALONE), "none");
+    assert_true(disk_order_of(&vm()->disk).must_resume);
+}
+
+TEST(each_suspected_rollback_needs_a_consent_of_its_own)
+{
+    uint64_t first_s;
+
+    run_with(ALONE, true);
+    end_saved(vm()->generation);
+    suspect_rollback();
+    first_s = registry_perimeter(fixture.registry)->rollback_suspected_s;
+    assert_needs_consent();
+    assert_done(opened(at(WRITTEN)));
+    suspect_rollback();
+    assert_true(registry_perimeter(fixture.registry)->rollback_suspected_s > first_s);
+    assert_needs_consent();
+}
+
+TEST(a_suspension_that_is_reported_after_a_rollback_may_be_an_old_one)
+{
+    run_with(ALONE, true);
+    suspect_rollback();
+    assert_string_equal(request_by(FIXTURE_OPERATOR, true), "none");
+    end_saved(vm()->generation);
+    assert_needs_consent();
+}
+
+TEST(memory_that_is_found_after_a_rollback_may_be_from_the_lost_history)
+{
+    run_with(ALONE, true);
+    suspect_rollback();
+    assert_done(OF_VM(COMMAND_LAUNCHED));
+    assert_string_equal(request_by(FIXTURE_OPERATOR, true), "none");
+    fence(ALONE);
+    fixture_register(&fixture, ALONE);
+    assert_string_equal(start_on(ALONE), "none");
+    assert_string_equal(find(vm()->granted_generation), "none");
+    assert_needs_consent();
+}
+
+TEST(a_guest_that_has_run_since_the_rollback_resumes_by_itself)
+{
+    run_with(ALONE, true);
+    suspect_rollback();
+    assert_done(OF_VM(COMMAND_LAUNCHED));
+    end_saved(vm()->generation);
+    assert_false(suspension_is_in_doubt(fixture.registry, vm()));
+    assert_true(suspension_ends_by_itself(vm()));
+}
+
 TEST(a_copy_that_a_recovery_finds_has_used_the_memory_up)
 {
     struct command located;

@@ -34,6 +34,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_LEVEL_RAISED] = "",
     [COMMAND_RECOVERED] = "",
     [COMMAND_BACKUP_FETCHED] = "",
+    [COMMAND_ROLLBACK_SUSPECTED] = "",
     [COMMAND_HANDED_OVER] = "manifest epoch",
     [COMMAND_NETWORK_ADDED] = "",
     [COMMAND_NETWORK_REMOVED] = "",
@@ -425,6 +426,9 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         fixture_raise_level(fixture->registry);
         command.handed_over.epoch = 9;
         command.handed_over.former_seeds = view_string("seeds");
+        break;
+    case COMMAND_ROLLBACK_SUSPECTED:
+        fixture_raise_level(fixture->registry);
         break;
     case COMMAND_BACKUP_FETCHED:
         fixture_raise_level(fixture->registry);

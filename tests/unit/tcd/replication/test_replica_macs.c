@@ -355,8 +355,10 @@ TEST(a_power_cut_at_each_step_of_a_truncation_is_not_tampering)
     OWN(saved) struct saved witness = {0};
     struct log_anchor during;
 
+    replica_mark_intact(member.fixture->replica);
     entry_send(&member, 4, 2, 1);
     during = member.stored;
+    assert_false(during.is_intact);
     witness = save(&member, "witness");
     stop_when_written(&member);
     start(&member, NULL);
@@ -385,6 +387,7 @@ static void installation_cut(uint64_t index)
     OWN(saved) struct saved witness = {0};
     struct log_anchor during;
 
+    replica_mark_intact(member.fixture->replica);
     deliver(&member, (struct raft_message){.type = RAFT_INSTALL_SNAPSHOT,
                                            .install_snapshot = {.term = 2,
                                                                 .last_index = index,
@@ -393,6 +396,7 @@ static void installation_cut(uint64_t index)
                                                                 .conf_index = 1,
                                                                 .data = data}});
     during = member.stored;
+    assert_false(during.is_intact);
     witness = save(&member, "witness");
     stop_when_written(&member);
     start(&member, NULL);
