@@ -3,16 +3,17 @@
  *
  *     bench/watch FOLDER COMMAND [ARGUMENT...]
  *
- * FOLDER is where overlays of VMs that may migrate lie; it is empty before. Prints
+ * FOLDER is the node's directory for ephemeral disks, and holds none before. The disk engine writes
+ * before the guest does, so the disk is watched from the command's end on. Prints
  *
- *     launch_ms   from the start of the command until the guest's disk has grown
+ *     launch_ms   from the start of the command until the guest has written to its disk
  *     command_ms  from its start to its end
  *
  * Exits with the command's status, or 1 when the guest never wrote.
  */
 #include "bench/sign_of_life.h"
 
-#include <dirent.h>
+#include <glob.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,21 +23,37 @@
 #include <time.h>
 #include <unistd.h>
 
-/* The overlay, once it has its name: until then its maker still writes to it. */
-static bool overlay_find(const char *folder, char ret_path[PATH_MAX])
+/* The log of an ephemeral disk has no name, so this finds a descriptor of it. */
+static bool log_find(const char *folder, char ret_path[PATH_MAX])
 {
-    DIR *files = opendir(folder);
-    const struct dirent *file;
+    glob_t links = {0};
     bool is_found = false;
 
-    while (files && !is_found && (file = readdir(files))) {
-        is_found = file->d_name[0] != '.' && !strstr(file->d_name, ".new") &&
-                   snprintf(ret_path, PATH_MAX, "%s/%s", folder, file->d_name) < PATH_MAX;
+    (void)glob("/proc/[0-9]*/fd/*", GLOB_NOSORT, NULL, &links);
+    for (size_t i = 0; !is_found && i < links.gl_pathc; i++) {
+        char target[PATH_MAX] = "";
+
+        is_found = readlink(links.gl_pathv[i], target, sizeof target - 1) > 0 &&
+                   strncmp(target, folder, strlen(folder)) == 0 &&
+                   strstr(target, ".log (deleted)") &&
+                   snprintf(ret_path, PATH_MAX, "%s", links.gl_pathv[i]) < PATH_MAX;
     }
-    if (files) {
-        (void)closedir(files);
-    }
+    globfree(&links);
     return is_found;
+}
+
+/* The log is extended in advance, so only its modification time shows a write. */
+static bool log_has_changed(const char *path, struct timespec *first)
+{
+    struct stat about;
+
+    if (stat(path, &about) != 0) {
+        return false;
+    }
+    if (first->tv_sec == 0) {
+        *first = about.st_mtim;
+    }
+    return about.st_mtim.tv_sec != first->tv_sec || about.st_mtim.tv_nsec != first->tv_nsec;
 }
 
 static pid_t command_start(char *const arguments[])
@@ -56,7 +73,7 @@ static pid_t command_start(char *const arguments[])
 int main(int argc, char **argv)
 {
     const struct timespec pause = {.tv_nsec = SIGN_POLL_MS * 1000000L};
-    struct sign_of_life sign = {0};
+    struct timespec modified = {0};
     double begin_ms = bench_now_ms(), launch_ms = 0, command_ms = 0;
     char path[PATH_MAX] = "";
     int status = 0;
@@ -73,8 +90,8 @@ int main(int argc, char **argv)
     while (launch_ms == 0 || command_ms == 0) {
         double past_ms = bench_now_ms() - begin_ms;
 
-        if (launch_ms == 0 && (path[0] || overlay_find(argv[1], path)) &&
-            sign_of_life_seen(&sign, path)) {
+        if (launch_ms == 0 && command_ms != 0 && (path[0] || log_find(argv[1], path)) &&
+            log_has_changed(path, &modified)) {
             launch_ms = past_ms;
         }
         if (command_ms == 0 && waitpid(child, &status, WNOHANG) == child) {

@@ -16,6 +16,7 @@
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_owner.h"
 #include "cli/vm/vm_suspend.h"
+#include "lib/protocol/vm/guest_format.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,6 +53,7 @@ static const struct column columns[] = {
     {"SECOND KEY", "second_key", COLUMN_WIDE},
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
     {"PERSISTENT", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
+    {"AUTHENTICATED", "disk_authenticated", COLUMN_ALONE},
     {"VTPM", "vtpm", COLUMN_ALONE},
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
@@ -120,6 +122,8 @@ static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStat
     if (*vm->suspension) {
         value_set_string(object, "state", vm_state_word(vm));
     }
+    value_set_bool(object, "disk_authenticated",
+                   vm->disk_lasts || guest_format_has(vm->guest_version, FEATURE_EPHEMERAL_STORE));
     value_set(object, "addresses", addresses);
     value_set(object, "networks", networks);
     value_set(object, "second_disks", second_disks_value(vm));

@@ -500,6 +500,22 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     return EXIT_DONE;
 }
 
+/* The operator decides when hosts are upgraded, so -q does not hide this for a protected VM. */
+static void overlay_warn(const struct cli *cli, const struct vm_launch *launch, unsigned format)
+{
+    struct cli loud = *cli;
+
+    if (launch_record_disk_lasts(&launch->record) ||
+        guest_format_has(format, FEATURE_EPHEMERAL_STORE)) {
+        return;
+    }
+    loud.quiet = cli->quiet && !launch_policy_needs_closed_hosts(&launch->policy);
+    note(&loud,
+         "warning: the ephemeral disk of %s may not be authenticated, because members or nodes are "
+         "not upgraded yet. Use a persistent disk if changes to it must be detected",
+         launch->record.name);
+}
+
 /* Nobody finds out at the first stop that the disk is not what the default promises. */
 static void disk_warn(const struct cli *cli, const struct vm_launch *launch)
 {
@@ -621,6 +637,9 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
     CLI_TRY(record_begin(cli, &launch));
     CLI_TRY(ask(cli, &launch, &response));
     disk_warn(cli, &launch);
+    if (launch.has_setup) {
+        overlay_warn(cli, &launch, response->done->guest_version);
+    }
     if (launch.has_setup && !guest_format_has(response->done->guest_version, FEATURE_DISPLAY) &&
         launch.image.manifest.kernel.size == 0) {
         note(cli,

@@ -55,6 +55,8 @@ void disk_client_close(struct disk_client *client);
  * - LIST answers with the data disks that have a store.
  * - DROP flushes a data disk's store, if there is one, and gives up its copy, its key, its files
  *   and QEMU's socket. The state is closed only if a RELEASE came first.
+ * - RUN_EPHEMERAL replaces disk_client_run() for a disk whose state no coordinator remembers. The
+ *   store begins on empty files or, after a migration, in just the state that its source has sent.
  * An older tccp-disk answers LIST and CUT_ALL with STATUS_UNSUPPORTED, and keeps serving.
  */
 void disk_client_ask(struct disk_client *client, enum disk_request_kind kind,

@@ -101,7 +101,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const bool is_of_second = first_byte & KIND_OF_SECOND;
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_MEMORY_DROP ||
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_RUN_EPHEMERAL ||
         kind == (is_of_second ? DISK_REQUEST_LIST : DISK_REQUEST_DROP)) {
         return STATUS_MALFORMED;
     }

@@ -45,6 +45,7 @@ enum disk_request_kind {
     DISK_REQUEST_MEMORY_FIND,
     DISK_REQUEST_MEMORY_LOAD,
     DISK_REQUEST_MEMORY_DROP,
+    DISK_REQUEST_RUN_EPHEMERAL,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);

@@ -21,17 +21,18 @@ static void problem_set(struct attached_disk *disk, const char *problem)
     }
 }
 
+static const char image_problem[] =
+    "I/O error; if the node's copy of the image is damaged, `tccpctl vm stop --force` and "
+    "`vm start` download it again, so its location must still work";
+_Static_assert(sizeof image_problem <= RECORD_DETAIL_SIZE, "the warning is not cut off");
+
 static void on_problem(void *argument, const struct disk_answer *answer)
 {
     struct attached_disk *disk = argument;
 
     disk->asks_why = false;
     if (disk->is_waited_for) {
-        problem_set(disk,
-                    answer->problem[0]
-                        ? answer->problem
-                        : "a read or write has failed; if the node's copy of the image is damaged, "
-                          "`tccpctl vm stop --force` and `vm start` replace it");
+        problem_set(disk, answer->problem[0] ? answer->problem : image_problem);
     }
 }
 
@@ -96,7 +97,11 @@ static bool is_to_run(const struct attached_disk *disk)
 static void store_run(struct attached_disk *disk, disk_on_answer on_answer)
 {
     disk->has_run = true;
-    disk_client_run(disk->store, &disk->order.state, disk->order.size, on_answer, disk);
+    if (disk->set->is_ephemeral) {
+        disk_client_ask(disk->store, DISK_REQUEST_RUN_EPHEMERAL, on_answer, disk);
+    } else {
+        disk_client_run(disk->store, &disk->order.state, disk->order.size, on_answer, disk);
+    }
 }
 
 /* Does an answer about it still count for the grant that is being applied? */

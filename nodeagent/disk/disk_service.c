@@ -106,7 +106,7 @@ void disk_service_checkpoint(struct disk_service *service, bool is_new_connectio
     size_t cursor = 0;
 
     while ((set = table_next(&service->sets, &cursor))) {
-        if (record_survives(set->record)) {
+        if (record_survives(set->record) && !set->is_ephemeral) {
             notes_ask(set, is_new_connection);
         }
     }

@@ -212,6 +212,22 @@ enum status disk_set_order(struct disk_set *set, const struct launch_order *orde
     return data_disks_order(set, &order->guest->second_disks, refusal);
 }
 
+enum status disk_set_order_ephemeral(struct disk_set *set, const struct launch_order *order,
+                                     struct view key)
+{
+    if (set->is_ephemeral) {
+        return STATUS_OK;
+    }
+    set->is_ephemeral = true;
+    set->must_stay = !guest_format_has(order->guest->version, FEATURE_EPHEMERAL_STORE);
+    /* No VM_ACTION_DISK will come, so no grant and no migration may wait for one. */
+    set->order_generation = UINT64_MAX;
+    return set->record->is_whole
+               ? STATUS_OK
+               : vm_ephemeral_disk_key(key, &set->record->vm, order->header.start_generation,
+                                       &set->boot.key);
+}
+
 /* Another node's store still writes to it. */
 static bool is_incoming(const struct attached_disk *disk)
 {
@@ -236,6 +252,7 @@ void disk_order_files(const struct attached_disk *disk, struct image_order *orde
 void disk_set_add_boot_files(const struct disk_set *set, struct image_order *order)
 {
     disk_order_files(&set->boot, order);
+    order->has_ephemeral_store = set->is_ephemeral;
 }
 
 void disk_set_fetch(struct disk_set *set, struct image_job *boot_job)
@@ -341,6 +358,9 @@ static void on_opened(void *argument, const struct disk_answer *answer)
 enum status disk_set_open(struct disk_set *set, struct image_set *boot_files)
 {
     if (set) {
+        if (set->is_ephemeral) {
+            set->boot.order.size = boot_files->image_size;
+        }
         TRY(disk_set_up(&set->boot, boot_files, on_opened));
         data_disks_advance(set);
     }
@@ -440,7 +460,10 @@ const char *disk_set_migration_obstacle(const struct disk_set *set)
     if (!set) {
         return NULL;
     }
-    if (!set->is_shared && !set->folder) {
+    if (set->must_stay) {
+        return "its ephemeral disk is of an older VM format, which cannot leave this node";
+    }
+    if (!set->is_ephemeral && !set->is_shared && !set->folder) {
         return "the source has not been told where the disk lies";
     }
     /* Only a disk whose size QEMU has confirmed is known to be with the guest. */

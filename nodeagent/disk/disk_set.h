@@ -11,7 +11,9 @@
  * - The owner may end the VM from inside any event, but must not free the set there. It frees the
  *   set after disk_set_close() has returned false, or when the agent's jobs have been closed.
  *
- * A VM with an ephemeral disk has no set. The functions that say so accept NULL for it.
+ * An ephemeral disk is the only disk of its set. The coordinator commits nothing about it, because
+ * its store keeps the state for as long as the files exist. A VM with an overlay has no set. The
+ * functions that say so accept NULL for it.
  */
 #ifndef TCCP_NODEAGENT_DISK_SET_H
 #define TCCP_NODEAGENT_DISK_SET_H
@@ -60,6 +62,9 @@ void disk_set_free(struct disk_set *set);
 /* Accepts an order with a persistent disk; only the first one counts. key is K_VM. */
 WARN_UNUSED enum status disk_set_order(struct disk_set *set, const struct launch_order *order,
                                        struct view key, struct refusal *refusal);
+/* The same for an order with an ephemeral disk. */
+WARN_UNUSED enum status disk_set_order_ephemeral(struct disk_set *set,
+                                                 const struct launch_order *order, struct view key);
 /* The owner fetches the boot disk's files together with the image. This adds them to its order. */
 void disk_set_add_boot_files(const struct disk_set *set, struct image_order *order);
 /* Fetches the data disks, and reports how far boot_job has come with restoring a snapshot. */

@@ -1,10 +1,17 @@
 #include "nodeagent/image/image_fetch.h"
 
 #include "lib/base/descriptor.h"
+#include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
 /* By how much a sealed disk's file can be larger than the disk, generously. */
 enum { TABLES_SHARE = 64, HEADERS_SIZE_MAX = 16 << 20 };
@@ -128,6 +135,26 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
     return disk_folder_open(&place, 0, order->disk_opening, set->store, ret_refusal);
 }
 
+/* They lose their names at once, so the kernel frees them however the VM or its host ends. */
+static enum status ephemeral_files_make(const struct image_order *order, struct image_set *set,
+                                        struct refusal *ret_refusal)
+{
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        char path[PATH_MAX];
+
+        if (snprintf(path, sizeof path, "%s/%s.%s", order->folder, hex_digest(&order->vm).text,
+                     store_file_name((enum store_file)i)) >= PATH_MAX) {
+            return STATUS_TOO_LARGE;
+        }
+        set->store[i] = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (set->store[i] < 0 || unlink(path) != 0) {
+            return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE,
+                          "the node's state directory takes no file: %s", strerror(errno));
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum status second_disk_get(const struct image_order *order, struct image_set *set,
                                    struct refusal *ret_refusal)
 {
@@ -151,7 +178,6 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
         .start_generation = order->start_generation,
         .key = order->overlay_key,
     };
-    uint64_t disk_size;
 
     if (!manifest) {
         return second_disk_get(order, set, ret_refusal);
@@ -163,9 +189,13 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
         TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
         TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));
     }
-    TRY(base_get(order, "disk", &manifest->disk, set, &disk_size, ret_refusal));
-    return order->disk_folder ? STATUS_OK
-                              : image_overlay_open(&overlay, disk_size, &set->overlay, ret_refusal);
+    TRY(base_get(order, "disk", &manifest->disk, set, &set->image_size, ret_refusal));
+    if (order->has_ephemeral_store) {
+        return ephemeral_files_make(order, set, ret_refusal);
+    }
+    return order->disk_folder
+               ? STATUS_OK
+               : image_overlay_open(&overlay, set->image_size, &set->overlay, ret_refusal);
 }
 
 enum status image_fetch(const struct image_order *order, struct image_set *ret_set,

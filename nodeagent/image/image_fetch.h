@@ -16,9 +16,10 @@ struct image_set {
     int disk;           /* only to be read */
     int overlay;
     int profile;                 /* only to be read; see image_order */
-    int store[STORE_FILE_COUNT]; /* of a disk that lasts, instead of an overlay */
+    int store[STORE_FILE_COUNT]; /* for the disk engine, instead of an overlay */
+    uint64_t image_size;         /* bytes of the boot image, as the guest sees it */
 };
-#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {-1, -1, -1, -1}})
+#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {-1, -1, -1, -1}, 0})
 void image_set_close(struct image_set *set);
 
 struct image_order {
@@ -37,7 +38,8 @@ struct image_order {
     const char *shared_folder; /* for the overlay; NULL with OVERLAY_PRIVATE, and with no other */
     uint64_t start_generation; /* in the name of a shared overlay */
     struct view overlay_key;   /* text; not for one that exists */
-    const char *disk_folder;   /* of a disk that lasts; NULL: it has an overlay */
+    bool has_ephemeral_store;  /* The disk engine gets new files without names in `folder`. */
+    const char *disk_folder;   /* of a disk that lasts; NULL: it is ephemeral */
     enum disk_opening disk_opening;
     uint64_t restore; /* the snapshot whose files take the disk's place first; 0: none */
     struct disk_copying *restoring; /* of that */

@@ -133,7 +133,7 @@ struct vm_entry {
     /* On its way up; closed when QEMU has its disk. */
     struct image_job *fetch; /* NULL, or a thread works with these, and with the keys */
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
-    enum overlay_mode overlay_mode; /* OVERLAY_PRIVATE where it has a disk that lasts instead */
+    enum overlay_mode overlay_mode; /* OVERLAY_PRIVATE where it has `disks` instead */
     struct image_set images;
 
     /* At the launcher. */
@@ -152,7 +152,7 @@ struct vm_entry {
                                   before the keys or the disk's state were there */
 
     struct entry_guest *guest; /* NULL: of guest version 1 */
-    struct disk_set *disks;    /* NULL: what it writes ends with it */
+    struct disk_set *disks;    /* NULL: it has an overlay */
     struct migrator *migrator;
     struct suspender *suspender;   /* NULL: it cannot be suspended, or has ended */
     uint64_t saved_generation;     /* at its end, the label of the memory on its disk; 0: none */

@@ -116,12 +116,28 @@ static enum overlay_mode overlay_mode_of(const struct vm_entry *entry,
                                                                    : OVERLAY_PRIVATE;
 }
 
+/* An operator can cause an older format, by keeping a member or a node old. That must not cost a
+ * protected VM its authentication. Closed nodes have no shared directory, so all their overlays
+ * would be private, and no other node depends on what such a file holds. */
+static bool needs_ephemeral_store(const struct vm_entry *entry, const struct launch_order *order,
+                                  const struct launch_policy *policy)
+{
+    return guest_format_has(order->guest->version, FEATURE_EPHEMERAL_STORE) ||
+           (launch_policy_needs_closed_hosts(policy) &&
+            overlay_mode_of(entry, &order->header, policy) == OVERLAY_PRIVATE);
+}
+
 static enum status disks_order(struct vm_entry *entry, const struct launch_order *order,
                                struct view key, struct refusal *refusal)
 {
-    return order->guest && order->guest->request.guest->disk_lasts
-               ? disk_set_order(entry_disks(entry), order, key, refusal)
-               : STATUS_OK;
+    if (!order->guest) {
+        return STATUS_OK;
+    }
+    if (order->guest->request.guest->disk_lasts) {
+        return disk_set_order(entry_disks(entry), order, key, refusal);
+    }
+    /* A VM keeps the kind of ephemeral disk with which it was started. */
+    return entry->disks ? disk_set_order_ephemeral(entry->disks, order, key) : STATUS_OK;
 }
 
 static void begin(struct vms *vms, struct vm_entry *old, const struct launch_order *order,
@@ -141,6 +157,9 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     entry = entry_new(vms, &record);
     memcpy(entry->location, order->image_location, sizeof entry->location);
     note_order(entry, order, secret, policy, identity);
+    if (order->guest && needs_ephemeral_store(entry, order, policy)) {
+        (void)entry_disks(entry);
+    }
     status = disks_order(entry, order, secret->key, &refusal);
     if (status != STATUS_OK) {
         entry_fail(entry, "its disk", status, &refusal);

@@ -122,7 +122,7 @@ static unsigned failed_snapshot_count(const struct disk *disk)
 /* Of a disk with which nothing is wrong. */
 static enum disk_condition condition_of_copies(const struct disk *disk)
 {
-    if (disk->vm && disk->vm->state == VM_MIGRATING && disk_is_local(disk)) {
+    if (disk->vm && disk->vm->state == VM_MIGRATING && vm_disk_is_copied(disk->vm)) {
         return CONDITION_MOVING;
     }
     if (snapshot_to_restore(disk)) {
@@ -179,6 +179,9 @@ static enum disk_condition condition_of_vm(struct disk_survey *survey, const str
     enum disk_condition gravest = CONDITION_NONE;
 
     *ret_disk = &vm->disk;
+    if (!vm_disk_lasts(vm) && !vm_has_ended(vm)) {
+        return condition_in_guest(survey, &vm->disk);
+    }
     for (unsigned i = 0; i < vm->disk_count; i++) {
         const enum disk_condition condition = condition_of(survey, vm->disks[i]);
 
@@ -275,8 +278,10 @@ void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmSt
     if (condition == CONDITION_WAITS_FOR_DISK) {
         item->disk_problem = protobuf_string(vm_orders_disk(orders, disk).problem);
     }
-    for (unsigned i = 0; i < vm->disk_count; i++) {
-        const struct copy_progress copy = vm_orders_copy_progress(orders, vm->disks[i]);
+    /* An ephemeral boot disk is not in the list. */
+    for (unsigned i = 0; i <= vm_data_disk_count(vm); i++) {
+        const struct copy_progress copy =
+            vm_orders_copy_progress(orders, i == 0 ? &vm->disk : vm->disks[i]);
 
         item->copied_size += copy.copied_size;
         item->copy_size += copy.size;

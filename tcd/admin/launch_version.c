@@ -37,9 +37,12 @@ void launch_version_choose(const struct registry *registry, uint32_t client_max,
         return;
     }
     plain = placement_demand_of_launch(launch);
-    if (guest->traits.vtpm || launch_policy_needs_closed_hosts(plain.policy) ||
-        plain.policy->health.token_needs || plain.policy->may_suspend ||
-        fits_version(registry, &plain, wanted, GUEST_VERSION_DISPLAY)) {
+    if (client_max >= GUEST_VERSION_INTEGRITY && registry_level(registry) >= LEVEL_INTEGRITY &&
+        fits_version(registry, &plain, wanted, GUEST_VERSION_INTEGRITY)) {
+        guest->traits.version = GUEST_VERSION_INTEGRITY;
+    } else if (guest->traits.vtpm || launch_policy_needs_closed_hosts(plain.policy) ||
+               plain.policy->health.token_needs || plain.policy->may_suspend ||
+               fits_version(registry, &plain, wanted, GUEST_VERSION_DISPLAY)) {
         guest->traits.version = GUEST_VERSION_DISPLAY;
     }
 }

@@ -5,9 +5,9 @@
 #include "tcd/core/registry.h"
 
 /*
- * Sets the version in a LaunchAuthorized with a GuestSetup. It is 3 if the client and all members
- * know that version and a node takes the VM with it, and 2 otherwise. A VM that may migrate also
- * gets 2 as long as version 3 would keep it off one of the nodes that suit it.
+ * Sets the version in a LaunchAuthorized with a GuestSetup. It is the highest that the client and
+ * all members know, and with which a node takes the VM. A VM that may migrate gets no version that
+ * would keep it off one of the nodes that suit it, unless one of its options needs that version.
  *
  * client_max: the highest version that the client knows. wanted: a node's name, or empty.
  */

@@ -462,6 +462,8 @@ bool vm_was_cut_off(const struct vm *vm);
 /* What it writes outlives a stop; ... and lies on its node, not in a shared folder. */
 bool vm_disk_lasts(const struct vm *vm);
 bool vm_disk_is_local(const struct vm *vm);
+/* Whether a migration copies its disks. An ephemeral disk is copied unless it is an overlay. */
+bool vm_disk_is_copied(const struct vm *vm);
 unsigned vm_data_disk_count(const struct vm *vm);
 /* The boot disk for an id of zeroes, else a data disk that is attached to the VM, or NULL. */
 const struct disk *vm_disk_by_id(const struct vm *vm, const struct digest *id);

@@ -126,11 +126,12 @@ data_file() {
     finds_zeroes web found
 }
 
-# The file has no name, so it is measured through QEMU's descriptor.
-overlay_uses_at_most() {
-    local descriptor
+# The file has no name, so it is measured through the disk engine's descriptor.
+ephemeral_uses_at_most() {
+    local engine descriptor
 
-    descriptor=$(find "/proc/$(perimeter_qemus n1)/fd" -lname '*/n1/state/* (deleted)' -print -quit)
+    engine=$(pgrep -n -P "$(process_pid n1)" -x tccp-disk)
+    descriptor=$(find "/proc/$engine/fd" -lname '*/n1/state/*.data (deleted)' -print -quit)
     [ -n "$descriptor" ] && [ $(($(stat -L -c %b "$descriptor") / 2048)) -le "$1" ]
 }
 
@@ -147,7 +148,7 @@ END
     trimming_user_data_make
     customer vm launch image --name brief --node n1 --ephemeral --user-data trim --wait
     eventually 120 n1 -- log_has brief '^trimmed'
-    eventually 30 n1 -- overlay_uses_at_most 6
+    eventually 30 n1 -- ephemeral_uses_at_most 6
 }
 
 @test "a VM of format 2 keeps its files at version 1, which releases can open" {

@@ -333,6 +333,16 @@ request_renewal() {
     [ "$(customer vm proof verify forged/web.proof -o json | jq '.[0].host_profile')" = false ]
 }
 
+@test "the disk engine serves a protected VM's ephemeral disk even in an older format" {
+    local old=$TOP_BUILDDIR/releases/3052f1a/build/cli/tccpctl
+
+    [ -x "$old" ] || skip "release 0.3 is not built"
+    tool=$old customer vm launch image --name brief --needs-host-profile --ephemeral --node n1 --wait
+    [ "$(perimeter_json .guest_version vm get brief)" = 3 ]
+    perimeter_logged n1 "disk-set-up vm=$(vm_id brief | cut -c 1-8)"
+    customer vm stop brief --force --yes --wait
+}
+
 @test "a proof without the profile fails on request" {
     customer vm proof verify image/plain.proof
     customer vm proof verify image/web.proof --needs-host-profile

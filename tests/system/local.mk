@@ -139,7 +139,7 @@ tests_support_tools_seed_relay_LDADD = $(LINK_CLI)
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/tools/vm_customer
 tests_support_tools_vm_customer_LDADD = $(LINK_CLI)
-TESTS += %D%/launch.bats %D%/migration.bats
+TESTS += %D%/launch.bats %D%/migration.bats %D%/ephemeral.bats %D%/require_verity.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/console.bats %D%/vm_format.bats %D%/cpu_features.bats
 LONG_TESTS += %D%/guest.bats

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # A VM that moves between two nodes, through all programs: three members, two nodes with launchers, real QEMU, a guest
 # that counts. The tests of this file build on each other: one perimeter, and one VM, live through all of them. Its
-# disk is an overlay; disks.bats and migration_faults.bats move one that lasts.
+# disk is ephemeral; disks.bats and migration_faults.bats move one that lasts.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -49,7 +49,6 @@ has_registered() {
 
     customer vm launch "$perimeter/image" --name web --node n1 --ephemeral --may-migrate --wait --timeout 60s
     eventually 60 n1 -- counts_above n1 3
-    [ -e "$perimeter/shared/$(vm_id web).1" ]
     counted=$(perimeter_guest_count n1)
     run -0 perimeter_ctl vm migrate web --node n2 --wait --timeout 60s
     echo "$output"
@@ -61,18 +60,6 @@ has_registered() {
     eventually 20 n1 n2 -- qemu_count n1 0
     # It was not booted: its state came.
     grep -qz incoming "/proc/$(perimeter_qemus n2)/cmdline"
-    [ "$(ls "$perimeter/shared")" = "$(vm_id web).1" ]
-}
-
-@test "the disk that the nodes share is read and written past the page cache" {
-    local fd flags=0 o_direct=040000
-
-    refute perimeter_logged n2 shared-directory-is-cached || skip "this file system has no O_DIRECT"
-    for fd in /proc/"$(perimeter_qemus n2)"/fd/*; do
-        [ ! "$fd" -ef "$perimeter/shared/$(vm_id web).1" ] ||
-            flags=$((flags | $(awk '$1 == "flags:" { print $2 }' "${fd/\/fd\///fdinfo/}")))
-    done
-    ((flags & o_direct))
 }
 
 @test "it moves back, to the node that the coordinator picks, as its customer asks" {
@@ -146,22 +133,11 @@ proved_where_it_is()
     eventually 20 n2 tc1 -- node_is n2 live
 }
 
-@test "a node whose disks are not shared says so, and the VM runs on where it is" {
+@test "a node without a shared directory takes it too" {
     local before
 
     before=$(perimeter_json .registration node get n2)
     sed -i '/^shared-directory/d' "$perimeter/n2/nodeagent.conf"
-    process_end n2
-    perimeter_start n2
-    eventually 30 n2 tc1 -- has_registered n2 "$before"
-    run ! perimeter_ctl vm migrate web --node n2 --wait --timeout 60s
-    echo "$output"
-    [[ $output == *shared-directory* ]]
-    eventually 20 n1 n2 -- vm_is web running
-    eventually 20 n1 n2 -- counts_above n1 "$(perimeter_guest_count n1)"
-    eventually 20 n1 n2 -- qemu_count n2 0
-    perimeter_configure_node n2
-    before=$(perimeter_json .registration node get n2)
     process_end n2
     perimeter_start n2
     eventually 30 n2 tc1 -- has_registered n2 "$before"

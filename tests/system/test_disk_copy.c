@@ -426,6 +426,50 @@ TEST(a_disk_and_its_snapshot_move_under_writes)
     assert_int_equal(source->copy.state, DISK_COPY_NONE);
 }
 
+TEST(an_ephemeral_disk_does_not_run_without_the_state_from_its_source)
+{
+    struct fixture *fixture = *state;
+
+    destination_start(fixture);
+    assert_int_equal(ask(&fixture->destination, DISK_REQUEST_RUN_EPHEMERAL), STATUS_REFUSED);
+}
+
+TEST(an_ephemeral_disk_runs_only_as_its_source_has_left_it)
+{
+    struct fixture *fixture = *state;
+    struct test_store *source = &fixture->source, *destination = &fixture->destination;
+    const int log = disk_folder_open(fixture->folders[COPY_FOLDER], STORE_FILE_LOG);
+    static uint8_t older[MIB], newer[MIB];
+
+    assert_ok(ask(source, DISK_REQUEST_RUN_EPHEMERAL));
+    guest_write(fixture, 0, 1);
+    destination_start(fixture);
+    move_begin(fixture);
+    assert_int_equal(outlast(source, DISK_COPY_UNDER_WAY), DISK_COPY_IN_STEP);
+    assert_true(pread(log, older, MIB, 0) > 0);
+    guest_write(fixture, 0, 1);
+    assert_ok(test_store_release(source));
+    assert_int_equal(source->copy.state, DISK_COPY_ARRIVED);
+
+    /* A new agent cancels any copy, and knows no state. */
+    test_store_replace_client(destination);
+    assert_ok(ask(destination, DISK_REQUEST_CANCEL));
+    assert_true(pread(log, newer, MIB, 0) > 0);
+    assert_int_equal(pwrite(log, older, MIB, 0), MIB);
+    assert_refused(ask(destination, DISK_REQUEST_RUN_EPHEMERAL), destination->refusal,
+                   REFUSAL_DISK_OLDER);
+    assert_int_equal(pwrite(log, newer, MIB, 0), MIB);
+    (void)close(log);
+    assert_ok(ask(destination, DISK_REQUEST_RUN_EPHEMERAL));
+    test_store_greet(destination);
+    assert_contents(destination, &fixture->contents);
+
+    /* After an abort or a revert, the source still has the disk that fits its memory. */
+    assert_ok(ask(source, DISK_REQUEST_RUN_EPHEMERAL));
+    guest_scribble(fixture, 1);
+    assert_contents(source, &fixture->contents);
+}
+
 TEST(a_full_destination_says_so)
 {
     struct fixture *fixture = *state;

@@ -7,8 +7,13 @@
 
 #include <stdbool.h>
 
-enum { GUEST_VERSION_FIRST = 1, GUEST_VERSION_SETUP = 2, GUEST_VERSION_DISPLAY = 3 };
-enum { GUEST_VERSION_LATEST = GUEST_VERSION_DISPLAY };
+enum {
+    GUEST_VERSION_FIRST = 1,
+    GUEST_VERSION_SETUP = 2,
+    GUEST_VERSION_DISPLAY = 3,
+    GUEST_VERSION_INTEGRITY = 4,
+};
+enum { GUEST_VERSION_LATEST = GUEST_VERSION_INTEGRITY };
 
 /* The value is the first format with that feature. */
 enum guest_feature {
@@ -26,8 +31,10 @@ enum guest_feature {
     FEATURE_EPOCH = GUEST_VERSION_DISPLAY,
     /* They also verify an owner's policy change, for VMs of format 2 as well. */
     FEATURE_POLICY_CHANGE = GUEST_VERSION_DISPLAY,
-    /* Every node that runs a later format can key a migration with K_VM, and so has to. */
-    FEATURE_KEYED_MIGRATION_ONLY = GUEST_VERSION_DISPLAY + 1,
+    /* Every node that runs this format can key a migration with K_VM, and so has to. */
+    FEATURE_KEYED_MIGRATION_ONLY = GUEST_VERSION_INTEGRITY,
+    /* The disk engine authenticates its ephemeral disk, and copies it at a migration. */
+    FEATURE_EPHEMERAL_STORE = GUEST_VERSION_INTEGRITY,
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

@@ -76,3 +76,17 @@ enum status vm_disk_key(struct view key, const struct digest *vm, struct secret 
 {
     return vm_subkey(key, "tccp-disk-key", vm, ret_key);
 }
+
+enum status vm_ephemeral_disk_key(struct view key, const struct digest *vm,
+                                  uint64_t start_generation, struct secret *ret_key)
+{
+    OWN(writer) struct writer writer = writer_new(INFO_SIZE_MAX);
+    OWN(bytes) struct bytes info = {0};
+
+    ASSERT(key.size == VM_KEY_SIZE);
+    writer_view(&writer, view_string("tccp-ephemeral-key"));
+    writer_view(&writer, digest_view(vm));
+    writer_u64(&writer, start_generation);
+    TRY(writer_take(&writer, &info));
+    return hkdf_secret(key, (struct view){0}, bytes_view(&info), VM_KEY_SIZE, ret_key);
+}

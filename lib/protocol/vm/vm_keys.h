@@ -6,6 +6,7 @@
  *     ... of its second disk                  info = "tccp-image-disk-key" | the disk's name
  *     overlay key  of K_VM                    info = "tccp-overlay-key" | vm | generation (u64)
  *     disk key     of K_VM                    info = "tccp-disk-key" | vm
+ *     ... if ephemeral                        info = "tccp-ephemeral-key" | vm | generation (u64)
  *     others       of K_VM                    info = their tag | vm
  *
  * Image key and overlay key are lower-case hexadecimal text: LUKS in QEMU takes text only. Neither
@@ -42,5 +43,8 @@ WARN_UNUSED enum status vm_overlay_key(struct view key, const struct digest *vm,
 /* Of a disk that lasts: the key of each of its layers follows from it. */
 WARN_UNUSED enum status vm_disk_key(struct view key, const struct digest *vm,
                                     struct secret *ret_key);
+/* The same for the ephemeral disk of the run that began at `start_generation`. */
+WARN_UNUSED enum status vm_ephemeral_disk_key(struct view key, const struct digest *vm,
+                                              uint64_t start_generation, struct secret *ret_key);
 
 #endif

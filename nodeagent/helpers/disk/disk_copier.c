@@ -240,10 +240,10 @@ enum status disk_copier_receive(struct disk_copier *copier, int fd, struct view 
     return STATUS_OK;
 }
 
-void disk_copier_release(struct disk_copier *copier)
+void disk_copier_release(struct disk_copier *copier, const struct disk_state *state)
 {
     if (copier->sender) {
-        outcome_keep(copier, disk_sender_finish(copier->sender));
+        outcome_keep(copier, disk_sender_finish(copier->sender, state));
     }
 }
 

@@ -38,8 +38,9 @@ WARN_UNUSED enum status disk_copier_receive(struct disk_copier *copier, int fd, 
 bool disk_copier_may_cut(const struct disk_copier *copier);
 /* The store is closed. The copy is over, and durable unless this fails. */
 WARN_UNUSED enum status disk_copier_cut(struct disk_copier *copier);
-/* The store is closed. A disk that is being sent arrives or fails within some steps. */
-void disk_copier_release(struct disk_copier *copier);
+/* The store is closed. A disk that is being sent arrives or fails within some steps. `state` goes
+ * with it, unless it is NULL. */
+void disk_copier_release(struct disk_copier *copier, const struct disk_state *state);
 bool disk_copier_is_releasing(const struct disk_copier *copier);
 /* Also frees all that it holds. */
 void disk_copier_cancel(struct disk_copier *copier);

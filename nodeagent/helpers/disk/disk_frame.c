@@ -18,6 +18,8 @@ static bool fields_fit_kind(const struct disk_frame *frame)
     case DISK_FRAME_DATA:
         return frame->size > 0 && frame->size <= DISK_FRAME_DATA_SIZE_MAX &&
                frame->size % STORE_BLOCK_SIZE == 0 && frame->offset % STORE_BLOCK_SIZE == 0;
+    case DISK_FRAME_STATE:
+        return frame->file == 0 && frame->size == SHA256_SIZE;
     case DISK_FRAME_WHOLE:
         return has_no_data && frame->offset == 0;
     case DISK_FRAME_SYNCED:

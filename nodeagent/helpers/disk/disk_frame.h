@@ -19,6 +19,9 @@ enum disk_frame_kind {
     DISK_FRAME_SYNCED,  /* the first `offset` bytes of all data are durable */
     DISK_FRAME_ARRIVED, /* all files are whole and durable */
     DISK_FRAME_NO_ROOM, /* its folder is full, and it hangs up */
+    /* From the source of an ephemeral disk, before DISK_FRAME_WHOLE: the state in which it has
+     * closed the disk. `number` is the writer, `offset` is the sequence, and the chain follows. */
+    DISK_FRAME_STATE,
 };
 
 struct disk_frame {

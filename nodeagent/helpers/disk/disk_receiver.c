@@ -1,5 +1,7 @@
 #include "nodeagent/helpers/disk/disk_receiver.h"
 
+#include <string.h>
+
 enum { STEP_FRAMES_MAX = 16 };
 
 static bool is_whole(const struct disk_receiver *receiver)
@@ -33,6 +35,11 @@ static enum status frame_do(struct disk_receiver *receiver, const struct disk_fr
         }
         receiver->copy->copied_size += frame->size;
         return calls.write(calls.argument, frame->file, frame->offset, data, frame->size);
+    case DISK_FRAME_STATE:
+        receiver->state =
+            (struct disk_state){.writer = frame->number, .sequence = frame->offset, .closed = true};
+        memcpy(receiver->state.chain.bytes, data, SHA256_SIZE);
+        return STATUS_OK;
     case DISK_FRAME_SYNC:
         TRY(disk_files_settle(files));
         return answer(receiver, DISK_FRAME_SYNCED, receiver->copy->copied_size);

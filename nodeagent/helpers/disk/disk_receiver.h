@@ -14,7 +14,8 @@ struct disk_receiver {
     uint64_t limit;           /* see disk_frame_fits() */
     struct disk_copy *copy;   /* kept up to date, but for a failure */
 
-    unsigned at; /* in the cargo; beyond it: all is whole */
+    unsigned at;             /* in the cargo; beyond it: all is whole */
+    struct disk_state state; /* closed, once the source of an ephemeral disk has sent it */
 };
 
 /* Takes a bounded part of what has come. After a failure it is of no use. STATUS_TOO_LARGE: the

@@ -268,12 +268,20 @@ enum status disk_sender_step(struct disk_sender *sender)
     return STATUS_OK;
 }
 
-enum status disk_sender_finish(struct disk_sender *sender)
+enum status disk_sender_finish(struct disk_sender *sender, const struct disk_state *state)
 {
     if (sender->copy->state != DISK_COPY_IN_STEP) {
         return STATUS_NOT_READY;
     }
     TRY(patience_check(sender));
+    if (state) {
+        const struct disk_frame frame = {.kind = DISK_FRAME_STATE,
+                                         .size = SHA256_SIZE,
+                                         .number = state->writer,
+                                         .offset = state->sequence};
+
+        TRY(frame_send(sender, &frame, state->chain.bytes));
+    }
     return set_end(sender);
 }
 

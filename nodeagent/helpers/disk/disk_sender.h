@@ -29,8 +29,9 @@ bool disk_sender_is_behind(const struct disk_sender *sender);
 /* After a failure of one of these two it is of no use. A bounded part of the work. */
 WARN_UNUSED enum status disk_sender_step(struct disk_sender *sender);
 /* Nothing is written any more: DISK_COPY_ARRIVED or a failure follows. STATUS_NOT_READY: it is not
- * in step. */
-WARN_UNUSED enum status disk_sender_finish(struct disk_sender *sender);
+ * in step. `state` goes to the destination, unless it is NULL. */
+WARN_UNUSED enum status disk_sender_finish(struct disk_sender *sender,
+                                           const struct disk_state *state);
 bool disk_sender_is_finishing(const struct disk_sender *sender);
 
 /* When the next step is due if nothing happens on the channel, as poll() takes it. */

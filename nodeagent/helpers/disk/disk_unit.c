@@ -47,6 +47,7 @@ struct disk_unit {
     int tpm_fd;
     struct disk_tpm *tpm;    /* NULL before DISK_REQUEST_TPM */
     uint64_t reclaim_due_ms; /* 0: there is no space to free */
+    bool is_ephemeral;
 };
 
 bool disk_unit_is_broken(const struct disk_unit *unit)
@@ -192,6 +193,20 @@ static enum status run_do(struct disk_unit *unit, const struct disk_request *req
     return disk_memory_run(&unit->memory, &reply->refusal);
 }
 
+/* The guest's memory fits only the files as the source has left them. No coordinator knows that
+ * state, and it stays in this process so that it outlives the agent. */
+static enum status ephemeral_run(struct disk_unit *unit, struct disk_reply *reply)
+{
+    struct disk_request run = {.kind = DISK_REQUEST_RUN, .state = unit->copier.receiver.state};
+
+    if (disk_layer_is_incoming(unit->layer) && !run.state.closed) {
+        return refuse(&reply->refusal, REFUSAL_DISK_CHANGED, "its state has not arrived");
+    }
+    unit->is_ephemeral = true;
+    run.state.writer++;
+    return run_do(unit, &run, reply);
+}
+
 static enum status copy_begin(struct disk_unit *unit, const struct disk_request *request,
                               const int *fds)
 {
@@ -257,11 +272,13 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
     switch (request->kind) {
     case DISK_REQUEST_RUN:
         return run_do(unit, request, reply);
+    case DISK_REQUEST_RUN_EPHEMERAL:
+        return ephemeral_run(unit, reply);
     case DISK_REQUEST_NOTE:
         return disk_layer_note(unit->layer, reply);
     case DISK_REQUEST_RELEASE:
         TRY(disk_layer_release(unit->layer, reply));
-        disk_copier_release(&unit->copier);
+        disk_copier_release(&unit->copier, unit->is_ephemeral ? &reply->state : NULL);
         return STATUS_OK;
     case DISK_REQUEST_COPY:
     case DISK_REQUEST_ADD:

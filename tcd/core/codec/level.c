@@ -3,6 +3,7 @@
 #include "lib/base/envelope.h"
 #include "lib/health/host_trait.h"
 #include "lib/health/property.h"
+#include "lib/protocol/vm/guest_format.h"
 #include "proto/command.pb-c.h"
 
 #include <stdbool.h>
@@ -277,6 +278,10 @@ static uint32_t limits_level(const ProtobufCMessage *message)
 
     if (traits_named(message) >> TRAIT_HOST_PROFILE & 1) {
         return LEVEL_HOST_PROFILE;
+    }
+    if (message->descriptor == &tccp__log__guest_traits__descriptor &&
+        ((const Tccp__Log__GuestTraits *)message)->guest_version >= GUEST_VERSION_INTEGRITY) {
+        return LEVEL_INTEGRITY;
     }
     if (message->descriptor == &tccp__log__vm_policy__descriptor) {
         return level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms);

@@ -34,6 +34,7 @@ enum {
     LEVEL_VTPM = 7,           /* VMs with a TPM */
     LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
     LEVEL_ROLLBACKS = 8,      /* closed members record that they may have been rolled back */
+    LEVEL_INTEGRITY = 8,      /* VMs of format 4 */
     LEVEL_CPU_RECORDS = 8,    /* the CPU features of nodes and guests */
     LEVEL_NODE_VERSIONS = 8,  /* the version and commit of each agent */
     LEVEL_SEAL_COUNTER = 8,   /* closed members retire old copies of the seed */

@@ -38,6 +38,12 @@ bool vm_disk_is_local(const struct vm *vm)
     return disk_is_local(&vm->disk);
 }
 
+bool vm_disk_is_copied(const struct vm *vm)
+{
+    return vm_disk_lasts(vm) ? vm_disk_is_local(vm)
+                             : guest_format_has(vm->guest_version, FEATURE_EPHEMERAL_STORE);
+}
+
 unsigned vm_data_disk_count(const struct vm *vm)
 {
     return vm->disk_count > 0 ? vm->disk_count - 1 : 0;

@@ -136,7 +136,7 @@ static bool is_being_copied(const struct disk *disk, uint64_t *ret_number)
 
     *ret_number = snapshot ? snapshot->number : 0;
     return snapshot || (copies_memory(disk->vm) && !disk->is_data) ||
-           (disk->vm->state == VM_MIGRATING && disk_is_local(disk) && !disk->is_data);
+           (disk->vm->state == VM_MIGRATING && vm_disk_is_copied(disk->vm) && !disk->is_data);
 }
 
 const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders,

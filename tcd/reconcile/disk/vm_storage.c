@@ -56,7 +56,7 @@ static void sample_shared(struct vm_orders *orders, const struct node *node, con
     while (sample.count < SAMPLE_COUNT_MAX && (vm = registry_vm_next(registry, &cursor))) {
         if (vm_disk_lasts(vm)) {
             sample_disk(&sample, &vm->disk);
-        } else if (vm->policy.may_migrate && !vm_has_ended(vm) &&
+        } else if (vm->policy.may_migrate && !vm_has_ended(vm) && !vm_disk_is_copied(vm) &&
                    strcmp(registry_node(registry, vm->owner.node)->host.storage, storage) == 0) {
             sample_add(&sample, &vm->id, vm->start_generation);
         }

@@ -57,8 +57,7 @@ static bool are_disks_pending(const struct vm *vm, const struct guest_news *news
 struct disk_in_guest vm_orders_disk(const struct vm_orders *orders, const struct disk *disk)
 {
     const struct vm *vm = disk->vm;
-    const bool is_in_use =
-        vm && vm_disk_lasts(vm) && !vm_has_ended(vm) && !disk_is_being_attached(disk);
+    const bool is_in_use = vm && !vm_has_ended(vm) && !disk_is_being_attached(disk);
 
     return disk_in_guest_of(is_in_use ? news_of(orders, vm) : NULL, disk);
 }

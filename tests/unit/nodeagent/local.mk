@@ -140,6 +140,7 @@ tests_unit_nodeagent_fetch_test_fetch_filter_SOURCES = nodeagent/helpers/fetch/f
 tests_unit_nodeagent_fetch_test_fetch_filter_LDADD = lib/daemon/libdaemon.a $(SECCOMP_LIBS) $(LINK_BASE) $(LINK_TEST)
 tests_unit_nodeagent_fetch_test_reach_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_image_cache_LDADD = $(LINK_IMAGE_PLACE)
+tests_unit_nodeagent_vm_test_image_cache_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=ioctl
 tests_unit_nodeagent_vm_test_image_jobs_LDADD = $(LINK_IMAGE_PLACE)
 
 UNIT_HEALTH_PROBES = \

@@ -17,7 +17,7 @@ static void expect_text(const struct secret *secret, const char *text)
 
 TEST(keys_are_different_for_each_use_key_vm_and_generation)
 {
-    struct secret keys[6];
+    struct secret keys[10];
 
     assert_ok(vm_image_key(VIEW_OF_ARRAY(key), &keys[0]));
     assert_ok(vm_image_key(VIEW_OF_ARRAY(other_key), &keys[1]));
@@ -25,6 +25,10 @@ TEST(keys_are_different_for_each_use_key_vm_and_generation)
     assert_ok(vm_overlay_key(VIEW_OF_ARRAY(key), &vm, 2, &keys[3]));
     assert_ok(vm_overlay_key(VIEW_OF_ARRAY(key), &other_vm, 1, &keys[4]));
     assert_ok(vm_overlay_key(VIEW_OF_ARRAY(other_key), &vm, 1, &keys[5]));
+    assert_ok(vm_disk_key(VIEW_OF_ARRAY(key), &vm, &keys[6]));
+    assert_ok(vm_ephemeral_disk_key(VIEW_OF_ARRAY(key), &vm, 1, &keys[7]));
+    assert_ok(vm_ephemeral_disk_key(VIEW_OF_ARRAY(key), &vm, 2, &keys[8]));
+    assert_ok(vm_ephemeral_disk_key(VIEW_OF_ARRAY(key), &other_vm, 1, &keys[9]));
     for (unsigned i = 0; i < ARRAY_SIZE(keys); i++) {
         for (unsigned k = 0; k < i; k++) {
             assert_false(secret_equal(secret_view(&keys[i]), secret_view(&keys[k])));

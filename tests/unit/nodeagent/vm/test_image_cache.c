@@ -3,6 +3,8 @@
 
 #include "lib/base/text.h"
 
+#include <errno.h>
+#include <linux/fsverity.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -191,4 +193,46 @@ TEST(a_small_disk_is_never_filled)
     assert_refused(blob_get(place, &all, place->folder, &refusal), refusal, REFUSAL_NO_ROOM);
     assert_true(is_kept(place, &second));
     assert_int_equal(umount2(place->cache_folder, MNT_DETACH), 0);
+}
+
+/* Unless these are 0, the kernel seems to fail the two calls of fs-verity with them. */
+static int measure_error, enable_error;
+
+int __real_ioctl(int fd, unsigned long request, void *argument);
+int __wrap_ioctl(int fd, unsigned long request, void *argument);
+
+int __wrap_ioctl(int fd, unsigned long request, void *argument)
+{
+    if (measure_error != 0 &&
+        (request == FS_IOC_MEASURE_VERITY || request == FS_IOC_ENABLE_VERITY)) {
+        errno = request == FS_IOC_MEASURE_VERITY ? measure_error : enable_error;
+        return -1;
+    }
+    return __real_ioctl(fd, request, argument);
+}
+
+TEST(a_cache_that_requires_verity_hands_out_no_file_without_it)
+{
+    struct place *place = *state;
+    struct refusal refusal;
+
+    measure_error = enable_error = EOPNOTSUPP;
+    place_expect_blob(place, place->folder);
+    image_cache_close(TAKE(place->cache));
+    place->config.requires_verity = true;
+    assert_int_equal(image_cache_open(&place->config, &place->cache), STATUS_UNSUPPORTED);
+
+    /* There is no room for the hash tree, either of the cached file or of a new one. */
+    measure_error = ENODATA;
+    enable_error = ENOSPC;
+    place_reopen(place);
+    place_expect_refusal(place, place->folder, REFUSAL_NO_ROOM, "fs-verity");
+    assert_true(place_shell(place, "rm -f cache/*"));
+    place_reopen(place);
+    place_expect_refusal(place, place->folder, REFUSAL_NO_ROOM, "fs-verity");
+
+    /* The file claims to be protected already, but has no digest. */
+    enable_error = EEXIST;
+    assert_int_not_equal(blob_get(place, &place->blob, place->folder, &refusal), STATUS_OK);
+    measure_error = enable_error = 0;
 }

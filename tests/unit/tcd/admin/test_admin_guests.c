@@ -6,6 +6,7 @@
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/transport/timer.h"
+#include "proto/command.pb-c.h"
 #include "tcd/core/disk/disk_snapshots.h"
 
 #include <stdlib.h>
@@ -244,6 +245,20 @@ static void node_runs(unsigned node, unsigned version)
     fixture_must(&world.core, host);
 }
 
+static void restart_at_level(unsigned level)
+{
+    fixture_stop(&world.core);
+    fixture_start(&world.core, 1);
+    while (registry_level(world.core.registry) < level) {
+        fixture_must(&world.core,
+                     (struct command){.kind = COMMAND_LEVEL_RAISED,
+                                      .level_raised = {registry_level(world.core.registry) + 1}});
+    }
+    fixture_register(&world.core, 0);
+    node_runs(0, GUEST_VERSION_LATEST);
+    fixture_must(&world.core, fixture_network(&world.core, "lan", "", ""));
+}
+
 /* Of a VM that may migrate. */
 static unsigned version_launched(uint32_t client_max)
 {
@@ -259,6 +274,22 @@ TEST(a_new_vm_gets_the_highest_version_that_all_parties_know)
 {
     node_runs(0, GUEST_VERSION_LATEST + 1);
     assert_int_equal(version_launched(GUEST_VERSION_LATEST + 1), GUEST_VERSION_LATEST);
+}
+
+TEST(a_client_of_release_0_3_gets_version_3)
+{
+    node_runs(0, GUEST_VERSION_LATEST);
+    assert_int_equal(version_launched(GUEST_VERSION_DISPLAY), GUEST_VERSION_DISPLAY);
+}
+
+TEST(version_4_waits_until_no_member_is_of_release_0_3)
+{
+    Tccp__Log__GuestTraits traits = TCCP__LOG__GUEST_TRAITS__INIT;
+
+    traits.guest_version = GUEST_VERSION_INTEGRITY;
+    assert_int_equal(message_level(&traits.base), LEVEL_INTEGRITY);
+    restart_at_level(LEVEL_INTEGRITY - 1);
+    assert_int_equal(version_launched(GUEST_VERSION_LATEST), GUEST_VERSION_DISPLAY);
 }
 
 TEST(a_vm_of_an_older_client_gets_version_2)
@@ -282,16 +313,7 @@ TEST(a_vm_that_may_migrate_to_an_older_node_gets_version_2)
 
 TEST(a_vm_gets_version_2_while_a_member_is_older)
 {
-    fixture_stop(&world.core);
-    fixture_start(&world.core, 1);
-    while (registry_level(world.core.registry) < LEVEL_DISPLAY - 1) {
-        fixture_must(&world.core,
-                     (struct command){.kind = COMMAND_LEVEL_RAISED,
-                                      .level_raised = {registry_level(world.core.registry) + 1}});
-    }
-    fixture_register(&world.core, 0);
-    node_runs(0, GUEST_VERSION_DISPLAY);
-    fixture_must(&world.core, fixture_network(&world.core, "lan", "", ""));
+    restart_at_level(LEVEL_DISPLAY - 1);
     assert_int_equal(version_launched(GUEST_VERSION_DISPLAY), GUEST_VERSION_SETUP);
 }
 
