@@ -466,7 +466,7 @@ static void migration_do(struct migration *migration, enum migration_action acti
         break;
     case MIGRATION_CANCEL:
         hang_up(migration);
-        run_command(migration, "migrate_cancel", NULL, NULL);
+        vm_cancel_migration(migration->request.vm, COMMAND_TIMEOUT_MS, command_done, migration);
         break;
     case MIGRATION_CLEAN_UP:
         if (migration->steps.is_failing) {

@@ -194,13 +194,24 @@ static void cancel_answer(void *argument, const struct qmp_reply *reply)
     }
 }
 
+void vm_cancel_migration(struct vm_handle *vm, unsigned timeout_ms, qmp_on_reply on_reply,
+                         void *argument)
+{
+    qmp_execute(vm->qmp, "migrate_cancel", NULL, -1, timeout_ms, on_reply, argument);
+    /* If that comes just before the state "pre-switchover", QEMU 7.2 still waits there, and the
+     * guest can never run again. This wakes it. QEMU refuses the command in any other state than
+     * the named one, and a later migration discards a wake-up that was not needed. */
+    qmp_execute(vm->qmp, "migrate-continue", qmp_arguments_of("state", "cancelling"), -1,
+                timeout_ms, NULL, NULL);
+}
+
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument)
 {
     ASSERT(!vm->abandon);
     vm->abandon = question_new(vm, argument);
     vm->abandon->on_done = on_done;
     vm->abandon_until_ms = time_boot_ms() + VM_ABANDON_TIMEOUT_MS;
-    qmp_execute(vm->qmp, "migrate_cancel", NULL, -1, VM_COMMAND_TIMEOUT_MS, cancel_answer, vm);
+    vm_cancel_migration(vm, VM_COMMAND_TIMEOUT_MS, cancel_answer, vm);
 }
 
 DEFINE_OWN_POINTER(vm_handle, vm_close)

@@ -90,6 +90,9 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done
 /* Whether an earlier agent left the guest paused, and it has not run since. Its images may then be
  * closed. This is known once vm_abandon_migration() has ended. */
 bool vm_was_found_paused(const struct vm_handle *vm);
+/* Tells QEMU to give up an outgoing migration. The reply may come before it has done so. */
+void vm_cancel_migration(struct vm_handle *vm, unsigned timeout_ms, qmp_on_reply on_reply,
+                         void *argument);
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
  * none. Ends when QEMU says that it has given up, in VM_ABANDON_TIMEOUT_MS at the latest. */
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);

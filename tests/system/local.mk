@@ -66,6 +66,9 @@ tests_system_test_vm_machine_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(L
 tests_system_test_vm_migration_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_migration_busy_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+check_PROGRAMS += tests/system/test_vm_cancel
+TESTS += tests/system/test_vm_cancel
+tests_system_test_vm_cancel_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_platform_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 
