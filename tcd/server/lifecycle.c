@@ -44,6 +44,8 @@ enum {
     /* Between closed members, both the candidate and the voter wait for their TPMs. */
     CLOSED_ELECTION_TIMEOUT_MS = 1000,
     TPM_PATIENCE_S = 3, /* at the end */
+    /* A closed member that gave up on a slow TPM would leave no stop mark. */
+    CLOSED_TPM_PATIENCE_S = 60,
 };
 
 const char *tcd_phase_name(enum tcd_phase phase)
@@ -810,7 +812,7 @@ static void finish(struct tcd *tcd)
     admin_slices_free(TAKE(tcd->admin.slices));
     worker_close(tcd->verifiers);
     backups_close(tcd->backups);
-    daemon_end_within(TPM_PATIENCE_S);
+    daemon_end_within(tcd->anchor ? CLOSED_TPM_PATIENCE_S : TPM_PATIENCE_S);
     host_close(tcd->host);
     daemon_end_within(0);
     /* Only now has the TPM's thread stopped changing the anchor. */
