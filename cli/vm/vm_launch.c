@@ -500,20 +500,28 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     return EXIT_DONE;
 }
 
-/* The operator decides when hosts are upgraded, so -q does not hide this for a protected VM. */
-static void overlay_warn(const struct cli *cli, const struct vm_launch *launch, unsigned format)
+/* The operator decides when hosts are upgraded, so -q does not hide this for a protected VM. Only
+ * format 4 shows that the members have reached the level at which they report a rollback. */
+static void format_warn(const struct cli *cli, const struct vm_launch *launch, unsigned format)
 {
     struct cli loud = *cli;
 
-    if (launch_record_disk_lasts(&launch->record) ||
-        guest_format_has(format, FEATURE_EPHEMERAL_STORE)) {
+    if (format >= GUEST_VERSION_INTEGRITY) {
         return;
     }
-    loud.quiet = cli->quiet && !launch_policy_needs_closed_hosts(&launch->policy);
-    note(&loud,
-         "warning: the ephemeral disk of %s may not be authenticated, because members or nodes are "
-         "not upgraded yet. Use a persistent disk if changes to it must be detected",
-         launch->record.name);
+    if (launch_policy_needs_closed_hosts(&launch->policy)) {
+        loud.quiet = false;
+        note(&loud,
+             "warning: %s lacks protections of release 0.4, and a rollback of the members may go "
+             "unnoticed. Ask the operator to update all hosts and to raise the command level",
+             launch->record.name);
+    }
+    if (!launch_record_disk_lasts(&launch->record)) {
+        note(&loud,
+             "warning: the ephemeral disk of %s may not be authenticated, because members or nodes "
+             "are not upgraded yet. Use a persistent disk if changes to it must be detected",
+             launch->record.name);
+    }
 }
 
 /* Nobody finds out at the first stop that the disk is not what the default promises. */
@@ -638,7 +646,7 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
     CLI_TRY(ask(cli, &launch, &response));
     disk_warn(cli, &launch);
     if (launch.has_setup) {
-        overlay_warn(cli, &launch, response->done->guest_version);
+        format_warn(cli, &launch, response->done->guest_version);
     }
     if (launch.has_setup && !guest_format_has(response->done->guest_version, FEATURE_DISPLAY) &&
         launch.image.manifest.kernel.size == 0) {

@@ -38,8 +38,14 @@ in_release() {
     carol vm suspend suspended --wait --timeout "${closed_patience_s}s"
 }
 
-@test "both hosts update in place, and the old images are withdrawn" {
+@test "a current client warns even a script of what these hosts lack" {
     closed_wrappers
+    run -0 closed_launch early --ephemeral -q
+    [[ $output == *"rollback of the members may go unnoticed"*"may not be authenticated"* ]]
+    vm_stop early
+}
+
+@test "both hosts update in place, and the old images are withdrawn" {
     closed_guide Update
     closed_guide 'Roll it out'
     for name in tc1 n1; do
@@ -76,4 +82,5 @@ in_release() {
     closed_launch new --ephemeral
     closed_eventually closed_guest_shows new 'count [1-9]'
     closed_proof_says_yes new
+    vm_says new .disk_authenticated
 }
