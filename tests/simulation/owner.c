@@ -130,6 +130,13 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
                        &(struct command){.kind = COMMAND_VM_SUSPEND_REQUESTED,
                                          .vm.resumes_by_itself = world_draw(world, 2)});
     }
+    /* A suspicion can meet a VM in any state, and must cost it neither its memory nor its disk. */
+    if (world->broken.suspends && !world->calm && world_chance(world, 100)) {
+        replica_propose(replica,
+                        &(struct command){.kind = COMMAND_ROLLBACK_SUSPECTED,
+                                          .time_s = world_now(world) / 1000},
+                        NULL);
+    }
     if ((vm->state != VM_STOPPED && vm->state != VM_LOST) ||
         (!world->calm && world_draw(world, OWNER_RESTS_SCANS) != 0)) {
         return;
