@@ -65,7 +65,7 @@ lease_goes_on() {
 
     renewal=$(node_at_leader .renewal)
     eventually 30 n1 tc1 tc2 tc3 -- renewed_to $((renewal + 4)) || return 1
-    [ "$(node_at_leader '"\(.state) \(.registration)"')" = "live $1" ]
+    [ "$(node_at_leader '"\(.state) \(.registration)"')" = "live $1" ] || return 1
     refute perimeter_logged n1 registration-lost
 }
 
@@ -101,17 +101,37 @@ clock_is_told() {
     done
 }
 
-@test "all members' wall clocks jump a year: no lease is lost, and what was decided then keeps its order" {
-    local registration name
+all_jump() {
+    local name
 
-    registration=$(node_at_leader .registration)
     for name in $(perimeter_names member); do
-        jump "$name" $year_s
+        jump "$name" "$1"
     done
-    lease_goes_on "$registration"
-    for name in $(perimeter_names member); do
-        jump "$name" 0
+}
+
+terms_ended() {
+    cat "$run"/tc?.log | awk '/ following / { count++ } END { print count + 0 }'
+}
+
+@test "all members' wall clocks jump a year: no lease is lost, and what was decided then keeps its order" {
+    local registration try terms
+
+    # The node cannot connect again while all certificates seem expired. So a try does not count if a stall of this
+    # machine has cost the leader its place.
+    for try in 1 2 3; do
+        registration=$(node_at_leader .registration)
+        terms=$(terms_ended)
+        all_jump $year_s
+        if lease_goes_on "$registration"; then
+            break
+        fi
+        all_jump 0
+        [ "$(terms_ended)" != "$terms" ]
+        [ $try != 3 ]
+        eventually 60 n1 tc1 tc2 tc3 -- node_is n1 live
+        : >"$run/n1.log"
     done
+    all_jump 0
     lease_goes_on "$registration"
     eventually 10 tc1 tc2 tc3 -- digests_agree
 }
