@@ -96,7 +96,7 @@ static const struct column status_columns[] = {
     {"VALID UNTIL", "manifest_not_after", 0},
     {"ENDORSED UNTIL", "endorsement_not_after", 0},
     {"LAST BACKUP", "backup_fetched_at", COLUMN_WIDE},
-    {"ROLLBACK SUSPECTED", "rollback_suspected_at", COLUMN_WIDE},
+    {"ROLLBACK SUSPECTED", "rollback_suspected_at", 0},
     {"DEVELOPMENT", "development", 0},
     {"PHASE", "phase", 0},
     {"MEMBER", "member", 0},

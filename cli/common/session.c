@@ -400,7 +400,8 @@ static void on_failure(struct client *client, void *argument, enum status reason
                 strncmp(client_address(client), "unix:", 5) == 0
                     ? "if no member runs on this machine, give the members' addresses with --addr "
                       "or TCCP_ADDR"
-                    : "on a member's machine, `tccpctl cluster status` says why it does not answer",
+                    : "on a member's machine, `tccpctl cluster status` says why it does not "
+                      "answer; for a closed one, run `tccpctl host status HOST`",
                 "no member can be reached: %s", detail));
     }
 }

@@ -165,6 +165,9 @@ static enum exit_code report_setting(const struct cli *cli, const char *key, boo
     char place[CONFIG_ERROR_SIZE] = "";
     struct typed_fault fault;
 
+    if (strchr(value, ' ')) {
+        expected = "it has a space in it, or at one of its ends";
+    }
     if (is_in_file) {
         (void)!config_error(cli->context, key, place, "%s", "");
     }

@@ -25,8 +25,9 @@ enum exit_code challenge_option(const struct cli *cli, uint8_t buffer[ENDORSEMEN
 
     *ret_challenge = (struct view){buffer, text ? ENDORSEMENT_CHALLENGE_SIZE : 0};
     if (text && hex_decode(text, buffer, ENDORSEMENT_CHALLENGE_SIZE) != STATUS_OK) {
-        return report_usage(cli, "--challenge takes the %d hex digits that `ete challenge` prints",
-                            2 * ENDORSEMENT_CHALLENGE_SIZE);
+        return report_usage(
+            cli, "--challenge takes the %d hex digits that `ete challenge` prints, without spaces",
+            2 * ENDORSEMENT_CHALLENGE_SIZE);
     }
     return EXIT_DONE;
 }

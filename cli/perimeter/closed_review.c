@@ -409,11 +409,30 @@ static enum exit_code opening_review(const struct closed_review *review)
                      "perimeter once no protected VM is left, give --allow-open");
 }
 
+/* Only the ledger turns the checks on, and it says nothing about an epoch that the key has missed.
+ */
+static void ignorance_warn(const struct closed_review *review)
+{
+    char statement[PATH_MAX];
+
+    if (!review->request || !review->request->has_challenge || review->manifest->development) {
+        return;
+    }
+    (void)snprintf(statement, sizeof statement, "%s" CLOSED_MEMBERS_SUFFIX,
+                   option_value(review->cli, "manifest"));
+    if (!has_endorsed(review) || file_exists(statement)) {
+        holder_warn("this key does not know the epoch as closed, so it checks neither TPMs nor "
+                    "withdrawals. "
+                    "If the members are closed, do not sign without " JOIN_OPTIONS);
+    }
+}
+
 static enum exit_code outcome_show(const struct closed_review *review)
 {
     const struct perimeter_root *root = &review->signing->files.root;
 
     if (!review->signs_statement) {
+        ignorance_warn(review);
         return file_exists(review->out_path) && file_exists(review->path)
                    ? object_to(review,
                                refusal_make(REFUSAL_NOT_CLOSED,

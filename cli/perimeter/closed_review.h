@@ -27,6 +27,10 @@
 
 enum { REVIEW_IMAGE_COUNT_MAX = 16 };
 
+/* What a key needs in order to join a closed epoch that is already running. */
+#define JOIN_OPTIONS                                                                               \
+    "--closed FILE (from `tccpctl perimeter show --closed FILE`), each --image and each --with"
+
 struct closed_review {
     /* The caller sets these, and leaves the rest zero. */
     const struct cli *cli;

@@ -263,7 +263,9 @@ OPTIONS(ete_endorse_options) = {
     {"manifest", 0, "FILE", "the signed manifest of this epoch"},
     {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
     {"backup", 0, "FILE", "first check that your key could recover from this backup"},
-    {"allow-behind", 0, NULL, "endorse for one day although your manifest is not in force"},
+    {"allow-behind", 0, NULL,
+     "although your manifest is not in force, endorse for one day, or until the last endorsement "
+     "ends"},
     {"allow-open", 0, NULL, "endorse ordinary members after a closed epoch"},
     {"confirmation", 0, "FILE", "another closed member's request; repeatable"},
     REVIEW_OPTIONS,

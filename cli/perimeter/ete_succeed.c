@@ -6,6 +6,7 @@
 #include "cli/perimeter/signing.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/base/text.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -49,7 +50,8 @@ static enum exit_code key_remove(const struct cli *cli, struct successor *succes
     }
     if (found == PERIMETER_KEY_COUNT_MAX) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl ete show` lists the keys",
-                      "--remove %s matches no current key (give 4 or more characters)", name);
+                      "--remove %s matches no current key (give 4 or more characters of its id)",
+                      name);
     }
     successor->count--;
     memmove(&successor->keys[found], &successor->keys[found + 1],
@@ -82,7 +84,9 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
     unsigned threshold = root->threshold;
 
     if (!option_is_set(cli, "add") && !option_is_set(cli, "remove") && !text) {
-        return report_usage(cli, "nothing is to be changed: give --add, --remove or --threshold");
+        return report_usage(
+            cli, "nothing is to be changed: give --add, --remove or --threshold, or copy the "
+                 "succession that another holder has signed beside perimeter.root");
     }
     if (option_count(cli, "threshold", PERIMETER_KEY_COUNT_MAX, &threshold) != EXIT_DONE) {
         return EXIT_USAGE;
@@ -121,6 +125,22 @@ static enum exit_code document_present(const struct cli *cli, const char *path,
                : report_status(cli, "read a document", STATUS_NO_MEMORY);
 }
 
+static void removed_keys_show(const struct cli *cli, const struct perimeter_root *root,
+                              const Tccp__RootSuccession *message)
+{
+    for (size_t i = 0; i < root->key_count; i++) {
+        bool stays = false;
+
+        for (size_t k = 0; k < message->n_keys; k++) {
+            stays |=
+                view_equal(protobuf_view(message->keys[k]), perimeter_key_view(&root->keys[i]));
+        }
+        if (!stays) {
+            note(cli, "- %s", hex_digest(&root->keys[i].id).text);
+        }
+    }
+}
+
 /* What the document says; STATUS_OK promises that it would be the next succession. */
 static enum exit_code describe(const struct cli *cli, const struct signing *signing,
                                struct view document, struct value *object)
@@ -151,6 +171,7 @@ static enum exit_code describe(const struct cli *cli, const struct signing *sign
         value_add(keys, value_string(line));
         note(cli, "%s %s", root_key(root, &id) ? " " : "+", text);
     }
+    removed_keys_show(cli, root, message);
     value_set(object, "keys", keys);
     note(cli, "  threshold %u (now %u of %zu)", message->threshold, root->threshold,
          root->key_count);

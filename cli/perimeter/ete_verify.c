@@ -60,7 +60,7 @@ static enum exit_code request_read(struct verification *verification, const char
     if (!ledger_has(bytes_view(&verification->ledger), LEDGER_CLOSED, manifest->epoch,
                     &verification->seed)) {
         return report(cli, EXIT_FAILED,
-                      "if the epoch is closed, first sign or endorse in it with --closed FILE",
+                      "if the epoch is closed, first sign or endorse in it with " JOIN_OPTIONS,
                       "this key has not stated that the seed in %s belongs to closed members",
                       path);
     }

@@ -10,7 +10,8 @@
 #include <sys/param.h>
 
 #define WHAT "endorse this coordinator"
-#define HINT_OVERRIDE "; in an emergency, --allow-behind endorses it for one day"
+#define HINT_OVERRIDE                                                                              \
+    "; in an emergency, --allow-behind endorses it for one day, or to the present end"
 
 enum {
     OVERRIDE_S = 86400,
@@ -117,7 +118,8 @@ static enum exit_code end_limit(const struct closed_review *review, uint64_t lim
                                 bool is_from_file, struct endorsement *endorsement)
 {
     if (is_from_file && endorsement->not_after_s > limit_s) {
-        return report(review->cli, EXIT_FAILED, "check your clock; then remove it, and sign first",
+        return report(review->cli, EXIT_FAILED,
+                      "remove it, and sign first; if you expected that date, check your clock",
                       "the endorsement in %s lasts until %s, which is longer than this key allows",
                       review->out_path, time_show(endorsement->not_after_s).text);
     }

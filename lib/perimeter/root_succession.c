@@ -21,8 +21,8 @@ static enum status succession_read(const Tccp__RootSuccession *message,
     }
     if (message->number <= root->succession) {
         return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
-                      "succession %" PRIu64 "; %" PRIu64 " is in force", message->number,
-                      root->succession);
+                      "succession %" PRIu64 "; %" PRIu64 " has already been applied",
+                      message->number, root->succession);
     }
     if (message->number != root->succession + 1 || message->number > SUCCESSION_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_OUT_OF_ORDER,
@@ -66,12 +66,14 @@ enum status root_check_pin(const struct perimeter_root *root, const struct succe
                            const char *whose, struct refusal *ret_refusal)
 {
     if (pin->number > root->succession) {
-        return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION, "%s succession %" PRIu64 " is missing",
+        return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
+                      "%s succession %" PRIu64 " is missing; ask whether it has been applied",
                       whose, pin->number);
     }
     if (pin->number > 0 && !digest_equal(&pin->digest, &root->chain[pin->number])) {
         return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
-                      "succession %" PRIu64 " is not %s one; tell the key holders, because retired "
+                      "succession %" PRIu64
+                      " is not %s one; unless a pin has a typo, tell the key holders: retired "
                       "keys may have signed a rival chain",
                       pin->number, whose);
     }

@@ -580,6 +580,7 @@ perimeter_signed() {
     t ete succeed --key ete/key-2.pem --add ete/key-4.pem.pub --remove "${first:0:8}" --yes
     expect 0
     contains "$errors" "+ $new"
+    contains "$errors" "- $first"
     # Not in force yet.
     t ete show ete -o json
     [ "$(json '.succession')" = 0 ]

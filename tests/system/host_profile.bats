@@ -470,6 +470,8 @@ request_renewal() {
     keys_forget
     sign 1 "${shown[@]}" --out scratch-4.signed
     refuses "already running" endorse 1 "${shown[@]}"
+    run -0 endorse 2 -q --out unaware.endorsement
+    [[ $output == *"checks neither TPMs nor withdrawals"* ]]
     keys=ete
     endorse 2
     endorse 3

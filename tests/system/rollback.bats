@@ -87,6 +87,7 @@ resumes() {
     run ! customer vm resume web -q
     [[ $output == *--accept-replay* ]]
     [[ $output == *"warning: the coordinator may have been rolled back"* ]]
+    [[ $(customer vm get web -o json) == *"vm resume web --accept-replay"* ]]
     eventually 60 tc1 n1 -- operator_is_refused
     [[ $(customer status -o json | jq -r .rollback_suspected_at) == 2* ]]
     [ "$(suspicion_count)" = 1 ]

@@ -46,14 +46,15 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
 }
 
 /* What follows once nothing is in the way. */
-static struct disk_wait next_step(const struct vm *vm)
+static struct disk_wait next_step(const struct registry *registry, const struct vm *vm)
 {
     if (suspension_ends_by_itself(vm)) {
         return say("it resumes by itself");
     }
     if (suspension_is_saved(vm)) {
-        return say("`vm resume %s` resumes it, and `vm stop %s` discards its saved memory",
-                   vm->name.text, vm->name.text);
+        return say("`vm resume %s%s` resumes it, and `vm stop %s` discards its saved memory",
+                   vm->name.text, suspension_is_in_doubt(registry, vm) ? " --accept-replay" : "",
+                   vm->name.text);
     }
     if (vm->lost_with_node && vm->policy.may_restart) {
         return say("it starts again by itself; `vm start %s` does not wait for that",
@@ -86,15 +87,16 @@ static struct disk_wait of_local_disk(const struct registry *registry, const str
 
     if (!node->in_manifest || node->standing == NODE_REVOKED) {
         return say("its disk is kept on %s, which %s; then %s", where.text,
-                   way_back_of(registry, node), next_step(vm).text);
+                   way_back_of(registry, node), next_step(registry, vm).text);
     }
     if (!node->registration.live || node->standing == NODE_QUARANTINED) {
         return say("it waits for its disk, which lies on %s that is %s; then %s", where.text,
                    node->standing == NODE_QUARANTINED ? "in quarantine" : "away",
-                   next_step(vm).text);
+                   next_step(registry, vm).text);
     }
     return say("it waits for the node of its disk (%s); then %s",
-               placement_reasons(registry, demand, node, 0, names_nodes).text, next_step(vm).text);
+               placement_reasons(registry, demand, node, 0, names_nodes).text,
+               next_step(registry, vm).text);
 }
 
 static struct disk_wait of_moved_disk(const struct vm *vm)
@@ -129,12 +131,12 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
                    ? of_local_disk(registry, vm, &demand, names_nodes)
                    : say("it waits for a node that takes it (%s); then %s",
                          placement_reasons(registry, &demand, NULL, 0, names_nodes).text,
-                         next_step(vm).text);
+                         next_step(registry, vm).text);
     }
     if (vm->lost_with_node && vm->policy.may_restart && !pending_is_to_restart(registry, vm)) {
         return say("it waits for a node that may still hold a copy of it; `vm start %s` does "
                    "without that copy's memory",
                    vm->name.text);
     }
-    return next_step(vm);
+    return next_step(registry, vm);
 }
