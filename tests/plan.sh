@@ -31,10 +31,10 @@ part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster clu
 part fuzz "Fuzzing, targets a to l" 'fuzz/fuzz_[a-l]*'
 part fuzz "Fuzzing, the other targets" 'fuzz/fuzz_[!a-l]*'
 part plain "The coordinator: members, backups and rotation" faults resilience clock recovery emergencies \
-    tests/system/{cluster,custody,withdrawal,rotation,audit,member,closed_member,expiry}'*'
+    tests/system/{cluster,custody,withdrawal,rotation,audit,member,closed_member,expiry,rollback}'*'
 part rest "Attestation, the client and all other tests"
 part plain "VMs: launch, networks, policies and migration" tests/system/{vm_,test_vm_,test_port}'*' guest quarantine \
-    console launch migration
+    console launch migration ephemeral
 part plain "Disks, backups and suspension" disks second_disks suspend backups disk_rescue discard uefi_variables
 part plain "Health, tokens and vTPMs" health tokens vtpm vtpm_recovery tests/system/alerts.bats
 part plain "Scans of honest guests" health_honest test_scan_honest
@@ -48,9 +48,9 @@ part plain "Playbooks in a lab" 'tests/lab/*'
 part plain "Debian 13 and QEMU 10" test_debian_13 test_quickstart_qemu_10
 part plain "The demo under KVM, and with a guest that hangs" quickstart_kvm quickstart_silent
 part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs busy_migration
-part plain "Closed hosts: images, upgrade and the demo" closed_node closed_image closed_iommu closed_quickstart \
-    closed_upgrade clock_rate
+part plain "Closed hosts: images and the demo" closed_node closed_image closed_iommu closed_quickstart clock_rate
 part plain "Closed hosts: tampering, servers and rotation" closed_tampering closed_rotation closed_server
 part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=20 closed_reboots
 part alone "Closed hosts: reboots" TCCP_REBOOTS=30 TCCP_UPDATES=0 closed_reboots
 part alone "Closed hosts: a perimeter of five" closed_perimeter
+part plain "Closed hosts: an update from 0.3, and clocks" closed_upgrade clock_rate

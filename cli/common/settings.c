@@ -165,8 +165,8 @@ static enum exit_code report_setting(const struct cli *cli, const char *key, boo
     char place[CONFIG_ERROR_SIZE] = "";
     struct typed_fault fault;
 
-    if (strchr(value, ' ')) {
-        expected = "it has a space in it, or at one of its ends";
+    if (value[0] == ' ' || (value[0] && value[strlen(value) - 1] == ' ')) {
+        expected = "it begins or ends with a space";
     }
     if (is_in_file) {
         (void)!config_error(cli->context, key, place, "%s", "");

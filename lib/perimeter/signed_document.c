@@ -50,7 +50,8 @@ static enum status signature_count(const Tccp__Signature *signature, struct view
     }
     signer = root_key(root, &key_id);
     if (!signer) {
-        return refuse(ret_refusal, REFUSAL_UNKNOWN_SIGNER, "key %s",
+        return refuse(ret_refusal, REFUSAL_UNKNOWN_SIGNER,
+                      "key %s; a new key counts only with its succession",
                       hex_short(digest_view(&key_id)).text);
     }
     if (signed_by[signer - root->keys]) {

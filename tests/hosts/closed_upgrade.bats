@@ -73,7 +73,7 @@ in_release() {
 }
 
 @test "at the new command level, both hosts survive a power cut and run a new VM" {
-    closed_eventually tccpctl cluster raise-level --yes
+    [ "$(tccpctl status -o json | jq .level)" -ge 8 ]
     for name in tc1 n1; do
         closed_cut $name
         closed_on $name
