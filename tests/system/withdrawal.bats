@@ -205,6 +205,10 @@ endorsed_until() {
     is_retired tc2 7.seed
 }
 
+is_endorsed_beyond() {
+    [ "$(endorsed_until)" -gt "$1" ]
+}
+
 @test "a succession can be applied, but its endorsement gains no time" {
     local before
 
@@ -220,10 +224,12 @@ endorsed_until() {
     endorse 2
     perimeter_ctl perimeter apply manifest.signed --endorsement request.endorsement \
         --succession ete/succession-1.signed --yes --wait
+    # tc1 answers from its own state, and may be a follower by now.
+    says tc1 "seed-current manifest=20"
     [ "$(endorsed_until)" = "$before" ]
     renewal_ask tc1 request
     endorse 1
     endorse 2
     perimeter_ctl perimeter apply --endorsement request.endorsement --wait
-    [ "$(endorsed_until)" -gt "$before" ]
+    eventually 60 tc1 tc2 -- is_endorsed_beyond "$before"
 }
