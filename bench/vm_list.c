@@ -71,7 +71,7 @@ static void measure(const struct world *world, enum output_format format, FILE *
         member_start(&member, world, answer, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
         run_new(&run, world, member.address);
         run.cli.format = format;
-        run.cli.timeout_s = 120;
+        run.cli.client.timeout_s = 120;
         wall_ns[i] = now_ns(CLOCK_MONOTONIC);
         cpu_ns[i] = now_ns(CLOCK_PROCESS_CPUTIME_ID);
         ASSERT(vm_list(&run.cli) == EXIT_DONE);

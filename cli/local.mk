@@ -1,18 +1,13 @@
-# tccpctl: a table of commands a noun; what asks a member goes through lib/transport.
+# tccpctl: a table of commands a noun; what asks a member goes through lib/client.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a \
-	lib/disk/libdisk.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a \
-	$(LINK_OBJECTS) lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
+LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a lib/predict/libpredict.a $(LINK_CLIENT)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \
 	%D%/apply/apply_step.c %D%/apply/apply_step.h \
 	%D%/apply/apply_survey.c %D%/apply/apply_survey.h \
-	%D%/apply/vm_file.c %D%/apply/vm_file.h \
 	%D%/apply/vm_apply.c \
-	%D%/common/answer.c %D%/common/answer.h \
-	%D%/policy/archived_files.c %D%/policy/archived_files.h \
-	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
+	%D%/apply/vm_file.c %D%/apply/vm_file.h \
 	%D%/audit/audit.c \
 	%D%/audit/audit_client.c %D%/audit/audit_client.h \
 	%D%/audit/audit_file.c %D%/audit/audit_file.h \
@@ -20,69 +15,86 @@ cli_libcli_a_SOURCES = \
 	%D%/audit/audit_show.c %D%/audit/audit_show.h \
 	%D%/audit/audit_source.c %D%/audit/audit_source.h \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
+	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
+	%D%/backup/backup_gap.c %D%/backup/backup_gap.h \
+	%D%/backup/backup_source.c %D%/backup/backup_source.h \
+	%D%/backup/export_copy.c %D%/backup/export_copy.h \
+	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
+	%D%/backup/vm_backup.c \
+	%D%/backup/vm_rescue.c %D%/backup/vm_rescue.h \
+	%D%/cluster/cluster.c \
+	%D%/cluster/cluster_backup.c %D%/cluster/cluster_backup.h \
+	%D%/cluster/events.c \
+	%D%/cluster/recover.c \
+	%D%/cluster/rotate.c %D%/cluster/rotate.h \
+	%D%/cluster/status.c \
+	%D%/cluster/unlock.c %D%/cluster/unlock.h \
+	%D%/cluster/upgrade_check.c \
+	%D%/cluster/upgrade_review.c %D%/cluster/upgrade_review.h \
+	%D%/cluster/watch.c %D%/cluster/watch.h \
+	%D%/commands.c %D%/commands.h \
+	%D%/common/answer.c %D%/common/answer.h \
 	%D%/common/cli.h \
+	%D%/common/connect.c %D%/common/connect.h \
+	%D%/common/host_dial.c %D%/common/host_dial.h \
+	%D%/common/known_hosts.c %D%/common/known_hosts.h \
+	%D%/common/name_scope.c %D%/common/name_scope.h \
+	%D%/common/options.c \
+	%D%/common/output.c %D%/common/output.h \
+	%D%/common/passphrase.c %D%/common/passphrase.h \
+	%D%/common/settings.c %D%/common/settings.h \
+	%D%/common/table.c %D%/common/table.h \
+	%D%/common/terminal.c \
+	%D%/common/value.c %D%/common/value.h \
+	%D%/common/value_print.c \
+	%D%/common/value_tree.h \
+	%D%/completion.c \
+	%D%/console/last_lines.c %D%/console/last_lines.h \
+	%D%/console/vm_console.c \
+	%D%/console/vm_console_keyboard.c %D%/console/vm_console_keyboard.h \
+	%D%/console/vm_console_screen.c %D%/console/vm_console_screen.h \
+	%D%/console/vm_console_stream.c %D%/console/vm_console_stream.h \
+	%D%/console/vm_console_terminal.c %D%/console/vm_console_terminal.h \
+	%D%/console/vm_console_text.c %D%/console/vm_console_text.h \
+	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
+	%D%/disk/disk_find.c %D%/disk/disk_find.h \
+	%D%/disk/disk_key.c %D%/disk/disk_key.h \
+	%D%/disk/disk_options.c %D%/disk/disk_options.h \
+	%D%/disk/launch_disks.c %D%/disk/launch_disks.h \
+	%D%/disk/listed_disk.c %D%/disk/listed_disk.h \
+	%D%/disk/vm_disk.c \
+	%D%/disk/vm_disk_list.c \
+	%D%/disk/vm_disk_text.c %D%/disk/vm_disk_text.h \
+	%D%/disk/vm_second_disk.c \
+	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
+	%D%/disk/vm_snapshot_restore.c \
 	%D%/doctor/capture.c %D%/doctor/capture.h \
 	%D%/doctor/doctor.c \
 	%D%/doctor/redact.c %D%/doctor/redact.h \
 	%D%/doctor/service.c %D%/doctor/service.h \
 	%D%/doctor/support.c \
-	%D%/backup/backup_gap.c %D%/backup/backup_gap.h \
-	%D%/backup/backup_source.c %D%/backup/backup_source.h \
-	%D%/perimeter/certificate_files.c %D%/perimeter/certificate_files.h \
-	%D%/perimeter/challenge.c %D%/perimeter/challenge.h \
-	%D%/cluster/events.c \
-	%D%/cluster/status.c \
-	%D%/cluster/upgrade_check.c %D%/cluster/upgrade_review.c %D%/cluster/upgrade_review.h \
-	%D%/cluster/watch.c %D%/cluster/watch.h \
-	%D%/cluster/cluster.c \
-	%D%/commands.c %D%/commands.h \
-	%D%/completion.c \
-	%D%/disk/disk_find.c %D%/disk/disk_find.h \
-	%D%/disk/disk_key.c %D%/disk/disk_key.h \
-	%D%/disk/disk_options.c %D%/disk/disk_options.h \
-	%D%/perimeter/documents.c %D%/perimeter/documents.h \
-	%D%/perimeter/effect.c %D%/perimeter/effect.h \
-	%D%/perimeter/ete.c \
-	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
-	%D%/perimeter/ete_endorse.c \
-	%D%/perimeter/ete_verify.c \
-	%D%/perimeter/tpm_review.c %D%/perimeter/tpm_review.h \
-	%D%/perimeter/withdrawal_review.c %D%/perimeter/withdrawal_review.h \
-	%D%/perimeter/ete_sign.c \
-	%D%/perimeter/ete_succeed.c \
-	%D%/policy/evidence_folder.c %D%/policy/evidence_folder.h \
-	%D%/backup/export_copy.c %D%/backup/export_copy.h \
-	%D%/policy/file_measurements.c %D%/policy/file_measurements.h \
-	%D%/policy/file_measurements_initramfs.c \
-	%D%/policy/file_measurements_package.c \
-	%D%/policy/file_measurements_root.c \
-	%D%/common/files.c %D%/common/files.h \
-	%D%/vm/guest_options.c %D%/vm/guest_options.h \
 	%D%/health/health_options.c %D%/health/health_options.h \
 	%D%/health/health_reports.c %D%/health/health_reports.h \
-	%D%/health/health_text.c %D%/health/health_text.h \
 	%D%/health/health_show.c %D%/health/health_show.h \
+	%D%/health/health_text.c %D%/health/health_text.h \
+	%D%/health/token.c \
+	%D%/health/vm_health.c \
+	%D%/health/vm_profile.c \
 	%D%/help.c \
 	%D%/host/drive_format.c %D%/host/drive_format.h \
 	%D%/host/host_client.c %D%/host/host_client.h \
 	%D%/host/host_commands.c %D%/host/host_commands.h \
 	%D%/host/host_conf.c %D%/host/host_conf.h \
 	%D%/host/host_configure.c \
-	%D%/host/host_dial.c %D%/host/host_dial.h \
 	%D%/host/host_image.c \
 	%D%/host/host_inspect.c \
 	%D%/host/host_power.c \
 	%D%/host/host_uki.c %D%/host/host_uki.h \
 	%D%/host/host_update.c \
-	%D%/host/known_hosts.c %D%/host/known_hosts.h \
 	%D%/host/update_boot.c %D%/host/update_boot.h \
 	%D%/host/update_check.c \
 	%D%/host/update_job.c %D%/host/update_job.h \
 	%D%/host/update_roles.c \
-	%D%/policy/closed_image.c %D%/policy/closed_image.h \
-	%D%/perimeter/closed_review.c %D%/perimeter/closed_review.h \
-	%D%/perimeter/confirmations.c %D%/perimeter/confirmations.h \
-	%D%/common/identity.c %D%/common/identity.h \
 	%D%/image/image.c \
 	%D%/image/image_delivery.c %D%/image/image_delivery.h \
 	%D%/image/image_disk.c %D%/image/image_disk.h \
@@ -95,103 +107,80 @@ cli_libcli_a_SOURCES = \
 	%D%/image/image_unpack.c %D%/image/image_unpack.h \
 	%D%/image/image_users.c %D%/image/image_users.h \
 	%D%/image/image_work.c %D%/image/image_work.h \
-	%D%/console/last_lines.c %D%/console/last_lines.h \
-	%D%/vm/launch_checks.c %D%/vm/launch_checks.h \
-	%D%/disk/launch_disks.c %D%/disk/launch_disks.h \
-	%D%/vm/host_choice.c %D%/vm/host_choice.h \
-	%D%/vm/launch_hosts.c %D%/vm/launch_hosts.h \
-	%D%/vm/launch_record.c %D%/vm/launch_record.h \
-	%D%/perimeter/ledger.c %D%/perimeter/ledger.h \
-	%D%/policy/library_index.c %D%/policy/library_index.h \
-	%D%/disk/listed_disk.c %D%/disk/listed_disk.h \
-	%D%/common/meter.c %D%/common/meter.h \
-	%D%/common/name_list.h \
+	%D%/image/store_client.c %D%/image/store_client.h \
+	%D%/migration/migration_text.c %D%/migration/migration_text.h \
+	%D%/migration/vm_migrate.c \
+	%D%/net/network.c \
 	%D%/node/node.c %D%/node/node.h \
 	%D%/node/node_drain.c %D%/node/node_drain.h \
 	%D%/node/node_evidence.c %D%/node/node_evidence.h \
-	%D%/common/name_scope.c %D%/common/name_scope.h \
-	%D%/net/network.c \
 	%D%/node/node_explain.c \
 	%D%/node/node_replace.c \
-	%D%/common/options.c \
-	%D%/common/output.c %D%/common/output.h \
-	%D%/common/passphrase.c %D%/common/passphrase.h \
+	%D%/perimeter/certificate_files.c %D%/perimeter/certificate_files.h \
+	%D%/perimeter/challenge.c %D%/perimeter/challenge.h \
+	%D%/perimeter/closed_review.c %D%/perimeter/closed_review.h \
+	%D%/perimeter/confirmations.c %D%/perimeter/confirmations.h \
+	%D%/perimeter/documents.c %D%/perimeter/documents.h \
+	%D%/perimeter/effect.c %D%/perimeter/effect.h \
+	%D%/perimeter/ete.c \
+	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
+	%D%/perimeter/ete_endorse.c \
+	%D%/perimeter/ete_sign.c \
+	%D%/perimeter/ete_succeed.c \
+	%D%/perimeter/ete_verify.c \
+	%D%/perimeter/ledger.c %D%/perimeter/ledger.h \
 	%D%/perimeter/perimeter.c %D%/perimeter/perimeter.h \
 	%D%/perimeter/perimeter_draft.c \
 	%D%/perimeter/perimeter_online.c \
+	%D%/perimeter/signing.c %D%/perimeter/signing.h \
+	%D%/perimeter/tpm_review.c %D%/perimeter/tpm_review.h \
+	%D%/perimeter/withdrawal_review.c %D%/perimeter/withdrawal_review.h \
+	%D%/policy/archived_files.c %D%/policy/archived_files.h \
+	%D%/policy/closed_image.c %D%/policy/closed_image.h \
+	%D%/policy/evidence_folder.c %D%/policy/evidence_folder.h \
+	%D%/policy/file_measurements.c %D%/policy/file_measurements.h \
+	%D%/policy/file_measurements_initramfs.c \
+	%D%/policy/file_measurements_package.c \
+	%D%/policy/file_measurements_root.c \
+	%D%/policy/library_index.c %D%/policy/library_index.h \
 	%D%/policy/policy.c \
 	%D%/policy/policy_diff.c \
 	%D%/policy/policy_ends.c %D%/policy/policy_ends.h \
 	%D%/policy/policy_file.c %D%/policy/policy_file.h \
 	%D%/policy/policy_learn.c \
-	%D%/policy/policy_manifest.c \
 	%D%/policy/policy_make.c %D%/policy/policy_make.h \
-	%D%/vm/policy_options.c %D%/vm/policy_options.h \
+	%D%/policy/policy_manifest.c \
 	%D%/policy/policy_predict.c \
 	%D%/policy/policy_review.c %D%/policy/policy_review.h \
-	%D%/policy/policy_try.c \
 	%D%/policy/policy_store.c %D%/policy/policy_store.h \
-	%D%/common/progress.c %D%/common/progress.h \
-	%D%/tenant/quota.c \
-	%D%/cluster/cluster_backup.c %D%/cluster/cluster_backup.h \
-	%D%/cluster/recover.c \
-	%D%/cluster/rotate.c %D%/cluster/rotate.h \
-	%D%/cluster/unlock.c %D%/cluster/unlock.h \
-	%D%/common/remember.c %D%/common/remember.h \
-	%D%/common/rollback_memory.c %D%/common/rollback_memory.h \
-	%D%/common/report.c \
-	%D%/common/request.c %D%/common/request.h \
-	%D%/common/wire.c %D%/common/wire.h \
-	%D%/common/session.c %D%/common/session.h \
-	%D%/common/settings.c %D%/common/settings.h \
-	%D%/perimeter/signing.c %D%/perimeter/signing.h \
-	%D%/common/size_text.c %D%/common/size_text.h \
+	%D%/policy/policy_try.c \
 	%D%/ssh/ssh_host.c %D%/ssh/ssh_host.h \
 	%D%/ssh/ssh_wait.c %D%/ssh/ssh_wait.h \
-	%D%/image/store_client.c %D%/image/store_client.h \
-	%D%/common/table.c %D%/common/table.h \
-	%D%/tenant/user.c \
-	%D%/vm/user_data.c %D%/vm/user_data.h \
-	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
-	%D%/common/value.c %D%/common/value.h \
-	%D%/vm/vm.c %D%/vm/vm.h \
-	%D%/common/value_print.c \
-	%D%/common/value_tree.h \
-	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
-	%D%/backup/vm_backup.c \
-	%D%/backup/vm_rescue.c %D%/backup/vm_rescue.h \
-	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
-	%D%/vm/vm_change.c \
-	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
-	%D%/console/vm_console.c \
-	%D%/console/vm_console_keyboard.c %D%/console/vm_console_keyboard.h \
-	%D%/console/vm_console_screen.c %D%/console/vm_console_screen.h \
-	%D%/console/vm_console_stream.c %D%/console/vm_console_stream.h \
-	%D%/console/vm_console_terminal.c %D%/console/vm_console_terminal.h \
-	%D%/console/vm_console_text.c %D%/console/vm_console_text.h \
-	%D%/disk/vm_disk.c \
-	%D%/disk/vm_disk_list.c \
-	%D%/disk/vm_disk_text.c %D%/disk/vm_disk_text.h \
-	%D%/vm/vm_find.c \
-	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
-	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
-	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
-	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
-	%D%/disk/vm_second_disk.c \
-	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
-	%D%/disk/vm_snapshot_restore.c \
+	%D%/ssh/vm_inventory.c \
 	%D%/ssh/vm_ssh.c %D%/ssh/vm_ssh.h \
-	%D%/health/token.c \
-	%D%/health/vm_health.c \
+	%D%/tenant/quota.c \
+	%D%/tenant/user.c \
+	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
+	%D%/vm/guest_options.c %D%/vm/guest_options.h \
+	%D%/vm/host_choice.c %D%/vm/host_choice.h \
+	%D%/vm/launch_checks.c %D%/vm/launch_checks.h \
+	%D%/vm/launch_hosts.c %D%/vm/launch_hosts.h \
+	%D%/vm/launch_record.c %D%/vm/launch_record.h \
+	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
+	%D%/vm/policy_options.c %D%/vm/policy_options.h \
+	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
+	%D%/vm/user_data.c %D%/vm/user_data.h \
+	%D%/vm/vm.c %D%/vm/vm.h \
+	%D%/vm/vm_change.c \
+	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
+	%D%/vm/vm_find.c \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
-	%D%/ssh/vm_inventory.c \
-	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
-	%D%/migration/migration_text.c %D%/migration/migration_text.h \
-	%D%/migration/vm_migrate.c \
-	%D%/health/vm_profile.c \
+	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c \
+	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
 	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
 	%D%/vm/vm_wait.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)

@@ -214,6 +214,7 @@ static enum exit_code run(struct cli *cli, struct words *words)
         return version_run(cli);
     }
     CLI_TRY(settings_read(cli));
+    cli_hold_events(cli);
     if (!cli->command) {
         return words->noun ? report_verb(cli, words, NULL)
                            : report_usage(cli, "a command is missing");
@@ -235,8 +236,10 @@ int main(int argc, char **argv)
     (void)signal(SIGXFSZ, SIG_IGN); /* The write fails then, and what was begun is removed. */
     /* Where memory may not be locked, keys lie in ordinary memory and are wiped all the same. */
     (void)!secret_heap_start(SECRET_HEAP_SIZE);
+    cli_connect_terminal(&cli);
     settings_early(&cli, argc, argv);
     exit_code = run(&cli, &words);
+    cli_release_events(&cli);
     settings_free(&cli);
     return (int)exit_code;
 }

@@ -1,12 +1,12 @@
 #include "cli/apply/apply_step.h"
 
 #include "cli/commands.h"
-#include "cli/common/files.h"
-#include "cli/common/size_text.h"
 #include "cli/image/image_folder.h"
 #include "cli/vm/vm_policy.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/size_text.h"
 
 /* A command of the noun `vm`. Unused arguments and options are NULL. */
 struct apply_command {
@@ -37,7 +37,7 @@ static enum exit_code line_make(const struct cli *cli, const struct apply_comman
     ret_line->command = command_find("vm", command->verb);
     ASSERT(ret_line->command);
     /* The commands' notes advise on next steps, which the plan already contains. */
-    ret_line->quiet = true;
+    ret_line->client.quiet = true;
     ret_line->assume_yes = true;
     ret_line->argument_count = 0;
     for (size_t i = 0; i < ARRAY_SIZE(command->arguments) && command->arguments[i]; i++) {
@@ -71,7 +71,7 @@ enum exit_code apply_launch_line(const struct cli *cli, const struct vm_file *fi
 }
 
 /* Without this check, a misspelled network would be refused only after the VM was stopped. */
-static enum exit_code networks_check(const struct cli *cli, struct cli_session *session,
+static enum exit_code networks_check(const struct cli *cli, struct client_session *session,
                                      const struct vm_settings *settings)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -94,7 +94,7 @@ static enum exit_code networks_check(const struct cli *cli, struct cli_session *
     return EXIT_DONE;
 }
 
-enum exit_code apply_step_check(const struct cli *cli, struct cli_session *session,
+enum exit_code apply_step_check(const struct cli *cli, struct client_session *session,
                                 const struct apply_survey *survey, struct apply_action action)
 {
     struct cli launch;
@@ -113,7 +113,7 @@ enum exit_code apply_step_check(const struct cli *cli, struct cli_session *sessi
     return vm_policy_check(cli, &survey->vm, &survey->settings);
 }
 
-enum exit_code apply_step_run(const struct cli *cli, struct cli_session *session,
+enum exit_code apply_step_run(const struct cli *cli, struct client_session *session,
                               const struct apply_survey *survey, struct apply_action action)
 {
     const struct hex_digest id = hex_digest(&survey->vm.id);
@@ -126,7 +126,8 @@ enum exit_code apply_step_run(const struct cli *cli, struct cli_session *session
     switch (action.verb) {
     case APPLY_LAUNCH:
         CLI_TRY(apply_launch_line(cli, survey->file, &launch));
-        launch.quiet = cli->quiet; /* It has warnings, and shows the progress of an upload. */
+        launch.client.quiet =
+            cli->client.quiet; /* It has warnings, and shows the progress of an upload. */
         launch.assume_yes = cli->assume_yes;
         return vm_launch_run(&launch);
     case APPLY_STOP:

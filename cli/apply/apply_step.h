@@ -10,9 +10,9 @@ enum exit_code apply_launch_line(const struct cli *cli, const struct vm_file *fi
                                  struct cli *ret_launch);
 
 /* Reports what would make the action fail, as far as that is known in advance. */
-enum exit_code apply_step_check(const struct cli *cli, struct cli_session *session,
+enum exit_code apply_step_check(const struct cli *cli, struct client_session *session,
                                 const struct apply_survey *survey, struct apply_action action);
-enum exit_code apply_step_run(const struct cli *cli, struct cli_session *session,
+enum exit_code apply_step_run(const struct cli *cli, struct client_session *session,
                               const struct apply_survey *survey, struct apply_action action);
 
 /* Verifies the proof of a running VM, and saves it if a killed launch has not. */

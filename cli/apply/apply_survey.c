@@ -58,7 +58,7 @@ enum apply_power apply_power_of(const Tccp__VmStatus *vm, const struct launch_po
     return APPLY_HELD;
 }
 
-static bool is_callers(const struct cli_session *session, ProtobufCBinaryData customer)
+static bool is_callers(const struct client_session *session, ProtobufCBinaryData customer)
 {
     const struct digest caller = session_caller(session);
 
@@ -66,7 +66,7 @@ static bool is_callers(const struct cli_session *session, ProtobufCBinaryData cu
 }
 
 /* Unlike other commands, this never takes a name for the beginning of an id. */
-static enum exit_code own_vm_open(const struct cli *cli, struct cli_session *session,
+static enum exit_code own_vm_open(const struct cli *cli, struct client_session *session,
                                   const char *name, struct owned_vm *owned)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -186,7 +186,7 @@ static enum exit_code vm_compare(const struct cli *launch, struct apply_survey *
     return EXIT_DONE;
 }
 
-static enum exit_code data_disk_find(const struct cli *launch, struct cli_session *session,
+static enum exit_code data_disk_find(const struct cli *launch, struct client_session *session,
                                      const struct image_folder *image, const Tccp__VmStatus *vm,
                                      struct apply_disk *disk)
 {
@@ -216,7 +216,7 @@ static enum exit_code data_disk_find(const struct cli *launch, struct cli_sessio
     return EXIT_DONE;
 }
 
-enum exit_code apply_survey_make(const struct cli *cli, struct cli_session *session,
+enum exit_code apply_survey_make(const struct cli *cli, struct client_session *session,
                                  const struct vm_file *file, struct apply_survey *survey)
 {
     OWN(image_folder) struct image_folder image = {.path = ""};

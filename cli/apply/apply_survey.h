@@ -26,7 +26,7 @@ void apply_survey_free(struct apply_survey *survey);
 DEFINE_OWN_VALUE(apply_survey, apply_survey_free)
 
 /* Reports failures. *survey starts as zeroes, and must be freed in either case. */
-enum exit_code apply_survey_make(const struct cli *cli, struct cli_session *session,
+enum exit_code apply_survey_make(const struct cli *cli, struct client_session *session,
                                  const struct vm_file *file, struct apply_survey *survey);
 
 /* The VM's state as the planner sees it. An unknown state counts as held. Pure. */

@@ -9,11 +9,13 @@
  */
 #include "cli/apply/apply_step.h"
 #include "cli/commands.h"
-#include "cli/common/files.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_policy.h"
 #include "cli/vm/vm_suspend.h"
+
+#include "lib/client/base/files.h"
 
 #include <stdlib.h>
 
@@ -62,7 +64,7 @@ static enum exit_code files_read(const struct cli *cli, struct apply_job *job)
 
         item->actions = value_list();
         item->row = value_object();
-        CLI_TRY(file_load(cli, path, VM_FILE_SIZE_MAX, &text));
+        CLI_TRY(file_load(&cli->client, path, VM_FILE_SIZE_MAX, &text));
         if (vm_file_parse(path, bytes_view(&text), &item->file, error) != STATUS_OK) {
             return report_usage(cli, "%s", error);
         }
@@ -80,7 +82,7 @@ static enum exit_code files_read(const struct cli *cli, struct apply_job *job)
 
 static enum exit_code level_check(const struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     return session_require_level(session, "apply the files", APPLY_LEVEL, "`vm apply` needs",
@@ -162,7 +164,7 @@ static void item_finish(const struct cli *cli, struct apply_job *job, struct app
 static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
                                 struct apply_item *item)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(apply_survey) struct apply_survey survey = {0};
     struct apply_plan plan;
 
@@ -207,7 +209,7 @@ static enum exit_code wait_check(void *plan, const Tccp__VmStatus *vm, bool *ret
     return EXIT_DONE;
 }
 
-static enum exit_code operation_await(struct cli *cli, struct cli_session *session,
+static enum exit_code operation_await(struct cli *cli, struct client_session *session,
                                       const Tccp__VmStatus *vm, struct apply_plan *plan)
 {
     struct vm_subject subject;
@@ -230,7 +232,7 @@ static enum exit_code operation_await(struct cli *cli, struct cli_session *sessi
 static enum exit_code item_advance(struct cli cli, struct apply_job *job, struct apply_item *item,
                                    bool *ret_is_done)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(apply_survey) struct apply_survey survey = {0};
     struct apply_plan plan;
 
@@ -308,11 +310,11 @@ static enum exit_code vm_apply(struct cli *cli)
     inner.unlocked_key = job.identity.key;
     CLI_TRY(level_check(&inner));
     for (size_t i = 0; i < job.count; i++) {
-        inner.applied_file = argument_at(cli, i);
+        inner.client.subject = argument_at(cli, i);
         CLI_TRY(item_plan(&inner, &job, &job.items[i]));
     }
     for (size_t i = 0; i < job.count && !option_is_set(cli, "dry-run"); i++) {
-        inner.applied_file = argument_at(cli, i);
+        inner.client.subject = argument_at(cli, i);
         CLI_TRY(item_apply(&inner, &job, &job.items[i]));
     }
     CLI_TRY(job_show(cli, &job));

@@ -1,8 +1,8 @@
 #include "cli/apply/vm_file.h"
 
 #include "cli/commands.h"
-#include "cli/common/size_text.h"
 
+#include "lib/client/base/size_text.h"
 #include "lib/protocol/disk/disk_state.h"
 
 #include <stdio.h>

@@ -4,11 +4,11 @@
 #include "cli/audit/audit_source.h"
 #include "cli/audit/audit_vms.h"
 #include "cli/commands.h"
-#include "cli/common/meter.h"
 #include "cli/common/name_scope.h"
 
-#include "cli/common/size_text.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/base/meter.h"
+#include "lib/client/base/size_text.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -28,7 +28,7 @@ struct reading {
     uint64_t from;            /* which shows nothing before this entry. */
 };
 
-static struct reading reading_new(const struct cli *cli, struct cli_session *session)
+static struct reading reading_new(const struct cli *cli, struct client_session *session)
 {
     return (struct reading){
         .source = {.cli = cli, .session = session},
@@ -124,7 +124,7 @@ static enum exit_code reading_run(struct reading *reading)
     struct audit_source *source = &reading->source;
     struct audit_verifier *verifier = &reading->verifier;
     struct meter meter;
-    const struct image_progress *progress = meter_begin(source->cli, &meter);
+    const struct image_progress *progress = meter_begin(&source->cli->client, &meter);
 
     *verifier = audit_verifier_new(&source->signed_head.head, source->next);
     verifier->on_entry = on_entry;
@@ -176,7 +176,7 @@ static enum exit_code open_file(const struct cli *cli, struct reading *reading, 
 }
 
 static enum exit_code open_selected(const struct cli *cli, struct reading *reading,
-                                    struct cli_session **ret_session)
+                                    struct client_session **ret_session)
 {
     OWN(audit_source) struct audit_source since = {.cli = cli};
     const char *word = argument_at(cli, 0);
@@ -251,7 +251,7 @@ static enum exit_code list_selected(const struct cli *cli, struct reading *readi
 
 static enum exit_code audit_list(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(reading) struct reading reading = reading_new(cli, NULL);
     const char *from = option_value(cli, "from");
     struct output_rows rows;
@@ -279,7 +279,7 @@ static enum exit_code audit_list(struct cli *cli)
 
 static enum exit_code audit_verify(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(reading) struct reading reading = reading_new(cli, NULL);
     struct refusal refusal;
 
@@ -298,7 +298,7 @@ static enum exit_code audit_verify(struct cli *cli)
 
 static enum exit_code audit_export(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(reading) struct reading reading = reading_new(cli, NULL);
     OWN(audit_file) struct audit_file file = {0};
     const char *path = option_value(cli, "out");

@@ -1,9 +1,9 @@
 #include "cli/audit/audit_client.h"
 
-#include "cli/common/files.h"
 #include "cli/common/settings.h"
 
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/transport/timer.h"
 
 #include <inttypes.h>
@@ -41,13 +41,13 @@ Tccp__AuditVm audit_vm_message(const struct audit_vm *vm)
     return message;
 }
 
-enum exit_code audit_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code audit_ask(const struct cli *cli, struct client_session *session,
                          Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     const char *what = request->kind_case == TCCP__ADMIN_REQUEST__KIND_AUDIT_IMPORT
                            ? "import the audit log"
                            : "read the audit log";
-    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->timeout_s * 1000;
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000;
 
     for (;;) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -108,7 +108,7 @@ static enum exit_code memory_load(const struct cli *cli, const char *path,
         return EXIT_DONE;
     }
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
-    CLI_TRY(file_load(cli, path, AUDIT_HEAD_SIZE_MAX, &ret_head->bytes));
+    CLI_TRY(file_load(&cli->client, path, AUDIT_HEAD_SIZE_MAX, &ret_head->bytes));
     if (audit_head_check(bytes_view(&ret_head->bytes), &perimeter_id, &ret_head->head, NULL) !=
         STATUS_OK) {
         return report(cli, EXIT_FAILED,
@@ -125,7 +125,7 @@ static enum exit_code memory_store(const struct cli *cli, const char *suffix,
 
     CLI_TRY(memory_path(cli, suffix, path));
     folders_make(path);
-    return file_store(cli, path, 0600, bytes_view(&head->bytes));
+    return file_store(&cli->client, path, 0600, bytes_view(&head->bytes));
 }
 
 /* --- following the log --- */
@@ -157,7 +157,7 @@ static enum exit_code check_extends(const struct cli *cli, const struct signed_h
     return memory_store(cli, suffix, known);
 }
 
-enum exit_code audit_head_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code audit_head_ask(const struct cli *cli, struct client_session *session,
                               const struct audit_vm *vm, const struct signed_head *since,
                               struct signed_head *ret_head)
 {

@@ -7,7 +7,7 @@
 #ifndef TCCP_CLI_AUDIT_CLIENT_H
 #define TCCP_CLI_AUDIT_CLIENT_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 
 #include "lib/protocol/audit/audit_head.h"
 
@@ -31,13 +31,13 @@ Tccp__AuditVm audit_vm_message(const struct audit_vm *vm);
 
 /* Like session_ask(), but it waits while the member fetches entries. --timeout applies to each call
  * separately. */
-enum exit_code audit_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code audit_ask(const struct cli *cli, struct client_session *session,
                          Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response);
 /* For an answer that no honest member gives. */
 enum exit_code audit_report_unexpected(const struct cli *cli);
 
 /* `vm` is NULL for the whole log. The head must also extend `since`, if there is one. */
-enum exit_code audit_head_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code audit_head_ask(const struct cli *cli, struct client_session *session,
                               const struct audit_vm *vm, const struct signed_head *since,
                               struct signed_head *ret_head);
 

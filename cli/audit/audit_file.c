@@ -1,9 +1,8 @@
 #include "cli/audit/audit_file.h"
 
-#include "cli/common/files.h"
-
 #include "lib/base/descriptor.h"
 #include "lib/base/fields.h"
+#include "lib/client/base/files.h"
 #include "lib/protocol/audit/audit_slice.h"
 
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 #include "cli/audit/audit_import.h"
 
 #include "cli/audit/audit_source.h"
-#include "cli/common/meter.h"
 #include "cli/common/output.h"
 
 #include "lib/base/fields.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/base/meter.h"
 
 /* Verifies the export, and notes the offset of each slice as a u64. */
 static enum exit_code find_slices(struct audit_source *source, struct audit_verifier *verifier,
@@ -28,7 +28,7 @@ static enum exit_code find_slices(struct audit_source *source, struct audit_veri
     }
 }
 
-static enum exit_code send_slice(struct audit_file *file, struct cli_session *session,
+static enum exit_code send_slice(struct audit_file *file, struct client_session *session,
                                  uint64_t offset, uint64_t *stored_count)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -57,13 +57,13 @@ enum exit_code audit_import(struct cli *cli)
         {"SKIPPED", "skipped", 0},
         {NULL, NULL, 0},
     };
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(audit_source) struct audit_source source = {.cli = cli};
     OWN(audit_verifier) struct audit_verifier verifier = {.next = 0};
     OWN(writer) struct writer offsets = writer_new(INT_MAX);
     OWN(value) struct value *result = value_object();
     struct meter meter;
-    const struct image_progress *progress = meter_begin(cli, &meter);
+    const struct image_progress *progress = meter_begin(&cli->client, &meter);
     uint64_t stored_count = 0;
 
     CLI_TRY(audit_source_open_file(&source, argument_at(cli, 0)));

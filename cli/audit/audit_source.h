@@ -13,7 +13,7 @@
 /* It starts as zeroes but for `cli`, and `session` if it reads from the coordinator. */
 struct audit_source {
     const struct cli *cli;
-    struct cli_session *session; /* Borrowed. */
+    struct client_session *session; /* Borrowed. */
     struct signed_head signed_head;
     struct audit_file file;
     uint64_t next; /* Of the whole log. A caller may raise it before it reads. */

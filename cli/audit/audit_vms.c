@@ -1,8 +1,8 @@
 #include "cli/audit/audit_vms.h"
 
-#include "cli/common/files.h"
 #include "cli/vm/vm.h"
 
+#include "lib/client/base/files.h"
 #include "lib/protocol/audit/audit_slice.h"
 
 #include <inttypes.h>
@@ -35,7 +35,7 @@ static bool is_meant(const struct name_scope *scope, const char *word,
 }
 
 /* This only finds ids, as `vm list` does. The entries are verified later, as part of a history. */
-static enum exit_code add_purged(const struct cli *cli, struct cli_session *session,
+static enum exit_code add_purged(const struct cli *cli, struct client_session *session,
                                  const char *word, struct audit_vms *vms)
 {
     Tccp__AuditPurgedList list = TCCP__AUDIT_PURGED_LIST__INIT;
@@ -74,7 +74,7 @@ static enum exit_code add_purged(const struct cli *cli, struct cli_session *sess
     return EXIT_DONE;
 }
 
-enum exit_code audit_vms_list(const struct cli *cli, struct cli_session *session,
+enum exit_code audit_vms_list(const struct cli *cli, struct client_session *session,
                               struct audit_vms *vms)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -93,8 +93,8 @@ enum exit_code audit_vms_list(const struct cli *cli, struct cli_session *session
     return EXIT_DONE;
 }
 
-enum exit_code audit_vm_find(const struct cli *cli, struct cli_session *session, const char *word,
-                             struct audit_vm *ret_vm)
+enum exit_code audit_vm_find(const struct cli *cli, struct client_session *session,
+                             const char *word, struct audit_vm *ret_vm)
 {
     static const char hint[] = "`tccpctl audit list --kind launch-authorized -o wide` shows the "
                                "ids of all VMs, including deleted ones";

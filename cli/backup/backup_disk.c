@@ -1,11 +1,11 @@
 #include "cli/backup/backup_disk.h"
 
-#include "cli/common/files.h"
-#include "cli/common/meter.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/meter.h"
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store_archive.h"
 #include "lib/image/qcow2_flatten.h"
@@ -376,7 +376,7 @@ static enum exit_code seal(const struct cli *cli, const char *title, struct disk
         return report_errno(cli, "write", work->out);
     }
     note(cli, "verifying %s, and encrypting it under a fresh key ...", title);
-    status = flatten(work, meter_begin(cli, &meter), sealing);
+    status = flatten(work, meter_begin(&cli->client, &meter), sealing);
     meter_end(&meter);
     work->had_vtpm |= status == STATUS_OK && holds_vtpm(sealing);
     return status == STATUS_OK

@@ -1,8 +1,7 @@
 #include "cli/backup/backup_gap.h"
 
-#include "cli/common/files.h"
-#include "cli/common/name_list.h"
-
+#include "lib/client/base/files.h"
+#include "lib/client/base/name_list.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/vm_box.h"
 
@@ -14,7 +13,7 @@ static struct cli loud(const struct cli *cli)
 {
     struct cli telling = *cli;
 
-    telling.quiet = false;
+    telling.client.quiet = false;
     return telling;
 }
 
@@ -94,7 +93,7 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
     if (!file_exists(path)) {
         return EXIT_DONE;
     }
-    CLI_TRY(file_load(cli, path, sizeof names + VM_BOX_OVERHEAD, &box));
+    CLI_TRY(file_load(&cli->client, path, sizeof names + VM_BOX_OVERHEAD, &box));
     if (!names_open(backup, image_key, bytes_view(&box), &names)) {
         return report(
             cli, EXIT_UNTRUSTED,

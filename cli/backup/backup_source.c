@@ -1,8 +1,6 @@
 #include "cli/backup/backup_source.h"
 
 #include "cli/backup/backup_gap.h"
-#include "cli/common/files.h"
-#include "cli/common/meter.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_key.h"
 #include "cli/disk/disk_options.h"
@@ -11,6 +9,8 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/meter.h"
 #include "lib/image/image_copy.h"
 
 #include <errno.h>
@@ -67,7 +67,7 @@ static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingD
                             &source->origin);
 }
 
-static enum exit_code second_open(const struct cli *cli, struct cli_session *session,
+static enum exit_code second_open(const struct cli *cli, struct client_session *session,
                                   const struct owned_vm *vm, struct listed_disk disk,
                                   struct backup_sources *sources)
 {
@@ -92,7 +92,7 @@ static enum exit_code second_open(const struct cli *cli, struct cli_session *ses
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
 }
 
-enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *session,
+enum exit_code backup_sources_open(const struct cli *cli, struct client_session *session,
                                    const struct owned_vm *vm, struct backup_sources *sources)
 {
     const Tccp__VmStatus *listed = vm->status;
@@ -223,8 +223,8 @@ static enum exit_code blob_fetch(const struct cli *cli, const char *whose,
         return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
                       "cannot open %s: %s: %s", whose, path, strerror(errno));
     }
-    status =
-        image_copy_to(fd, blob->size, &blob->digest, target_fd, meter_begin(cli, &meter), &refusal);
+    status = image_copy_to(fd, blob->size, &blob->digest, target_fd,
+                           meter_begin(&cli->client, &meter), &refusal);
     meter_end(&meter);
     (void)close(fd);
     if (status == STATUS_CLOSED) {

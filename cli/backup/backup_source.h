@@ -30,7 +30,7 @@ void backup_sources_free(struct backup_sources *sources);
 
 /* All disks of the VM but those of --leave-out and, with a warning, those that cannot come
  * along. *sources: zeroes, and to be freed in either case. */
-enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *session,
+enum exit_code backup_sources_open(const struct cli *cli, struct client_session *session,
                                    const struct owned_vm *vm, struct backup_sources *sources);
 /* A rescue adds them one by one instead, the boot disk first. Their `disk` has only a name. These
  * two report nothing. */

@@ -1,14 +1,14 @@
 #include "cli/backup/export_copy.h"
 
 #include "cli/backup/backup_gap.h"
-#include "cli/common/progress.h"
-#include "cli/common/wire.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
 #include "cli/vm/vm_suspend.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/wire.h"
+#include "lib/client/session/progress.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
 
@@ -19,7 +19,7 @@ enum { NAME_ENTROPY_SIZE = 4, ATTEMPT_COUNT_MAX = 3, PAUSE_MS = 150, WAITS_FOR_S
 
 static const char what[] = "export the VM";
 
-static enum exit_code files_ask(struct cli_session *session, const struct export_copy *copy,
+static enum exit_code files_ask(struct client_session *session, const struct export_copy *copy,
                                 bool releases, Tccp__AdminResponse **ret_response)
 {
     Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
@@ -45,7 +45,7 @@ static bool is_of_an_export(const char *name)
 }
 
 /* Fine where there is none; other refusals are left to the caller. */
-static enum exit_code snapshot_drop(struct cli_session *session, const struct listed_disk *disk,
+static enum exit_code snapshot_drop(struct client_session *session, const struct listed_disk *disk,
                                     const char *name)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -60,7 +60,7 @@ static enum exit_code snapshot_drop(struct cli_session *session, const struct li
     return session_refusal(session) == REFUSAL_NOT_FOUND ? EXIT_DONE : exit_code;
 }
 
-static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *session,
+static enum exit_code leftovers_drop(const struct cli *cli, struct client_session *session,
                                      const struct listed_disk *disk)
 {
     for (size_t i = 0; i < disk->status->n_snapshots; i++) {
@@ -80,7 +80,7 @@ static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *
     return EXIT_DONE;
 }
 
-static enum exit_code snapshots_drop(struct cli_session *session,
+static enum exit_code snapshots_drop(struct client_session *session,
                                      const struct export_copies *copies)
 {
     for (unsigned i = 0; i < copies->count; i++) {
@@ -89,7 +89,7 @@ static enum exit_code snapshots_drop(struct cli_session *session,
     return EXIT_DONE;
 }
 
-static enum exit_code own_snapshots_create(const struct cli *cli, struct cli_session *session,
+static enum exit_code own_snapshots_create(const struct cli *cli, struct client_session *session,
                                            struct export_copies *copies)
 {
     struct snapshot_set set = {.count = copies->count};
@@ -123,7 +123,7 @@ static bool may_be_for_seconds(enum refusal_code code)
            code == REFUSAL_QUOTA || code == REFUSAL_LIMIT;
 }
 
-static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *session,
+static enum exit_code snapshots_ask(const struct cli *cli, struct client_session *session,
                                     struct export_copies *copies)
 {
     enum exit_code exit_code = EXIT_DONE;
@@ -237,7 +237,7 @@ static enum exit_code look_for_snapshots(void *argument, const Tccp__VmStatus *v
     return exit_code;
 }
 
-static enum exit_code snapshots_await(struct cli *cli, struct cli_session *session,
+static enum exit_code snapshots_await(struct cli *cli, struct client_session *session,
                                       struct awaiting *awaiting)
 {
     struct vm_subject subject;
@@ -257,7 +257,7 @@ static enum exit_code snapshots_await(struct cli *cli, struct cli_session *sessi
     return exit_code == EXIT_DONE ? vm_wait(cli, session, &wait) : exit_code;
 }
 
-static enum exit_code snapshots_take(struct cli *cli, struct cli_session *session,
+static enum exit_code snapshots_take(struct cli *cli, struct client_session *session,
                                      struct export_copies *copies)
 {
     struct awaiting awaiting = {cli, copies, .generation = copies->at[0].disk->vm->generation};
@@ -286,8 +286,8 @@ static enum exit_code snapshots_take(struct cli *cli, struct cli_session *sessio
                   what, ATTEMPT_COUNT_MAX);
 }
 
-static enum exit_code snapshots_find(struct cli *cli, struct cli_session *session, const char *name,
-                                     struct export_copies *copies)
+static enum exit_code snapshots_find(struct cli *cli, struct client_session *session,
+                                     const char *name, struct export_copies *copies)
 {
     (void)snprintf(copies->snapshot, sizeof copies->snapshot, "%s", name);
     if (!snapshot_find(copies->at[0].disk->status, name)) {
@@ -296,11 +296,11 @@ static enum exit_code snapshots_find(struct cli *cli, struct cli_session *sessio
     return snapshots_await(cli, session, &(struct awaiting){.cli = cli, .copies = copies});
 }
 
-enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
+enum exit_code export_copies_begin(struct cli *cli, struct client_session *session,
                                    struct export_copies *copies)
 {
     const char *name = option_value(cli, "snapshot");
-    const unsigned timeout_s = cli->timeout_s;
+    const unsigned timeout_s = cli->client.timeout_s;
     enum exit_code exit_code;
 
     session_restart_timeout(session);
@@ -308,7 +308,7 @@ enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
     exit_code =
         name ? snapshots_find(cli, session, name, copies) : snapshots_take(cli, session, copies);
     session_heed_interruptions(session, false);
-    cli->timeout_s = timeout_s;
+    cli->client.timeout_s = timeout_s;
     return exit_code;
 }
 
@@ -330,7 +330,7 @@ struct copy_sight {
     char waits_for[WAITS_FOR_SIZE];
 };
 
-static enum exit_code look_for_files(const struct cli *cli, struct cli_session *session,
+static enum exit_code look_for_files(const struct cli *cli, struct client_session *session,
                                      const struct export_copies *copies, struct export_copy *copy,
                                      struct copy_sight *sight)
 {
@@ -356,14 +356,14 @@ static enum exit_code look_for_files(const struct cli *cli, struct cli_session *
         note(cli, "waiting for %s ...", status->waits_for);
     }
     (void)snprintf(sight->waits_for, sizeof sight->waits_for, "%s", status->waits_for);
-    progress_update(&sight->progress, cli, session, status->copied_size, status->copy_size);
+    progress_update(&sight->progress, session, status->copied_size, status->copy_size);
     return EXIT_DONE;
 }
 
-enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
+enum exit_code export_copy_get(struct cli *cli, struct client_session *session,
                                const struct export_copies *copies, struct export_copy *copy)
 {
-    const unsigned timeout_s = cli->timeout_s;
+    const unsigned timeout_s = cli->client.timeout_s;
     struct copy_sight sight = {.waits_for = ""};
     enum exit_code exit_code;
 
@@ -384,12 +384,12 @@ enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
     session_keep_refusals(session, false);
     session_set_waiting(session, NULL, NULL);
     session_heed_interruptions(session, false);
-    cli->timeout_s = timeout_s;
+    cli->client.timeout_s = timeout_s;
     return exit_code;
 }
 
 /* A disk that was detached meanwhile is not found. */
-static bool files_release(struct cli_session *session, const struct export_copy *copy)
+static bool files_release(struct client_session *session, const struct export_copy *copy)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
@@ -397,7 +397,7 @@ static bool files_release(struct cli_session *session, const struct export_copy 
            session_refusal(session) == REFUSAL_NOT_FOUND;
 }
 
-void export_copies_end(const struct cli *cli, struct cli_session *session,
+void export_copies_end(const struct cli *cli, struct client_session *session,
                        const struct export_copies *copies)
 {
     bool is_told = true;

@@ -38,14 +38,14 @@ struct export_copies {
 
 /* Waits for those of --snapshot, or takes some of one instant. Where that is refused for the second
  * disks' sake, it warns and lowers `count` to 1. */
-enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
+enum exit_code export_copies_begin(struct cli *cli, struct client_session *session,
                                    struct export_copies *copies);
 /* Then for the files of one. */
-enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
+enum exit_code export_copy_get(struct cli *cli, struct client_session *session,
                                const struct export_copies *copies, struct export_copy *copy);
 /* After export_copies_begin(), however far they have come: has the files removed, and its own
  * snapshots. Warns where that fails. */
-void export_copies_end(const struct cli *cli, struct cli_session *session,
+void export_copies_end(const struct cli *cli, struct client_session *session,
                        const struct export_copies *copies);
 
 #endif

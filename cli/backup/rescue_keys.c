@@ -1,11 +1,11 @@
 #include "cli/backup/rescue_keys.h"
 
-#include "cli/common/files.h"
 #include "cli/common/passphrase.h"
 #include "cli/image/image_folder.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 
 #include <stdlib.h>
 
@@ -226,7 +226,7 @@ enum exit_code rescued_disk_unlock(const struct cli *cli, const struct private_k
     struct refusal refusal;
 
     if (option_is_set(cli, "launched-by")) {
-        CLI_TRY(public_key_load(cli, option_value(cli, "launched-by"), &first));
+        CLI_TRY(public_key_load(&cli->client, option_value(cli, "launched-by"), &first));
     }
     CLI_TRY(keys_load(cli, disk));
     if (launch_request_parse(disk->keys.request, request, &refusal) != STATUS_OK ||

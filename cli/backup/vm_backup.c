@@ -13,7 +13,7 @@
 static const char what[] = "export the VM";
 
 struct vm_backup {
-    struct cli_session *session;
+    struct client_session *session;
     struct owned_vm vm;
     struct backup_sources sources;
     struct backup_settings settings;
@@ -27,7 +27,7 @@ static void vm_backup_free(struct vm_backup *backup)
     backup_sources_free(&backup->sources);
     owned_vm_free(&backup->vm);
     if (backup->session) {
-        cli_session_close(backup->session);
+        client_session_close(backup->session);
     }
 }
 DEFINE_OWN_VALUE(vm_backup, vm_backup_free)

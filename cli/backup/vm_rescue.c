@@ -4,10 +4,11 @@
 #include "cli/backup/rescue_keys.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
-#include "cli/common/remember.h"
 #include "cli/common/settings.h"
 #include "cli/image/image_protection.h"
 #include "cli/vm/policy_options.h"
+
+#include "lib/client/base/remember.h"
 
 struct rescue {
     struct private_key *identity;
@@ -137,7 +138,7 @@ static bool rescue_is_protected(const struct cli *cli, const struct rescue *resc
 
         if (disk->record.request.size > 0
                 ? disk->record.closed_members.size > 0
-                : is_likely || remember_was_closed(&disk->keys.scope.perimeter_id)) {
+                : is_likely || remember_was_closed(&cli->client, &disk->keys.scope.perimeter_id)) {
             return true;
         }
     }

@@ -4,16 +4,16 @@
 #include "cli/cluster/unlock.h"
 #include "cli/commands.h"
 #include "cli/common/answer.h"
-#include "cli/common/files.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/common/session.h"
 #include "cli/common/settings.h"
-#include "cli/common/wire.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/documents.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/wire.h"
 #include "lib/perimeter/endorsement_request.h"
 
 #include <stdio.h>
@@ -50,7 +50,7 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
     if (digest_of_view(protobuf_view(made->perimeter_id), &perimeter_id) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "the member made no endorsement request");
     }
-    CLI_TRY(file_store_message(cli, out, &tccp__endorsement_request__descriptor, bytes));
+    CLI_TRY(file_store_message(&cli->client, out, &tccp__endorsement_request__descriptor, bytes));
     value_set_string(object, "file", out);
     value_set_perimeter(object, "perimeter", &perimeter_id);
     value_set_number(object, "epoch", made->epoch);
@@ -196,7 +196,7 @@ static enum exit_code running_wait(const struct cli *cli)
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
     bool is_running = false;
 
-    for (uint64_t waited_ms = 0; waited_ms < cli->timeout_s * UINT64_C(1000);
+    for (uint64_t waited_ms = 0; waited_ms < cli->client.timeout_s * UINT64_C(1000);
          waited_ms += POLL_MS) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
@@ -210,7 +210,7 @@ static enum exit_code running_wait(const struct cli *cli)
     return is_running
                ? EXIT_DONE
                : report(cli, EXIT_TIMED_OUT, "`tccpctl cluster status` shows the member's progress",
-                        "the cluster is still not running after %u s", cli->timeout_s);
+                        "the cluster is still not running after %u s", cli->client.timeout_s);
 }
 
 static enum exit_code bootstrap_complete(const struct cli *cli, const char *path)
@@ -218,7 +218,7 @@ static enum exit_code bootstrap_complete(const struct cli *cli, const char *path
     Tccp__BootstrapComplete complete = TCCP__BOOTSTRAP_COMPLETE__INIT;
     OWN(signed_document) Tccp__SignedDocument *endorsement = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(cli_session) struct cli_session *member = NULL;
+    OWN(client_session) struct client_session *member = NULL;
 
     CLI_TRY(signed_document_load_locked(cli, path, &endorsement));
     CLI_TRY(cli_session_open(cli, false, &member));
@@ -226,7 +226,7 @@ static enum exit_code bootstrap_complete(const struct cli *cli, const char *path
     complete.endorsement = endorsement;
     CLI_TRY(session_ask(member, SESSION_READ, "complete the bootstrap",
                         ADMIN_REQUEST(bootstrap_complete, &complete), &response));
-    cli_session_close(TAKE(member));
+    client_session_close(TAKE(member));
     CLI_TRY(running_wait(cli));
     return done_show(cli, response->done);
 }

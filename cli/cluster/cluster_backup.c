@@ -1,11 +1,11 @@
 #include "cli/cluster/cluster_backup.h"
 
-#include "cli/common/files.h"
 #include "cli/common/output.h"
-#include "cli/common/progress.h"
 #include "cli/perimeter/documents.h"
 
 #include "lib/base/descriptor.h"
+#include "lib/client/base/files.h"
+#include "lib/client/session/progress.h"
 #include "lib/perimeter/era.h"
 
 #include <string.h>
@@ -79,8 +79,7 @@ enum exit_code cluster_backup_show(const struct cli *cli, const char *path,
     return output_object(cli, object, columns);
 }
 
-enum exit_code cluster_backup_upload(const struct cli *cli, struct cli_session *session,
-                                     struct view file)
+enum exit_code cluster_backup_upload(struct client_session *session, struct view file)
 {
     struct reader reader = reader_of(file);
     struct progress progress = {0};
@@ -94,7 +93,7 @@ enum exit_code cluster_backup_upload(const struct cli *cli, struct cli_session *
             protobuf_data(reader_view(&reader, MIN(reader.left, CLUSTER_BACKUP_PIECE_SIZE)));
         CLI_TRY(session_ask(session, SESSION_READ, "send the backup",
                             ADMIN_REQUEST(restore_upload, &piece), &response));
-        progress_update(&progress, cli, session, file.size - reader.left, file.size);
+        progress_update(&progress, session, file.size - reader.left, file.size);
     }
     progress_hide(&progress);
     return EXIT_DONE;
@@ -122,7 +121,7 @@ static bool piece_add(struct writer *file, struct digest *id, const Tccp__Backup
     return file->size >= piece->size;
 }
 
-enum exit_code cluster_backup_download(const struct cli *cli, struct cli_session *session,
+enum exit_code cluster_backup_download(const struct cli *cli, struct client_session *session,
                                        struct loaded_backup *backup)
 {
     OWN(writer) struct writer file = writer_new(CLUSTER_BACKUP_SIZE_MAX);
@@ -141,7 +140,7 @@ enum exit_code cluster_backup_download(const struct cli *cli, struct cli_session
         is_complete = piece_add(&file, &id, response->backup_piece);
         get.revision = response->backup_piece->revision;
         get.offset = file.size;
-        progress_update(&progress, cli, session, file.size, response->backup_piece->size);
+        progress_update(&progress, session, file.size, response->backup_piece->size);
     }
     progress_hide(&progress);
     trust = session_trust(session);
@@ -153,7 +152,7 @@ enum exit_code cluster_backup_download(const struct cli *cli, struct cli_session
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, "fetch a backup", status, &refusal);
 }
 
-static enum exit_code fetch_record(const struct cli *cli, struct cli_session *session,
+static enum exit_code fetch_record(const struct cli *cli, struct client_session *session,
                                    const struct cluster_backup *backup)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -191,14 +190,14 @@ static enum exit_code destination_check(const struct cli *cli, const char *path)
 
 enum exit_code cluster_backup_fetch(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(loaded_backup) struct loaded_backup backup = {0};
     const char *path = argument_at(cli, 0);
 
     CLI_TRY(destination_check(cli, path));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(cluster_backup_download(cli, session, &backup));
-    CLI_TRY(file_store(cli, path, 0600, bytes_view(&backup.file)));
+    CLI_TRY(file_store(&cli->client, path, 0600, bytes_view(&backup.file)));
     CLI_TRY(fetch_record(cli, session, &backup.verified));
     return cluster_backup_show(cli, path, &backup);
 }

@@ -2,7 +2,7 @@
 #ifndef TCCP_CLI_CLUSTER_BACKUP_H
 #define TCCP_CLI_CLUSTER_BACKUP_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/common/value.h"
 
 #include "lib/perimeter/cluster_backup.h"
@@ -21,11 +21,10 @@ DEFINE_OWN_VALUE(loaded_backup, loaded_backup_free)
 enum exit_code cluster_backup_load(const struct cli *cli, const char *path,
                                    const struct digest *perimeter_id, struct loaded_backup *backup);
 /* The same for a fresh backup from the coordinator. */
-enum exit_code cluster_backup_download(const struct cli *cli, struct cli_session *session,
+enum exit_code cluster_backup_download(const struct cli *cli, struct client_session *session,
                                        struct loaded_backup *backup);
 /* Sends the file to the member that is to recover from it. */
-enum exit_code cluster_backup_upload(const struct cli *cli, struct cli_session *session,
-                                     struct view file);
+enum exit_code cluster_backup_upload(struct client_session *session, struct view file);
 enum exit_code cluster_backup_show(const struct cli *cli, const char *path,
                                    const struct loaded_backup *backup);
 

@@ -33,7 +33,7 @@ static const struct answer_rule event_rules[] = {
 
 struct event_reader {
     const struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     Tccp__EventsGet get;
     Tccp__EventCursor cursor;
     struct value *list; /* NULL with --follow, which prints each event at once */
@@ -164,7 +164,7 @@ enum exit_code events_run(struct cli *cli)
 {
     const bool follows = option_is_set(cli, "follow");
     const bool is_table = cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE;
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(value) struct value *list = follows ? NULL : value_list();
     struct event_reader reader = {.cli = cli,
                                   .get = TCCP__EVENTS_GET__INIT,

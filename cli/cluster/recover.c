@@ -3,9 +3,8 @@
 #include "cli/cluster/cluster_backup.h"
 #include "cli/cluster/unlock.h"
 #include "cli/commands.h"
-#include "cli/common/files.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/common/session.h"
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/signing.h"
@@ -13,6 +12,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/restore_order.h"
 #include "lib/protocol/cluster/member_status.h"
 
@@ -62,7 +62,7 @@ static enum exit_code request_ask(const struct cli *cli, struct loaded_backup *b
                                   Tccp__AdminResponse **ret_response)
 {
     const char *path = option_value(cli, "backup");
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     Tccp__RecoveryAsk ask = TCCP__RECOVERY_ASK__INIT;
 
     if (!path) {
@@ -71,7 +71,7 @@ static enum exit_code request_ask(const struct cli *cli, struct loaded_backup *b
     }
     CLI_TRY(cluster_backup_load(cli, path, NULL, backup));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(cluster_backup_upload(cli, session, bytes_view(&backup->file)));
+    CLI_TRY(cluster_backup_upload(session, bytes_view(&backup->file)));
     return session_ask(session, SESSION_READ, "ask for a recovery",
                        ADMIN_REQUEST(restore_ask, &ask), ret_response);
 }
@@ -92,7 +92,8 @@ static enum exit_code request_get(const struct cli *cli, const char *out)
         protobuf_pack(&request.base, RECOVERY_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "the member made no request for a recovery");
     }
-    CLI_TRY(file_store_message(cli, out, &tccp__recovery_request__descriptor, bytes_view(&bytes)));
+    CLI_TRY(file_store_message(&cli->client, out, &tccp__recovery_request__descriptor,
+                               bytes_view(&bytes)));
     note(cli,
          "Now the key holders run `tccpctl ete recover %s --manifest SIGNED --key KEY`,\nand then "
          "`tccpctl cluster recover --order %s.order` completes the recovery.",
@@ -188,7 +189,7 @@ enum exit_code ete_recover(struct cli *cli)
         (int)sizeof out_path) {
         return report_usage(cli, "the path %s is too long", path);
     }
-    CLI_TRY(file_load(cli, path, RECOVERY_REQUEST_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&cli->client, path, RECOVERY_REQUEST_SIZE_MAX, &bytes));
     CLI_TRY(signing_begin(cli, &signing));
     CLI_TRY(signing_manifest(cli, &signing, &manifest));
     status = recovery_request_check(bytes_view(&bytes), manifest, now_s(), &order, &refusal);
@@ -210,7 +211,7 @@ enum exit_code ete_recover(struct cli *cli)
 static enum exit_code era_wait(const struct cli *cli, const struct recovery *order)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     enum exit_code exit_code = EXIT_DONE;
 
     CLI_TRY(cli_session_open(cli, false, &session));
@@ -243,11 +244,11 @@ static enum exit_code order_send(const struct cli *cli, const char *path,
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(restore_order) struct restore_order with_shares = {0};
-    OWN(cli_session) struct cli_session *member = NULL;
+    OWN(client_session) struct client_session *member = NULL;
     struct refusal refusal = {.code = REFUSAL_NONE};
     OWN(bytes) struct bytes file = {0};
 
-    CLI_TRY(file_load(cli, path, SIGNED_DOCUMENT_SIZE_MAX, &file));
+    CLI_TRY(file_load(&cli->client, path, SIGNED_DOCUMENT_SIZE_MAX, &file));
     if (restore_order_parse(bytes_view(&file), &with_shares, NULL) == STATUS_OK) {
         *ret_order = with_shares.recovery;
         CLI_TRY(cli_session_open(cli, false, &member));

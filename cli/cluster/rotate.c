@@ -3,13 +3,13 @@
 #include "cli/audit/audit_source.h"
 #include "cli/cluster/cluster_backup.h"
 #include "cli/cluster/unlock.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/documents.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
 #include "lib/perimeter/era.h"
@@ -27,8 +27,8 @@ enum { POLL_MS = 100 };
 
 struct rotate {
     const struct cli *cli;
-    struct cli_session *session; /* With the coordinator that runs. */
-    Tccp__RotationStep step;     /* It owns the two documents. */
+    struct client_session *session; /* With the coordinator that runs. */
+    Tccp__RotationStep step;        /* It owns the two documents. */
     struct manifest *manifest;
     struct digest seed; /* The one that is endorsed. */
     struct bytes statement;
@@ -36,7 +36,7 @@ struct rotate {
 
 static void rotate_free(struct rotate *rotate)
 {
-    cli_session_cleanup(&rotate->session);
+    client_session_cleanup(&rotate->session);
     manifest_cleanup(&rotate->manifest);
     tccp__signed_document__free_unpacked(rotate->step.manifest, NULL);
     tccp__signed_document__free_unpacked(rotate->step.endorsement, NULL);
@@ -50,7 +50,7 @@ static void pause_briefly(void)
 }
 
 /* Asks until the member is ready, or --timeout is over. */
-static enum exit_code ask_patiently(struct cli_session *session, const char *what,
+static enum exit_code ask_patiently(struct client_session *session, const char *what,
                                     Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     char message[256];
@@ -71,7 +71,7 @@ static enum exit_code ask_patiently(struct cli_session *session, const char *wha
 static enum exit_code member_ask(const struct cli *cli, const Tccp__MemberStatus *member,
                                  Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     char what[128];
 
     (void)snprintf(what, sizeof what, "prepare %s for the rotation", member->name);
@@ -87,7 +87,7 @@ static enum exit_code members_ask(const struct rotate *rotate, Tccp__AdminRespon
                          ret_response);
 }
 
-static enum exit_code status_ask(struct cli_session *session, Tccp__AdminResponse **ret_response)
+static enum exit_code status_ask(struct client_session *session, Tccp__AdminResponse **ret_response)
 {
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
 
@@ -101,7 +101,7 @@ static enum exit_code request_ask(struct rotate *rotate, Tccp__AdminResponse **r
 {
     const char *to = option_value(rotate->cli, "to");
     OWN(admin_response) Tccp__AdminResponse *listed = NULL;
-    OWN(cli_session) struct cli_session *successor = NULL;
+    OWN(client_session) struct client_session *successor = NULL;
     Tccp__BootstrapBegin begin = TCCP__BOOTSTRAP_BEGIN__INIT;
 
     if (to) {
@@ -143,8 +143,8 @@ static enum exit_code request_write(struct rotate *rotate)
     if (protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
         return report_status(cli, "save the request", STATUS_TOO_LARGE);
     }
-    CLI_TRY(
-        file_store_message(cli, out, &tccp__endorsement_request__descriptor, bytes_view(&bytes)));
+    CLI_TRY(file_store_message(&cli->client, out, &tccp__endorsement_request__descriptor,
+                               bytes_view(&bytes)));
     note(cli,
          "Now the key holders run `tccpctl ete endorse %s --manifest %s%s --key KEY`.\nThen run "
          "this "
@@ -172,7 +172,7 @@ static enum exit_code outcome_check(const struct rotate *rotate, uint64_t manife
     return EXIT_DONE;
 }
 
-static enum exit_code epoch_await(const struct rotate *rotate, struct cli_session *session,
+static enum exit_code epoch_await(const struct rotate *rotate, struct client_session *session,
                                   uint64_t era)
 {
     static const struct column columns[] = {{"EPOCH", "epoch", 0},
@@ -308,7 +308,7 @@ static enum exit_code audit_save(const struct rotate *rotate, const char *path)
 }
 
 /* Without `audit_path`, this is the rehearsal. */
-static enum exit_code state_carry(const struct rotate *rotate, struct cli_session *successor,
+static enum exit_code state_carry(const struct rotate *rotate, struct client_session *successor,
                                   const char *audit_path, uint64_t *ret_era)
 {
     OWN(admin_response) Tccp__AdminResponse *given = NULL, *taken = NULL;
@@ -325,7 +325,7 @@ static enum exit_code state_carry(const struct rotate *rotate, struct cli_sessio
         note(rotate->cli, "warning: the handover continues without the audit log's entries");
     }
     session_restart_timeout(successor);
-    CLI_TRY(cluster_backup_upload(rotate->cli, successor, bytes_view(&backup.file)));
+    CLI_TRY(cluster_backup_upload(successor, bytes_view(&backup.file)));
     step.sealed = given->rotation->sealed;
     return ask_patiently(successor, "take the state over", ADMIN_REQUEST(handover_take, &step),
                          &taken);
@@ -335,7 +335,7 @@ static enum exit_code hand_over(const struct rotate *rotate, const char *to)
 {
     const struct cli *cli = rotate->cli;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(cli_session) struct cli_session *successor = NULL;
+    OWN(client_session) struct client_session *successor = NULL;
     char audit_path[64];
     uint64_t era = 1;
 
@@ -407,8 +407,9 @@ static enum exit_code documents_load(struct rotate *rotate)
     }
     CLI_TRY(endorsement_load(rotate, endorsement));
     (void)snprintf(path, sizeof path, "%s" CLOSED_MEMBERS_SUFFIX, endorsement);
-    return file_exists(path) ? file_load(cli, path, CLOSED_MEMBERS_SIZE_MAX, &rotate->statement)
-                             : EXIT_DONE;
+    return file_exists(path)
+               ? file_load(&cli->client, path, CLOSED_MEMBERS_SIZE_MAX, &rotate->statement)
+               : EXIT_DONE;
 }
 
 enum exit_code cluster_rotate(struct cli *cli)

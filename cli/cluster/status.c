@@ -127,7 +127,7 @@ static const struct column status_columns[] = {
     {NULL, NULL, 0},
 };
 
-static enum exit_code status_ask(struct cli_session *session, Tccp__AdminResponse **ret_response)
+static enum exit_code status_ask(struct client_session *session, Tccp__AdminResponse **ret_response)
 {
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
 
@@ -143,7 +143,7 @@ static bool is_from_leader(const Tccp__StatusReply *status)
 /* Of one member, whoever leads. */
 enum exit_code cluster_status(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
     struct report_lists lists;
@@ -167,7 +167,7 @@ enum { WATCH_INTERVAL_MS = 2000 };
 
 struct status_watch {
     const struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     struct value *object;      /* of this round */
     struct report_lists lists; /* in that object */
 };
@@ -246,7 +246,7 @@ static void watch_on_outage(void *argument)
     note(watch->cli, "The coordinator does not answer, so this is out of date. Still trying.");
 }
 
-static enum exit_code status_watch(const struct cli *cli, struct cli_session *session)
+static enum exit_code status_watch(const struct cli *cli, struct client_session *session)
 {
     struct status_watch watch = {.cli = cli, .session = session};
     enum exit_code result;
@@ -279,7 +279,7 @@ static void leader_counts_copy(const Tccp__StatusReply *leader, Tccp__StatusRepl
 enum exit_code status_run(struct cli *cli)
 {
     Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(admin_response) Tccp__AdminResponse *members = NULL;
     OWN(admin_response) Tccp__AdminResponse *leader = NULL;

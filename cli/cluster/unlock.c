@@ -1,11 +1,11 @@
 #include "cli/cluster/unlock.h"
 
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/documents.h"
 #include "cli/perimeter/tpm_review.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -26,8 +26,8 @@ static enum exit_code refusal_report(const struct cli *cli, struct refusal refus
     return report_refusal(cli, WHAT, &refusal);
 }
 
-static enum exit_code lock_open(const struct cli *cli, struct cli_session *member, struct view lock,
-                                struct view share_of, struct bytes *ret_content)
+static enum exit_code lock_open(const struct cli *cli, struct client_session *member,
+                                struct view lock, struct view share_of, struct bytes *ret_content)
 {
     const bool kept = session_keep_refusals(member, true);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -50,7 +50,7 @@ static enum exit_code lock_open(const struct cli *cli, struct cli_session *membe
 }
 
 /* The field belongs to a parsed message, which frees the new content too. */
-static enum exit_code field_unlock(const struct cli *cli, struct cli_session *member,
+static enum exit_code field_unlock(const struct cli *cli, struct client_session *member,
                                    ProtobufCBinaryData *field, struct view share_of)
 {
     struct bytes content = {0}, lock;
@@ -64,7 +64,7 @@ static enum exit_code field_unlock(const struct cli *cli, struct cli_session *me
     return EXIT_DONE;
 }
 
-static enum exit_code document_unlock(const struct cli *cli, struct cli_session *member,
+static enum exit_code document_unlock(const struct cli *cli, struct client_session *member,
                                       Tccp__SignedDocument *document, struct bytes *ret_file)
 {
     enum status status;
@@ -76,7 +76,7 @@ static enum exit_code document_unlock(const struct cli *cli, struct cli_session 
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, WHAT, status);
 }
 
-enum exit_code unlock_signatures(const struct cli *cli, struct cli_session *member,
+enum exit_code unlock_signatures(const struct cli *cli, struct client_session *member,
                                  const char *path, Tccp__SignedDocument *document)
 {
     OWN(bytes) struct bytes file = {0};
@@ -94,7 +94,7 @@ enum exit_code unlock_signatures(const struct cli *cli, struct cli_session *memb
     return EXIT_DONE;
 }
 
-enum exit_code unlock_shares(const struct cli *cli, struct cli_session *member,
+enum exit_code unlock_shares(const struct cli *cli, struct client_session *member,
                              Tccp__RestoreOrder *order)
 {
     for (size_t i = 0; i < order->n_shares; i++) {
@@ -104,7 +104,7 @@ enum exit_code unlock_shares(const struct cli *cli, struct cli_session *member,
     return EXIT_DONE;
 }
 
-static enum exit_code file_unlock(const struct cli *cli, struct cli_session *member,
+static enum exit_code file_unlock(const struct cli *cli, struct client_session *member,
                                   const char *path)
 {
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
@@ -113,7 +113,7 @@ static enum exit_code file_unlock(const struct cli *cli, struct cli_session *mem
     if (strcmp(path, "-") == 0) {
         return report_usage(cli, "give the name of a file, because the command replaces it");
     }
-    CLI_TRY(file_load(cli, path, SIGNED_DOCUMENT_SIZE_MAX, &before));
+    CLI_TRY(file_load(&cli->client, path, SIGNED_DOCUMENT_SIZE_MAX, &before));
     if (view_begins_with(bytes_view(&before), PROBE_MAGIC)) {
         return EXIT_DONE;
     }
@@ -123,13 +123,13 @@ static enum exit_code file_unlock(const struct cli *cli, struct cli_session *mem
         CLI_TRY(signed_document_load_locked(cli, path, &document));
         CLI_TRY(document_unlock(cli, member, document, &after));
     }
-    return file_rewrite(cli, path, bytes_view(&after));
+    return file_rewrite(&cli->client, path, bytes_view(&after));
 }
 
 enum exit_code cluster_unlock(struct cli *cli)
 {
     static const struct column columns[] = {{"UNLOCKED", "file", 0}, {NULL, NULL, 0}};
-    OWN(cli_session) struct cli_session *member = NULL;
+    OWN(client_session) struct client_session *member = NULL;
     OWN(value) struct value *list = value_list();
 
     CLI_TRY(cli_session_open(cli, false, &member));

@@ -2,14 +2,14 @@
 #ifndef TCCP_CLI_UNLOCK_H
 #define TCCP_CLI_UNLOCK_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 
 /* Replaces the locked signatures in the document, and in its file if that can be written. Nothing
  * is sent if there are none. */
-enum exit_code unlock_signatures(const struct cli *cli, struct cli_session *member,
+enum exit_code unlock_signatures(const struct cli *cli, struct client_session *member,
                                  const char *path, Tccp__SignedDocument *document);
 /* Replaces the locked shares in the order. */
-enum exit_code unlock_shares(const struct cli *cli, struct cli_session *member,
+enum exit_code unlock_shares(const struct cli *cli, struct client_session *member,
                              Tccp__RestoreOrder *order);
 
 /* `cluster unlock` */

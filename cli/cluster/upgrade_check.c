@@ -1,8 +1,8 @@
 /* `upgrade-check`: collects the facts for upgrade_review(), and prints its answer. */
 #include "cli/cluster/upgrade_review.h"
 #include "cli/commands.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/common/session.h"
 #include "cli/vm/vm.h"
 
 #include "lib/protocol/cluster/problems.h"
@@ -14,7 +14,7 @@
 enum { CATCH_UP_MS = 10000, POLL_MS = 200, SHOWN_MAX = 20 };
 
 /* Opening a session commits an entry, which the leader's status then includes. */
-static enum exit_code fresh_status_ask(struct cli_session *session,
+static enum exit_code fresh_status_ask(struct client_session *session,
                                        Tccp__AdminResponse **ret_response)
 {
     Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
@@ -28,7 +28,7 @@ static enum exit_code fresh_status_ask(struct cli_session *session,
 }
 
 /* Sets facts->members, which points into the response. */
-static enum exit_code members_await(struct cli_session *session, struct upgrade_facts *facts,
+static enum exit_code members_await(struct client_session *session, struct upgrade_facts *facts,
                                     Tccp__AdminResponse **ret_response)
 {
     for (unsigned waited_ms = 0;; waited_ms += POLL_MS) {
@@ -132,7 +132,7 @@ static enum exit_code upgrade_check(struct cli *cli)
                                   .may_stop_vms = option_is_set(cli, "stop-unmovable")};
     Tccp__NodesList nodes_list = TCCP__NODES_LIST__INIT;
     Tccp__VmsList vms_list = TCCP__VMS_LIST__INIT;
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *status = NULL;
     OWN(admin_response) Tccp__AdminResponse *members = NULL;
     OWN(admin_response) Tccp__AdminResponse *nodes = NULL;

@@ -1,9 +1,9 @@
 #include "cli/cluster/upgrade_review.h"
 
-#include "cli/common/size_text.h"
-#include "cli/common/wire.h"
 #include "cli/vm/vm.h"
 
+#include "lib/client/base/size_text.h"
+#include "lib/client/base/wire.h"
 #include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/cluster/problems.h"
 

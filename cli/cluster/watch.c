@@ -11,7 +11,7 @@ enum {
 };
 
 struct watcher {
-    struct cli_session *session;
+    struct client_session *session;
     const struct watch *watch;
     struct timer *timer;
     bool is_connected, is_asking, is_outage;
@@ -72,7 +72,8 @@ static void on_tick(void *argument)
     begin_if_due(watcher);
 }
 
-enum exit_code watch_run(struct cli_session *session, const char *what, const struct watch *watch)
+enum exit_code watch_run(struct client_session *session, const char *what,
+                         const struct watch *watch)
 {
     struct watcher watcher = {.session = session, .watch = watch, .due_ms = time_boot_ms()};
     const struct session_stream stream = {on_open, on_answer, on_lost, &watcher};

@@ -5,7 +5,7 @@
 #ifndef TCCP_CLI_WATCH_H
 #define TCCP_CLI_WATCH_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 
 struct watch {
     unsigned interval_ms; /* between the end of a round and the next one */
@@ -20,6 +20,7 @@ struct watch {
 };
 
 /* `what`: as for session_ask(). The first round begins at once. */
-enum exit_code watch_run(struct cli_session *session, const char *what, const struct watch *watch);
+enum exit_code watch_run(struct client_session *session, const char *what,
+                         const struct watch *watch);
 
 #endif

@@ -5,42 +5,16 @@
 #ifndef TCCP_CLI_CLI_H
 #define TCCP_CLI_CLI_H
 
-#include "lib/base/refusal.h"
-#include "lib/base/sha256.h"
-#include "lib/base/statement.h"
-#include "lib/base/typed.h"
+#include "lib/client/base/context.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* What tccpctl ends with. Never EXIT_DONE when anything that was asked for failed. */
-enum exit_code {
-    EXIT_DONE = 0,
-    EXIT_FAILED = 1,
-    EXIT_NOT_READY = 2, /* no leader, not set up yet */
-    EXIT_UNTRUSTED = 3, /* a signature, proof or verdict did not hold */
-    EXIT_NOT_FOUND = 4,
-    EXIT_DENIED = 5,
-    EXIT_TIMED_OUT = 6,
-    EXIT_USAGE = 64,
-};
-
-/*
- * TRY for functions that return an exit code: returns the result of `call` from the calling
- * function unless it is EXIT_DONE. The function that failed has already reported why. Only OWN
- * variables are cleaned up on the way out.
- */
-#define CLI_TRY(call)                                                                              \
-    do {                                                                                           \
-        const enum exit_code try_exit_code_ = (call);                                              \
-        if (try_exit_code_ != EXIT_DONE) {                                                         \
-            return try_exit_code_;                                                                 \
-        }                                                                                          \
-    } while (0)
+#define CLI_TRY CLIENT_TRY
 
 enum output_format { FORMAT_TABLE, FORMAT_WIDE, FORMAT_JSON, FORMAT_YAML, FORMAT_NAME };
 
-enum { ARGUMENT_COUNT_MAX = 256, OPTION_COUNT_MAX = 64, ADDRESS_COUNT_MAX = 16 };
+enum { ARGUMENT_COUNT_MAX = 256, OPTION_COUNT_MAX = 64 };
 
 struct cli;
 struct cli_command;
@@ -65,11 +39,8 @@ struct cli_command {
     enum exit_code (*run)(struct cli *cli);
 };
 
-struct cli_failure {
-    char message[1024], hint[1024];
-};
-
 struct cli {
+    struct client_context client;
     const struct cli_command *command;
     size_t argument_count;
     const char *arguments[ARGUMENT_COUNT_MAX];
@@ -81,18 +52,22 @@ struct cli {
 
     /* Settings: option, then environment, then the context's file, then the default. */
     enum output_format format;
-    bool quiet, verbose, colorless, assume_yes;
-    unsigned timeout_s;
+    bool colorless, assume_yes;
     struct config_file *context; /* NULL where there is none */
 
-    /* For a program that opens sessions for as long as it runs. Each may be NULL. */
-    struct private_key *unlocked_key; /* of the identity, so that its passphrase is needed once */
-    struct cli_failure *failure;      /* receives the latest failure, which is then not printed */
+    /* The identity's key, so that its passphrase is needed once for many sessions. May be NULL. */
+    struct private_key *unlocked_key;
 
-    /* The file for which `vm apply` runs this command as a step, or NULL. The command's failures
-     * then name that file, and output_object() prints nothing. */
-    const char *applied_file;
+    struct held_events *held; /* see cli_hold_events() */
+    int progress_length;      /* of the line on the terminal */
 };
+
+/* Connects cli->client to the terminal and to the user's state directory. `cli` must not move. */
+void cli_connect_terminal(struct cli *cli);
+/* With JSON output, the standard error of a command that fails must be valid JSON. So messages are
+ * held until the result is known, and become part of the error if there is one. */
+void cli_hold_events(struct cli *cli);
+void cli_release_events(const struct cli *cli);
 
 /* An argument; NULL where fewer were given. */
 const char *argument_at(const struct cli *cli, size_t index);
@@ -114,37 +89,17 @@ enum exit_code option_count(const struct cli *cli, const char *name, unsigned ma
 /* All that the table of commands calls a NODE, TEXT, FILE or DIR, and an only argument NAME. */
 enum exit_code command_line_check(const struct cli *cli);
 
-/*
- * Each of these reports a failure once (standard error; as JSON with -o json), and says what to end
- * with: `return report_refusal(cli, "sign the manifest", &refusal);`
- */
-PRINTF_LIKE(4, 5)
-enum exit_code report(const struct cli *cli, enum exit_code exit_code, const char *hint,
-                      const char *format, ...);
-/* what: what was tried, as "verify FILE". */
-enum exit_code report_refusal(const struct cli *cli, const char *what,
-                              const struct refusal *refusal);
-/* The same, where the caller knows better what to do next. */
-enum exit_code report_refusal_with(const struct cli *cli, const char *what,
-                                   const struct refusal *refusal, const char *hint);
-enum exit_code report_status(const struct cli *cli, const char *what, enum status status);
-/* "cannot VERB PATH", and why, by errno. */
-enum exit_code report_errno(const struct cli *cli, const char *verb, const char *path);
-/* STATUS_REFUSED by the refusal, anything else by itself. */
-enum exit_code report_either(const struct cli *cli, const char *what, enum status status,
-                             const struct refusal *refusal);
-/* The same about a file or folder: "cannot VERB PATH". */
-enum exit_code report_about(const struct cli *cli, const char *verb, const char *path,
-                            enum status status, const struct refusal *refusal);
-/* A text that does not read: "PATH:LINE:COLUMN: ...", or "PATH: ..." where it is about all of it.
- */
-enum exit_code report_text(const struct cli *cli, const char *path, const struct text_error *error);
-PRINTF_LIKE(2, 3) enum exit_code report_usage(const struct cli *cli, const char *format, ...);
-/* What a refusal with this code ends with. */
-enum exit_code exit_code_of(enum refusal_code code);
-
-/* A message for people on standard error, unless -q. */
-PRINTF_LIKE(2, 3) void note(const struct cli *cli, const char *format, ...);
+/* Commands report in the same way as the library. */
+#define report(cli, ...) client_fail(&(cli)->client, __VA_ARGS__)
+#define report_refusal(cli, ...) client_refuse(&(cli)->client, __VA_ARGS__)
+#define report_refusal_with(cli, ...) client_refuse_with(&(cli)->client, __VA_ARGS__)
+#define report_status(cli, ...) client_fail_status(&(cli)->client, __VA_ARGS__)
+#define report_errno(cli, ...) client_fail_errno(&(cli)->client, __VA_ARGS__)
+#define report_either(cli, ...) client_fail_either(&(cli)->client, __VA_ARGS__)
+#define report_about(cli, ...) client_fail_about(&(cli)->client, __VA_ARGS__)
+#define report_text(cli, ...) client_fail_text(&(cli)->client, __VA_ARGS__)
+#define report_usage(cli, ...) client_fail_usage(&(cli)->client, __VA_ARGS__)
+#define note(cli, ...) client_note(&(cli)->client, __VA_ARGS__)
 
 /* "yes" when asked on the terminal, or --yes; without a terminal and --yes it is an error of usage.
  * EXIT_DONE: go on. */
@@ -152,8 +107,5 @@ enum exit_code confirm(const struct cli *cli, const char *question);
 /* Somebody is there who would see a question, and --yes has not answered it: for what scripts may
  * do without --yes. */
 bool can_ask(const struct cli *cli);
-
-/* Wall clock, seconds since 1970. */
-uint64_t now_s(void);
 
 #endif

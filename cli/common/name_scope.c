@@ -63,13 +63,13 @@ static enum exit_code owner_read(const struct cli *cli, const char *word, struct
         scope->user = word;
         return typed_check(cli, "--owner", TYPED_NAME, word);
     }
-    CLI_TRY(public_key_load(cli, word, &key));
+    CLI_TRY(public_key_load(&cli->client, word, &key));
     key_id = sha256(public_key_spki(key));
     hex_encode(digest_view(&key_id), scope->key_id);
     return EXIT_DONE;
 }
 
-enum exit_code name_scope_read(const struct cli *cli, const struct cli_session *session,
+enum exit_code name_scope_read(const struct cli *cli, const struct client_session *session,
                                struct name_scope *ret_scope)
 {
     const char *owner = option_value(cli, "owner");

@@ -8,7 +8,7 @@
 #ifndef TCCP_CLI_NAME_SCOPE_H
 #define TCCP_CLI_NAME_SCOPE_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/common/value.h"
 
 #include "lib/base/text.h"
@@ -31,7 +31,7 @@ struct name_scope {
 };
 
 /* By --owner, or else by the caller. Valid after the session's first answer. */
-enum exit_code name_scope_read(const struct cli *cli, const struct cli_session *session,
+enum exit_code name_scope_read(const struct cli *cli, const struct client_session *session,
                                struct name_scope *ret_scope);
 /* That of a customer with this key id. Pure. */
 struct name_scope name_scope_of_customer(struct view key_id);

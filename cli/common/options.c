@@ -1,8 +1,7 @@
 #include "cli/common/cli.h"
 
-#include "cli/common/size_text.h"
-
 #include "lib/base/text.h"
+#include "lib/client/base/size_text.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,9 @@
 #include "cli/common/output.h"
 
-#include "cli/common/size_text.h"
 #include "cli/common/table.h"
 #include "cli/common/value_tree.h"
+
+#include "lib/client/base/size_text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -185,7 +186,7 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
 {
     size_t width = 0;
 
-    if (cli->applied_file) {
+    if (cli->client.subject) {
         return EXIT_DONE;
     }
     if (print_structured(cli, object)) {

@@ -1,11 +1,11 @@
 #include "cli/common/passphrase.h"
 
-#include "cli/common/files.h"
 #include "cli/common/settings.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/pem.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +18,6 @@
 #define PRIVATE_HINT                                                                               \
     "`tccpctl user new` creates one; `openssl pkcs8 -topk8 -scrypt` converts an OpenSSL key; SSH " \
     "keys cannot be used"
-#define PUBLIC_HINT "`tccpctl user new` writes one as NAME.key.pub; SSH keys cannot be used"
 
 /* The first line, without its end. */
 static struct view line_of(const struct secret *text)
@@ -87,7 +86,7 @@ static enum exit_code of_file(const struct cli *cli, const char *path,
 {
     OWN(secret) struct secret content = {0};
 
-    CLI_TRY(file_load_secret(cli, path, &content));
+    CLI_TRY(file_load_secret(&cli->client, path, &content));
     return of_content(cli, &content, ret_passphrase);
 }
 
@@ -138,7 +137,7 @@ static enum exit_code key_decrypt(const struct cli *cli, const char *path, struc
     enum status status;
 
     (void)snprintf(prompt, sizeof prompt, "Passphrase of %s: ", path);
-    CLI_TRY(file      ? file_load_secret(cli, file, &content)
+    CLI_TRY(file      ? file_load_secret(&cli->client, file, &content)
             : command ? command_read(cli, command, &content)
                       : ask(cli, prompt, &content));
     /* First the very bytes: keys exist whose passphrase ends with the CR of its file. */
@@ -160,38 +159,6 @@ static enum exit_code key_decrypt(const struct cli *cli, const char *path, struc
     return status == STATUS_OK ? EXIT_DONE : report_no_key(cli, path);
 }
 
-static bool public_key_of_block(const struct pem_block *block, struct public_key **ret_key)
-{
-    OWN(bytes) struct bytes spki = {0};
-
-    return (!*block->label || strcmp(block->label, "PUBLIC KEY") == 0) &&
-           pem_block_decode(block, SPKI_SIZE_MAX, &spki) == STATUS_OK &&
-           public_key_parse(bytes_view(&spki), ret_key) == STATUS_OK;
-}
-
-/* The one block of a key's file, which lies in *ret_text. Either half may be given for the other,
- * so both are read as secrets. `wanted`, `hint`: for a file that is neither. */
-static enum exit_code block_load(const struct cli *cli, const char *path, const char *wanted,
-                                 const char *hint, struct secret *ret_text,
-                                 struct pem_block *ret_block)
-{
-    OWN(secret) struct secret saved = {0};
-    struct text_error error = {0};
-    struct pem_block second;
-    size_t at = 0;
-
-    CLI_TRY(file_load_secret(cli, path, &saved));
-    if (plain_text_decode_secret(secret_view(&saved), ret_text, &error) != STATUS_OK ||
-        pem_block_parse(secret_view(ret_text), &at, ret_block, &error) != STATUS_OK) {
-        return report(cli, EXIT_FAILED, hint, "%s is not a %s: line %u: %s", path, wanted,
-                      error.line, error.message);
-    }
-    return pem_block_parse(secret_view(ret_text), &at, &second, &error) == STATUS_NOT_FOUND
-               ? EXIT_DONE
-               : report(cli, EXIT_FAILED, hint, "%s is not a %s: it has more than one BEGIN line",
-                        path, wanted);
-}
-
 enum exit_code key_load(const struct cli *cli, const char *path, struct private_key **ret_key)
 {
     OWN(secret) struct secret text = {0}, pem = {0};
@@ -199,7 +166,7 @@ enum exit_code key_load(const struct cli *cli, const char *path, struct private_
     struct pem_block block = {.label = ""};
     enum status status;
 
-    CLI_TRY(block_load(cli, path, "private key", PRIVATE_HINT, &text, &block));
+    CLI_TRY(key_block_load(&cli->client, path, "private key", PRIVATE_HINT, &text, &block));
     if (public_key_of_block(&block, &public_half)) {
         return report(cli, EXIT_FAILED, "give the file without .pub",
                       "%s is not a private key: it is a public key", path);
@@ -243,7 +210,7 @@ static enum exit_code public_key_store(const struct cli *cli, const char *path, 
 
     base64_encode(spki, text);
     (void)strcat(text, "\n");
-    return file_create(cli, path, 0644, view_string(text));
+    return file_create(&cli->client, path, 0644, view_string(text));
 }
 
 enum exit_code key_store(const struct cli *cli, const char *path, const struct private_key *key)
@@ -269,25 +236,6 @@ enum exit_code key_store(const struct cli *cli, const char *path, const struct p
     if (private_key_to_pem(key, secret_view(&passphrase), &pem) != STATUS_OK) {
         return report_status(cli, "encode a key", STATUS_CRYPTO);
     }
-    CLI_TRY(file_create(cli, path, 0600, secret_view(&pem)));
+    CLI_TRY(file_create(&cli->client, path, 0600, secret_view(&pem)));
     return public_key_store(cli, public_path, private_key_spki(key));
-}
-
-enum exit_code public_key_load(const struct cli *cli, const char *path, struct public_key **ret_key)
-{
-    OWN(secret) struct secret text = {0};
-    struct pem_block block = {.label = ""};
-
-    CLI_TRY(block_load(cli, path, "public key", PUBLIC_HINT, &text, &block));
-    if (public_key_of_block(&block, ret_key)) {
-        return EXIT_DONE;
-    }
-    if (strstr(block.label, "PRIVATE KEY")) {
-        return report(cli, EXIT_FAILED,
-                      "give the file that ends with .pub; if the private key has left its owner, "
-                      "the owner should create a new one",
-                      "%s is not a public key: it is a private key", path);
-    }
-    return report(cli, EXIT_FAILED, PUBLIC_HINT,
-                  "%s is not a public key: a P-256 or Ed25519 key in base64 is expected", path);
 }

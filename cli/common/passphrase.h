@@ -4,7 +4,7 @@
 
 #include "cli/common/cli.h"
 
-#include "lib/crypto/keys.h"
+#include "lib/client/base/key_file.h"
 
 enum { PASSPHRASE_SIZE_MAX = 1024, PASSPHRASE_SIZE_MIN = 8 };
 
@@ -20,9 +20,5 @@ enum exit_code key_load(const struct cli *cli, const char *path, struct private_
  * --no-passphrase writes it in the clear, and says so.
  */
 enum exit_code key_store(const struct cli *cli, const char *path, const struct private_key *key);
-
-/* Reads a public key: base64, as key_store() writes it, or PEM. */
-enum exit_code public_key_load(const struct cli *cli, const char *path,
-                               struct public_key **ret_key);
 
 #endif

@@ -1,9 +1,9 @@
 #include "cli/common/settings.h"
 
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 
+#include "lib/client/base/files.h"
 #include "lib/daemon/config_file.h"
 #include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"
@@ -199,7 +199,7 @@ static const char *succession_pin_setting(const struct cli *cli)
     return environment("TCCP_SUCCESSION_PIN") ?: context_string(cli, "succession-pin");
 }
 
-enum exit_code setting_succession_pin(const struct cli *cli, struct succession_pin *ret_pin)
+static enum exit_code setting_succession_pin(const struct cli *cli, struct succession_pin *ret_pin)
 {
     const char *text = succession_pin_setting(cli);
 
@@ -209,6 +209,20 @@ enum exit_code setting_succession_pin(const struct cli *cli, struct succession_p
                               text, "succession pin", "a pin is " SUCCESSION_PIN_FORM);
     }
     return EXIT_DONE;
+}
+
+enum exit_code setting_anchor(const struct cli *cli, struct trust_anchor *ret_anchor)
+{
+    CLI_TRY(setting_perimeter_id(cli, &ret_anchor->perimeter_id));
+    return setting_succession_pin(cli, &ret_anchor->succession);
+}
+
+enum exit_code setting_expectation(const struct cli *cli, struct bundle_expectation *expectation)
+{
+    struct trust_anchor anchor;
+
+    CLI_TRY(setting_anchor(cli, &anchor));
+    return remember_load(&cli->client, &anchor, expectation);
 }
 
 /* Adds "a,b" to the text. */
@@ -290,7 +304,7 @@ static enum exit_code timeout_read(struct cli *cli)
     uint64_t timeout_s = TIMEOUT_DEFAULT_S;
     enum exit_code exit_code = option_duration(cli, "timeout", TIMEOUT_MAX_S, &timeout_s);
 
-    cli->timeout_s = (unsigned)timeout_s;
+    cli->client.timeout_s = (unsigned)timeout_s;
     return exit_code;
 }
 
@@ -303,8 +317,8 @@ enum exit_code settings_read(struct cli *cli)
     if (format && !format_set(cli, format)) {
         return report_usage(cli, "unknown format %s: table, wide, json, yaml or name", format);
     }
-    cli->quiet = option_is_set(cli, "quiet");
-    cli->verbose = option_is_set(cli, "verbose");
+    cli->client.quiet = option_is_set(cli, "quiet");
+    cli->client.verbose = option_is_set(cli, "verbose");
     cli->assume_yes = option_is_set(cli, "yes");
     cli->colorless = option_is_set(cli, "no-color") || environment("NO_COLOR");
     return timeout_read(cli);
@@ -341,7 +355,7 @@ enum exit_code config_run(struct cli *cli)
     }
     value_set_string(object, "perimeter", setting_perimeter(cli));
     value_set_string(object, "identity", setting_identity(cli));
-    value_set_number(object, "timeout", cli->timeout_s);
+    value_set_number(object, "timeout", cli->client.timeout_s);
     value_set_bool(object, "needs_host_profile", setting_needs_host_profile(cli));
     value_set_string(object, "succession_pin", succession_pin_setting(cli));
     return output_object(cli, object, columns);

@@ -15,7 +15,7 @@
 
 #include "cli/common/cli.h"
 
-struct succession_pin;
+#include "lib/client/session/session.h"
 
 /* The form of error messages, found before the command line is read for real. */
 void settings_early(struct cli *cli, int argc, char **argv);
@@ -29,20 +29,16 @@ const char *setting_identity(const struct cli *cli);
 const char *setting_passphrase_command(const struct cli *cli);
 /* Whether the context demands the host profile of new VMs and of proofs. */
 bool setting_needs_host_profile(const struct cli *cli);
-/* Addresses of members. */
-struct address_list {
-    char text[4096]; /* in which the items lie */
-    size_t count;
-    const char *items[ADDRESS_COUNT_MAX];
-};
 /* The HOST of "relay:HOST", or NULL for any other address. */
 const char *address_relay_host(const char *text);
 /* At least one. */
 enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret_list);
 /* The pinned id; required: reports where it is missing or malformed. */
 enum exit_code setting_perimeter_id(const struct cli *cli, struct digest *ret_id);
-/* The pin is optional, and is empty if it is not set. Reports a malformed one. */
-enum exit_code setting_succession_pin(const struct cli *cli, struct succession_pin *ret_pin);
+/* The id and the optional succession pin. */
+enum exit_code setting_anchor(const struct cli *cli, struct trust_anchor *ret_anchor);
+/* Calls remember_load() with that anchor. */
+enum exit_code setting_expectation(const struct cli *cli, struct bundle_expectation *expectation);
 
 /* Where a file of this name lies: the folder for settings, or for what is remembered. False where
  * there is no home. */

@@ -1,6 +1,5 @@
 /* `vm log` and `vm console`. */
 #include "cli/commands.h"
-#include "cli/common/size_text.h"
 #include "cli/console/vm_console_keyboard.h"
 #include "cli/console/vm_console_screen.h"
 #include "cli/console/vm_console_terminal.h"
@@ -8,6 +7,7 @@
 #include "cli/vm/vm_owner.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/size_text.h"
 
 #include <unistd.h>
 
@@ -15,7 +15,7 @@ enum { CONSOLE_LINE_COUNT = 20, NOTICE_SIZE = 256 };
 
 struct watch {
     const struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     struct owned_vm vm;
     uint64_t line_count;
     bool follows, types;
@@ -161,7 +161,7 @@ static enum exit_code watch_stream(struct watch *watch)
 
 static enum exit_code watch_run(struct watch *watch)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     enum exit_code exit_code = cli_session_open(watch->cli, false, &session);
 
     if (exit_code == EXIT_DONE) {

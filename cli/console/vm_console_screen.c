@@ -120,7 +120,7 @@ void screen_notice(struct screen *screen, const char *text, bool is_loss)
 {
     OWN(writer) struct writer shown = writer_new(LINE_SIZE_MAX);
 
-    if (*text && !is_loss && screen->cli->quiet) {
+    if (*text && !is_loss && screen->cli->client.quiet) {
         return;
     }
     text_filter_rest(&screen->filter, &shown);

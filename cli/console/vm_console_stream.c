@@ -61,7 +61,7 @@ static void set_cause(struct console_stream *stream, const char *cause)
     stream->cause = cause;
     (void)snprintf(stream->waiting, sizeof stream->waiting,
                    "the %s of %s was not reached in %u s: %s", subject(stream), stream->config.name,
-                   stream->config.cli->timeout_s, cause);
+                   stream->config.cli->client.timeout_s, cause);
 }
 
 void console_stream_stop(struct console_stream *stream, enum exit_code result)
@@ -363,7 +363,7 @@ static void on_tick(void *argument)
 
 enum exit_code console_stream_run(struct console_stream *stream, enum stream_end *ret_end)
 {
-    struct cli_session *session = stream->config.session;
+    struct client_session *session = stream->config.session;
     char what[TEXT_SIZE];
     enum exit_code exit_code;
 

@@ -8,7 +8,7 @@
 #ifndef TCCP_CLI_VM_CONSOLE_STREAM_H
 #define TCCP_CLI_VM_CONSOLE_STREAM_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 
 #include "lib/protocol/console/console_session.h"
 
@@ -25,7 +25,7 @@ enum stream_loss { LOSS_NONE, LOSS_OF_OUTPUT, LOSS_OF_INPUT };
 
 struct console_stream_config {
     const struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     struct digest vm;
     const char *name;
     struct view key;     /* K_VM */

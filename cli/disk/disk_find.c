@@ -75,7 +75,7 @@ enum exit_code vm_disk_again(const struct cli *cli, const struct listed_disk *di
 
 /* --- among all second disks --- */
 
-static enum exit_code page_ask(struct cli_session *session, const char *word,
+static enum exit_code page_ask(struct client_session *session, const char *word,
                                ProtobufCBinaryData after, Tccp__AdminResponse **ret_response)
 {
     static const char what[] = "list the data disks";
@@ -105,7 +105,7 @@ static enum exit_code page_append(const struct cli *cli, Tccp__DisksReply *disks
     return EXIT_DONE;
 }
 
-enum exit_code disks_ask(const struct cli *cli, struct cli_session *session, const char *word,
+enum exit_code disks_ask(const struct cli *cli, struct client_session *session, const char *word,
                          Tccp__AdminResponse **ret_response)
 {
     Tccp__DisksReply *disks;
@@ -148,7 +148,7 @@ static enum exit_code report_no_disk(const struct cli *cli, const char *word)
     return EXIT_NOT_FOUND;
 }
 
-enum exit_code disk_look_up(const struct cli *cli, struct cli_session *session, const char *word,
+enum exit_code disk_look_up(const struct cli *cli, struct client_session *session, const char *word,
                             const Tccp__VmStatus *vm, Tccp__AdminResponse **ret_response,
                             const Tccp__LastingDisk **ret_disk)
 {

@@ -23,12 +23,12 @@ enum exit_code vm_disk_again(const struct cli *cli, const struct listed_disk *di
 enum exit_code disk_name_check(const struct cli *cli, const char *what, const char *name);
 
 /* Second disks that the caller may see: all, or those that the word may name. */
-enum exit_code disks_ask(const struct cli *cli, struct cli_session *session, const char *word,
+enum exit_code disks_ask(const struct cli *cli, struct client_session *session, const char *word,
                          Tccp__AdminResponse **ret_response);
 /* The one that a name, or the beginning of an id, means: among those of the VM's first owner, or
  * without a VM within the caller's name scope. *ret_disk points into *ret_response, which the
  * caller frees in either case. */
-enum exit_code disk_look_up(const struct cli *cli, struct cli_session *session, const char *word,
+enum exit_code disk_look_up(const struct cli *cli, struct client_session *session, const char *word,
                             const Tccp__VmStatus *vm, Tccp__AdminResponse **ret_response,
                             const Tccp__LastingDisk **ret_disk);
 

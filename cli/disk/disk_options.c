@@ -1,7 +1,6 @@
 #include "cli/disk/disk_options.h"
 
-#include "cli/common/size_text.h"
-
+#include "lib/client/base/size_text.h"
 #include "lib/protocol/disk/disk_state.h"
 
 #include <inttypes.h>

@@ -66,7 +66,7 @@ static enum status disk_make(const struct owned_vm *vm, struct view image_key,
 }
 
 /* All comes from the request, so that --again needs none of the options of the first time. */
-static enum status disks_make(const struct cli *cli, const struct cli_session *session,
+static enum status disks_make(const struct cli *cli, const struct client_session *session,
                               const struct launch_record *record, struct view image_key,
                               struct launch_disks *disks, struct refusal *ret_refusal)
 {
@@ -83,7 +83,7 @@ static enum status disks_make(const struct cli *cli, const struct cli_session *s
     return STATUS_OK;
 }
 
-enum exit_code launch_disks_make(const struct cli *cli, const struct cli_session *session,
+enum exit_code launch_disks_make(const struct cli *cli, const struct client_session *session,
                                  const struct launch_record *record, struct view image_key,
                                  struct launch_disks *disks, Tccp__VmLaunch *message)
 {

@@ -22,7 +22,7 @@ DEFINE_OWN_VALUE(launch_disks, launch_disks_free)
 
 /* Draws their keys, for the VM of that record, and adds them to `message`, which then points into
  * *disks. *disks: zeroes, and to be freed in either case. */
-enum exit_code launch_disks_make(const struct cli *cli, const struct cli_session *session,
+enum exit_code launch_disks_make(const struct cli *cli, const struct client_session *session,
                                  const struct launch_record *record, struct view image_key,
                                  struct launch_disks *disks, Tccp__VmLaunch *message);
 

@@ -5,8 +5,9 @@
 #ifndef TCCP_CLI_LISTED_DISK_H
 #define TCCP_CLI_LISTED_DISK_H
 
-#include "cli/common/name_list.h"
 #include "cli/common/value.h"
+
+#include "lib/client/base/name_list.h"
 
 #include "proto/admin.pb-c.h"
 

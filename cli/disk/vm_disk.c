@@ -1,13 +1,13 @@
 /* `vm disk`: its verbs, and the two that serve any disk of a VM. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/common/size_text.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_disk_text.h"
 #include "cli/vm/vm_tpm.h"
 
+#include "lib/client/base/size_text.h"
 #include "lib/protocol/disk/disk_message.h"
 
 #include <stdio.h>
@@ -33,7 +33,7 @@ static enum exit_code look_for_size(void *argument, const Tccp__VmStatus *vm, bo
 static enum exit_code vm_disk_resize(struct cli *cli)
 {
     static const char what[] = "resize the disk";
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmDiskResize resize = TCCP__VM_DISK_RESIZE__INIT;
@@ -113,7 +113,7 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
         return report_nothing_found(cli, what, disk);
     }
     /* Nobody is asked without being told what about. */
-    telling.quiet &= cli->assume_yes;
+    telling.client.quiet &= cli->assume_yes;
     note(&telling, "remembered: %s\nfound:      %s\n%s", disk_state_show(&remembered).text,
          disk_state_show(&found).text,
          disk->status->found_left_behind

@@ -122,7 +122,7 @@ static enum exit_code list_of_all(const struct cli *cli)
         {"CUSTOMER", "customer_name", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
     struct name_scope scope;

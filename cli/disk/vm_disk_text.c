@@ -1,10 +1,9 @@
 #include "cli/disk/vm_disk_text.h"
 
-#include "cli/common/size_text.h"
-#include "cli/common/wire.h"
-
 #include "lib/base/format.h"
 #include "lib/base/text.h"
+#include "lib/client/base/size_text.h"
+#include "lib/client/base/wire.h"
 
 #include <inttypes.h>
 

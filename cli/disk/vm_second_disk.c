@@ -1,7 +1,6 @@
 /* `vm disk add`, `attach`, `detach` and `remove`: the life of a second disk. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/common/size_text.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_key.h"
@@ -11,6 +10,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/size_text.h"
 
 #include <stdio.h>
 
@@ -19,7 +19,7 @@
 struct attachment {
     struct cli *cli;
     const char *what;
-    struct cli_session *session;
+    struct client_session *session;
     struct owned_vm vm;
     struct disk_key key;
     struct bytes box;
@@ -33,7 +33,7 @@ static void attachment_free(struct attachment *attachment)
     disk_key_free(&attachment->key);
     owned_vm_free(&attachment->vm);
     if (attachment->session) {
-        cli_session_close(attachment->session);
+        client_session_close(attachment->session);
     }
 }
 DEFINE_OWN_VALUE(attachment, attachment_free)
@@ -221,7 +221,7 @@ static bool is_detached(const Tccp__VmStatus *vm, const void *name)
 enum exit_code vm_disk_detach(struct cli *cli)
 {
     static const char what[] = "detach the disk";
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmDiskDetach detach = TCCP__VM_DISK_DETACH__INIT;
@@ -257,7 +257,7 @@ enum exit_code vm_disk_detach(struct cli *cli)
 static enum exit_code look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
                                    const Tccp__LastingDisk **ret_disk)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     return disk_look_up(cli, session, argument_at(cli, 0), NULL, ret_response, ret_disk);

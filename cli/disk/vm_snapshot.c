@@ -195,7 +195,7 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
     return EXIT_DONE;
 }
 
-static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
+static enum exit_code taking_await(struct cli *cli, struct client_session *session,
                                    const struct vm_subject *subject, struct taking *taking)
 {
     char until[NAME_LENGTH_MAX + 32],
@@ -220,7 +220,7 @@ static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
 }
 
 /* The result is that of the first disk; with --all-disks it also names the others. */
-static enum exit_code takings_await(struct cli *cli, struct cli_session *session,
+static enum exit_code takings_await(struct cli *cli, struct client_session *session,
                                     const struct vm_subject *subject,
                                     const struct snapshot_set *set)
 {
@@ -248,7 +248,7 @@ static enum exit_code takings_await(struct cli *cli, struct cli_session *session
     return output_object(cli, result, columns);
 }
 
-enum exit_code snapshots_create(const struct cli *cli, struct cli_session *session,
+enum exit_code snapshots_create(const struct cli *cli, struct client_session *session,
                                 const char *what, const struct snapshot_set *set, const char *name)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -273,7 +273,7 @@ enum exit_code snapshots_create(const struct cli *cli, struct cli_session *sessi
 static enum exit_code vm_snapshot_create(struct cli *cli)
 {
     static const char what[] = "take the snapshot";
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     struct vm_subject subject;
     struct snapshot_set set;

@@ -2,8 +2,9 @@
 #ifndef TCCP_CLI_VM_SNAPSHOT_H
 #define TCCP_CLI_VM_SNAPSHOT_H
 
-#include "cli/common/wire.h"
 #include "cli/disk/disk_find.h"
+
+#include "lib/client/base/wire.h"
 
 static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot,
                                   enum wire_snapshot_state state)
@@ -29,7 +30,7 @@ struct snapshot_set {
 
 /* Requests a snapshot of each disk of the set, all at the same instant, and does not wait for them.
  * If there are several disks, the first is the boot disk. */
-enum exit_code snapshots_create(const struct cli *cli, struct cli_session *session,
+enum exit_code snapshots_create(const struct cli *cli, struct client_session *session,
                                 const char *what, const struct snapshot_set *set, const char *name);
 
 /* What the two arguments and --disk or --all-disks name, as vm_look_up_once() finds it. A disk that

@@ -44,7 +44,7 @@ static Tccp__VmSnapshotRestore message_of(const struct restore *restore, size_t 
     return message;
 }
 
-static enum exit_code restore_ask(struct restore *restore, struct cli_session *session,
+static enum exit_code restore_ask(struct restore *restore, struct client_session *session,
                                   Tccp__AdminResponse **ret_response)
 {
     enum exit_code exit_code = EXIT_DONE;
@@ -94,7 +94,7 @@ static enum exit_code restore_confirm(const struct restore *restore)
     struct cli telling = *restore->cli;
 
     /* Nobody is asked without being told what about. */
-    telling.quiet &= telling.assume_yes;
+    telling.client.quiet &= telling.assume_yes;
     note(&telling, "All that %s wrote%s%s since %s is lost.", name,
          *restore->disk.name ? " to " : "", restore->disk.name,
          time_show(restore->snapshot->created_at_s).text);
@@ -121,7 +121,7 @@ static enum exit_code restore_confirm(const struct restore *restore)
 }
 
 /* The question may have stood for long. Nothing is stopped or started that it did not name. */
-static enum exit_code plan_again(struct restore *restore, struct cli_session *session)
+static enum exit_code plan_again(struct restore *restore, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const bool was_to_start = restore->starts;
@@ -135,7 +135,7 @@ static enum exit_code plan_again(struct restore *restore, struct cli_session *se
     return EXIT_DONE;
 }
 
-static enum exit_code stop_by_force(struct restore *restore, struct cli_session *session)
+static enum exit_code stop_by_force(struct restore *restore, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
@@ -160,7 +160,7 @@ static enum exit_code stop_by_force(struct restore *restore, struct cli_session 
                : exit_code;
 }
 
-static enum exit_code start_again(struct restore *restore, struct cli_session *session)
+static enum exit_code start_again(struct restore *restore, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmStart start = TCCP__VM_START__INIT;
@@ -179,7 +179,7 @@ static enum exit_code start_again(struct restore *restore, struct cli_session *s
 
 static enum exit_code restore_run(struct restore *restore)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct cli *cli = restore->cli;
     enum exit_code exit_code;

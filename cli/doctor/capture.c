@@ -42,8 +42,8 @@ struct capture capture_run(const struct cli *cli, const char *command)
 {
     OWN(fd) int fd = memfd_create("output", MFD_CLOEXEC);
     struct checkup_text line =
-        checkup_format("timeout --foreground --signal=KILL %u %s", cli->timeout_s, command);
-    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->timeout_s * 1000;
+        checkup_format("timeout --foreground --signal=KILL %u %s", cli->client.timeout_s, command);
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000;
     char *words[WORD_COUNT_MAX + 1] = {0}, *rest = line.text;
     const struct tool_call call = {.arguments = words,
                                    .secret_fd = -1,

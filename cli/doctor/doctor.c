@@ -1,9 +1,10 @@
 /* `tccpctl doctor`: collects the daemons' own checks, and adds those of the system around them. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/doctor/capture.h"
 #include "cli/doctor/service.h"
+
+#include "lib/client/base/files.h"
 
 #include <pwd.h>
 #include <stdlib.h>
@@ -52,7 +53,7 @@ static bool role_check(const struct cli *cli, struct checkup *checkup,
     if (!file_exists(role->config)) {
         return false;
     }
-    if (cli->verbose) {
+    if (cli->client.verbose) {
         note(cli, "checking %s", role->unit);
     }
     check = capture_run(cli, CHECKUP_TEXT("%s%s --check", user_prefix(role), role->program));
@@ -66,10 +67,10 @@ static bool role_check(const struct cli *cli, struct checkup *checkup,
         return true;
     }
     if (check.timed_out) {
-        checkup_error(
-            checkup, "check-failed",
-            CHECKUP_TEXT("`%s --check` did not finish in %u s", role->program, cli->timeout_s),
-            "look for a mount, name server or TPM that hangs, or raise --timeout");
+        checkup_error(checkup, "check-failed",
+                      CHECKUP_TEXT("`%s --check` did not finish in %u s", role->program,
+                                   cli->client.timeout_s),
+                      "look for a mount, name server or TPM that hangs, or raise --timeout");
     } else if (check.status != STATUS_OK && !has_error) {
         checkup_error(checkup, "check-failed",
                       CHECKUP_TEXT("`%s --check` failed: %s", role->program, check.errors),

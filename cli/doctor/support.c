@@ -6,7 +6,6 @@
  * and does not stop the others, because the archive is needed most when something is broken.
  */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
@@ -15,6 +14,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/checkup/checkup.h"
+#include "lib/client/base/files.h"
 
 #include <archive.h>
 #include <archive_entry.h>
@@ -137,6 +137,8 @@ static enum exit_code own_part_add(struct support *support, const struct cli *cl
 
     inner.command = command_find(part->noun, part->verb);
     inner.argument_count = 0;
+    inner.held = NULL;
+    cli_connect_terminal(&inner);
     inner.format = FORMAT_JSON;
     if (streams_redirect(output, errors)) {
         exit_code = inner.command->run(&inner);
@@ -249,7 +251,7 @@ enum exit_code support_run(struct cli *cli)
     if (status != STATUS_OK) {
         return report_status(cli, "make the archive", status);
     }
-    CLI_TRY(file_create(cli, path, 0600, bytes_view(&content)));
+    CLI_TRY(file_create(&cli->client, path, 0600, bytes_view(&content)));
     note(cli, "The archive names hosts, users and VMs. Read it before you send it.");
     return output_object(cli, result, columns);
 }

@@ -1,6 +1,6 @@
 #include "cli/health/health_options.h"
 
-#include "cli/common/size_text.h"
+#include "lib/client/base/size_text.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -1,8 +1,10 @@
 #include "cli/health/health_reports.h"
 
-#include "cli/common/files.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/perimeter.h"
+
+#include "lib/client/base/files.h"
+#include "lib/client/session/trust.h"
 
 #include "proto/health.pb-c.h"
 
@@ -85,14 +87,14 @@ static enum status take_one(const struct owned_vm *owned, const Tccp__PropertySt
     return check_details(reports, index, refusal);
 }
 
-enum exit_code health_reports_take(const struct cli *cli, struct cli_session *session,
+enum exit_code health_reports_take(const struct cli *cli, struct client_session *session,
                                    const struct owned_vm *owned, const Tccp__VmHealth *answer,
                                    const struct digest *nonce, struct health_reports *reports)
 {
     OWN(bundle) struct bundle *bundle = NULL;
     struct refusal refusal = {0};
 
-    CLI_TRY(bundle_ask(cli, session, &reports->file.bundle));
+    CLI_TRY(bundle_ask(session, &reports->file.bundle));
     CLI_TRY(bundle_verify(cli, trust, bytes_view(&reports->file.bundle), &bundle));
     reports->file.kept_at_s = now_s();
     for (size_t i = 0; i < answer->n_properties; i++) {
@@ -142,7 +144,7 @@ enum exit_code health_reports_load(const struct cli *cli, const char *path,
     enum status status;
 
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
-    CLI_TRY(file_load(cli, path, HEALTH_FILE_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&cli->client, path, HEALTH_FILE_SIZE_MAX, &bytes));
     (void)snprintf(what, sizeof what, "trust %s", path);
     status = check_file(bytes_view(&bytes), &perimeter_id, nonce, reports, &refusal);
     return status == STATUS_OK ? EXIT_DONE : distrust(cli, what, status, &refusal);
@@ -155,6 +157,7 @@ enum exit_code health_reports_store(const struct cli *cli, const char *path,
     const enum status status = health_file_build(&reports->file, &bytes);
 
     return status == STATUS_OK
-               ? file_store_message(cli, path, &tccp__health_file__descriptor, bytes_view(&bytes))
+               ? file_store_message(&cli->client, path, &tccp__health_file__descriptor,
+                                    bytes_view(&bytes))
                : report_status(cli, "save the reports", status);
 }

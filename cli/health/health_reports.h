@@ -18,7 +18,7 @@ DEFINE_OWN_VALUE(health_reports, health_reports_free)
 /* These two report what does not hold. nonce: that each report has to have; NULL: any. */
 
 /* Those of the coordinator's answer, with their details opened. */
-enum exit_code health_reports_take(const struct cli *cli, struct cli_session *session,
+enum exit_code health_reports_take(const struct cli *cli, struct client_session *session,
                                    const struct owned_vm *owned, const Tccp__VmHealth *answer,
                                    const struct digest *nonce, struct health_reports *reports);
 /* Those of a file, by the pinned perimeter id alone. */

@@ -1,12 +1,13 @@
 /* `tccpctl token`: what a service needs in order to accept the tokens of guests. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
-#include "cli/common/remember.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/vm/vm_owner.h"
 
+#include "lib/client/base/files.h"
+#include "lib/client/base/remember.h"
+#include "lib/client/session/trust.h"
 #include "lib/crypto/jwt.h"
 #include "lib/protocol/token/token_claims.h"
 
@@ -19,12 +20,12 @@ static enum exit_code document_print(const struct cli *cli, const struct value *
     return output_end(cli);
 }
 
-static enum exit_code bundle_fetch(const struct cli *cli, struct cli_session *session,
+static enum exit_code bundle_fetch(const struct cli *cli, struct client_session *session,
                                    struct bundle **ret_bundle)
 {
     OWN(bytes) struct bytes bytes = {0};
 
-    CLI_TRY(bundle_ask(cli, session, &bytes));
+    CLI_TRY(bundle_ask(session, &bytes));
     return bundle_verify(cli, "verify the coordinator's key", bytes_view(&bytes), ret_bundle);
 }
 
@@ -40,9 +41,8 @@ static enum exit_code bundle_load(const struct cli *cli, const char *path,
     struct refusal refusal = {0};
     enum status status;
 
-    CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
-    CLI_TRY(remember_load(cli, &expectation.perimeter_id, &expectation.memory));
-    CLI_TRY(file_load(cli, path, BUNDLE_SIZE_MAX, &bytes));
+    CLI_TRY(setting_expectation(cli, &expectation));
+    CLI_TRY(file_load(&cli->client, path, BUNDLE_SIZE_MAX, &bytes));
     status = bundle_check(bytes_view(&bytes), &expectation, ret_bundle, &refusal);
     return status == STATUS_OK ? EXIT_DONE : report_about(cli, "verify", path, status, &refusal);
 }
@@ -51,7 +51,7 @@ static enum exit_code bundle_load(const struct cli *cli, const char *path,
 static enum exit_code endorsement_get(const struct cli *cli, const char *path,
                                       struct endorsement *ret_endorsement)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(bundle) struct bundle *bundle = NULL;
 
     if (path) {
@@ -204,7 +204,7 @@ static enum exit_code audiences_check(const struct cli *cli)
 
 static enum exit_code token_role_run(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(bundle) struct bundle *bundle = NULL;
     OWN(owned_vm) struct owned_vm vm = {0};
 

@@ -80,7 +80,7 @@ static enum exit_code question_read(const struct cli *cli, struct question *ques
 
 /* --- asking --- */
 
-static enum exit_code subscribe(const struct cli *cli, struct cli_session *session,
+static enum exit_code subscribe(const struct cli *cli, struct client_session *session,
                                 const struct owned_vm *owned, struct question *question,
                                 Tccp__AdminResponse **ret_response)
 {
@@ -115,7 +115,7 @@ static void add_what_goes_along(struct question *question)
     }
 }
 
-static enum exit_code look(const struct cli *cli, struct cli_session *session,
+static enum exit_code look(const struct cli *cli, struct client_session *session,
                            const struct owned_vm *owned, struct question *question, bool waits,
                            Tccp__AdminResponse **ret_response)
 {
@@ -181,7 +181,7 @@ static enum exit_code check_whole(const struct cli *cli, const struct question *
 }
 
 /* question: NULL for the last verdicts, which come with their past. */
-static enum exit_code answer_show(const struct cli *cli, struct cli_session *session,
+static enum exit_code answer_show(const struct cli *cli, struct client_session *session,
                                   const struct owned_vm *owned, const struct question *question,
                                   const Tccp__VmHealth *answer)
 {
@@ -213,7 +213,7 @@ static enum exit_code answer_show(const struct cli *cli, struct cli_session *ses
 
 static enum exit_code vm_attest(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(admin_response) Tccp__AdminResponse *subscribed = NULL;
     OWN(admin_response) Tccp__AdminResponse *looked = NULL;
@@ -284,7 +284,7 @@ static enum exit_code stale_tell(const struct cli *cli, const Tccp__VmStatus *vm
 
 static enum exit_code vm_health(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
@@ -326,7 +326,7 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
 }
 
 /* A leader of an earlier release would ignore the grace period, and resume the VM without it. */
-static enum exit_code grace_check_level(struct cli_session *session)
+static enum exit_code grace_check_level(struct client_session *session)
 {
     enum { GRACE_LEVEL = 7 };
 
@@ -336,7 +336,7 @@ static enum exit_code grace_check_level(struct cli_session *session)
 
 static enum exit_code vm_resume(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     const Tccp__VmStatus *vm;

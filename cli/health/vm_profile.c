@@ -1,6 +1,5 @@
 /* `vm profile add`: a kernel that a guest has got after its image was sealed. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/image/image_profile.h"
 #include "cli/image/store_client.h"
@@ -8,6 +7,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/profile/profile_maker.h"
 #include "lib/protocol/health/health_message.h"
 
@@ -23,7 +23,7 @@ static const struct column columns[] = {
 };
 
 /* Zeroes where the VM has none. */
-static enum exit_code present_ask(struct cli_session *session, const struct owned_vm *owned,
+static enum exit_code present_ask(struct client_session *session, const struct owned_vm *owned,
                                   struct digest *ret_digest)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -110,7 +110,7 @@ static enum exit_code file_keep(const struct cli *cli, const struct profile_plac
 
     CLI_TRY(path_in(cli, place->folder ?: owned->request.image_location, name.text, ret_path));
     if (place->folder) {
-        CLI_TRY(file_store(cli, ret_path, 0644, file));
+        CLI_TRY(file_store(&cli->client, ret_path, 0644, file));
     }
     if (!place->directory) {
         return EXIT_DONE;
@@ -120,7 +120,7 @@ static enum exit_code file_keep(const struct cli *cli, const struct profile_plac
         store_client_save(place->store, place->directory, name.text, file, &refusal), &refusal);
 }
 
-static enum exit_code commit(const struct cli *cli, struct cli_session *session,
+static enum exit_code commit(const struct cli *cli, struct client_session *session,
                              const struct owned_vm *owned, const struct digest *digest)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -140,7 +140,7 @@ static enum exit_code commit(const struct cli *cli, struct cli_session *session,
                             &set.vm, &subject, &response);
 }
 
-static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
+static enum exit_code add_to(const struct cli *cli, struct client_session *session,
                              const struct owned_vm *owned, struct view added)
 {
     OWN(store_client) struct store_client store = {0};
@@ -176,7 +176,7 @@ static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
 
 static enum exit_code vm_profile_add(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(bytes) struct bytes added = {0};
 

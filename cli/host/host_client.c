@@ -93,7 +93,7 @@ static enum exit_code exchange_run(struct host_exchange *exchange)
         return report_status(dial->cli, "start", STATUS_NO_MEMORY);
     }
     (void)uv_timer_init(&loop, &timer);
-    (void)uv_timer_start(&timer, on_timeout, (uint64_t)dial->cli->timeout_s * 1000, 0);
+    (void)uv_timer_start(&timer, on_timeout, (uint64_t)dial->cli->client.timeout_s * 1000, 0);
     exit_code = host_dial_start(dial, &loop, &callbacks, exchange, &client);
     if (exit_code == EXIT_DONE) {
         while (!exchange->is_over) {
@@ -119,7 +119,7 @@ enum exit_code host_client_ask(struct host_client *host, const struct host_quest
     if (exchange.has_timed_out) {
         return report(cli, EXIT_TIMED_OUT, "its console shows its address and what is wrong",
                       "cannot %s %s: no answer in %u s%s%s", question->what, host->name,
-                      cli->timeout_s, *exchange.detail ? "; last: " : "", exchange.detail);
+                      cli->client.timeout_s, *exchange.detail ? "; last: " : "", exchange.detail);
     }
     if (!reply) {
         return host_dial_report(&host->dial, exchange.detail);
@@ -163,7 +163,7 @@ enum exit_code host_client_poll(struct host_client *host)
 enum exit_code host_client_await_boot(struct host_client *host)
 {
     const struct cli *cli = host->dial.cli;
-    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->timeout_s * 1000;
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000;
     OWN(host_reply) Tccp__HostReply *before = TAKE(host->status);
     enum exit_code exit_code;
 
@@ -172,7 +172,7 @@ enum exit_code host_client_await_boot(struct host_client *host)
         exit_code = time_boot_ms() < deadline_ms
                         ? host_client_poll(host)
                         : report(cli, EXIT_TIMED_OUT, "see `tccpctl host log`",
-                                 "%s has not rebooted in %u s", host->name, cli->timeout_s);
+                                 "%s has not rebooted in %u s", host->name, cli->client.timeout_s);
     } while (exit_code == EXIT_DONE &&
              view_equal(protobuf_view(before->state->boot), protobuf_view(host->state->boot)));
     if (!host->status) {

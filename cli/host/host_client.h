@@ -3,7 +3,7 @@
 #ifndef TCCP_CLI_HOST_CLIENT_H
 #define TCCP_CLI_HOST_CLIENT_H
 
-#include "cli/host/host_dial.h"
+#include "cli/common/host_dial.h"
 #include "cli/policy/evidence_folder.h"
 
 #include "lib/appliance/image_identity.h"

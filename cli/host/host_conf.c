@@ -1,11 +1,11 @@
 #include "cli/host/host_conf.h"
 
-#include "cli/common/files.h"
 #include "cli/common/passphrase.h"
 #include "cli/perimeter/certificate_files.h"
 
 #include "lib/attest/certificate_list.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/daemon/config_file.h"
 #include "lib/perimeter/cluster_trust.h"
 #include "lib/transport/address.h"
@@ -48,7 +48,7 @@ static enum exit_code operator_pack(const struct packing *packing, const char *p
     OWN(public_key) struct public_key *key = NULL;
     struct digest id;
 
-    CLI_TRY(public_key_load(packing->cli, path, &key));
+    CLI_TRY(public_key_load(&packing->cli->client, path, &key));
     id = public_key_id(key);
     host_settings_write(packing->record, SETTING_OPERATORS, digest_view(&id));
     return EXIT_DONE;
@@ -62,7 +62,7 @@ static enum exit_code bundle_pack(const struct packing *packing, const char *pat
     struct refusal refusal = {0};
     enum status status;
 
-    CLI_TRY(file_load(packing->cli, path, BUNDLE_SIZE_MAX, &content));
+    CLI_TRY(file_load(&packing->cli->client, path, BUNDLE_SIZE_MAX, &content));
     if (bundle_read(bytes_view(&content), &bundle, &refusal) != STATUS_OK) {
         return report_key(packing, SETTING_BUNDLE, path,
                           "was not written by `tccpctl perimeter bundle`");
@@ -88,7 +88,7 @@ static enum exit_code certificates_pack(const struct packing *packing, enum host
     OWN(writer) struct writer pem = writer_new(HOST_SETTINGS_SIZE_MAX);
     enum status status;
 
-    CLI_TRY(file_load(packing->cli, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
+    CLI_TRY(file_load(&packing->cli->client, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
     status = certificate_list_parse(&list, bytes_view(&content));
     if (status != STATUS_OK) {
         return report_key(packing, setting, path, certificate_list_error(status));
@@ -110,7 +110,7 @@ static enum exit_code login_pack(const struct packing *packing, const char *dire
     char path[PATH_MAX + NAME_MAX + 2];
 
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
-    CLI_TRY(file_load_text(packing->cli, path, SECRET_SIZE_MAX, &login));
+    CLI_TRY(file_load_text(&packing->cli->client, path, SECRET_SIZE_MAX, &login));
     while (login.size > 0 && login.data[login.size - 1] <= ' ') {
         login.size--;
     }

@@ -1,13 +1,13 @@
 /* `tccpctl host image`: writes the first content of a closed host's drive to a sparse file. */
-#include "cli/common/files.h"
-#include "cli/common/size_text.h"
+#include "cli/common/known_hosts.h"
 #include "cli/host/drive_format.h"
 #include "cli/host/host_commands.h"
 #include "cli/host/host_conf.h"
 #include "cli/host/host_uki.h"
-#include "cli/host/known_hosts.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/size_text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/crypto/keys.h"
 

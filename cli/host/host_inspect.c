@@ -45,7 +45,7 @@ enum exit_code host_status_run(struct cli *cli)
         {"REBOOT NEEDED", "reboot_needed", 0},
         {NULL, NULL, 0},
     };
-    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->timeout_s * 1000;
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000;
     const bool checks = option_is_set(cli, "check");
     OWN(host_client) struct host_client host = {0};
     OWN(value) struct value *object = NULL;
@@ -82,7 +82,7 @@ enum exit_code host_log_run(struct cli *cli)
     CLI_TRY(host_client_open(&host, cli, argument_at(cli, 0), NULL));
     host.waits |= follows;
     if (follows && !option_is_set(cli, "timeout")) {
-        cli->timeout_s = FOLLOW_TIMEOUT_S;
+        cli->client.timeout_s = FOLLOW_TIMEOUT_S;
     }
     for (;;) {
         const struct hex_short boot = hex_short(protobuf_view(host.state->boot));

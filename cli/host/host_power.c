@@ -12,7 +12,7 @@ enum { BOOT_TIMEOUT_S = 600, NAMED_COUNT_MAX = 8, NAMES_SIZE = 1024 };
 
 /* These commands have to work without a coordinator, so they ask it only if it should be there. */
 static bool coordinator_open(const struct cli *cli, const struct host_client *host,
-                             struct cli_session **ret_session)
+                             struct client_session **ret_session)
 {
     return host->state->serving && setting_perimeter(cli) &&
            cli_session_open(cli, false, ret_session) == EXIT_DONE;
@@ -40,7 +40,7 @@ static void vms_name(const Tccp__VmsReply *vms, const char *node, bool with_stop
 /* These two return whether they have warned. */
 static bool node_warn(const struct cli *cli, const struct host_client *host, bool wipes)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(writer) struct writer names = writer_new(NAMES_SIZE);
 
@@ -70,7 +70,7 @@ static bool node_warn(const struct cli *cli, const struct host_client *host, boo
 static bool member_warn(const struct cli *cli, const struct host_client *host, bool wipes)
 {
     Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const bool is_known = coordinator_open(cli, host, &session) &&
                           session_ask(session, SESSION_READ, "list the members",
@@ -97,12 +97,12 @@ static bool member_warn(const struct cli *cli, const struct host_client *host, b
 static bool host_warn(struct cli *cli, const struct host_client *host, bool wipes)
 {
     enum { ADVICE_TIMEOUT_S = 20 };
-    const unsigned timeout_s = cli->timeout_s;
+    const unsigned timeout_s = cli->client.timeout_s;
     bool has_warned;
 
-    cli->timeout_s = timeout_s < ADVICE_TIMEOUT_S ? timeout_s : ADVICE_TIMEOUT_S;
+    cli->client.timeout_s = timeout_s < ADVICE_TIMEOUT_S ? timeout_s : ADVICE_TIMEOUT_S;
     has_warned = (host->image.role == IMAGE_NODE ? node_warn : member_warn)(cli, host, wipes);
-    cli->timeout_s = timeout_s;
+    cli->client.timeout_s = timeout_s;
     return has_warned;
 }
 
@@ -127,7 +127,8 @@ static enum exit_code power_run(struct cli *cli, Tccp__HostVerb verb, const char
     }
     CLI_TRY(host_client_ask(&host, &question, NULL));
     if (returns && !option_is_set(cli, "no-wait")) {
-        cli->timeout_s = option_is_set(cli, "timeout") ? cli->timeout_s : BOOT_TIMEOUT_S;
+        cli->client.timeout_s =
+            option_is_set(cli, "timeout") ? cli->client.timeout_s : BOOT_TIMEOUT_S;
         note(cli, "Waiting for %s to boot.", host.name);
         CLI_TRY(host_client_await_boot(&host));
     }

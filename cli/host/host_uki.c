@@ -1,8 +1,8 @@
 #include "cli/host/host_uki.h"
 
-#include "cli/common/files.h"
 #include "cli/host/drive_format.h"
 
+#include "lib/client/base/files.h"
 #include "lib/predict/pe_image.h"
 
 #include <string.h>
@@ -27,7 +27,7 @@ enum exit_code host_uki_load(const struct cli *cli, const char *path, struct hos
     struct refusal refusal = {0};
     struct pe_image image;
 
-    CLI_TRY(file_load(cli, path, SLOT_PROGRAM_SIZE_MAX, &ret_uki->content));
+    CLI_TRY(file_load(&cli->client, path, SLOT_PROGRAM_SIZE_MAX, &ret_uki->content));
     if (pe_image_parse(bytes_view(&ret_uki->content), &image, &refusal) != STATUS_OK ||
         image_identity_parse(section_of(&image, ".osrel"), section_of(&image, ".cmdline"),
                              &ret_uki->identity) != STATUS_OK) {

@@ -1,10 +1,10 @@
 /* `tccpctl host update`: checks all hosts first, and then updates one at a time. */
-#include "cli/common/progress.h"
 #include "cli/common/settings.h"
 #include "cli/host/host_commands.h"
 #include "cli/host/update_job.h"
 
 #include "lib/appliance/init_link.h"
+#include "lib/client/session/progress.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@ enum { STEP_TIMEOUT_S = 2 * INIT_TRIAL_S };
 
 struct update_plan {
     struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     struct bundle *bundle;
     struct host_uki ukis[2]; /* By role. The path is NULL if none was given. */
     struct update_job *jobs;
@@ -31,7 +31,7 @@ static void plan_free(struct update_plan *plan)
     host_uki_free(&plan->ukis[IMAGE_NODE]);
     host_uki_free(&plan->ukis[IMAGE_MEMBER]);
     bundle_cleanup(&plan->bundle);
-    cli_session_cleanup(&plan->session);
+    client_session_cleanup(&plan->session);
 }
 
 static enum exit_code manifest_fetch(struct update_plan *plan)
@@ -223,7 +223,7 @@ static enum exit_code plan_run(struct update_plan *plan)
         return report_usage(cli, "give --image, and either a host or --all");
     }
     if (!option_is_set(cli, "timeout")) {
-        cli->timeout_s = STEP_TIMEOUT_S;
+        cli->client.timeout_s = STEP_TIMEOUT_S;
     }
     CLI_TRY(manifest_fetch(plan));
     for (size_t i = 0; option_value_at(cli, "image", i); i++) {
@@ -232,9 +232,9 @@ static enum exit_code plan_run(struct update_plan *plan)
     CLI_TRY(jobs_add(plan));
     if (!option_is_set(cli, "dry-run")) {
         CLI_TRY(outage_confirm(plan));
-        progress_tell_interrupt(cli, UPDATE_RESUME_HINT);
+        client_waiting(&cli->client, UPDATE_RESUME_HINT);
         exit_code = jobs_run(plan);
-        progress_tell_interrupt(cli, NULL);
+        client_waiting(&cli->client, NULL);
     }
     CLI_TRY(results_show(plan));
     return exit_code;

@@ -1,13 +1,13 @@
 #include "cli/host/update_job.h"
 
-#include "cli/common/files.h"
-#include "cli/common/meter.h"
-#include "cli/common/progress.h"
 #include "cli/common/settings.h"
 #include "cli/host/drive_format.h"
 #include "cli/host/update_boot.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/meter.h"
+#include "lib/client/session/progress.h"
 #include "lib/transport/timer.h"
 
 #include <glob.h>
@@ -57,7 +57,7 @@ static enum exit_code mark_write(const struct update_job *job, const char *kind)
                       "there is no directory for the update's progress");
     }
     folders_make(path.text);
-    return file_store(job->cli, path.text, 0600, view_string("\n"));
+    return file_store(&job->cli->client, path.text, 0600, view_string("\n"));
 }
 
 static enum exit_code hold_begin(struct update_job *job, const struct update_role *role)
@@ -98,7 +98,7 @@ static enum exit_code slot_send(struct update_job *job, struct view slot)
 
     note(job->cli, "%s: writing version %s to slot %u", job->name, job->uki->identity.version,
          !job->host.state->slot);
-    progress = meter_begin(job->cli, &meter);
+    progress = meter_begin(&job->cli->client, &meter);
     for (struct reader reader = reader_of(slot); exit_code == EXIT_DONE && reader.left > 0;) {
         question.number = slot.size - reader.left;
         question.data = reader_view(&reader, MIN(reader.left, PIECE_SIZE));
@@ -138,7 +138,7 @@ static enum exit_code reboot(struct update_job *job, const char *which)
     static const struct host_question question = {
         .verb = TCCP__HOST_VERB__HOST_REBOOT, .what = "reboot", .tolerates_reboot = true};
 
-    progress_tell_interrupt(job->cli, UPDATE_RESUME_HINT);
+    client_waiting(&job->cli->client, UPDATE_RESUME_HINT);
     note(job->cli, "%s: rebooting into the %s image", job->name, which);
     CLI_TRY(host_client_ask(&job->host, &question, NULL));
     return host_client_await_boot(&job->host);
@@ -161,7 +161,7 @@ static bool is_hopeless(const char *code)
 static enum exit_code trial_await(struct update_job *job, const struct update_role *role,
                                   unsigned slot, struct trial_outcome *outcome)
 {
-    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)job->cli->timeout_s * 1000;
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)job->cli->client.timeout_s * 1000;
 
     while (job->host.state->slot == slot && time_boot_ms() < deadline_ms) {
         const Tccp__HostState *state = job->host.state;

@@ -10,7 +10,7 @@
 #ifndef TCCP_CLI_UPDATE_JOB_H
 #define TCCP_CLI_UPDATE_JOB_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/host/host_client.h"
 #include "cli/host/host_uki.h"
 
@@ -18,7 +18,7 @@
 
 struct update_job {
     struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     const struct manifest *manifest;
     const char *name;
     const struct host_uki *uki;
@@ -43,7 +43,7 @@ struct update_role {
 const struct update_role *update_role_of(enum image_role role);
 
 /* Like session_ask(), with a fresh timeout, and with patience for a member that is starting. */
-enum exit_code update_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code update_ask(const struct cli *cli, struct client_session *session,
                           enum session_kind kind, const char *what, Tccp__AdminRequest *request,
                           Tccp__AdminResponse **ret_response);
 

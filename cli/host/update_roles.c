@@ -1,9 +1,9 @@
 /* The steps of an update that involve the coordinator, for a node and for a member. */
-#include "cli/common/wire.h"
 #include "cli/host/update_job.h"
 #include "cli/node/node.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/wire.h"
 #include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/cluster/problems.h"
 #include "lib/transport/timer.h"
@@ -15,11 +15,11 @@
 /* SETTLE_S is how long the cluster may take to settle after the previous member or manifest. */
 enum { RETRY_MS = 300, SETTLE_S = 30 };
 
-enum exit_code update_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code update_ask(const struct cli *cli, struct client_session *session,
                           enum session_kind kind, const char *what, Tccp__AdminRequest *request,
                           Tccp__AdminResponse **ret_response)
 {
-    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->timeout_s * 1000;
+    const uint64_t deadline_ms = time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000;
     enum exit_code exit_code;
     bool is_starting;
 
@@ -152,7 +152,7 @@ static enum exit_code member_is_held(struct update_job *job, bool *ret_is_held)
 static enum exit_code member_hold(struct update_job *job, bool holds)
 {
     Tccp__LevelHold hold = TCCP__LEVEL_HOLD__INIT;
-    OWN(cli_session) struct cli_session *relay = NULL;
+    OWN(client_session) struct client_session *relay = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     hold.release = !holds;
@@ -215,7 +215,7 @@ static enum exit_code entry_commit(const struct update_job *job, uint64_t *ret_i
 static enum exit_code member_relieve(struct update_job *job)
 {
     const uint64_t deadline_ms =
-        time_boot_ms() + (uint64_t)MIN(SETTLE_S, job->cli->timeout_s) * 1000;
+        time_boot_ms() + (uint64_t)MIN(SETTLE_S, job->cli->client.timeout_s) * 1000;
     struct member_standing standing;
     const char *obstacle;
     uint64_t index = 0;

@@ -1,6 +1,5 @@
 /* `image`: disk images sealed for a customer's VM, offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
@@ -11,6 +10,7 @@
 #include "cli/image/image_profile.h"
 #include "cli/image/image_protection.h"
 
+#include "lib/client/base/files.h"
 #include "lib/image/image_copy.h"
 
 #include <errno.h>
@@ -200,7 +200,7 @@ static enum exit_code blob_copy(const struct cli *cli, const struct image_work *
     if (!source) {
         return EXIT_DONE;
     }
-    CLI_TRY(file_load(cli, source, IMAGE_KERNEL_SIZE_MAX, ret_content));
+    CLI_TRY(file_load(&cli->client, source, IMAGE_KERNEL_SIZE_MAX, ret_content));
     if (ret_content->size == 0) {
         return report(cli, EXIT_FAILED, "", "%s is empty", source);
     }
@@ -294,7 +294,7 @@ static enum exit_code signer_load(const struct cli *cli, struct public_key **ret
     if (!path && snprintf(beside, sizeof beside, "%s.pub", identity) >= (int)sizeof beside) {
         return report_usage(cli, "the path %s is too long", identity);
     }
-    return public_key_load(cli, path ? path : beside, ret_key);
+    return public_key_load(&cli->client, path ? path : beside, ret_key);
 }
 
 static enum exit_code image_verify(struct cli *cli)

@@ -1,8 +1,9 @@
 #include "cli/image/image_delivery.h"
 
-#include "cli/common/files.h"
 #include "cli/disk/disk_options.h"
 #include "cli/image/image_profile.h"
+
+#include "lib/client/base/files.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -147,7 +148,8 @@ enum exit_code image_delivery_upload(struct store_client *client, const struct i
 /* --- for a launch --- */
 
 static enum exit_code directory_check(const struct store_client *client,
-                                      struct cli_session *session, const struct image_folder *image)
+                                      struct client_session *session,
+                                      const struct image_folder *image)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__ImageSearch search = TCCP__IMAGE_SEARCH__INIT;
@@ -170,7 +172,7 @@ static enum exit_code directory_check(const struct store_client *client,
     return report_refusal_with(client->cli, "launch the VM", &refusal, hint);
 }
 
-enum exit_code image_delivery_arrange(const struct cli *cli, struct cli_session *session,
+enum exit_code image_delivery_arrange(const struct cli *cli, struct client_session *session,
                                       const struct image_folder *image,
                                       char location[IMAGE_LOCATION_SIZE])
 {

@@ -27,7 +27,7 @@ enum exit_code image_delivery_upload(struct store_client *client, const struct i
  * image, except under --dry-run. Otherwise the location is the image's own directory, and it
  * refuses if no node can open the image there.
  */
-enum exit_code image_delivery_arrange(const struct cli *cli, struct cli_session *session,
+enum exit_code image_delivery_arrange(const struct cli *cli, struct client_session *session,
                                       const struct image_folder *image,
                                       char location[IMAGE_LOCATION_SIZE]);
 

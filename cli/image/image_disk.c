@@ -1,8 +1,8 @@
 #include "cli/image/image_disk.h"
 
-#include "cli/common/meter.h"
 #include "cli/image/image_unpack.h"
 
+#include "lib/client/base/meter.h"
 #include "lib/image/luks_image.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -67,7 +67,7 @@ static enum status layer_remove(struct opening *opening)
     const char *given = argument_at(opening->cli, 0);
     OWN(plain_disk) struct plain_disk outer = *opening->disk;
     struct meter meter;
-    const struct image_progress *progress = meter_begin(opening->cli, &meter);
+    const struct image_progress *progress = meter_begin(&opening->cli->client, &meter);
     enum status status;
 
     TRY(image_work_scratch(opening->work, &opening->disk->fd));
@@ -176,7 +176,7 @@ enum exit_code plain_disk_seal(const struct cli *cli, const struct plain_disk *d
     note(cli, "encrypting %s ...", argument_at(cli, 0));
     if (status == STATUS_OK) {
         status = luks_image_seal(source, work->disk_path, secret_view(&passphrase),
-                                 meter_begin(cli, &meter), &refusal);
+                                 meter_begin(&cli->client, &meter), &refusal);
         meter_end(&meter);
     }
     return status == STATUS_OK ? image_work_take_disk(cli, work, &work->manifest.disk)

@@ -1,8 +1,7 @@
 #include "cli/image/image_folder.h"
 
-#include "cli/common/files.h"
-
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "lib/profile/kernel_profile.h"
@@ -38,7 +37,7 @@ static enum exit_code load(const struct cli *cli, const char *folder, const char
     char path[IMAGE_PATH_SIZE];
 
     CLI_TRY(path_in(cli, folder, name, path));
-    return file_load(cli, path, size_max, ret_content);
+    return file_load(&cli->client, path, size_max, ret_content);
 }
 
 enum exit_code image_folder_load(const struct cli *cli, const char *path,
@@ -283,7 +282,7 @@ enum exit_code vm_key_load_from(const struct cli *cli, const char *folder, const
                       "if nobody has read it, run chmod 600 on it; otherwise seal the image again",
                       "the image's key %s can be read by others", path);
     }
-    CLI_TRY(file_load_secret(cli, path, &key));
+    CLI_TRY(file_load_secret(&cli->client, path, &key));
     if (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key))) {
         return report(cli, EXIT_FAILED, "", "%s is not an image key: %d bytes are expected", path,
                       VM_KEY_SIZE);

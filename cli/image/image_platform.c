@@ -1,7 +1,6 @@
 #include "cli/image/image_platform.h"
 
-#include "cli/common/size_text.h"
-
+#include "lib/client/base/size_text.h"
 #include "lib/protocol/vm/guest_machine.h"
 
 #include <strings.h>

@@ -1,9 +1,9 @@
 #include "cli/image/image_profile.h"
 
-#include "cli/common/files.h"
 #include "cli/image/image_kernels.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/tool.h"
 #include "lib/predict/pe_image.h"
@@ -78,7 +78,7 @@ enum exit_code image_profile_of_kernel(const struct cli *cli, const char *path,
     OWN(bytes) struct bytes kernel = {0};
     struct refusal refusal;
 
-    CLI_TRY(file_load(cli, path, IMAGE_KERNEL_SIZE_MAX, &kernel));
+    CLI_TRY(file_load(&cli->client, path, IMAGE_KERNEL_SIZE_MAX, &kernel));
     return profile_of(cli, bytes_view(&kernel), ret_file, &refusal)
                ? EXIT_DONE
                : report(cli, EXIT_FAILED,

@@ -1,8 +1,9 @@
 /* `image push`, `image list` and `image remove`: a customer's images in the image store. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/image/image_users.h"
+
+#include "lib/client/base/files.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 enum { ID_PREFIX_LENGTH_MIN = 4 };
 
 struct store_command {
-    struct cli_session *session;
+    struct client_session *session;
     struct store_client client;
 };
 
@@ -19,7 +20,7 @@ static void store_command_free(struct store_command *command)
 {
     store_client_free(&command->client);
     if (command->session) {
-        cli_session_close(command->session);
+        client_session_close(command->session);
     }
 }
 DEFINE_OWN_VALUE(store_command, store_command_free)

@@ -20,7 +20,7 @@ static void user_add(struct value *users, const char *kind, const char *name, co
 }
 
 /* Only a VM that is asked for by its id comes with its request. */
-static enum exit_code vm_add(const struct cli *cli, struct cli_session *session,
+static enum exit_code vm_add(const struct cli *cli, struct client_session *session,
                              const struct digest *id, struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -45,7 +45,7 @@ static enum exit_code vm_add(const struct cli *cli, struct cli_session *session,
     return EXIT_DONE;
 }
 
-static enum status origin_open(const struct cli_session *session, const Tccp__LastingDisk *disk,
+static enum status origin_open(const struct client_session *session, const Tccp__LastingDisk *disk,
                                struct disk_origin *ret_origin, struct refusal *ret_refusal)
 {
     const struct cluster_trust *trust = session_trust(session);
@@ -61,7 +61,7 @@ static enum status origin_open(const struct cli_session *session, const Tccp__La
     return disk_origin_open(protobuf_view(disk->origin), secret_view(&key), &id, ret_origin);
 }
 
-static enum exit_code disk_add(const struct cli *cli, struct cli_session *session,
+static enum exit_code disk_add(const struct cli *cli, struct client_session *session,
                                const struct digest *id, struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -81,7 +81,7 @@ static enum exit_code disk_add(const struct cli *cli, struct cli_session *sessio
     return EXIT_DONE;
 }
 
-static enum exit_code disks_add(const struct cli *cli, struct cli_session *session,
+static enum exit_code disks_add(const struct cli *cli, struct client_session *session,
                                 struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -99,7 +99,7 @@ static enum exit_code disks_add(const struct cli *cli, struct cli_session *sessi
     return EXIT_DONE;
 }
 
-enum exit_code image_users_find(const struct cli *cli, struct cli_session *session,
+enum exit_code image_users_find(const struct cli *cli, struct client_session *session,
                                 struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;

@@ -7,7 +7,7 @@
 
 /* Adds an object {kind, name, location} to the list `users` for each VM of the caller that is not
  * deleted, and for each data disk that began as a disk of a backup. */
-enum exit_code image_users_find(const struct cli *cli, struct cli_session *session,
+enum exit_code image_users_find(const struct cli *cli, struct client_session *session,
                                 struct value *users);
 
 /* A new list of those at the location, as "VM web" and "disk data". */

@@ -1,9 +1,8 @@
 #include "cli/image/image_work.h"
 
-#include "cli/common/files.h"
-#include "cli/common/meter.h"
-
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/meter.h"
 #include "lib/crypto/entropy.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/qemu_img.h"
@@ -151,7 +150,7 @@ enum exit_code image_work_store(const struct cli *cli, const struct image_work *
     char path[IMAGE_PATH_SIZE];
 
     CLI_TRY(path_in(cli, work->folder, name, path));
-    return file_store(cli, path, IMAGE_BLOB_MODE, content);
+    return file_store(&cli->client, path, IMAGE_BLOB_MODE, content);
 }
 
 enum exit_code image_work_store_blob(const struct cli *cli, const struct image_work *work,
@@ -173,7 +172,8 @@ static enum exit_code sealed_hash(const struct cli *cli, const char *path,
         return report_errno(cli, "open", path);
     }
     note(cli, "hashing it ...");
-    status = image_digest_showing(fd, meter_begin(cli, &meter), &ret_blob->digest, &ret_blob->size);
+    status = image_digest_showing(fd, meter_begin(&cli->client, &meter), &ret_blob->digest,
+                                  &ret_blob->size);
     meter_end(&meter);
     if (status == STATUS_CLOSED) {
         exit_code = report_interruption(cli);
@@ -224,8 +224,8 @@ static enum exit_code key_write(const struct cli *cli, struct image_work *work)
     enum exit_code exit_code = path_in(cli, work->folder, IMAGE_KEY_FILE, inside);
 
     if (exit_code == EXIT_DONE) {
-        exit_code =
-            file_create(cli, is_elsewhere ? work->key_path : inside, 0600, secret_view(&work->key));
+        exit_code = file_create(&cli->client, is_elsewhere ? work->key_path : inside, 0600,
+                                secret_view(&work->key));
     }
     work->has_key_elsewhere = is_elsewhere && exit_code == EXIT_DONE;
     return exit_code;

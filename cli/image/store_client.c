@@ -52,7 +52,7 @@ static enum status answer_take(struct store_client *client, Tccp__AdminResponse 
                      &client->objects);
 }
 
-enum exit_code store_client_open(const struct cli *cli, struct cli_session *session,
+enum exit_code store_client_open(const struct cli *cli, struct client_session *session,
                                  struct store_client *client)
 {
     static const char what[] = "ask for the image store";
@@ -71,7 +71,7 @@ enum exit_code store_client_open(const struct cli *cli, struct cli_session *sess
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
 }
 
-enum exit_code session_ask_if_known(const struct cli *cli, struct cli_session *session,
+enum exit_code session_ask_if_known(const struct cli *cli, struct client_session *session,
                                     const char *what, Tccp__AdminRequest *request,
                                     Tccp__AdminResponse **ret_response)
 {
@@ -110,7 +110,7 @@ static void transfer_begin(struct store_client *client, const char *directory, c
                            char ret_path[PATH_SIZE])
 {
     (void)snprintf(ret_path, PATH_SIZE, "%s%s%s", directory ?: "", directory ? "/" : "", name);
-    client->progress = meter_begin(client->cli, &client->meter);
+    client->progress = meter_begin(&client->cli->client, &client->meter);
 }
 
 static enum status transfer_end(struct store_client *client, enum status status)

@@ -3,9 +3,9 @@
 #ifndef TCCP_CLI_STORE_CLIENT_H
 #define TCCP_CLI_STORE_CLIENT_H
 
-#include "cli/common/meter.h"
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 
+#include "lib/client/base/meter.h"
 #include "lib/objects/objects.h"
 
 /* Must not be moved once it is open. */
@@ -23,12 +23,12 @@ DEFINE_OWN_VALUE(store_client, store_client_free)
 
 /* Asks the coordinator, and succeeds also if it names no store. *client: zeroes, and to be freed in
  * either case. */
-enum exit_code store_client_open(const struct cli *cli, struct cli_session *session,
+enum exit_code store_client_open(const struct cli *cli, struct client_session *session,
                                  struct store_client *client);
 
 /* As session_ask() for SESSION_READ, but a member of a release that does not know the request is no
  * failure: *ret_response then stays as it is. */
-enum exit_code session_ask_if_known(const struct cli *cli, struct cli_session *session,
+enum exit_code session_ask_if_known(const struct cli *cli, struct client_session *session,
                                     const char *what, Tccp__AdminRequest *request,
                                     Tccp__AdminResponse **ret_response);
 

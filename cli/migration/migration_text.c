@@ -1,7 +1,6 @@
 #include "cli/migration/migration_text.h"
 
-#include "cli/common/size_text.h"
-
+#include "lib/client/base/size_text.h"
 #include "lib/protocol/migration/migration_failure.h"
 
 #include <stdio.h>

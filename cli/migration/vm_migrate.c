@@ -129,7 +129,7 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
                   migrate->migration, name);
 }
 
-static enum exit_code await(const struct cli *cli, struct cli_session *session,
+static enum exit_code await(const struct cli *cli, struct client_session *session,
                             struct vm_migrate *migrate)
 {
     char hint[sizeof(struct scoped_name) + 80];
@@ -149,7 +149,7 @@ static enum exit_code await(const struct cli *cli, struct cli_session *session,
     return exit_code == EXIT_DONE ? outcome_report(cli, migrate) : exit_code;
 }
 
-static enum exit_code begin(const struct cli *cli, struct cli_session *session,
+static enum exit_code begin(const struct cli *cli, struct client_session *session,
                             struct vm_migrate *migrate, Tccp__AdminResponse **ret_response)
 {
     Tccp__VmMigrate message = TCCP__VM_MIGRATE__INIT;
@@ -185,7 +185,7 @@ static enum exit_code begin(const struct cli *cli, struct cli_session *session,
 
 enum exit_code vm_migrate(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct vm_migrate migrate = {.outcome = OUTCOME_OPEN};
 

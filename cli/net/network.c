@@ -1,12 +1,12 @@
 /* `network`: add, list, remove. */
 #include "cli/commands.h"
 #include "cli/common/answer.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/common/session.h"
-#include "cli/common/size_text.h"
 
 #include "lib/base/ip_range.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/base/size_text.h"
 #include "lib/protocol/net/guest_card.h"
 
 #include <inttypes.h>

@@ -4,12 +4,12 @@
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
-#include "cli/common/size_text.h"
 #include "cli/node/node_evidence.h"
 #include "cli/perimeter/effect.h"
-
 #include "cli/vm/vm_cpu.h"
+
 #include "lib/base/protobuf.h"
+#include "lib/client/base/size_text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -281,7 +281,7 @@ static enum exit_code evidence_show(const struct cli *cli, const char *path,
 /* The folder is looked at first: a node is not made to quote for nothing. */
 static enum exit_code evidence_save(const struct cli *cli, const char *path)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(node_evidence) struct node_evidence evidence = {0};
 
     CLI_TRY(evidence_folder_check_new(cli, path));
@@ -305,7 +305,7 @@ static enum exit_code node_get(struct cli *cli)
     return output_object(cli, object, detail_columns);
 }
 
-enum exit_code node_set_cordoned(struct cli_session *session, const char *node, bool cordoned,
+enum exit_code node_set_cordoned(struct client_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response)
 {
     Tccp__NodeCordon node_cordon_request;
@@ -319,7 +319,7 @@ enum exit_code node_set_cordoned(struct cli_session *session, const char *node, 
 
 static enum exit_code cordon(const struct cli *cli, bool cordoned)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));

@@ -2,7 +2,7 @@
 #ifndef TCCP_CLI_NODE_H
 #define TCCP_CLI_NODE_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 
 #include "lib/policy/policy_remedy.h"
 
@@ -12,11 +12,11 @@ enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_respon
 enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_response);
 
 /* Whether it gets more VMs. The response is Done. */
-enum exit_code node_set_cordoned(struct cli_session *session, const char *node, bool cordoned,
+enum exit_code node_set_cordoned(struct client_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response);
 
 /* Moves all running VMs away from a cordoned node, or reports those that cannot move. */
-enum exit_code node_empty(const struct cli *cli, struct cli_session *session, const char *node);
+enum exit_code node_empty(const struct cli *cli, struct client_session *session, const char *node);
 
 /* "current" or "older", than the policy that is in force for it; NULL: it never registered. */
 const char *node_appraised_by(const Tccp__NodeStatus *node);

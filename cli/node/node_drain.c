@@ -8,13 +8,13 @@
 
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/common/progress.h"
 #include "cli/migration/migration_text.h"
 #include "cli/node/node.h"
+#include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_suspend.h"
 
-#include "cli/vm/vm_cpu.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/session/progress.h"
 #include "lib/transport/timer.h"
 
 #include <inttypes.h>
@@ -32,7 +32,7 @@ enum {
 
 struct drain {
     const struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     const char *node;
     struct drain_vm *vms;
     size_t count, told;
@@ -257,7 +257,7 @@ static void progress_tell(struct drain *drain)
         copied_size += drain->vms[i].copied_size;
         size += drain->vms[i].copy_size;
     }
-    progress_update(&drain->progress, drain->cli, drain->session, copied_size, size);
+    progress_update(&drain->progress, drain->session, copied_size, size);
 }
 
 static void tell(struct drain *drain, bool is_first)
@@ -276,7 +276,7 @@ static void tell(struct drain *drain, bool is_first)
     names_of(drain, sizeof names, names);
     (void)snprintf(drain->waiting, sizeof drain->waiting, "%s still has %s after %u s", drain->node,
                    *names ? names : "stale copies of VMs that now run elsewhere",
-                   drain->cli->timeout_s);
+                   drain->cli->client.timeout_s);
 }
 
 static enum exit_code move_some(struct drain *drain)
@@ -378,15 +378,15 @@ static enum exit_code drain_wait(struct drain *drain)
     enum exit_code exit_code;
 
     session_set_waiting(drain->session, drain->waiting, hint);
-    progress_tell_interrupt(drain->cli, hint);
+    client_waiting(&drain->cli->client, hint);
     exit_code = drain_run(drain);
     progress_hide(&drain->progress);
-    progress_tell_interrupt(drain->cli, NULL);
+    client_waiting(&drain->cli->client, NULL);
     session_set_waiting(drain->session, NULL, NULL);
     return exit_code;
 }
 
-enum exit_code node_empty(const struct cli *cli, struct cli_session *session, const char *node)
+enum exit_code node_empty(const struct cli *cli, struct client_session *session, const char *node)
 {
     struct drain drain = {.cli = cli, .session = session, .node = node};
     enum exit_code exit_code = drain_wait(&drain);
@@ -405,13 +405,13 @@ enum exit_code node_empty(const struct cli *cli, struct cli_session *session, co
 
 enum exit_code node_drain(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *cordoned = NULL;
     struct drain drain = {.cli = cli, .node = argument_at(cli, 0)};
     enum exit_code exit_code;
 
     if (!option_is_set(cli, "timeout")) {
-        cli->timeout_s = TIMEOUT_S;
+        cli->client.timeout_s = TIMEOUT_S;
     }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(node_set_cordoned(session, drain.node, true, &cordoned));

@@ -1,9 +1,9 @@
 #include "cli/node/node_evidence.h"
 
-#include "cli/common/files.h"
 #include "cli/common/settings.h"
 
 #include "lib/attest/evidence_message.h"
+#include "lib/client/base/files.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -33,8 +33,8 @@ struct token {
 };
 
 /* Begins to wait for the node's next evidence, or goes on. */
-static enum exit_code ask_for(const struct cli *cli, struct cli_session *session, const char *node,
-                              struct token *ret_token)
+static enum exit_code ask_for(const struct cli *cli, struct client_session *session,
+                              const char *node, struct token *ret_token)
 {
     Tccp__EvidenceGet get = TCCP__EVIDENCE_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -53,7 +53,7 @@ static enum exit_code ask_for(const struct cli *cli, struct cli_session *session
 }
 
 /* The next piece, behind what is there; *ret_size 0: nothing has come yet. */
-static enum exit_code piece_get(const struct cli *cli, struct cli_session *session,
+static enum exit_code piece_get(const struct cli *cli, struct client_session *session,
                                 const struct token *token, struct writer *content,
                                 uint64_t *ret_size)
 {
@@ -126,13 +126,13 @@ static void pull_end(struct pull *pull)
 }
 
 /* The coordinator has no room yet, or no leader; or another member leads, and is asked anew. */
-static bool begins_anew(const struct cli_session *session, enum exit_code exit_code)
+static bool begins_anew(const struct client_session *session, enum exit_code exit_code)
 {
     return exit_code == EXIT_NOT_READY && session_refusal(session) == REFUSAL_NOT_READY;
 }
 
 /* *ret_is_done: all of it is there. *ret_moved: something came. */
-static enum exit_code pull_step(const struct cli *cli, struct cli_session *session,
+static enum exit_code pull_step(const struct cli *cli, struct client_session *session,
                                 struct pull *pull, bool *ret_is_done, bool *ret_moved)
 {
     size_t before = pull->content.size;
@@ -166,7 +166,7 @@ static void rest(void)
 /* For people who look at a terminal. */
 static void progress(const struct cli *cli, size_t done, size_t count)
 {
-    if (count > 1 && !cli->quiet && isatty(STDERR_FILENO)) {
+    if (count > 1 && !cli->client.quiet && isatty(STDERR_FILENO)) {
         (void)fprintf(stderr, "\r%zu of %zu nodes%s", done, count, done == count ? "\n" : "");
     }
 }
@@ -187,13 +187,13 @@ static void pull_visit(const struct cli *cli, struct pull *pull, enum exit_code 
 }
 
 /* It would go for the other nodes as for this one. */
-static bool ends_all(const struct cli_session *session, enum exit_code exit_code)
+static bool ends_all(const struct client_session *session, enum exit_code exit_code)
 {
     return exit_code != EXIT_DONE && (session_refusal(session) == REFUSAL_NONE ||
                                       session_refusal(session) == REFUSAL_NOT_AUTHORIZED);
 }
 
-enum exit_code nodes_evidence_fetch(const struct cli *cli, struct cli_session *session,
+enum exit_code nodes_evidence_fetch(const struct cli *cli, struct client_session *session,
                                     const char *const *nodes, size_t count,
                                     node_evidence_visitor visit, void *context)
 {
@@ -215,7 +215,7 @@ enum exit_code nodes_evidence_fetch(const struct cli *cli, struct cli_session *s
                 pull_begin(&pulls[i], nodes[begun++]);
             }
             (void)snprintf(message, sizeof message, "%.100s sent no evidence within %u s",
-                           pulls[i].node, cli->timeout_s);
+                           pulls[i].node, cli->client.timeout_s);
             session_set_waiting(session, message,
                                 "allow more time with --timeout; a node that was just asked is "
                                 "asked again only after a tenth of its lease");
@@ -252,7 +252,7 @@ static void take_one(void *context, const char *node, struct node_evidence *evid
     }
 }
 
-enum exit_code node_evidence_fetch(const struct cli *cli, struct cli_session *session,
+enum exit_code node_evidence_fetch(const struct cli *cli, struct client_session *session,
                                    const char *node, struct node_evidence *ret_evidence)
 {
     return nodes_evidence_fetch(cli, session, &node, 1, take_one, ret_evidence);
@@ -261,7 +261,7 @@ enum exit_code node_evidence_fetch(const struct cli *cli, struct cli_session *se
 enum exit_code evidence_named_load(const struct cli *cli, const char *name,
                                    struct evidence_folder *ret_folder)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(node_evidence) struct node_evidence evidence = {0};
 
     if (file_exists(name) || strchr(name, '/') || !setting_perimeter(cli)) {

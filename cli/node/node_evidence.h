@@ -6,7 +6,7 @@
 #ifndef TCCP_CLI_NODE_EVIDENCE_H
 #define TCCP_CLI_NODE_EVIDENCE_H
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/policy/evidence_folder.h"
 
 #include "lib/base/bytes.h"
@@ -26,7 +26,7 @@ DEFINE_OWN_VALUE(node_evidence, node_evidence_free)
 bool node_evidence_is_accepted(const struct node_evidence *evidence);
 
 /* Blocks, for as long as --timeout says. Failures are reported. */
-enum exit_code node_evidence_fetch(const struct cli *cli, struct cli_session *session,
+enum exit_code node_evidence_fetch(const struct cli *cli, struct client_session *session,
                                    const char *node, struct node_evidence *ret_evidence);
 
 /* What came of one node: `evidence` is the visitor's to take; NULL where there is none, which was
@@ -35,7 +35,7 @@ typedef void (*node_evidence_visitor)(void *context, const char *node,
                                       struct node_evidence *evidence);
 /* The same of several, a few at once; goes on where one of them fails. What the first that failed
  * ends with. */
-enum exit_code nodes_evidence_fetch(const struct cli *cli, struct cli_session *session,
+enum exit_code nodes_evidence_fetch(const struct cli *cli, struct client_session *session,
                                     const char *const *nodes, size_t count,
                                     node_evidence_visitor visit, void *context);
 

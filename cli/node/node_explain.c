@@ -1,10 +1,10 @@
 /* `node explain`: one screen about a node that an operator can act on. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/common/wire.h"
 #include "cli/node/node.h"
 
 #include "lib/attest/ek_certificate.h"
+#include "lib/client/base/wire.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,11 +1,11 @@
 /* `node replace`: new hardware under an old name, written into the manifest's text for the people
  * who sign it. Offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/documents.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/manifest_edit.h"
 
 #include <string.h>
@@ -79,7 +79,7 @@ enum exit_code node_replace(struct cli *cli)
         return report_usage(cli, "--manifest takes the manifest's text");
     }
     CLI_TRY(ek_read(cli, &ek_name));
-    CLI_TRY(file_load(cli, path, MANIFEST_TEXT_SIZE_MAX, &before));
+    CLI_TRY(file_load(&cli->client, path, MANIFEST_TEXT_SIZE_MAX, &before));
     status = manifest_edit_replace(bytes_view(&before), argument_at(cli, 0), &ek_name, &after,
                                    &error, &refusal);
     if (status == STATUS_MALFORMED) {
@@ -88,6 +88,6 @@ enum exit_code node_replace(struct cli *cli)
     if (status != STATUS_OK) {
         return report_either(cli, "replace the node", status, &refusal);
     }
-    CLI_TRY(file_rewrite(cli, path, bytes_view(&after)));
+    CLI_TRY(file_rewrite(&cli->client, path, bytes_view(&after)));
     return answer(cli, path, bytes_view(&after));
 }

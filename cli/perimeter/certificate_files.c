@@ -1,8 +1,7 @@
 #include "cli/perimeter/certificate_files.h"
 
-#include "cli/common/files.h"
-
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 
 enum exit_code certificate_files_load(const struct cli *cli, const char *option, size_t count_max,
                                       struct certificate_list *list)
@@ -13,7 +12,7 @@ enum exit_code certificate_files_load(const struct cli *cli, const char *option,
         OWN(bytes) struct bytes content = {0};
         enum status status;
 
-        CLI_TRY(file_load(cli, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
+        CLI_TRY(file_load(&cli->client, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
         status = certificate_list_parse(list, bytes_view(&content));
         if (status != STATUS_OK) {
             return report(cli, EXIT_FAILED, "fetch it again from the TPM's manufacturer", "%s %s",

@@ -1,12 +1,12 @@
 #include "cli/perimeter/closed_review.h"
 
-#include "cli/common/files.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/tpm_review.h"
 #include "cli/policy/policy_file.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/predict/pe_image.h"
 
@@ -177,7 +177,7 @@ static enum exit_code image_review(struct closed_review *review, const char *pat
     if (review->image_count == REVIEW_IMAGE_COUNT_MAX) {
         return report_usage(review->cli, "give at most %d images", REVIEW_IMAGE_COUNT_MAX);
     }
-    CLI_TRY(file_load(review->cli, path, PE_IMAGE_SIZE_MAX, &file));
+    CLI_TRY(file_load(&review->cli->client, path, PE_IMAGE_SIZE_MAX, &file));
     status = image_check(bytes_view(&file), review->manifest, first_closed, image, &refusal);
     if (status != STATUS_OK) {
         return report_about(review->cli, "approve", path, status, &refusal);
@@ -260,7 +260,7 @@ static enum exit_code statement_adopt(struct closed_review *review, const char *
     struct closed_members statement;
     enum status status;
 
-    CLI_TRY(file_load(review->cli, path, CLOSED_MEMBERS_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&review->cli->client, path, CLOSED_MEMBERS_SIZE_MAX, &bytes));
     status = closed_members_open(bytes_view(&bytes), &files->root, &statement, &refusal);
     if (status == STATUS_REFUSED) {
         status = open_by_former_keys(review, bytes_view(&bytes), &statement, &refusal);

@@ -1,8 +1,8 @@
 #include "cli/perimeter/confirmations.h"
 
-#include "cli/common/files.h"
 #include "cli/perimeter/ledger.h"
 
+#include "lib/client/base/files.h"
 #include "lib/perimeter/closed_members.h"
 
 #include <inttypes.h>
@@ -33,7 +33,7 @@ static enum exit_code file_count(struct confirmations *confirmations,
     struct endorsement_request request;
     enum status status;
 
-    CLI_TRY(file_load(review->cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&review->cli->client, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
     status = endorsement_request_check(bytes_view(&bytes), &review->signing->files.root,
                                        review->manifest, (struct view){0}, &request, &refusal);
     if (status != STATUS_OK) {

@@ -1,9 +1,8 @@
 #include "cli/perimeter/documents.h"
 
-#include "cli/common/files.h"
-
 #include "lib/base/format.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/manifest_text.h"
 #include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/tpm_lock.h"
@@ -41,7 +40,7 @@ enum exit_code signed_document_load_locked(const struct cli *cli, const char *pa
     enum status status;
     char what[PATH_MAX + 16];
 
-    CLI_TRY(file_load(cli, path, SIGNED_DOCUMENT_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&cli->client, path, SIGNED_DOCUMENT_SIZE_MAX, &bytes));
     (void)snprintf(what, sizeof what, "read %s", path);
     status = is_text(bytes_view(&bytes))
                  ? refuse(&refusal, REFUSAL_MALFORMED,
@@ -123,7 +122,8 @@ enum exit_code root_files_load(const struct cli *cli, const char *beside,
                       "give --root with the perimeter.root that `tccpctl ete init` made",
                       "cannot open %s: %s", ret_files->path, strerror(errno));
     }
-    CLI_TRY(file_load(cli, ret_files->path, PERIMETER_ROOT_SIZE_MAX, &ret_files->root_bytes));
+    CLI_TRY(
+        file_load(&cli->client, ret_files->path, PERIMETER_ROOT_SIZE_MAX, &ret_files->root_bytes));
     status = root_parse(bytes_view(&ret_files->root_bytes), &ret_files->root, &refusal);
     if (status != STATUS_OK) {
         (void)snprintf(what, sizeof what, "read %s", ret_files->path);
@@ -186,7 +186,7 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
     char what[PATH_MAX + 16];
     enum status status;
 
-    CLI_TRY(file_load(cli, path, MANIFEST_TEXT_SIZE_MAX, &content));
+    CLI_TRY(file_load(&cli->client, path, MANIFEST_TEXT_SIZE_MAX, &content));
     if (is_text(bytes_view(&content))) {
         CLI_TRY(text_load(cli, path, bytes_view(&content), &compiled));
     } else {

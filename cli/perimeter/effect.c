@@ -1,7 +1,7 @@
 #include "cli/perimeter/effect.h"
 
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/common/session.h"
 
 #include "lib/base/protobuf.h"
 
@@ -180,7 +180,7 @@ static const Tccp__Consequence *first_unaccepted(const struct accepted *accepted
 
 /* If the preview is refused, the request itself is sent all the same: the leader may be too old for
  * previews, and otherwise it refuses the request too, and records that. */
-static enum exit_code preview(const struct cli *cli, struct cli_session *session,
+static enum exit_code preview(const struct cli *cli, struct client_session *session,
                               const struct reviewed_change *change,
                               Tccp__AdminResponse **ret_response)
 {
@@ -207,7 +207,7 @@ static enum exit_code confirm_effect(const struct cli *cli, const char *question
     return confirm(cli, question);
 }
 
-static enum exit_code review(const struct cli *cli, struct cli_session *session,
+static enum exit_code review(const struct cli *cli, struct client_session *session,
                              const struct reviewed_change *change, const Tccp__ChangeEffect *effect)
 {
     const Tccp__Consequence *consequence = first_unaccepted(change->accepted, effect);
@@ -234,7 +234,7 @@ static enum exit_code review(const struct cli *cli, struct cli_session *session,
 
 enum exit_code reviewed_change_run(const struct cli *cli, const struct reviewed_change *change)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     /* A script without --yes fails before anything is sent. A person sees the effect first. */

@@ -1,6 +1,5 @@
 /* The folder of the external trusted entity: its root, its keys. Offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/perimeter/challenge.h"
@@ -8,6 +7,7 @@
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/tpm_review.h"
 
+#include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
 
 #include <limits.h>
@@ -102,7 +102,7 @@ static enum exit_code root_make(const struct cli *cli, const struct root_plan *p
             cli, "--name takes 1 to %d printable ASCII characters, without a space at either end",
             PERIMETER_NAME_SIZE - 1);
     }
-    CLI_TRY(file_create(cli, plan->path, 0644, bytes_view(&bytes)));
+    CLI_TRY(file_create(&cli->client, plan->path, 0644, bytes_view(&bytes)));
     note(cli, "Give perimeter.root to each key holder, who checks its keys and threshold with "
               "`tccpctl ete show`. Customers pin the perimeter's id.");
     return root_show(cli, &root, plan->path);
@@ -117,7 +117,7 @@ static enum exit_code init_from_holders(const struct cli *cli, const struct root
         OWN(public_key) struct public_key *key = NULL;
         const char *path = option_value_at(cli, "holder", i);
 
-        CLI_TRY(public_key_load(cli, path, &key));
+        CLI_TRY(public_key_load(&cli->client, path, &key));
         spki[i] = (struct view){copies[i], public_key_spki(key).size};
         memcpy(copies[i], public_key_spki(key).data, spki[i].size);
         for (unsigned other = 0; other < i; other++) {
@@ -127,7 +127,7 @@ static enum exit_code init_from_holders(const struct cli *cli, const struct root
             }
         }
     }
-    CLI_TRY(folder_make(cli, plan->directory));
+    CLI_TRY(folder_make(&cli->client, plan->directory));
     return root_make(cli, plan, spki);
 }
 
@@ -137,7 +137,7 @@ static enum exit_code init_with_new_keys(const struct cli *cli, const struct roo
     struct view spki[PERIMETER_KEY_COUNT_MAX] = {{0}};
     enum exit_code exit_code;
 
-    CLI_TRY(folder_make(cli, plan->directory));
+    CLI_TRY(folder_make(&cli->client, plan->directory));
     exit_code = keys_make(cli, plan->directory, plan->count, keys);
     if (exit_code == EXIT_DONE) {
         holder_warn("all private keys were made here, so whoever controls this machine can "

@@ -1,11 +1,11 @@
 #include "cli/perimeter/ete_backup.h"
 
 #include "cli/cluster/cluster_backup.h"
-#include "cli/common/files.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/tpm_review.h"
 
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
@@ -216,7 +216,7 @@ static enum exit_code so_far_load(struct release *release)
     if (!file_exists(job->out_path)) {
         return EXIT_DONE;
     }
-    CLI_TRY(file_load(release->cli, job->out_path, RESTORE_ORDER_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&release->cli->client, job->out_path, RESTORE_ORDER_SIZE_MAX, &bytes));
     status = restore_order_parse(bytes_view(&bytes), &release->so_far, &refusal);
     if (status == STATUS_OK) {
         status = signed_document_count(release->so_far.document, DOCUMENT_RECOVERY,
@@ -331,7 +331,7 @@ static enum exit_code order_write(const struct release *release, struct value *a
     value_set_bool(answer, "complete",
                    written.document->n_signatures >= threshold &&
                        written.message->n_shares >= holders->threshold);
-    return file_store(release->cli, job->out_path, 0644, bytes_view(&file));
+    return file_store(&release->cli->client, job->out_path, 0644, bytes_view(&file));
 }
 
 enum exit_code ete_backup_release(const struct cli *cli, const struct restore_job *job,

@@ -1,6 +1,5 @@
 /* `ete endorse`: a new seed of the cluster, appraised and endorsed by one key. Offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/closed_review.h"
@@ -13,6 +12,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
 
@@ -193,7 +193,7 @@ enum exit_code ete_endorse(struct cli *cli)
         return report_usage(cli, "the path %s is too long", path);
     }
     CLI_TRY(challenge_option(cli, buffer, &challenge));
-    CLI_TRY(file_load(cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&cli->client, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
     CLI_TRY(signing_begin(cli, &signing));
     CLI_TRY(signing_manifest(cli, &signing, &manifest));
     (void)snprintf(what, sizeof what, "endorse %s", path);

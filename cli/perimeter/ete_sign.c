@@ -1,6 +1,5 @@
 /* `ete sign`: a manifest, looked at and signed by one key. Offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/ledger.h"
@@ -8,6 +7,7 @@
 #include "cli/policy/policy_review.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/manifest_diff.h"
 
 #include <inttypes.h>

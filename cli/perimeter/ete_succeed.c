@@ -1,12 +1,12 @@
 /* `ete succeed`: other keys for the same perimeter, signed by one of those in force. Offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/perimeter/signing.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -64,7 +64,7 @@ static enum exit_code key_add(const struct cli *cli, struct successor *successor
     OWN(public_key) struct public_key *key = NULL;
     struct perimeter_key *place = &successor->keys[successor->count];
 
-    CLI_TRY(public_key_load(cli, path, &key));
+    CLI_TRY(public_key_load(&cli->client, path, &key));
     if (successor->count == PERIMETER_KEY_COUNT_MAX) {
         return report_usage(cli, "more than %d keys", PERIMETER_KEY_COUNT_MAX);
     }

@@ -4,12 +4,12 @@
  * The first run locks a random probe to each TPM, and the second finds the probes unlocked. The
  * ledger has a hash of each probe with its EK and AK, so one TPM cannot answer for another.
  */
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/tpm_review.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
 #include "lib/perimeter/closed_members.h"
 
@@ -50,7 +50,7 @@ static enum exit_code request_read(struct verification *verification, const char
     struct candidate *candidate;
     enum status status;
 
-    CLI_TRY(file_load(cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&cli->client, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
     status = endorsement_request_check(bytes_view(&bytes), &verification->signing.files.root,
                                        manifest, (struct view){0}, &request, &refusal);
     if (status != STATUS_OK) {
@@ -121,7 +121,7 @@ static enum exit_code probe_write(const struct verification *verification,
     }
     CLI_TRY(ledger_note(verification->cli, verification->signing.key_path, LEDGER_PROBE,
                         verification->manifest->epoch, &digest));
-    return file_store(verification->cli, candidate->probe_path, 0644, bytes_view(&lock));
+    return file_store(&verification->cli->client, candidate->probe_path, 0644, bytes_view(&lock));
 }
 
 static enum exit_code probe_check(const struct verification *verification,
@@ -134,7 +134,8 @@ static enum exit_code probe_check(const struct verification *verification,
     if (!file_exists(candidate->probe_path)) {
         return probe_write(verification, candidate);
     }
-    CLI_TRY(file_load(verification->cli, candidate->probe_path, TPM_LOCK_SIZE_MAX, &probe));
+    CLI_TRY(
+        file_load(&verification->cli->client, candidate->probe_path, TPM_LOCK_SIZE_MAX, &probe));
     digest = probe_digest(verification->manifest, &candidate->tpm, bytes_view(&probe));
     *ret_is_unlocked = ledger_has(bytes_view(&verification->ledger), LEDGER_PROBE,
                                   verification->manifest->epoch, &digest);

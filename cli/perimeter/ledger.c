@@ -1,8 +1,7 @@
 #include "cli/perimeter/ledger.h"
 
-#include "cli/common/files.h"
-
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -120,7 +119,8 @@ enum exit_code ledger_load(const struct cli *cli, const char *key_path, struct b
 
     CLI_TRY(ledger_path(cli, key_path, path));
     *ret_text = (struct bytes){0};
-    return file_exists(path) ? file_load_text(cli, path, LEDGER_SIZE_MAX, ret_text) : EXIT_DONE;
+    return file_exists(path) ? file_load_text(&cli->client, path, LEDGER_SIZE_MAX, ret_text)
+                             : EXIT_DONE;
 }
 
 enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum ledger_kind kind,
@@ -155,5 +155,5 @@ enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum led
     if (writer_take(&writer, &after) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "%s is full", path);
     }
-    return file_store(cli, path, 0600, bytes_view(&after));
+    return file_store(&cli->client, path, 0600, bytes_view(&after));
 }

@@ -2,12 +2,13 @@
 #include "cli/perimeter/perimeter.h"
 
 #include "cli/commands.h"
-#include "cli/common/files.h"
-#include "cli/common/remember.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/effect.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/remember.h"
+#include "lib/client/session/trust.h"
 #include "lib/perimeter/manifest_diff.h"
 #include "lib/perimeter/manifest_text.h"
 
@@ -74,14 +75,9 @@ enum exit_code bundle_verify(const struct cli *cli, const char *what, struct vie
         .tolerate_expired_manifest = option_is_set(cli, "allow-expired"),
         .tolerate_no_endorsement = option_is_set(cli, "allow-unendorsed"),
     };
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    enum status status;
 
-    CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
-    CLI_TRY(remember_load(cli, &expectation.perimeter_id, &expectation.memory));
-    status = bundle_check(bytes, &expectation, ret_bundle, &refusal);
-    return status == STATUS_OK ? remember(cli, &(*ret_bundle)->root, &(*ret_bundle)->seen)
-                               : report_either(cli, what, status, &refusal);
+    CLI_TRY(setting_expectation(cli, &expectation));
+    return bundle_accept(&cli->client, what, bytes, &expectation, ret_bundle);
 }
 
 enum exit_code perimeter_verify(struct cli *cli)
@@ -91,7 +87,7 @@ enum exit_code perimeter_verify(struct cli *cli)
     const char *path = argument_at(cli, 0);
     char what[PATH_MAX + 16];
 
-    CLI_TRY(file_load(cli, path, BUNDLE_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&cli->client, path, BUNDLE_SIZE_MAX, &bytes));
     (void)snprintf(what, sizeof what, "verify %s", path);
     CLI_TRY(bundle_verify(cli, what, bytes_view(&bytes), &bundle));
     return bundle_show(cli, bundle);
@@ -127,7 +123,8 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
     if (status != STATUS_OK) {
         return report_either(cli, "make this bundle", status, &refusal);
     }
-    CLI_TRY(file_store_message(cli, path, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes)));
+    CLI_TRY(file_store_message(&cli->client, path, &tccp__perimeter_bundle__descriptor,
+                               bytes_view(&bytes)));
     return bundle_show(cli, bundle);
 }
 

@@ -13,9 +13,4 @@ enum exit_code bundle_verify(const struct cli *cli, const char *what, struct vie
 /* Prints what a verified bundle says; with --text the manifest's text. */
 enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle);
 
-struct cli_session;
-/* Fetches the statement on closed members, without verifying it. It is empty if there is none. */
-enum exit_code closed_members_ask(const struct cli *cli, struct cli_session *session,
-                                  struct bytes *ret_bytes);
-
 #endif

@@ -3,7 +3,6 @@
  * puts together compiles; people read and change it before they sign.
  */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
@@ -13,6 +12,7 @@
 #include "lib/attest/ek_certificate.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/manifest_text.h"
 #include "lib/policy/policy.h"
 
@@ -189,7 +189,7 @@ static enum exit_code identity_add(struct draft *draft, const char *path)
     const long begin = ftell(draft->text);
     char *suffix;
 
-    CLI_TRY(file_load_text(draft->cli, path, PART_SIZE_MAX, &identity));
+    CLI_TRY(file_load_text(&draft->cli->client, path, PART_SIZE_MAX, &identity));
     CLI_TRY(name_of_file(draft->cli, path, "machine's", machine.name));
     (void)snprintf(machine.host, sizeof machine.host, "%s", base_name(path));
     /* Editors add it unasked, and no domain ends so. */
@@ -223,7 +223,7 @@ static enum exit_code operator_add(const struct draft *draft, const char *path)
     OWN(public_key) struct public_key *key = NULL;
     char name[NAME_MAX + 1], text[BASE64_SIZE(SPKI_SIZE_MAX)];
 
-    CLI_TRY(public_key_load(draft->cli, path, &key));
+    CLI_TRY(public_key_load(&draft->cli->client, path, &key));
     CLI_TRY(name_of_file(draft->cli, path, "operator's", name));
     base64_encode(public_key_spki(key), text);
     (void)fprintf(draft->text, "operator %s {\n    role = operator\n    key = %s\n}\n", name, text);
@@ -246,7 +246,7 @@ static enum exit_code policy_load(const struct cli *cli, const char *path, struc
     struct statement_reader reader = {.error = &error};
     struct statement statement = {0};
 
-    CLI_TRY(file_load_text(cli, path, POLICY_TEXT_SIZE_MAX, ret_text));
+    CLI_TRY(file_load_text(&cli->client, path, POLICY_TEXT_SIZE_MAX, ret_text));
     reader.bytes = reader_of(bytes_view(ret_text));
     while (reader.bytes.left > 0 && statement.count == 0) {
         if (statement_read(&reader, &statement) != STATUS_OK) {
@@ -348,7 +348,7 @@ static enum exit_code answer(const struct draft *draft, struct view text)
     if (!out) {
         return output_text(cli, "manifest", text);
     }
-    CLI_TRY(file_create(cli, out, 0644, text));
+    CLI_TRY(file_create(&cli->client, out, 0644, text));
     if (draft->has_closed_nodes) {
         note(cli,
              "Review the draft and edit it as needed; then run\n`tccpctl ete sign %s --with %s "

@@ -1,8 +1,7 @@
 /* `perimeter show` and `perimeter apply`: what is in force in a running cluster. */
 #include "cli/commands.h"
 #include "cli/common/answer.h"
-#include "cli/common/files.h"
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/effect.h"
@@ -10,6 +9,8 @@
 #include "cli/policy/policy_store.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
+#include "lib/client/session/trust.h"
 #include "lib/perimeter/closed_members.h"
 
 #include <limits.h>
@@ -39,32 +40,19 @@ static enum exit_code shown_verify(const struct cli *cli, const Tccp__PerimeterB
                                : report_either(cli, "trust the member's bundle", status, &refusal);
 }
 
-enum exit_code closed_members_ask(const struct cli *cli, struct cli_session *session,
-                                  struct bytes *ret_bytes)
-{
-    static const char what[] = "read the statement on closed members";
-    Tccp__ClosedMembersGet get = TCCP__CLOSED_MEMBERS_GET__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum status status;
-
-    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(closed_members_get, &get),
-                        &response));
-    status = bytes_copy(protobuf_view(response->closed_members->statement), ret_bytes);
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
-}
-
-static enum exit_code statement_save(const struct cli *cli, struct cli_session *session,
+static enum exit_code statement_save(const struct cli *cli, struct client_session *session,
                                      const struct bundle *bundle, const char *path)
 {
     struct refusal refusal = {.code = REFUSAL_NONE};
     OWN(bytes) struct bytes bytes = {0};
     enum status status;
 
-    CLI_TRY(closed_members_ask(cli, session, &bytes));
+    CLI_TRY(closed_members_ask(session, &bytes));
     status = closed_members_check(bytes_view(&bytes), bundle, &refusal);
-    return status == STATUS_OK ? file_store_message(cli, path, &tccp__signed_document__descriptor,
-                                                    bytes_view(&bytes))
-                               : report_either(cli, "save the statement", status, &refusal);
+    return status == STATUS_OK
+               ? file_store_message(&cli->client, path, &tccp__signed_document__descriptor,
+                                    bytes_view(&bytes))
+               : report_either(cli, "save the statement", status, &refusal);
 }
 
 static enum exit_code show_online(const struct cli *cli)
@@ -74,7 +62,7 @@ static enum exit_code show_online(const struct cli *cli)
     OWN(bytes) struct bytes bytes = {0};
     OWN(bundle) struct bundle *bundle = NULL;
     const char *out = option_value(cli, "out");
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter",
@@ -84,8 +72,8 @@ static enum exit_code show_online(const struct cli *cli)
     }
     CLI_TRY(shown_verify(cli, response->perimeter, bytes_view(&bytes), &bundle));
     if (out) {
-        CLI_TRY(
-            file_store_message(cli, out, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes)));
+        CLI_TRY(file_store_message(&cli->client, out, &tccp__perimeter_bundle__descriptor,
+                                   bytes_view(&bytes)));
     }
     if (option_value(cli, "closed")) {
         CLI_TRY(statement_save(cli, session, bundle, option_value(cli, "closed")));
@@ -137,7 +125,7 @@ static enum exit_code statement_load(const struct cli *cli, struct bytes *ret_by
             note(cli, "The statement on closed members is taken from %s.", path);
         }
     }
-    return path ? file_load(cli, path, CLOSED_MEMBERS_SIZE_MAX, ret_bytes) : EXIT_DONE;
+    return path ? file_load(&cli->client, path, CLOSED_MEMBERS_SIZE_MAX, ret_bytes) : EXIT_DONE;
 }
 
 static enum exit_code change_load(const struct cli *cli, struct change *ret_change)
@@ -168,7 +156,7 @@ static enum exit_code change_load(const struct cli *cli, struct change *ret_chan
 /* The reference sets that the manifest names, or some of them. */
 static enum exit_code references_upload(const struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     const char *path;
 
     if (option_value(cli, "with")) {
@@ -186,7 +174,7 @@ static enum exit_code references_upload(const struct cli *cli)
 static enum exit_code level_await(const struct cli *cli)
 {
     enum { STATEMENT_LEVEL = 7, PAUSE_MS = 200 };
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
 
     CLI_TRY(cli_session_open(cli, false, &session));

@@ -1,9 +1,9 @@
 #include "cli/perimeter/signing.h"
 
-#include "cli/common/files.h"
 #include "cli/common/passphrase.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
 
 #include <limits.h>
@@ -20,7 +20,7 @@ void signing_free(struct signing *signing)
 
 enum exit_code signing_begin(struct cli *cli, struct signing *ret_signing)
 {
-    cli->quiet &= cli->assume_yes;
+    cli->client.quiet &= cli->assume_yes;
     ret_signing->key_path = option_value(cli, "key");
     if (!ret_signing->key_path) {
         return report_usage(cli, "--key is missing: the file of the key that signs");
@@ -158,7 +158,7 @@ enum exit_code signing_end(const struct cli *cli, const struct signing *signing,
         return report_status(cli, "sign", status);
     }
     *ret_count = (so_far ? so_far->n_signatures : 0) + 1;
-    return file_store(cli, job->out_path, 0644, bytes_view(&bytes));
+    return file_store(&cli->client, job->out_path, 0644, bytes_view(&bytes));
 }
 
 void signing_describe(struct value *object, const struct signing *signing,

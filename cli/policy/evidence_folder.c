@@ -1,8 +1,7 @@
 #include "cli/policy/evidence_folder.h"
 
-#include "cli/common/files.h"
-
 #include "lib/attest/tpm_structures.h"
+#include "lib/client/base/files.h"
 #include "lib/policy/node_files.h"
 
 #include <dirent.h>
@@ -75,7 +74,7 @@ static enum exit_code part_load(const struct cli *cli, const char *path, const s
     if (stat(file, &info) == 0 && !S_ISREG(info.st_mode)) {
         return report(cli, EXIT_FAILED, "", "%s is not a regular file", file);
     }
-    return file_load(cli, file, part->size_max, part_of(folder, part));
+    return file_load(&cli->client, file, part->size_max, part_of(folder, part));
 }
 
 /* `where` it comes from, for reports. */
@@ -171,16 +170,16 @@ enum exit_code evidence_folder_store(const struct cli *cli, const char *path,
     char file[PATH_MAX];
 
     CLI_TRY(evidence_folder_check_new(cli, path));
-    CLI_TRY(folder_make(cli, path));
+    CLI_TRY(folder_make(&cli->client, path));
     (void)snprintf(file, sizeof file, "%s/quote", path);
-    CLI_TRY(folder_make(cli, file));
+    CLI_TRY(folder_make(&cli->client, file));
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
         const struct part *part = &parts[i];
         struct bytes content = *part_of((struct evidence_folder *)(uintptr_t)folder, part);
 
         if (content.size > 0 || !part->may_be_missing) {
             (void)snprintf(file, sizeof file, "%s/%s", path, part->name);
-            CLI_TRY(file_create(cli, file, 0600, bytes_view(&content)));
+            CLI_TRY(file_create(&cli->client, file, 0600, bytes_view(&content)));
         }
     }
     return EXIT_DONE;

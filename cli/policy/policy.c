@@ -1,10 +1,10 @@
 /* `policy compile` and `policy lint`: texts of policies, offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/policy/policy_file.h"
 
 #include "lib/attest/host_profile.h"
+#include "lib/client/base/files.h"
 #include "lib/policy/policy_lint.h"
 
 #include <limits.h>
@@ -48,14 +48,14 @@ static enum exit_code set_write(const struct cli *cli, const char *path, struct 
     OWN(bytes) struct bytes present = {0};
 
     if (file_exists(path)) {
-        CLI_TRY(file_load(cli, path, POLICY_TEXT_SIZE_MAX, &present));
+        CLI_TRY(file_load(&cli->client, path, POLICY_TEXT_SIZE_MAX, &present));
     }
     if (present.data && reference_set_open(bytes_view(&present), &older, NULL) != STATUS_OK) {
         return report(
             cli, EXIT_FAILED, "remove it, or give another --out",
             "cannot write the reference set: %s exists already, and is not a reference set", path);
     }
-    return file_rewrite(cli, path, set);
+    return file_rewrite(&cli->client, path, set);
 }
 
 static enum exit_code policy_compile_run(struct cli *cli)
@@ -103,7 +103,7 @@ static enum exit_code policy_lint_run(struct cli *cli)
     if (option_value(cli, "evidence")) {
         CLI_TRY(software_load(cli, option_value(cli, "evidence"), &software));
     }
-    cli->quiet = true; /* They are what is answered. */
+    cli->client.quiet = true; /* They are what is answered. */
     findings = reference_set_findings(cli, set, software);
     return output_list(cli, findings, lint_columns);
 }

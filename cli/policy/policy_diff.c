@@ -1,11 +1,11 @@
 /* `policy diff`: how two policies differ, and which hosts would notice. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/common/wire.h"
 #include "cli/node/node.h"
 #include "cli/node/node_evidence.h"
 #include "cli/policy/policy_file.h"
 
+#include "lib/client/base/wire.h"
 #include "lib/policy/policy_diff.h"
 
 #include <stdio.h>
@@ -79,7 +79,8 @@ static enum exit_code texts_compare(struct comparison *comparison)
         return EXIT_DONE;
     }
     status = policy_diff(comparison->texts[0], comparison->texts[1],
-                         cli->verbose ? statement_add : NULL, comparison->statements, &difference);
+                         cli->client.verbose ? statement_add : NULL, comparison->statements,
+                         &difference);
     if (status != STATUS_OK) {
         return report_status(cli, "compare the policies", status);
     }
@@ -184,7 +185,7 @@ static enum exit_code live_nodes_compare(struct comparison *comparison,
 {
     const struct cli *cli = comparison->cli;
     const char **names = calloc(nodes->n_nodes + 1, sizeof *names);
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     enum exit_code exit_code;
     size_t count = 0;
 

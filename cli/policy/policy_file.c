@@ -1,7 +1,6 @@
 #include "cli/policy/policy_file.h"
 
-#include "cli/common/files.h"
-
+#include "lib/client/base/files.h"
 #include "lib/policy/node_files.h"
 #include "lib/policy/policy_lint.h"
 
@@ -39,7 +38,7 @@ static enum exit_code file_open(const struct cli *cli, const char *path, struct 
     struct refusal refusal;
     enum status status;
 
-    CLI_TRY(file_load(cli, path, POLICY_TEXT_SIZE_MAX, bytes));
+    CLI_TRY(file_load(&cli->client, path, POLICY_TEXT_SIZE_MAX, bytes));
     if (is_text(bytes_view(bytes))) {
         CLI_TRY(text_parse(cli, path, bytes_view(bytes), policy));
         bytes_free(bytes);

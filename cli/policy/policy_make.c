@@ -1,10 +1,10 @@
 #include "cli/policy/policy_make.h"
 
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/node/node_evidence.h"
 
 #include "lib/base/format.h"
+#include "lib/client/base/files.h"
 #include "lib/policy/node_files.h"
 
 enum { OF_ONE_MACHINE = 1 << 1 | 1 << 5 };
@@ -241,8 +241,8 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
     if (!out) {
         return output_text(cli, "policy", bytes_view(&text));
     }
-    CLI_TRY(option_is_set(cli, "force") ? file_rewrite(cli, out, bytes_view(&text))
-                                        : file_create(cli, out, 0644, bytes_view(&text)));
+    CLI_TRY(option_is_set(cli, "force") ? file_rewrite(&cli->client, out, bytes_view(&text))
+                                        : file_create(&cli->client, out, 0644, bytes_view(&text)));
     value_set_string(object, "policy", policy->name);
     value_set_number(object, "events", policy->events.step_count);
     value_set_bool(object, "secure_boot", policy->wants_secure_boot);

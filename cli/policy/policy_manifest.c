@@ -1,7 +1,6 @@
 /* `policy stage`, `enable` and `rollback`: which reference sets a manifest's policy names, written
  * into the manifest's text for the people who sign it. Offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/documents.h"
 #include "cli/policy/policy_file.h"
@@ -9,6 +8,7 @@
 
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/manifest_diff.h"
 #include "lib/perimeter/manifest_edit.h"
 
@@ -167,7 +167,7 @@ static enum exit_code draft_end(const struct cli *cli, const struct draft *draft
         const char *file = value && file_exists(argument_at(cli, 1)) ? argument_at(cli, 1) : NULL;
 
         value_set(object, "next", manifest_steps(draft->path, after->version, file));
-        CLI_TRY(file_rewrite(cli, draft->path, bytes_view(&draft->text)));
+        CLI_TRY(file_rewrite(&cli->client, draft->path, bytes_view(&draft->text)));
         if (file && draft->is_set_closed) {
             note(cli,
                  "%s is for closed nodes, so add `--image NODE.efi` to `ete sign` below. If the "
@@ -195,7 +195,7 @@ static enum exit_code run(const struct cli *cli, const char *value, uint64_t oth
         return report_usage(cli, "--manifest takes the manifest's text");
     }
     CLI_TRY(set_read(cli, argument_at(cli, 1), &set, &draft.is_set_closed));
-    CLI_TRY(file_load(cli, draft.path, MANIFEST_TEXT_SIZE_MAX, &draft.text));
+    CLI_TRY(file_load(&cli->client, draft.path, MANIFEST_TEXT_SIZE_MAX, &draft.text));
     CLI_TRY(edited(cli, &draft, text_open(bytes_view(&draft.text), &before, &error, &refusal),
                    &error, &refusal));
     draft.version = before->version + 1;

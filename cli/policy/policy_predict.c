@@ -1,12 +1,12 @@
 /* `policy predict`: what a host will measure, from the image that it is going to boot, offline. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/policy/closed_image.h"
 #include "cli/policy/file_measurements.h"
 #include "cli/policy/library_index.h"
 #include "cli/policy/policy_file.h"
 #include "cli/policy/policy_make.h"
 
+#include "lib/client/base/files.h"
 #include "lib/predict/boot.h"
 #include "lib/predict/uki.h"
 
@@ -157,7 +157,7 @@ static enum exit_code gather_initrd(struct gatherer *gatherer, struct view image
 static enum exit_code files_add(const struct cli *cli, struct view image, struct policy *policy)
 {
     OWN(library_index) struct library_index libraries = {0};
-    struct gatherer gatherer = {cli, policy, NULL, !cli->quiet && isatty(STDERR_FILENO),
+    struct gatherer gatherer = {cli, policy, NULL, !cli->client.quiet && isatty(STDERR_FILENO),
                                 &libraries};
     struct node_gaps gaps = {.cli = cli, .policy = policy};
 
@@ -267,7 +267,7 @@ static enum exit_code image_add(const struct cli *cli, const char *path,
     struct refusal refusal = {.code = REFUSAL_NONE};
     enum status status;
 
-    CLI_TRY(file_load(cli, path, PE_IMAGE_SIZE_MAX, &image));
+    CLI_TRY(file_load(&cli->client, path, PE_IMAGE_SIZE_MAX, &image));
     CLI_TRY(role_check(cli, path, bytes_view(&image)));
     status = boot_predict(log, bytes_view(&image), &prediction, &refusal);
     if (status == STATUS_OK) {

@@ -3,7 +3,6 @@
 
 #include "cli/commands.h"
 #include "cli/common/answer.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/policy/policy_ends.h"
 #include "cli/policy/policy_file.h"
@@ -11,6 +10,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/manifest.h"
 
 #include "proto/policy.pb-c.h"
@@ -22,7 +22,7 @@
 
 enum { PIECE_SIZE = 256 * 1024 };
 
-enum exit_code policy_store_list(struct cli_session *session, Tccp__AdminResponse **ret_response)
+enum exit_code policy_store_list(struct client_session *session, Tccp__AdminResponse **ret_response)
 {
     Tccp__ReferencesList list = TCCP__REFERENCES_LIST__INIT;
 
@@ -33,7 +33,7 @@ enum exit_code policy_store_list(struct cli_session *session, Tccp__AdminRespons
 /* How far something has come, for people who look at a terminal. */
 static void progress(const struct cli *cli, const char *path, uint64_t done, uint64_t size)
 {
-    if (!cli->quiet && isatty(STDERR_FILENO)) {
+    if (!cli->client.quiet && isatty(STDERR_FILENO)) {
         (void)fprintf(stderr, "\r%s: %3u %%%s", path, (unsigned)(done * 100 / size),
                       done == size ? "\n" : "");
     }
@@ -54,7 +54,7 @@ struct upload {
 };
 
 /* How much of it the coordinator has, if those are its first bytes. */
-static enum exit_code upload_find(struct cli_session *session, struct upload *upload)
+static enum exit_code upload_find(struct client_session *session, struct upload *upload)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
@@ -74,7 +74,7 @@ static enum exit_code upload_find(struct cli_session *session, struct upload *up
     return EXIT_DONE;
 }
 
-static enum exit_code piece_send(const struct cli *cli, struct cli_session *session,
+static enum exit_code piece_send(const struct cli *cli, struct client_session *session,
                                  struct upload *upload)
 {
     Tccp__ReferenceAdd piece = TCCP__REFERENCE_ADD__INIT;
@@ -93,7 +93,7 @@ static enum exit_code piece_send(const struct cli *cli, struct cli_session *sess
     return EXIT_DONE;
 }
 
-enum exit_code policy_store_upload(const struct cli *cli, struct cli_session *session,
+enum exit_code policy_store_upload(const struct cli *cli, struct client_session *session,
                                    const char *path, struct value **ret_shown)
 {
     OWN(reference_set) struct reference_set *set = NULL;
@@ -121,7 +121,7 @@ enum exit_code policy_store_upload(const struct cli *cli, struct cli_session *se
 
 enum exit_code policy_upload(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(value) struct value *list = value_list();
 
     CLI_TRY(cli_session_open(cli, false, &session));
@@ -192,7 +192,7 @@ static struct value *reference_value(const Tccp__ReferencesReply *references,
 
 enum exit_code policy_list(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
 
@@ -214,7 +214,7 @@ static const struct column download_columns[] = {
 };
 
 /* The next piece, behind what is there. */
-static enum exit_code piece_get(const struct cli *cli, struct cli_session *session,
+static enum exit_code piece_get(const struct cli *cli, struct client_session *session,
                                 const struct digest *digest, struct writer *content,
                                 uint64_t *ret_size)
 {
@@ -234,7 +234,7 @@ static enum exit_code piece_get(const struct cli *cli, struct cli_session *sessi
     return EXIT_DONE;
 }
 
-enum exit_code policy_store_download(const struct cli *cli, struct cli_session *session,
+enum exit_code policy_store_download(const struct cli *cli, struct client_session *session,
                                      const char *name, const struct digest *digest,
                                      struct bytes *ret_content)
 {
@@ -265,7 +265,7 @@ enum exit_code policy_store_download(const struct cli *cli, struct cli_session *
 
 enum exit_code policy_download(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes content = {0};
     const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
@@ -279,7 +279,8 @@ enum exit_code policy_download(struct cli *cli)
     }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(policy_store_download(cli, session, name, &digest, &content));
-    CLI_TRY(file_store_message(cli, out, &tccp__reference_set__descriptor, bytes_view(&content)));
+    CLI_TRY(file_store_message(&cli->client, out, &tccp__reference_set__descriptor,
+                               bytes_view(&content)));
     value_set_hex(object, "digest", digest_view(&digest));
     value_set_number(object, "size", content.size);
     value_set_string(object, "file", out);

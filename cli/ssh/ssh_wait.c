@@ -133,7 +133,7 @@ static int knock(const struct addrinfo *address)
 
 enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *const *words)
 {
-    const uint64_t until_ms = time_boot_ms() + (uint64_t)cli->timeout_s * 1000;
+    const uint64_t until_ms = time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000;
     const struct route route = route_of(words);
     struct addrinfo *address = NULL;
     bool has_said = false;
@@ -162,5 +162,5 @@ enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *con
                                "`tccpctl vm log` shows how far it has booted, and `tccpctl vm get "
                                "-o wide` shows its firewall rules",
                                "no sshd of %s answered at %s, port %s, in %u s: %s", name,
-                               route.host, route.port, cli->timeout_s, strerror(error));
+                               route.host, route.port, cli->client.timeout_s, strerror(error));
 }

@@ -34,7 +34,7 @@ static bool is_host_name(const char *name)
     return typed_is_valid(TYPED_NAME, name, NULL) && !strchr(name, '@') && name[0] != '-';
 }
 
-static enum exit_code host_visit(const struct cli *cli, struct cli_session *session,
+static enum exit_code host_visit(const struct cli *cli, struct client_session *session,
                                  const Tccp__VmStatus *listed, host_visitor visit,
                                  struct value *result)
 {
@@ -75,7 +75,7 @@ static enum exit_code host_visit(const struct cli *cli, struct cli_session *sess
 
 static enum exit_code hosts_visit(const struct cli *cli, host_visitor visit, struct value *result)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *login = option_value(cli, "login");
     struct name_scope scope;

@@ -142,7 +142,7 @@ static enum status target_fill(const struct cli *cli, const struct owned_vm *own
 
 static enum exit_code target_find(const struct cli *cli, struct target *target)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     const char *word = argument_at(cli, 0), *at = strchr(word, '@');
     const struct view user = {(const uint8_t *)word, at ? (size_t)(at + 1 - word) : 0};
@@ -181,13 +181,14 @@ enum exit_code vm_ssh(struct cli *cli)
              "allow`",
              target.name);
     } else if (target.may_be_booting && !option_is_set(cli, "timeout")) {
-        cli->timeout_s = BOOT_S;
+        cli->client.timeout_s = BOOT_S;
     }
     if (!option_is_set(cli, "print-config") && !option_is_set(cli, "control")) {
         CLI_TRY(ssh_wait(cli, target.name, words.words));
     }
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGXFSZ, SIG_DFL);
+    cli_release_events(cli);
     /* execvp() takes them without const, and changes nothing. */
     /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
     (void)execvp(words.words[0], (char *const *)(uintptr_t)words.words);

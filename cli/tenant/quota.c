@@ -1,11 +1,11 @@
 /* `quota`: set, list, remove. */
 #include "cli/commands.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/common/session.h"
-#include "cli/common/size_text.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/size_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,16 +1,16 @@
 /* `user`: keys of people, and who they are to the coordinator. */
 #include "cli/commands.h"
 #include "cli/common/answer.h"
-#include "cli/common/files.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
-#include "cli/common/session.h"
 #include "cli/common/settings.h"
-#include "cli/common/wire.h"
 #include "cli/tenant/user_remove.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/wire.h"
 #include "lib/crypto/x509.h"
 
 #include <limits.h>
@@ -58,14 +58,14 @@ enum exit_code user_enroll(struct cli *cli)
 {
     static const struct column columns[] = {
         {"NAME", "name", 0}, {"ROLE", "role", 0}, {"VALID UNTIL", "not_after", 0}, {NULL, NULL, 0}};
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes der = {0};
     struct certificate certificate;
 
     CLI_TRY(cli_session_open(cli, true, &session));
     CLI_TRY(session_enroll(session, "enroll", &der, &certificate));
-    CLI_TRY(identity_store_certificate(cli, session_identity(session), bytes_view(&der)));
+    CLI_TRY(identity_store_certificate(&cli->client, session_identity(session), bytes_view(&der)));
     value_set_string(object, "name", certificate.subject);
     value_set_string(object, "role", certificate_role_name(certificate.role));
     value_set_time(object, "not_after", certificate.not_after_s);
@@ -86,7 +86,7 @@ static enum exit_code user_add(struct cli *cli)
     if (wire_user_role_of(role) == ROLE_NONE) {
         return report_usage(cli, "--role takes customer, operator or auditor, not %s", role);
     }
-    CLI_TRY(public_key_load(cli, path, &key));
+    CLI_TRY(public_key_load(&cli->client, path, &key));
     tccp__user_add__init(&add);
     add.name = protobuf_string(argument_at(cli, 0));
     add.role = protobuf_string(role);

@@ -1,8 +1,9 @@
 #include "cli/tenant/user_remove.h"
 
 #include "cli/common/output.h"
-#include "cli/common/size_text.h"
 #include "cli/disk/disk_find.h"
+
+#include "lib/client/base/size_text.h"
 
 #include <stdio.h>
 
@@ -70,7 +71,7 @@ static void holding_add(struct holdings *holdings, const struct holding *holding
     }
 }
 
-static enum exit_code vms_add(struct holdings *holdings, struct cli_session *session)
+static enum exit_code vms_add(struct holdings *holdings, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
@@ -86,7 +87,7 @@ static enum exit_code vms_add(struct holdings *holdings, struct cli_session *ses
     return EXIT_DONE;
 }
 
-static enum exit_code disks_add(struct holdings *holdings, struct cli_session *session)
+static enum exit_code disks_add(struct holdings *holdings, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     enum exit_code exit_code;
@@ -117,7 +118,7 @@ static enum exit_code disks_add(struct holdings *holdings, struct cli_session *s
 static enum exit_code holdings_find(struct holdings *holdings, const char *name)
 {
     const struct cli *cli = holdings->cli;
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__UsersList list = TCCP__USERS_LIST__INIT;
 

@@ -1,9 +1,9 @@
 #include "cli/vm/guest_options.h"
 
-#include "cli/common/files.h"
 #include "cli/common/passphrase.h"
 #include "cli/vm/user_data.h"
 
+#include "lib/client/base/files.h"
 #include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
 
@@ -140,7 +140,7 @@ static enum exit_code ssh_keys_read(const struct cli *cli, struct writer *lines)
         OWN(bytes) struct bytes text = {0};
         struct refusal refusal;
 
-        CLI_TRY(file_load_text(cli, path, FILE_SIZE_MAX, &text));
+        CLI_TRY(file_load_text(&cli->client, path, FILE_SIZE_MAX, &text));
         if (ssh_keys_parse(bytes_view(&text), lines, &refusal) != STATUS_OK) {
             bytes_wipe(&text);
             return report_usage(cli, "--ssh-key %s: %s", path, refusal.detail);
@@ -180,7 +180,7 @@ static enum exit_code user_data_read(const struct cli *cli, struct bytes *data)
     if (!path) {
         return EXIT_DONE;
     }
-    CLI_TRY(file_load(cli, path, FILE_SIZE_MAX, data));
+    CLI_TRY(file_load(&cli->client, path, FILE_SIZE_MAX, data));
     if (option_value_at(cli, "user-data", 1)) {
         return report_usage(cli, "--user-data takes one file; `cloud-init devel make-mime` joins "
                                  "several");
@@ -235,7 +235,7 @@ enum exit_code guest_options_read(const struct cli *cli, const struct backup_set
         return report_usage(cli, "a VM has one --second-key at most");
     }
     if (second_key) {
-        CLI_TRY(public_key_load(cli, second_key, &options->second_key));
+        CLI_TRY(public_key_load(&cli->client, second_key, &options->second_key));
     }
     return EXIT_DONE;
 }

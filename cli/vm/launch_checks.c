@@ -15,7 +15,7 @@ enum {
     IN_FLIGHT_S = 600,
 };
 
-enum exit_code launch_name_check(const struct cli *cli, struct cli_session *session)
+enum exit_code launch_name_check(const struct cli *cli, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *name = option_value(cli, "name");
@@ -36,7 +36,7 @@ enum exit_code launch_name_check(const struct cli *cli, struct cli_session *sess
     return EXIT_DONE;
 }
 
-enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session)
+enum exit_code launch_size_check(const struct cli *cli, struct client_session *session)
 {
     if (!option_is_set(cli, "memory") && !option_is_set(cli, "vcpu")) {
         return EXIT_DONE;
@@ -46,7 +46,7 @@ enum exit_code launch_size_check(const struct cli *cli, struct cli_session *sess
         "pass them to `tccpctl image seal` instead, or ask the operator to upgrade");
 }
 
-enum exit_code launch_pause_check(struct cli_session *session, uint32_t max_pause_ms)
+enum exit_code launch_pause_check(struct client_session *session, uint32_t max_pause_ms)
 {
     return max_pause_ms == 0
                ? EXIT_DONE
@@ -89,7 +89,7 @@ static enum exit_code file_retire(const struct cli *cli, const char *record_path
     return EXIT_DONE;
 }
 
-enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *session,
+enum exit_code launch_record_retire(const struct cli *cli, struct client_session *session,
                                     const char *path)
 {
     OWN(launch_record) struct launch_record record = {.name = ""};
@@ -101,7 +101,7 @@ enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *s
     /* Another customer's VM is not listed, whether it exists or not. `vm apply` need not wait
      * for a request in flight: only one can get the name, and it compares that VM with its file. */
     is_gone =
-        (cli->applied_file || record.sealed_at_s + IN_FLIGHT_S < now_s()) &&
+        (cli->client.subject || record.sealed_at_s + IN_FLIGHT_S < now_s()) &&
         view_equal(bytes_view(&record.cust_sign), private_key_spki(session_identity(session)->key));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];

@@ -1,6 +1,5 @@
 #include "cli/vm/launch_hosts.h"
 
-#include "cli/common/remember.h"
 #include "cli/common/settings.h"
 #include "cli/image/store_client.h"
 #include "cli/perimeter/perimeter.h"
@@ -9,6 +8,8 @@
 
 #include "lib/attest/host_profile.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/base/remember.h"
+#include "lib/client/session/trust.h"
 #include "lib/perimeter/closed_members.h"
 
 #include <stdio.h>
@@ -58,7 +59,7 @@ static bool set_is_stored(const Tccp__ReferencesReply *stored, const struct dige
     return false;
 }
 
-static enum exit_code set_examine(const struct cli *cli, struct cli_session *session,
+static enum exit_code set_examine(const struct cli *cli, struct client_session *session,
                                   const struct manifest *manifest, const struct digest *digest,
                                   bool *ret_is_ordinary)
 {
@@ -67,7 +68,7 @@ static enum exit_code set_examine(const struct cli *cli, struct cli_session *ses
     struct cli silent = *cli;
     struct refusal refusal;
 
-    silent.quiet = true;
+    silent.client.quiet = true;
     CLI_TRY(policy_store_download(&silent, session, "", digest, &content));
     session_restart_timeout(session);
     *ret_is_ordinary =
@@ -98,7 +99,7 @@ static bool policy_enforces_sets(const struct manifest_policy *policy)
 
 /* Only the manifest and the sets that it names by digest can show an ordinary node. An operator
  * who withholds a set therefore cannot turn the default off. */
-static enum exit_code nodes_examine(const struct cli *cli, struct cli_session *session,
+static enum exit_code nodes_examine(const struct cli *cli, struct client_session *session,
                                     const struct manifest *manifest,
                                     enum perimeter_hosts *ret_hosts)
 {
@@ -126,7 +127,7 @@ static enum exit_code nodes_examine(const struct cli *cli, struct cli_session *s
     return EXIT_DONE;
 }
 
-static enum exit_code perimeter_examine(const struct cli *cli, struct cli_session *session,
+static enum exit_code perimeter_examine(const struct cli *cli, struct client_session *session,
                                         const struct bundle *bundle,
                                         enum perimeter_hosts *ret_hosts)
 {
@@ -140,18 +141,18 @@ static enum exit_code perimeter_examine(const struct cli *cli, struct cli_sessio
         statement = protobuf_view(response->closed_members->statement);
     }
     if (closed_members_check(statement, bundle, NULL) != STATUS_OK) {
-        *ret_hosts = statement.size > 0 || remember_was_closed(&bundle->root.id)
+        *ret_hosts = statement.size > 0 || remember_was_closed(&cli->client, &bundle->root.id)
                          ? PERIMETER_UNPROVEN
                          : PERIMETER_OPEN;
         return EXIT_DONE;
     }
-    remember_closed(cli, &bundle->root.id);
+    remember_closed(&cli->client, &bundle->root.id);
     return nodes_examine(cli, session, bundle->manifest, ret_hosts);
 }
 
 /* --- the choice --- */
 
-enum exit_code launch_hosts_choose(const struct cli *cli, struct cli_session *session,
+enum exit_code launch_hosts_choose(const struct cli *cli, struct client_session *session,
                                    const struct bundle *bundle, struct launch_facts facts,
                                    enum host_choice *ret_choice)
 {
@@ -163,7 +164,7 @@ enum exit_code launch_hosts_choose(const struct cli *cli, struct cli_session *se
     return EXIT_DONE;
 }
 
-enum exit_code launch_hosts_verify(const struct cli *cli, struct cli_session *session,
+enum exit_code launch_hosts_verify(const struct cli *cli, struct client_session *session,
                                    const struct bundle *bundle, enum host_choice choice,
                                    struct bytes *ret_statement)
 {
@@ -173,10 +174,10 @@ enum exit_code launch_hosts_verify(const struct cli *cli, struct cli_session *se
     struct refusal refusal = {.code = REFUSAL_NONE};
     enum status status;
 
-    CLI_TRY(closed_members_ask(cli, session, ret_statement));
+    CLI_TRY(closed_members_ask(session, ret_statement));
     status = closed_members_check(bytes_view(ret_statement), bundle, &refusal);
     if (status == STATUS_OK) {
-        remember_closed(cli, &bundle->root.id);
+        remember_closed(&cli->client, &bundle->root.id);
         return EXIT_DONE;
     }
     if (status != STATUS_REFUSED) {
@@ -196,7 +197,7 @@ enum exit_code launch_hosts_verify(const struct cli *cli, struct cli_session *se
     return report_refusal_with(cli, what, &refusal, hint);
 }
 
-enum exit_code launch_hosts_announce(const struct cli *cli, struct cli_session *session,
+enum exit_code launch_hosts_announce(const struct cli *cli, struct client_session *session,
                                      enum host_choice choice)
 {
     const char *name = option_value(cli, "name"), *reason = host_choice_reason(choice);
@@ -207,15 +208,16 @@ enum exit_code launch_hosts_announce(const struct cli *cli, struct cli_session *
         note(cli, "%s requires the host profile, because %s", name, reason);
     }
     /* `vm apply` tries each launch first, and one warning is enough. */
-    if (choice != HOSTS_ANY_AFTER_WARNING || (is_dry_run && cli->applied_file)) {
+    if (choice != HOSTS_ANY_AFTER_WARNING || (is_dry_run && cli->client.subject)) {
         return EXIT_DONE;
     }
-    loud.quiet = false;
+    loud.client.quiet = false;
     note(&loud,
          "warning: %s may run on an ordinary node, whose root can read the VM and its image; %s",
          name,
-         cli->applied_file ? "set needs-host-profile or allow-ordinary-hosts in its file to choose"
-                           : "pass --needs-host-profile or --allow-ordinary-hosts to choose");
+         cli->client.subject
+             ? "set needs-host-profile or allow-ordinary-hosts in its file to choose"
+             : "pass --needs-host-profile or --allow-ordinary-hosts to choose");
     if (!is_dry_run && can_ask(cli)) {
         CLI_TRY(confirm(cli, "Allow ordinary hosts"));
         session_begin_anew(session);

@@ -1,8 +1,7 @@
 #include "cli/vm/launch_record.h"
 
-#include "cli/common/files.h"
-
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vm_keys.h"
@@ -153,7 +152,7 @@ enum exit_code launch_record_load(const struct cli *cli, const char *path,
 {
     OWN(bytes) struct bytes bytes = {0};
 
-    CLI_TRY(file_load(cli, path, LAUNCH_RECORD_SIZE_MAX, &bytes));
+    CLI_TRY(file_load(&cli->client, path, LAUNCH_RECORD_SIZE_MAX, &bytes));
     if (launch_record_parse(bytes_view(&bytes), ret_record) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "%s is not a launch record", path);
     }
@@ -169,6 +168,6 @@ enum exit_code launch_record_store(const struct cli *cli, const char *path, bool
     if (status != STATUS_OK) {
         return report_status(cli, "save the launch record", status);
     }
-    return is_new ? file_create(cli, path, 0600, bytes_view(&bytes))
-                  : file_store(cli, path, 0600, bytes_view(&bytes));
+    return is_new ? file_create(&cli->client, path, 0600, bytes_view(&bytes))
+                  : file_store(&cli->client, path, 0600, bytes_view(&bytes));
 }

@@ -1,16 +1,16 @@
 #include "cli/vm/policy_memory.h"
 
-#include "cli/common/files.h"
 #include "cli/common/settings.h"
 
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/daemon/file.h"
 
 #include <limits.h>
 #include <stdio.h>
 
 /* A session on a member's local socket has no identity, and so no memory. */
-static bool path_of(const struct cli_session *session, const struct digest *vm,
+static bool path_of(const struct client_session *session, const struct digest *vm,
                     char ret_path[PATH_MAX])
 {
     struct digest key_id;
@@ -25,7 +25,7 @@ static bool path_of(const struct cli_session *session, const struct digest *vm,
     return path_of_state(name, PATH_MAX, ret_path);
 }
 
-enum status policy_memory_load(const struct cli_session *session, const struct digest *vm,
+enum status policy_memory_load(const struct client_session *session, const struct digest *vm,
                                struct policy_change *ret_change, struct refusal *ret_refusal)
 {
     OWN(policy_change) struct policy_change change = {0};
@@ -43,7 +43,7 @@ enum status policy_memory_load(const struct cli_session *session, const struct d
     return STATUS_OK;
 }
 
-enum status policy_memory_check(const struct cli_session *session, const struct digest *vm,
+enum status policy_memory_check(const struct client_session *session, const struct digest *vm,
                                 const struct policy_version *shown, struct refusal *ret_refusal)
 {
     OWN(policy_change) struct policy_change known = {0};
@@ -52,7 +52,7 @@ enum status policy_memory_check(const struct cli_session *session, const struct 
     return policy_version_check(shown, &known.version, ret_refusal);
 }
 
-bool policy_memory_raise(const struct cli_session *session, const struct policy_change *change)
+bool policy_memory_raise(const struct client_session *session, const struct policy_change *change)
 {
     OWN(policy_change) struct policy_change known = {0};
     char path[PATH_MAX];

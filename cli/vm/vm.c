@@ -5,7 +5,6 @@
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
-#include "cli/common/wire.h"
 #include "cli/console/last_lines.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/vm_disk_text.h"
@@ -16,6 +15,8 @@
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_owner.h"
 #include "cli/vm/vm_suspend.h"
+
+#include "lib/client/base/wire.h"
 #include "lib/protocol/vm/guest_format.h"
 
 #include <stdio.h>
@@ -209,7 +210,7 @@ static void rows_add(void *argument)
 
 enum exit_code vm_list(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *page = NULL;
     struct output_rows rows = output_rows_begin(cli, columns);
     OWN(table_view) struct table_view *unprinted = rows.table;
@@ -233,7 +234,7 @@ enum exit_code vm_list(struct cli *cli)
 }
 
 /* For its owners; an empty list for everybody else. */
-static struct value *last_lines_of(const struct cli_session *session, const Tccp__VmStatus *vm)
+static struct value *last_lines_of(const struct client_session *session, const Tccp__VmStatus *vm)
 {
     OWN(owned_vm) struct owned_vm owned = {0};
 
@@ -305,7 +306,7 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
 
 enum exit_code vm_get(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
     const Tccp__VmStatus *vm;

@@ -2,13 +2,13 @@
 #ifndef TCCP_CLI_VM_H
 #define TCCP_CLI_VM_H
 
+#include "cli/common/connect.h"
 #include "cli/common/name_scope.h"
-#include "cli/common/session.h"
 #include "cli/common/value.h"
-#include "cli/common/wire.h"
 #include "cli/vm/launch_record.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/wire.h"
 #include "lib/protocol/vm/launch_request.h"
 
 #include "proto/admin.pb-c.h"
@@ -43,25 +43,25 @@ const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
                               const struct name_scope *scope, size_t *ret_matches);
 
 /* Sends the request for each page of the list, and joins the answers. */
-enum exit_code vms_ask_pages(const struct cli *cli, struct cli_session *session, Tccp__VmsList list,
-                             Tccp__AdminResponse **ret_response);
+enum exit_code vms_ask_pages(const struct cli *cli, struct client_session *session,
+                             Tccp__VmsList list, Tccp__AdminResponse **ret_response);
 /* One page of all VMs. `after` is the last id of the previous page, or empty. */
-enum exit_code vms_ask_page(struct cli_session *session, ProtobufCBinaryData after,
+enum exit_code vms_ask_page(struct client_session *session, ProtobufCBinaryData after,
                             Tccp__AdminResponse **ret_page);
 /* All that the caller may see. */
-enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code vms_ask(const struct cli *cli, struct client_session *session,
                        Tccp__AdminResponse **ret_response);
 /* At least those that the word may name. whole: with what only their owners get. */
-enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session, const char *word,
-                             bool whole, Tccp__AdminResponse **ret_response);
+enum exit_code vms_ask_about(const struct cli *cli, struct client_session *session,
+                             const char *word, bool whole, Tccp__AdminResponse **ret_response);
 /* The one that it names, or why not is reported. *ret_vm points into *ret_response, which the
  * caller frees in either case. */
-enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, const char *word,
+enum exit_code vm_look_up(const struct cli *cli, struct client_session *session, const char *word,
                           bool whole, Tccp__AdminResponse **ret_response,
                           const Tccp__VmStatus **ret_vm);
 
 /* The same, but if the word means no VM, that is no failure and *ret_vm is NULL. */
-enum exit_code vm_look_up_if_any(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_look_up_if_any(const struct cli *cli, struct client_session *session,
                                  const char *word, bool whole, Tccp__AdminResponse **ret_response,
                                  const Tccp__VmStatus **ret_vm);
 
@@ -93,7 +93,7 @@ enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp
 
 /* Changes a VM that has been looked up. `request` is whole but for the VM's id, which goes
  * to `id`, a field of it. The response is Done. */
-enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_change_listed(const struct cli *cli, struct client_session *session,
                                 const char *what, const Tccp__VmStatus *vm,
                                 Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                                 struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
@@ -123,7 +123,7 @@ struct vm_wait {
 
 /* For what was begun, and may take minutes: without --timeout there are ten from now on,
  * and ten again whenever more of the VM's disk was copied. */
-void vm_wait_patiently(struct cli *cli, struct cli_session *session);
+void vm_wait_patiently(struct cli *cli, struct client_session *session);
 
 /*
  * Looks at a VM until that is over, through changes of leader, for as long as --timeout says. A VM
@@ -131,33 +131,29 @@ void vm_wait_patiently(struct cli *cli, struct cli_session *session);
  * of the refusal, where its disk was refused. Says
  * on a terminal what becomes of it.
  */
-enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait(const struct cli *cli, struct client_session *session,
                        const struct vm_wait *wait);
 
 /* Patiently, until a stop that was asked for is over. hint: as in struct vm_wait. */
-enum exit_code vm_wait_for_stop(struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait_for_stop(struct cli *cli, struct client_session *session,
                                 const struct vm_subject *subject, const char *hint);
 /* Likewise until a start is. */
-enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait_for_start(struct cli *cli, struct client_session *session,
                                  const struct vm_subject *subject, const char *hint);
 /* For a change that only a VM which runs or has ended takes: waits, likewise, until a stop or a
  * start that is under way is over. */
-enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, const char *what,
+enum exit_code vm_wait_for_rest(struct cli *cli, struct client_session *session, const char *what,
                                 const Tccp__VmStatus *vm, bool *ret_has_ended);
 
 /* --- proofs --- */
 
-/* The bytes of the PerimeterBundle in force, not verified. */
-enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
-                          struct bytes *ret_bytes);
-
 /* Waits until the VM runs and its proof is there, for as long as --timeout says; without `wait`,
  * only if it runs already. */
-enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code proof_ask(const struct cli *cli, struct client_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof);
 /* Verifies the proof by the record in `record_path`; keeps it, and what generation it proved;
  * prints what was proved. key: K_VM. */
-enum exit_code proof_accept(const struct cli *cli, struct cli_session *session,
+enum exit_code proof_accept(const struct cli *cli, struct client_session *session,
                             const char *record_path, struct launch_record *record, struct view key,
                             struct view proof);
 

@@ -1,20 +1,20 @@
 /* `vm stop`, `start`, `reboot`, `allow`, `resize` and `delete`. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/common/size_text.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/vm_snapshot.h"
 #include "cli/image/image_platform.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/guest_options.h"
+#include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_goal.h"
 #include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_policy.h"
 #include "cli/vm/vm_suspend.h"
 #include "cli/vm/vm_tpm.h"
 
-#include "cli/vm/vm_cpu.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/base/size_text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -32,7 +32,7 @@ enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp
                         "cannot %s: the coordinator listed the VM without an id", what);
 }
 
-enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_change_listed(const struct cli *cli, struct client_session *session,
                                 const char *what, const Tccp__VmStatus *vm,
                                 Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                                 struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
@@ -63,7 +63,7 @@ enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
 static enum exit_code goal_check(const struct cli *cli, const struct vm_goal *goal,
                                  bool *ret_is_reached)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm = NULL;
 
@@ -81,7 +81,7 @@ static enum exit_code goal_check(const struct cli *cli, const struct vm_goal *go
 static enum exit_code change(struct cli *cli, const struct vm_goal *goal,
                              const struct vm_wait *wait, struct vm_subject *ret_subject)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm;
@@ -109,8 +109,8 @@ static uint64_t grace_default_s(const struct cli *cli)
 {
     const bool is_bounded = option_is_set(cli, "wait") && option_is_set(cli, "timeout");
 
-    return is_bounded && cli->timeout_s / 2 < GRACE_DEFAULT_S ? cli->timeout_s / 2
-                                                              : GRACE_DEFAULT_S;
+    return is_bounded && cli->client.timeout_s / 2 < GRACE_DEFAULT_S ? cli->client.timeout_s / 2
+                                                                     : GRACE_DEFAULT_S;
 }
 
 static enum exit_code grace_read(const struct cli *cli, uint64_t *ret_grace_ms)
@@ -197,7 +197,7 @@ enum exit_code vm_stop(struct cli *cli)
 }
 
 /* A start that follows a stop at once means: after it. */
-static enum exit_code start_await_stop(struct cli *cli, struct cli_session *session,
+static enum exit_code start_await_stop(struct cli *cli, struct client_session *session,
                                        const char *what, const Tccp__VmStatus *vm)
 {
     struct vm_subject subject;
@@ -231,7 +231,7 @@ static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
          restore, vm_argument(cli).text);
 }
 
-static enum exit_code started_show(struct cli *cli, struct cli_session *session,
+static enum exit_code started_show(struct cli *cli, struct client_session *session,
                                    const Tccp__VmStatus *vm)
 {
     struct vm_subject subject;
@@ -250,7 +250,7 @@ static bool is_started(const Tccp__VmStatus *vm, UNUSED const void *argument)
            !vm_is_being_saved(vm);
 }
 
-enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
+enum exit_code vm_start_listed(struct cli *cli, struct client_session *session,
                                const Tccp__VmStatus *vm)
 {
     const char *what = *vm->suspension ? "resume the VM" : "start the VM";
@@ -286,7 +286,7 @@ enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
 
 enum exit_code vm_start(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     const Tccp__VmStatus *vm;
 
@@ -348,7 +348,7 @@ enum exit_code vm_allow(struct cli *cli)
 enum exit_code vm_resize(struct cli *cli)
 {
     static const char what[] = "resize the VM";
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmResize resize = TCCP__VM_RESIZE__INIT;
@@ -415,7 +415,7 @@ static bool is_deleted(const Tccp__VmStatus *vm, UNUSED const void *argument)
 
 enum exit_code vm_delete_run(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;

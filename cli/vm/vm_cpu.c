@@ -34,7 +34,7 @@ void vm_cpu_warn_if_unchecked(const struct cli *cli, const char *name, const Tcc
     struct cli loud = *cli;
 
     if (!done->cpu_checked) {
-        loud.quiet = false;
+        loud.client.quiet = false;
         note(&loud,
              "warning: the CPU features of %s are not checked, because there is no record of them "
              "or its new node is older than release 0.4; if its programs fail with illegal "

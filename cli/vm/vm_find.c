@@ -10,7 +10,7 @@
 /* --- asking --- */
 
 /* Those that come after a VM, or all: as many as one answer has. */
-static enum exit_code vms_ask_after(struct cli_session *session, Tccp__VmsList list,
+static enum exit_code vms_ask_after(struct client_session *session, Tccp__VmsList list,
                                     ProtobufCBinaryData after, Tccp__AdminResponse **ret_response)
 {
     list.after = after;
@@ -18,7 +18,7 @@ static enum exit_code vms_ask_after(struct cli_session *session, Tccp__VmsList l
                        ret_response);
 }
 
-enum exit_code vms_ask_page(struct cli_session *session, ProtobufCBinaryData after,
+enum exit_code vms_ask_page(struct client_session *session, ProtobufCBinaryData after,
                             Tccp__AdminResponse **ret_page)
 {
     Tccp__VmsList list = TCCP__VMS_LIST__INIT;
@@ -44,8 +44,8 @@ static enum exit_code vms_append(const struct cli *cli, Tccp__VmsReply *vms, Tcc
     return EXIT_DONE;
 }
 
-enum exit_code vms_ask_pages(const struct cli *cli, struct cli_session *session, Tccp__VmsList list,
-                             Tccp__AdminResponse **ret_response)
+enum exit_code vms_ask_pages(const struct cli *cli, struct client_session *session,
+                             Tccp__VmsList list, Tccp__AdminResponse **ret_response)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
@@ -61,8 +61,8 @@ enum exit_code vms_ask_pages(const struct cli *cli, struct cli_session *session,
     return EXIT_DONE;
 }
 
-enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session, const char *word,
-                             bool whole, Tccp__AdminResponse **ret_response)
+enum exit_code vms_ask_about(const struct cli *cli, struct client_session *session,
+                             const char *word, bool whole, Tccp__AdminResponse **ret_response)
 {
     const Tccp__VmsList list = {.base = PROTOBUF_C_MESSAGE_INIT(&tccp__vms_list__descriptor),
                                 .word = protobuf_string(word),
@@ -72,7 +72,7 @@ enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session,
     return vms_ask_pages(cli, session, list, ret_response);
 }
 
-enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code vms_ask(const struct cli *cli, struct client_session *session,
                        Tccp__AdminResponse **ret_response)
 {
     return vms_ask_about(cli, session, "", false, ret_response);
@@ -140,7 +140,7 @@ static enum exit_code report_not_found(const struct cli *cli, const Tccp__VmsRep
 }
 
 /* For this caller, the VM's name alone means another VM or none. */
-static void note_second_owner(const struct cli *cli, const struct cli_session *session,
+static void note_second_owner(const struct cli *cli, const struct client_session *session,
                               const Tccp__VmStatus *vm)
 {
     const struct digest caller = session_caller(session);
@@ -154,7 +154,7 @@ static void note_second_owner(const struct cli *cli, const struct cli_session *s
     }
 }
 
-enum exit_code vm_look_up_if_any(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_look_up_if_any(const struct cli *cli, struct client_session *session,
                                  const char *word, bool whole, Tccp__AdminResponse **ret_response,
                                  const Tccp__VmStatus **ret_vm)
 {
@@ -180,7 +180,7 @@ enum exit_code vm_look_up_if_any(const struct cli *cli, struct cli_session *sess
     return EXIT_DONE;
 }
 
-enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, const char *word,
+enum exit_code vm_look_up(const struct cli *cli, struct client_session *session, const char *word,
                           bool whole, Tccp__AdminResponse **ret_response,
                           const Tccp__VmStatus **ret_vm)
 {
@@ -192,7 +192,7 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
 enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
                                const Tccp__VmStatus **ret_vm)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     return vm_look_up(cli, session, argument_at(cli, 0), false, ret_response, ret_vm);

@@ -4,7 +4,7 @@
 
 #include "lib/base/text.h"
 
-enum exit_code vm_goal_reach(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_goal_reach(const struct cli *cli, struct client_session *session,
                              const Tccp__VmStatus *vm, const struct vm_goal *goal,
                              struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
 {

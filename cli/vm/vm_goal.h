@@ -15,7 +15,7 @@ struct vm_goal {
 
 /* As vm_change_listed(). With --if-needed, a refusal is no failure if the goal has been reached in
  * the meantime. *ret_response then stays NULL. */
-enum exit_code vm_goal_reach(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_goal_reach(const struct cli *cli, struct client_session *session,
                              const Tccp__VmStatus *vm, const struct vm_goal *goal,
                              struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
 

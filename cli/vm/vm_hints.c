@@ -1,7 +1,8 @@
 #include "cli/vm/vm_hints.h"
 
-#include "cli/common/wire.h"
 #include "cli/vm/vm_suspend.h"
+
+#include "lib/client/base/wire.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -204,7 +205,7 @@ struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
 /* A script's next command can arrive before the nodes have cleaned up after its last one. The
  * pauses add up to at most half of --timeout, so that a lasting refusal is still reported as such.
  */
-static enum exit_code ask_with_retries(const struct cli *cli, struct cli_session *session,
+static enum exit_code ask_with_retries(const struct cli *cli, struct client_session *session,
                                        enum session_kind kind, const char *what,
                                        Tccp__AdminRequest *request,
                                        Tccp__AdminResponse **ret_response)
@@ -217,7 +218,7 @@ static enum exit_code ask_with_retries(const struct cli *cli, struct cli_session
 
         if (session_refusal(session) == REFUSAL_NONE ||
             wire_cause_of(session_refusal_said(session)) != WIRE_CAUSE_TRANSIENT ||
-            pause_ms > PAUSE_LAST_MS || 4 * pause_ms > cli->timeout_s * 1000) {
+            pause_ms > PAUSE_LAST_MS || 4 * pause_ms > cli->client.timeout_s * 1000) {
             *ret_response = TAKE(response);
             return exit_code;
         }
@@ -225,7 +226,7 @@ static enum exit_code ask_with_retries(const struct cli *cli, struct cli_session
     }
 }
 
-enum exit_code vm_ask(const struct cli *cli, struct cli_session *session, enum session_kind kind,
+enum exit_code vm_ask(const struct cli *cli, struct client_session *session, enum session_kind kind,
                       const char *what, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
                       Tccp__AdminResponse **ret_response)
 {

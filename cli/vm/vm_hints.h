@@ -27,7 +27,7 @@ struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
 
 /* session_ask() about the VM that the first argument names. It retries a transient refusal for a
  * few seconds; any other gets the hint above. */
-enum exit_code vm_ask(const struct cli *cli, struct cli_session *session, enum session_kind kind,
+enum exit_code vm_ask(const struct cli *cli, struct client_session *session, enum session_kind kind,
                       const char *what, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
                       Tccp__AdminResponse **ret_response);
 

@@ -7,9 +7,7 @@
 
 #include "cli/backup/backup_gap.h"
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
-#include "cli/common/wire.h"
 #include "cli/disk/launch_disks.h"
 #include "cli/image/image_delivery.h"
 #include "cli/image/image_platform.h"
@@ -21,6 +19,9 @@
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/wire.h"
+#include "lib/client/session/trust.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -48,7 +49,7 @@ struct vm_launch {
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     char record_path[IMAGE_PATH_SIZE];
     struct launch_record record;
-    struct cli_session *session, *own_session; /* the second: NULL where it is the caller's */
+    struct client_session *session, *own_session; /* the second: NULL where it is the caller's */
     struct bundle *bundle;
 };
 
@@ -60,7 +61,7 @@ static void vm_launch_free(struct vm_launch *launch)
     guest_options_free(&launch->guest);
     launch_record_free(&launch->record);
     if (launch->own_session) {
-        cli_session_close(launch->own_session);
+        client_session_close(launch->own_session);
     }
     if (launch->bundle) {
         bundle_free(launch->bundle);
@@ -132,7 +133,7 @@ static enum exit_code former_read(const struct cli *cli, struct vm_launch *launc
                       "%s is not a backup from `tccpctl vm export`: it has no file `%s`",
                       argument_at(cli, 0), IMAGE_SETTINGS_FILE);
     }
-    CLI_TRY(file_load(cli, path, BACKUP_SETTINGS_SIZE_MAX, &box));
+    CLI_TRY(file_load(&cli->client, path, BACKUP_SETTINGS_SIZE_MAX, &box));
     if (backup_settings_open(bytes_view(&box), secret_view(&launch->image_key),
                              &launch->image.image, ret_settings) != STATUS_OK) {
         return report(cli, EXIT_UNTRUSTED,
@@ -203,7 +204,7 @@ static enum exit_code coordinator_verify(const struct cli *cli, struct vm_launch
     static const char what[] = "trust the coordinator with the VM's key";
     struct launch_record *record = &launch->record;
 
-    CLI_TRY(bundle_ask(cli, launch->session, &record->bundle));
+    CLI_TRY(bundle_ask(launch->session, &record->bundle));
     CLI_TRY(bundle_verify(cli, what, bytes_view(&record->bundle), &launch->bundle));
     /* A dry run seals a new ticket even with --again. */
     if (option_is_set(cli, "again") && !option_is_set(cli, "dry-run")) {
@@ -510,7 +511,7 @@ static void format_warn(const struct cli *cli, const struct vm_launch *launch, u
         return;
     }
     if (launch_policy_needs_closed_hosts(&launch->policy)) {
-        loud.quiet = false;
+        loud.client.quiet = false;
         note(&loud,
              "warning: %s lacks protections of release 0.4, and a rollback of the members may go "
              "unnoticed. Ask the operator to update all hosts and to raise the command level",
@@ -584,7 +585,7 @@ static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlace
     OWN(value) struct value *list = value_list();
     enum exit_code exit_code;
 
-    if (cli->applied_file) {
+    if (cli->client.subject) {
         return places->node_count > 0
                    ? EXIT_DONE
                    : report(cli, EXIT_FAILED, "`tccpctl vm launch --dry-run` lists all reasons",
@@ -624,7 +625,7 @@ static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
     return places_show(cli, response->launch_places);
 }
 
-static enum exit_code launch_run(struct cli *cli, struct cli_session *session, bool is_backup)
+static enum exit_code launch_run(struct cli *cli, struct client_session *session, bool is_backup)
 {
     OWN(vm_launch)
     struct vm_launch launch = {.has_setup = true, .session = session};
@@ -669,12 +670,12 @@ enum exit_code vm_launch_run(struct cli *cli)
     return launch_run(cli, NULL, false);
 }
 
-enum exit_code vm_launch_backup(struct cli *cli, struct cli_session *session)
+enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session)
 {
     return launch_run(cli, session, true);
 }
 
-enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *session,
                                  const struct backup_settings *former, uint64_t disk_size)
 {
     OWN(vm_launch) struct vm_launch launch = {.session = session};

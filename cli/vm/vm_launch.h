@@ -9,9 +9,9 @@
 
 /* As `vm launch`, with what the backup has kept where no option says otherwise. session: NULL for
  * one of its own. */
-enum exit_code vm_launch_backup(struct cli *cli, struct cli_session *session);
+enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session);
 /* Reports what would stand against that, as far as can be told before the backup is made. */
-enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *session,
                                  const struct backup_settings *former, uint64_t disk_size);
 
 /* clang-format off */

@@ -13,7 +13,7 @@ void owned_vm_free(struct owned_vm *owned)
     admin_response_cleanup(&owned->response);
 }
 
-enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *owned,
+enum status owned_vm_unlock(const struct client_session *session, struct owned_vm *owned,
                             struct refusal *refusal)
 {
     const struct cluster_trust *trust = session_trust(session);
@@ -32,7 +32,7 @@ enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *
                                        refusal);
 }
 
-static enum status settings_verify(const struct cli_session *session, struct owned_vm *owned,
+static enum status settings_verify(const struct client_session *session, struct owned_vm *owned,
                                    struct refusal *refusal)
 {
     const Tccp__VmStatus *vm = owned->status;
@@ -57,7 +57,7 @@ static enum status settings_verify(const struct cli_session *session, struct own
     return STATUS_OK;
 }
 
-enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
+enum status owned_vm_take(const struct client_session *session, const Tccp__VmStatus *vm,
                           struct owned_vm *owned, struct refusal *refusal)
 {
     struct launch_request *request = &owned->request;
@@ -85,8 +85,8 @@ enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatu
     return STATUS_OK;
 }
 
-enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session, const char *word,
-                             struct owned_vm *owned)
+enum exit_code vm_owner_open(const struct cli *cli, struct client_session *session,
+                             const char *word, struct owned_vm *owned)
 {
     struct refusal refusal = {0};
     const Tccp__VmStatus *vm;

@@ -26,18 +26,19 @@ DEFINE_OWN_VALUE(owned_vm, owned_vm_free)
 
 /* Of the VM that the word names, or why not is reported. *owned: zeroes, and to be freed in either
  * case. */
-enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session, const char *word,
-                             struct owned_vm *owned);
+enum exit_code vm_owner_open(const struct cli *cli, struct client_session *session,
+                             const char *word, struct owned_vm *owned);
 /* The same of a VM that was listed whole. Reports nothing. */
-WARN_UNUSED enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
-                                      struct owned_vm *owned, struct refusal *refusal);
+WARN_UNUSED enum status owned_vm_take(const struct client_session *session,
+                                      const Tccp__VmStatus *vm, struct owned_vm *owned,
+                                      struct refusal *refusal);
 /* Of one that has only its id and its request, not yet authenticated. Reports nothing. */
-WARN_UNUSED enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *owned,
-                                        struct refusal *refusal);
+WARN_UNUSED enum status owned_vm_unlock(const struct client_session *session,
+                                        struct owned_vm *owned, struct refusal *refusal);
 
 /* Fetches and verifies the proof of its current run. *record: zeroes, and to be freed in either
  * case. */
-enum exit_code owned_vm_prove(const struct cli *cli, struct cli_session *session,
+enum exit_code owned_vm_prove(const struct cli *cli, struct client_session *session,
                               const struct owned_vm *owned, bool wait, struct launch_record *record,
                               struct launch_verdict *ret_verdict);
 

@@ -100,7 +100,7 @@ enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
 }
 
 /* Leaves *owned zeroed if the caller knows of no change. */
-static enum exit_code changed_vm_open(const struct cli *cli, struct cli_session *session,
+static enum exit_code changed_vm_open(const struct cli *cli, struct client_session *session,
                                       const Tccp__VmStatus *vm, struct owned_vm *owned)
 {
     OWN(policy_change) struct policy_change known = {0};
@@ -116,7 +116,7 @@ static enum exit_code changed_vm_open(const struct cli *cli, struct cli_session 
                : vm_owner_open(cli, session, hex_digest(&subject.vm).text, owned);
 }
 
-enum exit_code vm_policy_before_start(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_policy_before_start(const struct cli *cli, struct client_session *session,
                                       const Tccp__VmStatus *vm)
 {
     OWN(owned_vm) struct owned_vm owned = {0};
@@ -124,7 +124,7 @@ enum exit_code vm_policy_before_start(const struct cli *cli, struct cli_session 
     return changed_vm_open(cli, session, vm, &owned);
 }
 
-enum exit_code vm_policy_after_start(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_policy_after_start(const struct cli *cli, struct client_session *session,
                                      const Tccp__VmStatus *vm)
 {
     OWN(owned_vm) struct owned_vm owned = {0};
@@ -148,7 +148,7 @@ static enum exit_code refusal_show(const struct cli *cli, const struct refusal *
                : report_refusal(cli, what, refusal);
 }
 
-static enum exit_code change_send(const struct cli *cli, struct cli_session *session,
+static enum exit_code change_send(const struct cli *cli, struct client_session *session,
                                   const struct owned_vm *vm, const struct vm_settings *wanted,
                                   uint64_t number, struct policy_change *ret_change)
 {
@@ -189,7 +189,7 @@ static uint64_t highest_number(const struct owned_vm *vm)
     return max_u64(vm->change.version.number, vm->status->forgotten_policy_number);
 }
 
-enum exit_code vm_policy_change(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_policy_change(const struct cli *cli, struct client_session *session,
                                 const struct owned_vm *vm, const struct vm_settings *wanted)
 {
     OWN(policy_change) struct policy_change change = {0};
@@ -265,7 +265,7 @@ static enum exit_code settings_show(const struct cli *cli, const struct vm_setti
 
 static enum exit_code vm_policy_show(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(owned_vm) struct owned_vm vm = {0};
     OWN(value) struct value *object = value_object();
 
@@ -298,7 +298,7 @@ struct edit_base {
     bool is_forgotten; /* The coordinator needs a new change, even if no setting differs. */
 };
 
-static enum exit_code base_find(const struct cli *cli, const struct cli_session *session,
+static enum exit_code base_find(const struct cli *cli, const struct client_session *session,
                                 const struct owned_vm *vm, struct edit_base *ret_base)
 {
     OWN(policy_change) struct policy_change known = {0};
@@ -333,7 +333,7 @@ static enum exit_code base_find(const struct cli *cli, const struct cli_session 
 
 static enum exit_code vm_policy_set(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(owned_vm) struct owned_vm vm = {.accepts_outdated = true};
     OWN(policy_change) struct policy_change change = {0};
     OWN(value) struct value *object = value_object();

@@ -9,7 +9,7 @@
 enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
                                const struct vm_settings *wanted);
 /* Signs and sends the change. The VM must be stopped by now. Prints nothing on standard output. */
-enum exit_code vm_policy_change(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_policy_change(const struct cli *cli, struct client_session *session,
                                 const struct owned_vm *vm, const struct vm_settings *wanted);
 
 /* Prints a note for each setting that differs, because a file also resets what it leaves out. */
@@ -18,9 +18,9 @@ void vm_settings_note_changes(const struct cli *cli, const struct vm_settings *f
 
 /* If the caller knows of a change, the first checks that the coordinator still has it, and the
  * second waits for the node's proof that the VM runs under it. */
-enum exit_code vm_policy_before_start(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_policy_before_start(const struct cli *cli, struct client_session *session,
                                       const Tccp__VmStatus *vm);
-enum exit_code vm_policy_after_start(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_policy_after_start(const struct cli *cli, struct client_session *session,
                                      const Tccp__VmStatus *vm);
 
 #endif

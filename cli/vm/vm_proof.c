@@ -1,6 +1,5 @@
 /* `vm proof`: proofs of launches, fetched, verified offline, shown. */
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/image/image_folder.h"
@@ -10,6 +9,8 @@
 #include "cli/vm/vm_owner.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
+#include "lib/client/session/trust.h"
 #include "lib/protocol/vm/vm_keys.h"
 
 #include <stdio.h>
@@ -149,7 +150,7 @@ static enum exit_code prove(const struct cli *cli, const struct launch_record *r
 /* --- from the coordinator --- */
 
 /* A saved proof stays true of its time, but a fresh one must name the latest policy. */
-static enum exit_code policy_check(const struct cli *cli, const struct cli_session *session,
+static enum exit_code policy_check(const struct cli *cli, const struct client_session *session,
                                    const struct launch_verdict *verdict)
 {
     const struct proof_fields *fields = &verdict->report.fields;
@@ -160,21 +161,7 @@ static enum exit_code policy_check(const struct cli *cli, const struct cli_sessi
                : report_refusal(cli, "trust the proof", &refusal);
 }
 
-enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
-                          struct bytes *ret_bytes)
-{
-    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-
-    CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter",
-                        ADMIN_REQUEST(perimeter_get, &get), &response));
-    if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes) != STATUS_OK) {
-        return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_code fetch(const struct cli *cli, struct cli_session *session,
+static enum exit_code fetch(const struct cli *cli, struct client_session *session,
                             const struct launch_record *record, struct bytes *ret_proof)
 {
     Tccp__VmProofGet get = TCCP__VM_PROOF_GET__INIT;
@@ -194,7 +181,7 @@ static enum exit_code fetch(const struct cli *cli, struct cli_session *session,
 
 struct proof_question {
     const struct cli *cli;
-    struct cli_session *session;
+    struct client_session *session;
     const struct launch_record *record;
     struct bytes *ret_proof;
 };
@@ -214,7 +201,7 @@ static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_i
 
 /* After a migration or a change of leader, the first question makes the node prove the VM again.
  * That takes only a moment, so it is waited for even without --wait. */
-static enum exit_code fetch_or_await(const struct cli *cli, struct cli_session *session,
+static enum exit_code fetch_or_await(const struct cli *cli, struct client_session *session,
                                      const struct launch_record *record, struct bytes *ret_proof,
                                      bool *ret_is_coming)
 {
@@ -240,7 +227,7 @@ static enum exit_code fetch_or_await(const struct cli *cli, struct cli_session *
     return report_refusal(cli, "get the proof", &refusal);
 }
 
-enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code proof_ask(const struct cli *cli, struct client_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof)
 {
     struct proof_question question = {cli, session, record, ret_proof};
@@ -265,7 +252,7 @@ enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                    });
 }
 
-static enum exit_code record_follow_rotation(const struct cli *cli, struct cli_session *session,
+static enum exit_code record_follow_rotation(struct client_session *session,
                                              struct launch_record *record)
 {
     const struct cluster_trust *trust = session_trust(session);
@@ -276,10 +263,10 @@ static enum exit_code record_follow_rotation(const struct cli *cli, struct cli_s
     }
     bytes_free(&record->later_bundle);
     record->later_at_s = now_s();
-    return bundle_ask(cli, session, &record->later_bundle);
+    return bundle_ask(session, &record->later_bundle);
 }
 
-enum exit_code proof_accept(const struct cli *cli, struct cli_session *session,
+enum exit_code proof_accept(const struct cli *cli, struct client_session *session,
                             const char *record_path, struct launch_record *record, struct view key,
                             struct view proof)
 {
@@ -288,10 +275,10 @@ enum exit_code proof_accept(const struct cli *cli, struct cli_session *session,
     char path[IMAGE_PATH_SIZE];
 
     CLI_TRY(proof_path(cli, record_path, LAUNCH_PROOF_SUFFIX, sizeof path, path));
-    CLI_TRY(record_follow_rotation(cli, session, record));
+    CLI_TRY(record_follow_rotation(session, record));
     CLI_TRY(prove(cli, record, key, proof, &verdict));
     CLI_TRY(policy_check(cli, session, &verdict));
-    CLI_TRY(file_store(cli, path, 0644, proof));
+    CLI_TRY(file_store(&cli->client, path, 0644, proof));
     /* From now on an older generation is no proof. */
     if (verdict.report.fields.generation > record->generation || record->later_bundle.size > 0) {
         record->generation = verdict.report.fields.generation;
@@ -333,7 +320,7 @@ static enum status record_of_owned(const struct owned_vm *owned, struct launch_r
     return bytes_copy(bytes_view(&owned->request.manifest_bytes), &record->image_manifest);
 }
 
-enum exit_code owned_vm_prove(const struct cli *cli, struct cli_session *session,
+enum exit_code owned_vm_prove(const struct cli *cli, struct client_session *session,
                               const struct owned_vm *owned, bool wait, struct launch_record *record,
                               struct launch_verdict *ret_verdict)
 {
@@ -342,10 +329,10 @@ enum exit_code owned_vm_prove(const struct cli *cli, struct cli_session *session
     if (record_of_owned(owned, record) != STATUS_OK) {
         return report_status(cli, "get the proof", STATUS_NO_MEMORY);
     }
-    CLI_TRY(bundle_ask(cli, session, &record->bundle));
+    CLI_TRY(bundle_ask(session, &record->bundle));
     /* The statement is about the current epoch, and says nothing about a VM from before it. */
     if (owned->epoch == 0 && guest_format_has(owned->status->guest_version, FEATURE_HOST_PROFILE)) {
-        CLI_TRY(closed_members_ask(cli, session, &record->closed_members));
+        CLI_TRY(closed_members_ask(session, &record->closed_members));
     }
     CLI_TRY(proof_ask(cli, session, record, wait, &proof));
     CLI_TRY(prove(cli, record, owned->secret.key, bytes_view(&proof), ret_verdict));
@@ -355,7 +342,7 @@ enum exit_code owned_vm_prove(const struct cli *cli, struct cli_session *session
 /* For an owner who has no files. */
 static enum exit_code proof_get_by_name(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(launch_record) struct launch_record record = {.name = ""};
     OWN(value) struct value *object = NULL;
@@ -373,7 +360,7 @@ static enum exit_code proof_get_by_name(struct cli *cli)
 static enum exit_code proof_get(struct cli *cli)
 {
     OWN(launch_record) struct launch_record record = {.name = ""};
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(secret) struct secret key = {0};
     OWN(bytes) struct bytes proof = {0};
     char path[IMAGE_PATH_SIZE];
@@ -396,7 +383,7 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
 
     CLI_TRY(proof_path(cli, file, LAUNCH_RECORD_SUFFIX, sizeof record_path, record_path));
     CLI_TRY(proof_path(cli, file, LAUNCH_PROOF_SUFFIX, sizeof path, path));
-    CLI_TRY(file_load(cli, path, LAUNCH_PROOF_SIZE_MAX, &proof));
+    CLI_TRY(file_load(&cli->client, path, LAUNCH_PROOF_SIZE_MAX, &proof));
     CLI_TRY(launch_record_load(cli, record_path, &record));
     CLI_TRY(key_of(cli, record_path, &record, &key));
     CLI_TRY(prove(cli, &record, secret_view(&key), bytes_view(&proof), &verdict));

@@ -51,7 +51,7 @@ static enum exit_code look_for_suspension(void *argument, const Tccp__VmStatus *
                   *vm->detail ? vm->detail : vm->state);
 }
 
-enum exit_code vm_wait_for_suspension(struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait_for_suspension(struct cli *cli, struct client_session *session,
                                       const struct vm_subject *subject)
 {
     vm_wait_patiently(cli, session);
@@ -72,7 +72,7 @@ static bool needs_no_request(const Tccp__VmStatus *vm, UNUSED const void *argume
 
 enum exit_code vm_suspend(struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmSuspend suspend = TCCP__VM_SUSPEND__INIT;

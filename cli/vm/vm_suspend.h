@@ -12,10 +12,10 @@ const char *vm_state_word(const Tccp__VmStatus *vm);
 
 enum exit_code vm_suspend(struct cli *cli);
 /* `vm start` of a VM that was looked up, which resumes a suspended one. */
-enum exit_code vm_start_listed(struct cli *cli, struct cli_session *session,
+enum exit_code vm_start_listed(struct cli *cli, struct client_session *session,
                                const Tccp__VmStatus *vm);
 /* Waits until a suspension that is under way has succeeded, or reports why it has not. */
-enum exit_code vm_wait_for_suspension(struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait_for_suspension(struct cli *cli, struct client_session *session,
                                       const struct vm_subject *subject);
 
 #endif

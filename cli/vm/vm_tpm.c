@@ -2,14 +2,14 @@
 #include "cli/vm/vm_tpm.h"
 
 #include "cli/commands.h"
-#include "cli/common/files.h"
 #include "cli/common/output.h"
-#include "cli/common/remember.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/certificate_files.h"
 #include "cli/vm/vm.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/files.h"
+#include "lib/client/base/remember.h"
 #include "lib/crypto/x509.h"
 #include "lib/perimeter/cluster_trust.h"
 #include "lib/protocol/vm/vtpm.h"
@@ -25,7 +25,7 @@ enum exit_code vm_tpm_option_read(const struct cli *cli, bool had_vtpm, bool *re
     return EXIT_DONE;
 }
 
-enum exit_code vm_tpm_launch_check(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_tpm_launch_check(const struct cli *cli, struct client_session *session,
                                    bool has_persistent_disk)
 {
     if (!has_persistent_disk) {
@@ -57,7 +57,7 @@ void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss)
     };
     struct cli loud = *cli;
 
-    loud.quiet = false;
+    loud.client.quiet = false;
     note(&loud, "warning: %s", warnings[loss]);
 }
 
@@ -80,17 +80,16 @@ static enum exit_code ca_verify(const struct cli *cli, struct view der, struct v
     struct refusal refusal = {.code = REFUSAL_NONE};
     enum status status;
 
-    CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
-    CLI_TRY(remember_load(cli, &expectation.perimeter_id, &expectation.memory));
+    CLI_TRY(setting_expectation(cli, &expectation));
     status = vtpm_ca_check(der, &expectation, ret_ca, ret_trust, &refusal);
-    return status == STATUS_OK ? remember(cli, &ret_trust->root, &ret_trust->seen)
+    return status == STATUS_OK ? remember(&cli->client, &ret_trust->root, &ret_trust->seen)
                                : report_untrusted(cli, "trust the vTPM's CA", status, &refusal);
 }
 
 static enum exit_code vm_tpm_ca(struct cli *cli)
 {
     static const char what[] = "get the vTPM's CA";
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(writer) struct writer pem = writer_new((size_t)2 * CERTIFICATE_SIZE_MAX);
@@ -124,7 +123,7 @@ static enum exit_code certificate_load(const struct cli *cli, const char *path,
     OWN(bytes) struct bytes content = {0};
     enum status status;
 
-    CLI_TRY(file_load(cli, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
+    CLI_TRY(file_load(&cli->client, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
     status = certificate_list_parse(list, bytes_view(&content));
     if (status != STATUS_OK) {
         return report(cli, EXIT_UNTRUSTED, "", "%s %s", path, certificate_list_error(status));

@@ -1,15 +1,14 @@
 /* Waiting for what becomes of a VM. */
-#include "cli/vm/vm.h"
-
-#include "cli/common/progress.h"
 #include "cli/disk/vm_disk_text.h"
 #include "cli/migration/migration_text.h"
+#include "cli/vm/vm.h"
 #include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_suspend.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/session/progress.h"
 #include "lib/transport/timer.h"
 
 #include <stdio.h>
@@ -72,8 +71,8 @@ static void sight_update(const struct cli *cli, const struct vm_wait *wait,
     }
 }
 
-static void progress_show(const struct cli *cli, struct cli_session *session,
-                          const Tccp__VmStatus *vm, struct sight *sight)
+static void progress_show(struct client_session *session, const Tccp__VmStatus *vm,
+                          struct sight *sight)
 {
     const Tccp__MigrationProgress *memory = migration_progress_of(vm);
 
@@ -81,11 +80,11 @@ static void progress_show(const struct cli *cli, struct cli_session *session,
     sight->copy_size = vm->copy_size;
     if (memory) {
         sight->is_switching = memory->paused;
-        progress_update_line(&sight->progress, cli, session, vm->copied_size + memory->sent_size,
+        progress_update_line(&sight->progress, session, vm->copied_size + memory->sent_size,
                              migration_progress_show(memory).text);
     } else {
         sight->is_switching = sight->is_switching && vm_is_in(vm, WIRE_VM_RESUMING);
-        progress_update(&sight->progress, cli, session, vm->copied_size, vm->copy_size);
+        progress_update(&sight->progress, session, vm->copied_size, vm->copy_size);
     }
 }
 
@@ -109,7 +108,7 @@ static enum exit_code end_report(const struct cli *cli, const char *name, const 
                                    : disk_refusal_hint(&disk, refusal.code).text);
 }
 
-static enum exit_code look(const struct cli *cli, struct cli_session *session,
+static enum exit_code look(const struct cli *cli, struct client_session *session,
                            const struct vm_wait *wait, struct sight *sight, bool *ret_is_over)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -122,7 +121,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
         return report(cli, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
     }
     sight_update(cli, wait, vm, sight);
-    progress_show(cli, session, vm, sight);
+    progress_show(session, vm, sight);
     if (vm->restart_pending && wait->outlasts_restart) {
         return EXIT_DONE;
     }
@@ -153,15 +152,15 @@ static void rest(struct sight *sight, uint64_t passed_ms, uint64_t answer_ms)
     (void)nanosleep(&pause, NULL);
 }
 
-void vm_wait_patiently(struct cli *cli, struct cli_session *session)
+void vm_wait_patiently(struct cli *cli, struct client_session *session)
 {
     if (!option_is_set(cli, "timeout")) {
-        cli->timeout_s = PATIENCE_S;
+        cli->client.timeout_s = PATIENCE_S;
         session_restart_timeout(session);
     }
 }
 
-enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait(const struct cli *cli, struct client_session *session,
                        const struct vm_wait *wait)
 {
     const uint64_t begun_ms = time_boot_ms();
@@ -174,9 +173,9 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
 
     note(cli, "waiting until %s %s ...", wait->subject->name, wait->until);
     (void)snprintf(message, sizeof message, "no answer in %u s about the state of %s",
-                   cli->timeout_s, wait->subject->name);
+                   cli->client.timeout_s, wait->subject->name);
     session_set_waiting(session, message, hint);
-    progress_tell_interrupt(cli, hint);
+    client_waiting(&cli->client, hint);
     for (;;) {
         const uint64_t asked_ms = time_boot_ms();
         uint64_t now_ms;
@@ -186,12 +185,12 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
             break;
         }
         (void)snprintf(message, sizeof message, "%s is still %s after %u s%s", wait->subject->name,
-                       sight.state, cli->timeout_s, sight.detail);
+                       sight.state, cli->client.timeout_s, sight.detail);
         now_ms = time_boot_ms();
         rest(&sight, now_ms - begun_ms, now_ms - asked_ms);
     }
     progress_hide(&sight.progress);
-    progress_tell_interrupt(cli, NULL);
+    client_waiting(&cli->client, NULL);
     session_set_waiting(session, NULL, NULL);
     return exit_code;
 }
@@ -204,7 +203,7 @@ static enum exit_code look_for_stop(void *argument, const Tccp__VmStatus *vm, bo
     return EXIT_DONE;
 }
 
-enum exit_code vm_wait_for_stop(struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait_for_stop(struct cli *cli, struct client_session *session,
                                 const struct vm_subject *subject, const char *hint)
 {
     vm_wait_patiently(cli, session);
@@ -225,7 +224,7 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
     return EXIT_DONE;
 }
 
-enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
+enum exit_code vm_wait_for_start(struct cli *cli, struct client_session *session,
                                  const struct vm_subject *subject, const char *hint)
 {
     vm_wait_patiently(cli, session);
@@ -251,7 +250,7 @@ static enum exit_code look_for_rest(void *argument, const Tccp__VmStatus *vm, bo
     return EXIT_DONE;
 }
 
-enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, const char *what,
+enum exit_code vm_wait_for_rest(struct cli *cli, struct client_session *session, const char *what,
                                 const Tccp__VmStatus *vm, bool *ret_has_ended)
 {
     struct vm_subject subject;

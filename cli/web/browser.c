@@ -1,8 +1,9 @@
 #include "cli/web/browser.h"
 
-#include "cli/common/files.h"
 #include "cli/common/settings.h"
 #include "cli/web/html.h"
+
+#include "lib/client/base/files.h"
 
 #include <limits.h>
 #include <spawn.h>

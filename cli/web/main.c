@@ -134,21 +134,22 @@ static enum exit_code serve(struct web *web)
 
 int main(int argc, char **argv)
 {
-    struct cli_failure failure = {"", ""};
-    struct web web = {.config.cli.failure = &failure};
+    struct client_failure failure = {.code = NULL};
+    struct web web = {.config.cli.client.failure = &failure};
     enum exit_code result;
 
     /* daemon_harden() is not used, because a browser would inherit its restrictions. */
     (void)signal(SIGPIPE, SIG_IGN);
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     (void)!secret_heap_start(SECRET_HEAP_SIZE);
+    cli_connect_terminal(&web.config.cli);
     web_config_read_arguments(&web.config, argc, argv);
     result = web_config_load(&web.config);
     if (result == EXIT_DONE && !option_is_set(&web.config.cli, "check")) {
         result = serve(&web);
     }
     if (result != EXIT_DONE) {
-        (void)fprintf(stderr, "tccp-web: %s\n", failure.message);
+        (void)fprintf(stderr, "tccp-web: %s\n", failure.text);
         if (*failure.hint) {
             (void)fprintf(stderr, "hint: %s\n", failure.hint);
         }

@@ -1,7 +1,8 @@
 #include "cli/web/page_table.h"
 
-#include "cli/common/size_text.h"
 #include "cli/web/html.h"
+
+#include "lib/client/base/size_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>

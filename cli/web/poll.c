@@ -1,6 +1,6 @@
 #include "cli/web/poll.h"
 
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/common/settings.h"
 #include "cli/disk/disk_find.h"
 #include "cli/vm/vm.h"
@@ -18,7 +18,7 @@ struct member_probe {
     char name[NAME_LENGTH_MAX + 1], address[ADDRESS_TEXT_SIZE];
     const struct cli *cli;
     Tccp__AdminResponse *status, *metrics;
-    struct cli_failure failure;
+    struct client_failure failure;
 };
 
 struct polled_lists {
@@ -30,7 +30,7 @@ struct polled_lists {
 
 struct web_poll {
     struct cli cli;
-    struct cli_failure failure;
+    struct client_failure failure;
     enum exit_code result;
     uint64_t at_s;
     bool is_staff;
@@ -42,7 +42,7 @@ struct web_poll {
 };
 
 /* Replaces *response only on success. */
-static enum exit_code ask(struct cli_session *session, const char *what,
+static enum exit_code ask(struct client_session *session, const char *what,
                           Tccp__AdminRequest *request, Tccp__AdminResponse **response)
 {
     OWN(admin_response) Tccp__AdminResponse *answer = NULL;
@@ -55,12 +55,12 @@ static enum exit_code ask(struct cli_session *session, const char *what,
 }
 
 /* Members of earlier releases refuse newer requests, and that is not a failure of the poll. */
-static enum exit_code unless_refused(const struct cli_session *session, enum exit_code result)
+static enum exit_code unless_refused(const struct client_session *session, enum exit_code result)
 {
     return session_refusal(session) == REFUSAL_NONE ? result : EXIT_DONE;
 }
 
-static enum exit_code status_ask(struct cli_session *session, Tccp__AdminResponse **response)
+static enum exit_code status_ask(struct client_session *session, Tccp__AdminResponse **response)
 {
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
 
@@ -69,7 +69,7 @@ static enum exit_code status_ask(struct cli_session *session, Tccp__AdminRespons
 
 /* --- the leader --- */
 
-static enum exit_code lists_ask(struct web_poll *poll, struct cli_session *session)
+static enum exit_code lists_ask(struct web_poll *poll, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *disks = NULL;
     Tccp__QuotasList quotas = TCCP__QUOTAS_LIST__INIT;
@@ -78,7 +78,7 @@ static enum exit_code lists_ask(struct web_poll *poll, struct cli_session *sessi
     enum exit_code result;
 
     lists->at_s = now_s();
-    poll->cli.timeout_s = LIST_TIMEOUT_S;
+    poll->cli.client.timeout_s = LIST_TIMEOUT_S;
     session_restart_timeout(session);
     CLI_TRY(vms_ask(&poll->cli, session, &lists->vms));
     result = disks_ask(&poll->cli, session, "", &disks);
@@ -98,7 +98,7 @@ static enum exit_code lists_ask(struct web_poll *poll, struct cli_session *sessi
                            &lists->report_count);
 }
 
-static enum exit_code staff_ask(struct web_poll *poll, struct cli_session *session)
+static enum exit_code staff_ask(struct web_poll *poll, struct client_session *session)
 {
     Tccp__ReferencesList references = TCCP__REFERENCES_LIST__INIT;
     Tccp__NetworksList networks = TCCP__NETWORKS_LIST__INIT;
@@ -113,7 +113,7 @@ static enum exit_code staff_ask(struct web_poll *poll, struct cli_session *sessi
 
 static enum exit_code leader_ask(struct web_poll *poll, bool with_lists)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     Tccp__MembersList members = TCCP__MEMBERS_LIST__INIT;
 
     CLI_TRY(cli_session_open(&poll->cli, false, &session));
@@ -134,13 +134,13 @@ static enum exit_code leader_ask(struct web_poll *poll, bool with_lists)
 /* A session renews an expired certificate by itself. This replaces a missing or rejected one. */
 static enum exit_code enroll(const struct cli *cli)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(bytes) struct bytes der = {0};
     struct certificate certificate;
 
     CLI_TRY(cli_session_open(cli, true, &session));
     CLI_TRY(session_enroll(session, "enroll", &der, &certificate));
-    return identity_store_certificate(cli, session_identity(session), bytes_view(&der));
+    return identity_store_certificate(&cli->client, session_identity(session), bytes_view(&der));
 }
 
 static enum exit_code coordinator_ask(struct web_poll *poll, bool with_lists)
@@ -196,19 +196,18 @@ static void member_ask(void *argument)
     static const struct option_spec addr = {.name = "addr"}, perimeter = {.name = "perimeter"},
                                     identity = {.name = "identity"};
     struct member_probe *member = argument;
-    const struct cli cli = {
+    struct cli cli = {
         .options = {{&addr, member->address},
                     {&perimeter, setting_perimeter(member->cli)},
                     {&identity, setting_identity(member->cli)}},
         .option_count = 3,
-        .quiet = true,
-        .timeout_s = ANSWER_TIMEOUT_S,
         .unlocked_key = member->cli->unlocked_key,
-        .failure = &member->failure,
+        .client = {.quiet = true, .timeout_s = ANSWER_TIMEOUT_S, .failure = &member->failure},
     };
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     Tccp__MetricsGet get = TCCP__METRICS_GET__INIT;
 
+    cli_connect_terminal(&cli);
     if (cli_session_open(&cli, false, &session) == EXIT_DONE &&
         status_ask(session, &member->status) == EXIT_DONE) {
         (void)ask(session, "get the metrics", ADMIN_REQUEST(metrics_get, &get), &member->metrics);
@@ -244,9 +243,9 @@ struct web_poll *web_poll_run(const struct cli *cli, const struct web_poll *prev
         return NULL;
     }
     poll->cli = *cli;
-    poll->cli.quiet = true;
-    poll->cli.timeout_s = ANSWER_TIMEOUT_S;
-    poll->cli.failure = &poll->failure;
+    poll->cli.client.quiet = true;
+    poll->cli.client.timeout_s = ANSWER_TIMEOUT_S;
+    poll->cli.client.failure = &poll->failure;
     poll->is_staff = previous && previous->is_staff;
     poll->result = coordinator_ask(poll, with_lists);
     if (poll->is_staff) {
@@ -277,7 +276,7 @@ static void members_show(const struct web_poll *poll, struct web_snapshot *snaps
             .address = member->address,
             .status = REPLY(member->status, status),
             .metrics = REPLY(member->metrics, metrics),
-            .failure = member->failure.message,
+            .failure = member->failure.text,
         };
         if (!snapshot->status && member->status) {
             snapshot->status = member->status->status;
@@ -295,7 +294,7 @@ struct web_snapshot web_poll_snapshot(const struct web_poll *poll)
     }
     snapshot = (struct web_snapshot){
         .polled_at_s = poll->at_s,
-        .failure = poll->result == EXIT_DONE ? NULL : poll->failure.message,
+        .failure = poll->result == EXIT_DONE ? NULL : poll->failure.text,
         .hint = poll->result == EXIT_DONE ? NULL : poll->failure.hint,
         .is_staff = poll->is_staff,
         .caller = poll->caller,

@@ -19,7 +19,7 @@ static bool is_stale(const Tccp__VmHealth *health, const char *property)
 }
 
 /* Appends at most HEALTH_FILE_ITEM_COUNT_MAX reports, and none if one of them does not verify. */
-static enum exit_code vm_verify(const struct cli *cli, struct cli_session *session,
+static enum exit_code vm_verify(const struct cli *cli, struct client_session *session,
                                 const Tccp__VmStatus *vm, struct web_report *reports, size_t *count)
 {
     OWN(health_reports) struct health_reports verified = {0};
@@ -44,7 +44,7 @@ static enum exit_code vm_verify(const struct cli *cli, struct cli_session *sessi
     return EXIT_DONE;
 }
 
-enum exit_code web_reports_ask(const struct cli *cli, struct cli_session *session,
+enum exit_code web_reports_ask(const struct cli *cli, struct client_session *session,
                                const Tccp__VmsReply *vms, struct web_report **ret_reports,
                                size_t *ret_count)
 {
@@ -73,7 +73,7 @@ enum exit_code web_reports_ask(const struct cli *cli, struct cli_session *sessio
 
                 report->vm = vms->vms[i];
                 (void)snprintf(report->failure, sizeof report->failure, "%.*s",
-                               (int)sizeof report->failure - 1, cli->failure->message);
+                               (int)sizeof report->failure - 1, cli->client.failure->text);
             }
         }
     }

@@ -30,7 +30,7 @@ microhttpd.h  cli/web/server.c
 libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
 curl/         lib/objects/ nodeagent/helpers/fetch/
-uv.h          lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ appliance/host/ tests/ bench/
+uv.h          lib/client/ lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ appliance/host/ tests/ bench/
 openssl/ssl.h lib/transport/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/transport/ tests/ fuzz/ bench/
 argp.h        tcd/main.c nodeagent/ cli/ appliance/ bench/ tests/

@@ -252,7 +252,8 @@ void run_set(struct run *run, const char *name, const char *value)
 
 void run_new(struct run *run, const struct world *world, const char *addresses)
 {
-    *run = (struct run){.cli = {.quiet = true, .timeout_s = 5}};
+    *run = (struct run){.cli.client = {.quiet = true, .timeout_s = 5}};
+    cli_connect_terminal(&run->cli);
     (void)snprintf(run->identity, sizeof run->identity, "%s/user.key", world->folder);
     (void)snprintf(run->addresses, sizeof run->addresses, "%s", addresses);
     perimeter_id_print(&world->perimeter->root.id, run->perimeter);

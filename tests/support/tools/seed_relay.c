@@ -7,7 +7,7 @@
  * CHANGE is `nothing`, `recipient`, `signature`, `pcrs`, `evidence` (it is left out), or the member
  * name to claim. The exit status is 0 only if a sealed seed came back.
  */
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/perimeter/documents.h"
 
 #include "lib/base/protobuf.h"
@@ -19,7 +19,7 @@
 static enum exit_code ask(const struct cli *cli, const char *address, const char *what,
                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     enum exit_code exit_code;
 
     CLI_TRY(cli_session_open_at(cli, address, &session));
@@ -76,11 +76,12 @@ int main(int argc, char **argv)
 {
     static const struct option_spec specs[] = {{"perimeter", 0, "ID", ""},
                                                {"identity", 0, "FILE", ""}};
-    struct cli cli = {.timeout_s = 30, .option_count = ARRAY_SIZE(specs)};
+    struct cli cli = {.client.timeout_s = 30, .option_count = ARRAY_SIZE(specs)};
 
     if (argc != 8) {
         return EXIT_USAGE;
     }
+    cli_connect_terminal(&cli);
     for (unsigned i = 0; i < ARRAY_SIZE(specs); i++) {
         cli.options[i].spec = &specs[i];
         cli.options[i].value = argv[i + 1];

@@ -8,7 +8,7 @@
  *     vm_customer ... proof FOLDER ID checks the launch proof, and that a changed one is refused
  *     vm_customer ... stop ID
  */
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 #include "cli/image/image_folder.h"
 
 #include "lib/base/protobuf.h"
@@ -39,7 +39,7 @@ static _Noreturn void die(const char *what)
     } while (0)
 
 /* Once it was asked, the session knows by which coordinator it was answered. */
-static const struct cluster_trust *ask(struct cli_session *session, enum session_kind kind,
+static const struct cluster_trust *ask(struct client_session *session, enum session_kind kind,
                                        Tccp__AdminRequest *request,
                                        Tccp__AdminResponse **ret_response)
 {
@@ -47,7 +47,7 @@ static const struct cluster_trust *ask(struct cli_session *session, enum session
     return session_trust(session);
 }
 
-static Tccp__AdminResponse *list(struct cli_session *session)
+static Tccp__AdminResponse *list(struct client_session *session)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmsList vms = TCCP__VMS_LIST__INIT;
@@ -78,8 +78,8 @@ static void nonce_file(const char *folder, const char *mode, uint8_t *nonce)
     (void)fclose(file);
 }
 
-static struct bytes request_make(struct cli *cli, struct cli_session *session, const char *folder,
-                                 const char *name, const char *location)
+static struct bytes request_make(struct cli *cli, struct client_session *session,
+                                 const char *folder, const char *name, const char *location)
 {
     const struct cluster_trust *trust;
     const struct private_key *key = session_identity(session)->key;
@@ -119,7 +119,7 @@ static struct bytes request_make(struct cli *cli, struct cli_session *session, c
     return request;
 }
 
-static void launch(struct cli *cli, struct cli_session *session, char **arguments)
+static void launch(struct cli *cli, struct client_session *session, char **arguments)
 {
     OWN(bytes)
     struct bytes bytes = request_make(cli, session, arguments[0], arguments[1], arguments[2]);
@@ -134,7 +134,7 @@ static void launch(struct cli *cli, struct cli_session *session, char **argument
     (void)printf("%s\n", response->done->name);
 }
 
-static void state(struct cli_session *session, char **arguments)
+static void state(struct client_session *session, char **arguments)
 {
     OWN(admin_response) Tccp__AdminResponse *response = list(session);
 
@@ -163,7 +163,7 @@ static void proof_refuse_changed(struct view proof,
     }
 }
 
-static void proof(struct cli *cli, struct cli_session *session, char **arguments)
+static void proof(struct cli *cli, struct client_session *session, char **arguments)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmProofGet get = TCCP__VM_PROOF_GET__INIT;
@@ -200,7 +200,7 @@ static void proof(struct cli *cli, struct cli_session *session, char **arguments
     (void)printf("proved %llu\n", (unsigned long long)verdict.report.fields.generation);
 }
 
-static void stop(struct cli_session *session, char **arguments)
+static void stop(struct client_session *session, char **arguments)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStop vm = TCCP__VM_STOP__INIT;
@@ -216,13 +216,14 @@ static void stop(struct cli_session *session, char **arguments)
 
 int main(int argc, char **argv)
 {
-    struct cli cli = {.timeout_s = 10, .option_count = ARRAY_SIZE(specs)};
-    OWN(cli_session) struct cli_session *session = NULL;
+    struct cli cli = {.client.timeout_s = 10, .option_count = ARRAY_SIZE(specs)};
+    OWN(client_session) struct client_session *session = NULL;
     const char *verb = argc > 4 ? argv[4] : "";
 
     if (argc < 6) {
         return EXIT_USAGE;
     }
+    cli_connect_terminal(&cli);
     for (unsigned i = 0; i < ARRAY_SIZE(specs); i++) {
         cli.options[i].spec = &specs[i];
         cli.options[i].value = argv[i + 1];

@@ -1,6 +1,6 @@
 /* `node revoke` against a leader of a release that cannot preview a change. */
-#include "cli/common/request.h"
 #include "cli/perimeter/effect.h"
+#include "lib/client/base/request.h"
 
 #include "lib/base/protobuf.h"
 #include "tests/support/base/test.h"
@@ -43,7 +43,7 @@ static void ask_old_leader(bool is_dry_run, struct member *member, struct said *
 
     member_start(member, world, answer_as_old_leader, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     run_new(&run, world, member->address);
-    run.cli.quiet = false;
+    run.cli.client.quiet = false;
     if (is_dry_run) {
         run_set(&run, "dry-run", NULL);
     }

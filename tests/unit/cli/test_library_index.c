@@ -1,6 +1,6 @@
 #include "cli/policy/library_index.h"
 
-#include "cli/common/files.h"
+#include "lib/client/base/files.h"
 
 #include "tests/support/base/test.h"
 
@@ -15,8 +15,8 @@ static void program_add(struct library_index *index, const char *path, const cha
     OWN(writer) struct writer content = writer_new(PROGRAM_SIZE_MAX);
     OWN(bytes) struct bytes program = {0};
 
-    assert_int_equal(file_load(&(struct cli){0}, "/bin/true", PROGRAM_SIZE_MAX, &program),
-                     EXIT_DONE);
+    assert_int_equal(
+        file_load(&(struct client_context){0}, "/bin/true", PROGRAM_SIZE_MAX, &program), EXIT_DONE);
     writer_view(&content, bytes_view(&program));
     writer_view(&content, view_string(text));
     assert_ok(

@@ -8,7 +8,7 @@ TEST(pcrs_that_nothing_vouches_for_are_not_judged)
 {
     enum { BOOT = 0x3ff, SYSTEM = 1 << 11 | 1 << 15, MACHINE = 1 << 1 | 1 << 5 };
     enum { JUDGEABLE = 0xffff & ~(1 << PCR_IMA | MACHINE) };
-    const struct cli cli = {.quiet = true};
+    const struct cli cli = {.client.quiet = true};
     OWN(evidence_folder)
     struct evidence_folder folder = {.event_log = vector_load("evidence/uki-sb/eventlog.bin")};
     struct appraisal appraisal = {0};

@@ -1,6 +1,6 @@
 /* The two edges of the protocol: requests that tccpctl builds, and names that it receives. */
-#include "cli/common/request.h"
-#include "cli/common/wire.h"
+#include "lib/client/base/request.h"
+#include "lib/client/base/wire.h"
 
 #include "lib/base/protobuf.h"
 

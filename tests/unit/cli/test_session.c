@@ -1,5 +1,5 @@
 /* The client's side of asking: whom it trusts, and what it does when answers are lost. */
-#include "cli/common/session.h"
+#include "cli/common/connect.h"
 
 #include "cli/commands.h"
 
@@ -244,7 +244,7 @@ TEST(without_a_leader_it_ends_as_not_ready)
 
     member_start(&member, world, redirects, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     run_new(&run, world, member.address);
-    run.cli.timeout_s = 1;
+    run.cli.client.timeout_s = 1;
     assert_int_equal(note_ask(&run, SESSION_READ), EXIT_NOT_READY);
     member_stop(&member);
     /* It is asked again, after pauses of 25 ms or more. */
@@ -265,7 +265,7 @@ TEST(refusals_nonsense_and_silence_end_each_in_its_way)
         EXIT_FAILED);
     member_start(&member, world, stays_silent, NULL, ROLE_MEMBER, tc_sign);
     run_new(&run, world, member.address);
-    run.cli.timeout_s = 1;
+    run.cli.client.timeout_s = 1;
     assert_int_equal(note_ask(&run, SESSION_CHANGE), EXIT_TIMED_OUT);
     member_stop(&member);
 }

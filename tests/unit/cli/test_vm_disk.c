@@ -117,8 +117,8 @@ static void expect(struct story *story, const char *verb, const char *size,
     run_new(&run, world, member.address);
     run_set(&run, "wait", NULL);
     run.cli.command = command_find("vm", verb);
-    run.cli.timeout_s = 60;
-    run.cli.quiet = false;
+    run.cli.client.timeout_s = 60;
+    run.cli.client.quiet = false;
     run.cli.assume_yes = true;
     run.cli.format = FORMAT_JSON;
     run.cli.argument_count = size ? 2 : 1;

@@ -39,7 +39,7 @@ static void tell(struct member *member, struct connection *connection,
 TEST(all_vms_are_asked_for)
 {
     OWN(world) struct world *world = world_new();
-    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct member member;
     struct run run;
@@ -52,7 +52,7 @@ TEST(all_vms_are_asked_for)
     for (uint8_t i = 0; i < VM_COUNT; i++) {
         assert_int_equal(response->vms->vms[i]->vm.data[0], i + 1);
     }
-    cli_session_close(TAKE(session));
+    client_session_close(TAKE(session));
     member_stop(&member);
     assert_int_equal(member.count, 3);
 }

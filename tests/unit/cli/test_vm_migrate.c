@@ -1,7 +1,7 @@
 /* Moving a VM: what is asked, what is waited for, and what is never taken for success. */
 #include "cli/commands.h"
-#include "cli/common/progress.h"
 #include "cli/vm/vm.h"
+#include "lib/client/session/progress.h"
 
 #include "lib/base/protobuf.h"
 
@@ -155,7 +155,7 @@ static void run_about(struct run *run, const struct world *world, const char *ad
                       const char *vm)
 {
     run_new(run, world, addresses);
-    run->cli.quiet = false;
+    run->cli.client.quiet = false;
     run->cli.format = FORMAT_JSON;
     run->cli.argument_count = 1;
     run->cli.arguments[0] = vm;
@@ -177,7 +177,7 @@ static void migrate(struct story *story, unsigned how, struct said *ret_said,
     }
     if (how & BRIEFLY) {
         run_set(&run, "timeout", "1s");
-        run.cli.timeout_s = 1;
+        run.cli.client.timeout_s = 1;
     }
     run_captured(&run, vm_migrate, ret_said);
     member_stop(ret_member);
@@ -499,7 +499,7 @@ TEST(waiting_goes_on_through_lost_connections_and_changes_of_leader)
     (void)snprintf(addresses, sizeof addresses, "%s", old.address);
     run_about(&run, world, addresses, "web");
     run_set(&run, "wait", NULL);
-    run.cli.timeout_s = 20;
+    run.cli.client.timeout_s = 20;
     run_captured(&run, vm_migrate, &said);
     member_stop(&old);
     member_stop(&new);

@@ -151,8 +151,8 @@ static void expect(struct story *story, struct line line, enum exit_code exit_co
         run_set(&run, "disk", line.disk);
     }
     run.cli.command = command_find("vm", line.verb);
-    run.cli.timeout_s = 60;
-    run.cli.quiet = false;
+    run.cli.client.timeout_s = 60;
+    run.cli.client.quiet = false;
     run.cli.assume_yes = true;
     run.cli.format = FORMAT_JSON;
     for (size_t i = 0; i < ARRAY_SIZE(line.arguments) && line.arguments[i]; i++) {

@@ -1,10 +1,11 @@
 /* Snapshots in tccpctl: what is asked in which order, what is never asked, and what people are
  * told. */
 #include "cli/commands.h"
-#include "cli/common/progress.h"
+#include "lib/client/session/progress.h"
 
 #include "lib/base/protobuf.h"
 
+#include "cli/common/connect.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/member.h"
 
@@ -132,8 +133,8 @@ static void expect(struct story story, const char *verb, const char *name, const
     member_start(&member, world, tell, &story, ROLE_MEMBER, world->perimeter->tc_sign);
     run_new(&run, world, member.address);
     run.cli.command = command_find("vm", verb);
-    run.cli.timeout_s = 60;
-    run.cli.quiet = false;
+    run.cli.client.timeout_s = 60;
+    run.cli.client.quiet = false;
     run.cli.assume_yes = true;
     run.cli.format = FORMAT_JSON;
     run.cli.argument_count = name ? 2 : 1;
@@ -291,7 +292,7 @@ static enum exit_code ask_after(uint64_t copied_size, bool names_timeout)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmsList message = TCCP__VMS_LIST__INIT;
     struct story story = STORY(TAKING);
-    struct cli_session *session;
+    struct client_session *session;
     enum exit_code exit_code;
     struct member member;
     struct run run;
@@ -301,14 +302,14 @@ static enum exit_code ask_after(uint64_t copied_size, bool names_timeout)
     if (names_timeout) {
         run_set(&run, "timeout", "1s");
     }
-    run.cli.timeout_s = 0;
+    run.cli.client.timeout_s = 0;
     assert_int_equal(cli_session_open(&run.cli, false, &session), EXIT_DONE);
-    run.cli.timeout_s = 60;
-    progress_update(&(struct progress){.copied_size = MIB}, &run.cli, session, copied_size, 0);
+    run.cli.client.timeout_s = 60;
+    progress_update(&(struct progress){.copied_size = MIB}, session, copied_size, 0);
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VMS_LIST;
     request.vms_list = &message;
     exit_code = session_ask(session, SESSION_READ, "list the VMs", &request, &response);
-    cli_session_close(session);
+    client_session_close(session);
     member_stop(&member);
     return exit_code;
 }
@@ -322,6 +323,7 @@ TEST(progress_renews_the_time_unless_that_was_named)
 
 TEST(an_interrupt_says_what_goes_on_and_still_ends_the_program)
 {
+    struct cli cli = {.command = NULL};
     char said[128] = "";
     int ends[2], status;
     pid_t child;
@@ -332,7 +334,8 @@ TEST(an_interrupt_says_what_goes_on_and_still_ends_the_program)
     if (child == 0) {
         (void)dup2(ends[1], STDERR_FILENO);
         (void)signal(SIGINT, SIG_DFL);
-        progress_tell_interrupt(&(struct cli){.quiet = false}, "it goes on");
+        cli_connect_terminal(&cli);
+        client_waiting(&cli.client, "it goes on");
         (void)raise(SIGINT);
         _exit(0);
     }

@@ -1,16 +1,10 @@
-#include "cli/common/session.h"
+#include "lib/client/session/session.h"
 
-#include "cli/common/output.h"
-#include "cli/common/remember.h"
-#include "cli/common/rollback_memory.h"
-#include "cli/common/settings.h"
-#include "cli/common/wire.h"
-#include "cli/host/host_dial.h"
-
-#include "lib/appliance/host_access.h"
 #include "lib/base/protobuf.h"
+#include "lib/client/base/remember.h"
+#include "lib/client/base/wire.h"
+#include "lib/client/session/rollback_memory.h"
 #include "lib/crypto/x509.h"
-#include "lib/image/qemu_img.h"
 #include "lib/transport/client.h"
 
 #include <inttypes.h>
@@ -32,16 +26,18 @@ enum {
     HEAD_TIMEOUT_S = 3,
 };
 
-struct cli_session {
-    const struct cli *cli;
+struct client_session {
+    const struct client_context *client;
     uv_loop_t loop;
     uv_timer_t timer, interruption_timer;
-    struct client *client;
+    struct client *transport;
     struct tls_context *tls;
     struct identity identity;
     struct address_list addresses;
-    bool is_relayed;
-    struct host_dial relay;
+    struct session_relay *relay;
+    bool is_greeted, waits_for_members, timeout_is_fixed;
+    unsigned timeout_s; /* 0: that of the context */
+    struct trust_anchor anchor;
 
     struct bundle_expectation expectation;
     struct cluster_trust trust;
@@ -80,45 +76,55 @@ struct cli_session {
     unsigned moves; /* refusals of this one, since the state had moved under it */
 };
 
-const struct cluster_trust *session_trust(const struct cli_session *session)
+const struct client_context *session_context(const struct client_session *session)
+{
+    return session->client;
+}
+
+const struct trust_anchor *session_anchor(const struct client_session *session)
+{
+    return &session->anchor;
+}
+
+const struct cluster_trust *session_trust(const struct client_session *session)
 {
     return session->trusted ? &session->trust : NULL;
 }
 
-const struct identity *session_identity(const struct cli_session *session)
+const struct identity *session_identity(const struct client_session *session)
 {
     return &session->identity;
 }
 
-struct digest session_caller(const struct cli_session *session)
+struct digest session_caller(const struct client_session *session)
 {
     const struct private_key *key = session->identity.key;
 
     return key ? sha256(private_key_spki(key)) : (struct digest){{0}};
 }
 
-bool session_is_staff(const struct cli_session *session)
+bool session_is_staff(const struct client_session *session)
 {
     return session->role == ROLE_OPERATOR || session->role == ROLE_AUDITOR;
 }
 
-enum refusal_code session_refusal(const struct cli_session *session)
+enum refusal_code session_refusal(const struct client_session *session)
 {
     return session->answered;
 }
 
-void session_set_waiting(struct cli_session *session, const char *message, const char *hint)
+void session_set_waiting(struct client_session *session, const char *message, const char *hint)
 {
     session->waiting = message;
     session->waiting_hint = hint;
 }
 
-const struct refusal *session_refusal_said(const struct cli_session *session)
+const struct refusal *session_refusal_said(const struct client_session *session)
 {
     return &session->said;
 }
 
-bool session_keep_refusals(struct cli_session *session, bool keeps)
+bool session_keep_refusals(struct client_session *session, bool keeps)
 {
     const bool kept = session->keeps_refusals;
 
@@ -129,7 +135,7 @@ bool session_keep_refusals(struct cli_session *session, bool keeps)
 /* --- who is at the other end --- */
 
 /* Such a certificate fails at its signature, because each epoch has a key of its own. */
-static bool is_from_before_rotation(const struct cli_session *session, enum refusal_code reason)
+static bool is_from_before_rotation(const struct client_session *session, enum refusal_code reason)
 {
     struct certificate bare;
 
@@ -138,8 +144,8 @@ static bool is_from_before_rotation(const struct cli_session *session, enum refu
                                   NULL) != STATUS_OK;
 }
 
-static enum status member_check(struct cli_session *session, const struct view *chain, size_t count,
-                                struct refusal *ret_refusal)
+static enum status member_check(struct client_session *session, const struct view *chain,
+                                size_t count, struct refusal *ret_refusal)
 {
     OWN(public_key) struct public_key *tc_sign = NULL;
     struct certificate certificate;
@@ -173,7 +179,7 @@ static enum status member_check(struct cli_session *session, const struct view *
 static enum status verify(void *argument, const struct view *chain, size_t count,
                           struct refusal *ret_refusal)
 {
-    struct cli_session *session = argument;
+    struct client_session *session = argument;
     enum status status = member_check(session, chain, count, ret_refusal);
 
     session->trusted = status == STATUS_OK;
@@ -186,31 +192,31 @@ static enum status verify(void *argument, const struct view *chain, size_t count
 
 /* --- the question and its answer --- */
 
-static void finish(struct cli_session *session, enum exit_code result)
+static void finish(struct client_session *session, enum exit_code result)
 {
     session->result = result;
     session->done = true;
 }
 
-static bool awaits_greeting(const struct cli_session *session)
+static bool awaits_greeting(const struct client_session *session)
 {
-    return session->is_relayed && !session->relay.is_greeted;
+    return session->relay && !session->is_greeted;
 }
 
-static void send_question(struct cli_session *session)
+static void send_question(struct client_session *session)
 {
     if (session->done || session->needs_renewal || awaits_greeting(session) ||
-        !session->question.size || !client_connection(session->client)) {
+        !session->question.size || !client_connection(session->transport)) {
         return;
     }
-    if (client_send(session->client, bytes_view(&session->question)) == STATUS_OK) {
+    if (client_send(session->transport, bytes_view(&session->question)) == STATUS_OK) {
         session->sent = true;
     }
 }
 
-static void stream_open(struct cli_session *session)
+static void stream_open(struct client_session *session)
 {
-    struct connection *connection = client_connection(session->client);
+    struct connection *connection = client_connection(session->transport);
 
     if (session->stream && !session->done && !session->needs_renewal && !awaits_greeting(session) &&
         connection) {
@@ -219,7 +225,7 @@ static void stream_open(struct cli_session *session)
     }
 }
 
-static void stream_lose(struct cli_session *session)
+static void stream_lose(struct client_session *session)
 {
     if (session->stream && !session->done) {
         session->stream->on_lost(session->stream->argument);
@@ -228,7 +234,7 @@ static void stream_lose(struct cli_session *session)
 
 static void on_open(struct client *client, void *argument, const struct connection_peer *peer)
 {
-    struct cli_session *session = argument;
+    struct client_session *session = argument;
 
     connection_set_frame_size_max(client_connection(client), FRAME_SIZE_MAX);
     if (awaits_greeting(session)) {
@@ -245,25 +251,25 @@ static void on_open(struct client *client, void *argument, const struct connecti
 }
 
 /* True when the question goes on to another member, or to the same one later. */
-static bool goes_on(struct cli_session *session, const Tccp__Failure *failure)
+static bool goes_on(struct client_session *session, const Tccp__Failure *failure)
 {
     const enum wire_failure reason = wire_failure_of(failure->reason);
-    const struct connection_peer *peer = connection_peer(client_connection(session->client));
+    const struct connection_peer *peer = connection_peer(client_connection(session->transport));
 
     if (reason == WIRE_FAILURE_OTHER) {
         return false;
     }
     session->saw_no_leader = true;
     /* A local socket leads to one member only. */
-    if (peer->is_local || session->is_relayed ||
+    if (peer->is_local || session->relay ||
         (session->kind == SESSION_ONCE && reason == WIRE_FAILURE_OUTCOME_UNKNOWN)) {
         return false;
     }
-    (void)client_redirect(session->client, failure->leader_address);
+    (void)client_redirect(session->transport, failure->leader_address);
     return true;
 }
 
-static void answer_failure(struct cli_session *session, const Tccp__Failure *failure)
+static void answer_failure(struct client_session *session, const Tccp__Failure *failure)
 {
     const struct refusal refusal = wire_refusal_of(failure, session->asked);
     const enum refusal_code code = refusal.code;
@@ -285,29 +291,32 @@ static void answer_failure(struct cli_session *session, const Tccp__Failure *fai
         finish(session, (session->keeps_refusals && session->answered != REFUSAL_NONE) ||
                                 (session->waiting && code == REFUSAL_NOT_READY)
                             ? exit_code_of(code)
-                            : report_refusal(session->cli, session->what, &refusal));
+                            : client_refuse(session->client, session->what, &refusal));
     } else if (reason == WIRE_FAILURE_NOT_LEADER || reason == WIRE_FAILURE_NO_QUORUM) {
         finish(session,
-               report(session->cli, EXIT_NOT_READY, "give --addr with the members' addresses",
-                      "this member is not the leader%s%s", *failure->leader_address ? "; ask " : "",
-                      failure->leader_address));
+               client_fail(session->client, EXIT_NOT_READY,
+                           "give --addr with the members' addresses",
+                           "this member is not the leader%s%s",
+                           *failure->leader_address ? "; ask " : "", failure->leader_address));
     } else {
         finish(session,
-               report(session->cli, EXIT_FAILED, "check the current state before you try again",
-                      "cannot %s: %s: %s", session->what, failure->reason, failure->detail));
+               client_fail(session->client, EXIT_FAILED,
+                           "check the current state before you try again", "cannot %s: %s: %s",
+                           session->what, failure->reason, failure->detail));
     }
 }
 
 static void on_frame(struct client *client, void *argument, struct view frame)
 {
-    struct cli_session *session = argument;
+    struct client_session *session = argument;
     Tccp__AdminResponse *answer = (Tccp__AdminResponse *)protobuf_unpack(
         &tccp__admin_response__descriptor, frame, FRAME_SIZE_MAX);
 
     session->rejections = 0;
     if (!answer) {
-        finish(session, report(session->cli, EXIT_FAILED, "",
-                               "%s sent a response that cannot be parsed", client_address(client)));
+        finish(session,
+               client_fail(session->client, EXIT_FAILED, "",
+                           "%s sent a response that cannot be parsed", client_address(client)));
         return;
     }
     if (session->done || answer->tag != session->tag) {
@@ -334,16 +343,17 @@ static void on_frame(struct client *client, void *argument, struct view frame)
 
 static void on_relayed_frame(struct client *client, void *argument, struct view frame)
 {
-    struct cli_session *session = argument;
+    struct client_session *session = argument;
 
     if (!awaits_greeting(session)) {
         on_frame(client, session, frame);
-    } else if (host_dial_greet(&session->relay, client, frame)) {
+    } else if (session->relay->greet(session->relay, client, frame)) {
+        session->is_greeted = true;
         on_open(client, session, NULL);
     }
 }
 
-static enum exit_code report_distrust(const struct cli_session *session)
+static enum exit_code report_distrust(const struct client_session *session)
 {
     const enum refusal_code code = session->refusal.code;
     const char *hint = refusal_hint(code);
@@ -357,13 +367,13 @@ static enum exit_code report_distrust(const struct cli_session *session)
     } else if (code == REFUSAL_WRONG_PERIMETER) {
         hint = "`tccpctl config` shows the addresses and the pinned id";
     }
-    return report_refusal_with(session->cli, "trust the coordinator", &session->refusal, hint);
+    return client_refuse_with(session->client, "trust the coordinator", &session->refusal, hint);
 }
 
 static void on_failure(struct client *client, void *argument, enum status reason,
                        const char *detail, bool is_final)
 {
-    struct cli_session *session = argument;
+    struct client_session *session = argument;
 
     (void)is_final;
     if (session->needs_renewal) {
@@ -373,8 +383,8 @@ static void on_failure(struct client *client, void *argument, enum status reason
     session->failures++;
     session->rejections =
         reason == STATUS_UNTRUSTED && session->trusted ? session->rejections + 1 : 0;
-    if (session->cli->verbose) {
-        note(session->cli, "%s", detail);
+    if (session->client->verbose) {
+        client_note(session->client, "%s", detail);
     }
     stream_lose(session);
     if (session->done) {
@@ -383,20 +393,21 @@ static void on_failure(struct client *client, void *argument, enum status reason
     if (session->refusals >= session->addresses.count) {
         finish(session, report_distrust(session));
     } else if (session->rejections >= ROUNDS_MAX * session->addresses.count &&
-               !option_is_set(session->cli, "wait")) {
-        finish(session,
-               report(session->cli, EXIT_DENIED, "if the clocks agree, run `tccpctl user enroll`",
-                      "no member accepts the identity %s: %s", session->identity.path, detail));
+               !session->waits_for_members) {
+        finish(session, client_fail(session->client, EXIT_DENIED,
+                                    "if the clocks agree, run `tccpctl user enroll`",
+                                    "no member accepts the identity %s: %s", session->identity.path,
+                                    detail));
     } else if (session->sent && session->kind == SESSION_ONCE) {
-        finish(session,
-               report(session->cli, EXIT_FAILED, "check the current state before you try again",
-                      "the connection was lost before the answer came: %s", detail));
+        finish(session, client_fail(session->client, EXIT_FAILED,
+                                    "check the current state before you try again",
+                                    "the connection was lost before the answer came: %s", detail));
     } else if (!session->sent && session->failures >= ROUNDS_MAX * session->addresses.count &&
-               !session->waiting && !option_is_set(session->cli, "wait")) {
+               !session->waiting && !session->waits_for_members) {
         finish(
             session,
-            report(
-                session->cli, EXIT_NOT_READY,
+            client_fail(
+                session->client, EXIT_NOT_READY,
                 strncmp(client_address(client), "unix:", 5) == 0
                     ? "if no member runs on this machine, give the members' addresses with --addr "
                       "or TCCP_ADDR"
@@ -409,58 +420,81 @@ static void on_failure(struct client *client, void *argument, enum status reason
 static void on_relay_failure(struct client *client, void *argument, enum status reason,
                              const char *detail, bool is_final)
 {
-    struct cli_session *session = argument;
-    const bool waits = session->sent || session->waiting || option_is_set(session->cli, "wait");
+    struct client_session *session = argument;
+    const bool waits = session->sent || session->waiting || session->waits_for_members;
+    const enum exit_code result =
+        session->done ? EXIT_DONE
+                      : session->relay->on_failure(session->relay, reason, detail, waits);
 
-    if (host_dial_gives_up(&session->relay, reason, waits) && !session->done) {
-        finish(session, host_dial_report(&session->relay, detail));
+    session->is_greeted = false;
+    if (result != EXIT_DONE) {
+        finish(session, result);
     }
     on_failure(client, session, reason, detail, is_final);
 }
 
-static void time_is_up(struct cli_session *session)
+static void time_is_up(struct client_session *session)
 {
     if (session->waiting) {
         finish(session,
-               report(session->cli, EXIT_TIMED_OUT, session->waiting_hint, "%s%s%s",
-                      session->waiting, *session->detail ? "; last: " : "", session->detail));
+               client_fail(session->client, EXIT_TIMED_OUT, session->waiting_hint, "%s%s%s",
+                           session->waiting, *session->detail ? "; last: " : "", session->detail));
     } else if (session->sent && session->kind != SESSION_READ) {
         finish(session,
-               report(session->cli, EXIT_TIMED_OUT, "check the current state before you try again",
-                      "cannot %s: no answer in %u s; it may or may not have been done%s%s",
-                      session->what, session->cli->timeout_s, *session->detail ? "; last: " : "",
-                      session->detail));
+               client_fail(session->client, EXIT_TIMED_OUT,
+                           "check the current state before you try again",
+                           "cannot %s: no answer in %u s; it may or may not have been done%s%s",
+                           session->what, session_timeout_s(session),
+                           *session->detail ? "; last: " : "", session->detail));
     } else if (session->saw_no_leader) {
-        finish(session, report(session->cli, EXIT_NOT_READY,
-                               "run `tccpctl cluster status` on each member for details",
-                               "the cluster has no leader%s%s", *session->detail ? ": " : "",
-                               session->detail));
+        finish(session, client_fail(session->client, EXIT_NOT_READY,
+                                    "run `tccpctl cluster status` on each member for details",
+                                    "the cluster has no leader%s%s", *session->detail ? ": " : "",
+                                    session->detail));
     } else {
-        finish(session,
-               report(session->cli, EXIT_TIMED_OUT, "", "no answer in %u s%s%s",
-                      session->cli->timeout_s, *session->detail ? ": " : "", session->detail));
+        finish(session, client_fail(session->client, EXIT_TIMED_OUT, "", "no answer in %u s%s%s",
+                                    session_timeout_s(session), *session->detail ? ": " : "",
+                                    session->detail));
     }
 }
 
 static void on_timeout(uv_timer_t *timer)
 {
-    struct cli_session *session = timer->data;
+    struct client_session *session = timer->data;
 
     if (!session->done) {
         time_is_up(session);
     }
 }
 
-void session_restart_timeout(struct cli_session *session)
+void session_restart_timeout(struct client_session *session)
 {
     /* Writing to a slow reader may have taken longer than all of it. */
     uv_update_time(&session->loop);
     /* Again and again: between two questions nobody would hear of it. */
-    (void)uv_timer_start(&session->timer, on_timeout, (uint64_t)session->cli->timeout_s * 1000,
+    (void)uv_timer_start(&session->timer, on_timeout, (uint64_t)session_timeout_s(session) * 1000,
                          TIMEOUT_REPEAT_MS);
 }
 
-void session_begin_anew(struct cli_session *session)
+void session_set_timeout(struct client_session *session, unsigned timeout_s)
+{
+    if (!session->timeout_is_fixed) {
+        session->timeout_s = timeout_s;
+        session_restart_timeout(session);
+    }
+}
+
+unsigned session_timeout_s(const struct client_session *session)
+{
+    return session->timeout_s ?: session->client->timeout_s;
+}
+
+bool session_timeout_is_fixed(const struct client_session *session)
+{
+    return session->timeout_is_fixed;
+}
+
+void session_begin_anew(struct client_session *session)
 {
     session->server_session = session->number = 0;
     session_restart_timeout(session);
@@ -468,14 +502,14 @@ void session_begin_anew(struct cli_session *session)
 
 static void on_interruption_poll(uv_timer_t *timer)
 {
-    struct cli_session *session = timer->data;
+    struct client_session *session = timer->data;
 
-    if (!session->done && interruption_waits()) {
-        finish(session, report(session->cli, EXIT_FAILED, "", "interrupted"));
+    if (!session->done && client_is_cancelled(session->client)) {
+        finish(session, client_fail(session->client, EXIT_FAILED, "", "interrupted"));
     }
 }
 
-void session_heed_interruptions(struct cli_session *session, bool heeds)
+void session_heed_interruptions(struct client_session *session, bool heeds)
 {
     if (heeds) {
         (void)uv_timer_start(&session->interruption_timer, on_interruption_poll, 0,
@@ -485,9 +519,9 @@ void session_heed_interruptions(struct cli_session *session, bool heeds)
     }
 }
 
-static enum exit_code certificate_renew(struct cli_session *session);
+static enum exit_code certificate_renew(struct client_session *session);
 
-static void run_until_done(struct cli_session *session)
+static void run_until_done(struct client_session *session)
 {
     while (!session->done) {
         const enum exit_code exit_code =
@@ -503,7 +537,7 @@ static void run_until_done(struct cli_session *session)
 
 /* --- streams --- */
 
-enum exit_code session_stream(struct cli_session *session, const char *what,
+enum exit_code session_stream(struct client_session *session, const char *what,
                               const struct session_stream *stream)
 {
     session->what = what;
@@ -522,9 +556,9 @@ enum exit_code session_stream(struct cli_session *session, const char *what,
     return session->result;
 }
 
-void session_stream_send(struct cli_session *session, Tccp__AdminRequest *request)
+void session_stream_send(struct client_session *session, Tccp__AdminRequest *request)
 {
-    struct connection *connection = client_connection(session->client);
+    struct connection *connection = client_connection(session->transport);
     OWN(bytes) struct bytes frame = {0};
 
     request->tag = session->tag;
@@ -534,7 +568,7 @@ void session_stream_send(struct cli_session *session, Tccp__AdminRequest *reques
     }
 }
 
-void session_stream_end(struct cli_session *session, enum exit_code result)
+void session_stream_end(struct client_session *session, enum exit_code result)
 {
     if (!session->done) {
         finish(session, result);
@@ -542,27 +576,27 @@ void session_stream_end(struct cli_session *session, enum exit_code result)
     }
 }
 
-struct uv_loop_s *session_loop(struct cli_session *session)
+struct uv_loop_s *session_loop(struct client_session *session)
 {
     return &session->loop;
 }
 
 /* --- asking --- */
 
-void session_overlap(struct cli_session *session, void (*work)(void *argument), void *argument)
+void session_overlap(struct client_session *session, void (*work)(void *argument), void *argument)
 {
     session->overlapped = work;
     session->overlapped_argument = argument;
 }
 
 /* Sends the packed question and runs the loop until it is answered. */
-static enum exit_code ask(struct cli_session *session, enum session_kind kind,
+static enum exit_code ask(struct client_session *session, enum session_kind kind,
                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     request->tag = ++session->tag;
     bytes_free(&session->question);
     if (protobuf_pack(&request->base, FRAME_SIZE_MAX, &session->question) != STATUS_OK) {
-        return report_status(session->cli, "send a request", STATUS_TOO_LARGE);
+        return client_fail_status(session->client, "send a request", STATUS_TOO_LARGE);
     }
     session->kind = kind;
     session->asked = request->kind_case;
@@ -583,21 +617,22 @@ static enum exit_code ask(struct cli_session *session, enum session_kind kind,
 }
 
 /* A change needs a session that the coordinator knows: one for each run of the program. */
-static enum exit_code request_id_fill(struct cli_session *session, Tccp__RequestId *ret_id)
+static enum exit_code request_id_fill(struct client_session *session, Tccp__RequestId *ret_id)
 {
     Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     if (session->server_session == 0) {
         /* Asked twice it opens two sessions, which does no harm. */
-        CLI_TRY(ask(session, SESSION_READ, ADMIN_REQUEST(session_open, &open), &response));
+        CLIENT_TRY(ask(session, SESSION_READ, ADMIN_REQUEST(session_open, &open), &response));
         if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_SESSION_OPENED ||
             response->session_opened->session == 0) {
-            return report(session->cli, EXIT_FAILED, "", "the coordinator opened no session");
+            return client_fail(session->client, EXIT_FAILED, "",
+                               "the coordinator opened no session");
         }
         session->server_session = response->session_opened->session;
         if (session->role == ROLE_CUSTOMER) {
-            rollback_warn_of_suspicion(&session->expectation.perimeter_id,
+            rollback_warn_of_suspicion(session->client, &session->expectation.perimeter_id,
                                        response->session_opened->rollback_suspected_at_s);
         }
     }
@@ -606,7 +641,7 @@ static enum exit_code request_id_fill(struct cli_session *session, Tccp__Request
     return EXIT_DONE;
 }
 
-enum exit_code session_ask(struct cli_session *session, enum session_kind kind, const char *what,
+enum exit_code session_ask(struct client_session *session, enum session_kind kind, const char *what,
                            Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     Tccp__RequestId id = TCCP__REQUEST_ID__INIT;
@@ -629,61 +664,36 @@ enum exit_code session_ask(struct cli_session *session, enum session_kind kind, 
         request->id = NULL;
         /* A node was renewed meanwhile, say: nothing was changed, and the same is asked anew. */
     } while (session->moves > moves);
-    CLI_TRY(exit_code);
+    CLIENT_TRY(exit_code);
     if (session->trusted) {
-        CLI_TRY(remember(session->cli, &session->trust.root, &session->trust.seen));
+        CLIENT_TRY(remember(session->client, &session->trust.root, &session->trust.seen));
         /* A session can last for months, and connects again without reading the files. */
         session->expectation.memory.chain = session->trust.seen.chain;
     }
     if ((*ret_response)->kind_case != admin_request_response_kind(request)) {
-        return report(session->cli, EXIT_FAILED, "",
-                      "cannot %s: the coordinator sent an unexpected response", what);
+        return client_fail(session->client, EXIT_FAILED, "",
+                           "cannot %s: the coordinator sent an unexpected response", what);
     }
     return EXIT_DONE;
 }
 
-enum exit_code session_require_level(struct cli_session *session, const char *what, unsigned level,
-                                     const char *who_needs, const char *hint)
+enum exit_code session_require_level(struct client_session *session, const char *what,
+                                     unsigned level, const char *who_needs, const char *hint)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     const struct refusal refusal =
         refusal_make(REFUSAL_LEVEL, "%s command level %u", who_needs, level);
 
-    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
     return response->status->level >= level
                ? EXIT_DONE
-               : report_refusal_with(session->cli, what, &refusal, hint);
-}
-
-enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
-                        Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
-{
-    OWN(cli_session) struct cli_session *session = NULL;
-
-    CLI_TRY(cli_session_open(cli, false, &session));
-    return session_ask(session, kind, what, request, ret_response);
-}
-
-enum exit_code change_once(const struct cli *cli, const char *what, Tccp__AdminRequest *request)
-{
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-
-    CLI_TRY(ask_once(cli, SESSION_CHANGE, what, request, &response));
-    return done_show(cli, response->done);
+               : client_refuse_with(session->client, what, &refusal, hint);
 }
 
 /* --- opening and closing --- */
 
-static enum exit_code settings_load(struct cli_session *session, bool bare)
-{
-    CLI_TRY(setting_perimeter_id(session->cli, &session->expectation.perimeter_id));
-    CLI_TRY(remember_load(session->cli, &session->expectation.perimeter_id,
-                          &session->expectation.memory));
-    return identity_load(session->cli, bare, &session->identity);
-}
-
-static enum exit_code tls_open(struct cli_session *session)
+static enum exit_code tls_open(struct client_session *session)
 {
     static const char *const alpn[] = {ALPN_ADMIN, NULL};
     const struct view chain = bytes_view(&session->identity.certificate);
@@ -700,16 +710,17 @@ static enum exit_code tls_open(struct cli_session *session)
                },
                &session->tls) == STATUS_OK
                ? EXIT_DONE
-               : report(session->cli, EXIT_FAILED, "run `tccpctl user enroll`",
-                        "the certificate of %s does not match its key", session->identity.path);
+               : client_fail(session->client, EXIT_FAILED, "run `tccpctl user enroll`",
+                             "the certificate of %s does not match its key",
+                             session->identity.path);
 }
 
-static enum exit_code connect_start(struct cli_session *session)
+static enum exit_code connect_start(struct client_session *session)
 {
     enum status status;
 
     if (session->identity.key) {
-        CLI_TRY(tls_open(session));
+        CLIENT_TRY(tls_open(session));
     }
     status = client_open(
         &(struct client_config){
@@ -722,107 +733,107 @@ static enum exit_code connect_start(struct cli_session *session)
             .callbacks = {on_open, on_frame, on_failure},
             .argument = session,
         },
-        &session->client);
+        &session->transport);
 
-    return status == STATUS_OK ? EXIT_DONE : report_status(session->cli, "connect", status);
+    return status == STATUS_OK ? EXIT_DONE : client_fail_status(session->client, "connect", status);
 }
 
-static enum exit_code session_new(const struct cli *cli, struct cli_session **ret_session)
+static bool addresses_copy(const struct address_list *list, struct address_list *ret_copy)
 {
-    struct cli_session *session = calloc(1, sizeof *session);
+    size_t used = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const size_t size = strlen(list->items[i]) + 1;
+
+        if (size > sizeof ret_copy->text - used) {
+            return false;
+        }
+        ret_copy->items[ret_copy->count++] = memcpy(ret_copy->text + used, list->items[i], size);
+        used += size;
+    }
+    return true;
+}
+
+static enum exit_code session_start(struct client_session *session,
+                                    const struct address_list *addresses)
+{
+    if (session->relay) {
+        session->addresses.count = session->relay->address_count;
+        return session->relay->start(
+            session->relay, &session->loop,
+            &(struct client_callbacks){on_open, on_relayed_frame, on_relay_failure, NULL}, session,
+            &session->transport);
+    }
+    if (!addresses_copy(addresses, &session->addresses)) {
+        return client_fail_status(session->client, "connect", STATUS_TOO_LARGE);
+    }
+    if (session->identity.key) {
+        CLIENT_TRY(remember_load(session->client, &session->anchor, &session->expectation));
+    } else if (address_list_needs_identity(addresses)) {
+        return client_fail_usage(session->client, "no identity is given");
+    }
+    return connect_start(session);
+}
+
+bool address_list_needs_identity(const struct address_list *addresses)
+{
+    for (size_t i = 0; i < addresses->count; i++) {
+        if (strncmp(addresses->items[i], "unix:", 5) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum exit_code client_session_open(const struct client_context *client,
+                                   struct session_config *config,
+                                   struct client_session **ret_session)
+{
+    OWN(client_session) struct client_session *session = calloc(1, sizeof *session);
 
     if (!session || uv_loop_init(&session->loop) != 0) {
-        free(session);
-        (void)report_status(cli, "start", STATUS_NO_MEMORY);
+        free(TAKE(session));
+        identity_free(&config->identity);
+        if (config->relay) {
+            config->relay->close(config->relay);
+        }
+        (void)client_fail_status(client, "start", STATUS_NO_MEMORY);
         return EXIT_FAILED;
     }
-    session->cli = cli;
+    session->client = client;
+    session->relay = TAKE(config->relay);
+    session->identity = TAKE(config->identity);
+    session->anchor = config->anchor;
+    session->waits_for_members = config->waits_for_members;
+    session->timeout_is_fixed = config->timeout_is_fixed;
     (void)uv_timer_init(&session->loop, &session->timer);
     (void)uv_timer_init(&session->loop, &session->interruption_timer);
     session->timer.data = session->interruption_timer.data = session;
-    *ret_session = session;
-    return setting_addresses(cli, &session->addresses);
-}
-
-enum exit_code cli_session_open_relay(const struct cli *cli, const char *host,
-                                      const struct private_key *key,
-                                      struct cli_session **ret_session)
-{
-    OWN(cli_session) struct cli_session *session = NULL;
-
-    CLI_TRY(session_new(cli, &session));
-    session->is_relayed = true;
-    CLI_TRY(host_dial_prepare(&session->relay, cli, host, key, HOST_ALPN_RELAY));
-    session->addresses.count = session->relay.host.addresses.count;
-    CLI_TRY(host_dial_start(
-        &session->relay, &session->loop,
-        &(struct client_callbacks){on_open, on_relayed_frame, on_relay_failure, NULL}, session,
-        &session->client));
+    CLIENT_TRY(session_start(session, &config->addresses));
     session_restart_timeout(session);
     *ret_session = TAKE(session);
     return EXIT_DONE;
-}
-
-static enum exit_code session_open(const struct cli *cli, const char *address, bool bare,
-                                   struct cli_session **ret_session)
-{
-    OWN(cli_session) struct cli_session *session = NULL;
-    bool needs_tls = bare;
-
-    CLI_TRY(session_new(cli, &session));
-    if (address) {
-        session->addresses.items[0] = address;
-        session->addresses.count = 1;
-    }
-    for (size_t i = 0; i < session->addresses.count; i++) {
-        const char *host = address_relay_host(session->addresses.items[i]);
-
-        if (host) {
-            return session->addresses.count == 1
-                       ? cli_session_open_relay(cli, host, NULL, ret_session)
-                       : report_usage(cli, "relay:%s must be the only address", host);
-        }
-        needs_tls |= strncmp(session->addresses.items[i], "unix:", 5) != 0;
-    }
-    if (needs_tls) {
-        CLI_TRY(settings_load(session, bare));
-    }
-    CLI_TRY(connect_start(session));
-    session_restart_timeout(session);
-    *ret_session = TAKE(session);
-    return EXIT_DONE;
-}
-
-enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
-{
-    return session_open(cli, NULL, bare, ret_session);
-}
-
-enum exit_code cli_session_open_at(const struct cli *cli, const char *address,
-                                   struct cli_session **ret_session)
-{
-    return session_open(cli, address, false, ret_session);
 }
 
 /* This comes last, so that the remembered head covers what the command has done. The command's
  * result is decided by now, so a failure is not reported. */
-static void head_check(struct cli_session *session)
+static void head_check(struct client_session *session)
 {
-    const struct cli *cli = session->cli;
-    struct cli_failure ignored;
-    struct cli silent = *cli;
+    const struct client_context *client = session->client;
+    struct client_failure ignored;
+    struct client_context silent = *client;
 
     silent.failure = &ignored;
-    silent.timeout_s = HEAD_TIMEOUT_S;
-    session->cli = &silent;
+    session->timeout_s = HEAD_TIMEOUT_S;
+    session->client = &silent;
     session->overlapped = NULL;
     session_set_waiting(session, NULL, NULL);
     session_restart_timeout(session);
     rollback_check_head(&session->expectation.perimeter_id, session);
-    session->cli = cli;
+    session->client = client;
 }
 
-void cli_session_close(struct cli_session *session)
+void client_session_close(struct client_session *session)
 {
     if (session->role == ROLE_CUSTOMER && session->was_answered) {
         head_check(session);
@@ -830,13 +841,15 @@ void cli_session_close(struct cli_session *session)
     session->done = true;
     uv_close((uv_handle_t *)&session->timer, NULL);
     uv_close((uv_handle_t *)&session->interruption_timer, NULL);
-    if (session->client) {
-        client_close(session->client);
+    if (session->transport) {
+        client_close(session->transport);
     }
     (void)uv_run(&session->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&session->loop);
     tls_context_release(session->tls);
-    host_dial_free(&session->relay);
+    if (session->relay) {
+        session->relay->close(session->relay);
+    }
     identity_free(&session->identity);
     bytes_free(&session->question);
     free(session);
@@ -844,8 +857,8 @@ void cli_session_close(struct cli_session *session)
 
 /* --- certificates --- */
 
-enum exit_code session_enroll(struct cli_session *session, const char *what, struct bytes *ret_der,
-                              struct certificate *ret_certificate)
+enum exit_code session_enroll(struct client_session *session, const char *what,
+                              struct bytes *ret_der, struct certificate *ret_certificate)
 {
     Tccp__Enroll enroll = TCCP__ENROLL__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -853,9 +866,9 @@ enum exit_code session_enroll(struct cli_session *session, const char *what, str
     struct view der;
     enum status status;
 
-    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(enroll, &enroll), &response));
+    CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(enroll, &enroll), &response));
     if (!session->trusted) {
-        return report(session->cli, EXIT_UNTRUSTED, "", "the coordinator was not verified");
+        return client_fail(session->client, EXIT_UNTRUSTED, "", "the coordinator was not verified");
     }
     der = protobuf_view(response->enrolled->certificate);
     status = identity_check_certificate(&session->identity, &session->trust, der, ret_certificate,
@@ -865,45 +878,43 @@ enum exit_code session_enroll(struct cli_session *session, const char *what, str
     }
     return status == STATUS_OK
                ? EXIT_DONE
-               : report_either(session->cli, "accept the certificate that was issued", status,
-                               &refusal);
+               : client_fail_either(session->client, "accept the certificate that was issued",
+                                    status, &refusal);
 }
 
 /* Enrolls on a second connection. That borrows the key, so nobody types a passphrase twice. */
-static enum exit_code certificate_fetch(const struct cli_session *session, struct bytes *ret_der)
+static enum exit_code certificate_fetch(const struct client_session *session, struct bytes *ret_der)
 {
-    OWN(cli_session) struct cli_session *bare = NULL;
+    OWN(client_session) struct client_session *bare = NULL;
     struct certificate certificate;
-    enum exit_code exit_code;
+    struct session_config config = {
+        .addresses = session->addresses,
+        .anchor = session->anchor,
+        .identity = session->identity,
+        .waits_for_members = session->waits_for_members,
+    };
 
-    CLI_TRY(session_new(session->cli, &bare));
+    config.identity.borrows_key = true;
+    config.identity.certificate = (struct bytes){0};
+    CLIENT_TRY(identity_make_bare(session->client, &config.identity));
+    CLIENT_TRY(client_session_open(session->client, &config, &bare));
     bare->expectation = session->expectation;
-    bare->identity = session->identity;
-    bare->identity.certificate = (struct bytes){0};
-    session_restart_timeout(bare);
-    exit_code = identity_make_bare(session->cli, &bare->identity);
-    if (exit_code == EXIT_DONE) {
-        exit_code = connect_start(bare);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = session_enroll(bare, "renew the expired certificate", ret_der, &certificate);
-    }
-    bare->identity.key = NULL;
-    return exit_code;
+    session_set_timeout(bare, session->timeout_s);
+    return session_enroll(bare, "renew the expired certificate", ret_der, &certificate);
 }
 
 /* A user's certificate expires with each endorsement. The question that is out has not been sent on
  * this connection, and goes on with the new certificate. */
-static enum exit_code certificate_renew(struct cli_session *session)
+static enum exit_code certificate_renew(struct client_session *session)
 {
     struct bytes der = {0};
 
-    CLI_TRY(certificate_fetch(session, &der));
-    if (session->cli->verbose) {
-        note(session->cli, "renewed the certificate of %s", session->identity.path);
+    CLIENT_TRY(certificate_fetch(session, &der));
+    if (session->client->verbose) {
+        client_note(session->client, "renewed the certificate of %s", session->identity.path);
     }
-    identity_renew_certificate(session->cli, &session->identity, der);
-    client_close(TAKE(session->client));
+    identity_renew_certificate(session->client, &session->identity, der);
+    client_close(TAKE(session->transport));
     tls_context_release(TAKE(session->tls));
     session->needs_renewal = false;
     return connect_start(session);

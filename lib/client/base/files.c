@@ -1,4 +1,4 @@
-#include "cli/common/files.h"
+#include "lib/client/base/files.h"
 
 #include "lib/base/descriptor.h"
 
@@ -12,16 +12,16 @@
 #include <unistd.h>
 
 /* Up to size_max + 1 bytes into `data`. */
-static enum exit_code read_all(const struct cli *cli, const char *path, int fd, uint8_t *data,
-                               size_t size_max, size_t *ret_size)
+static enum exit_code read_all(const struct client_context *client, const char *path, int fd,
+                               uint8_t *data, size_t size_max, size_t *ret_size)
 {
     const ssize_t size = fd_read_all(fd, data, size_max + 1);
 
     if (size < 0) {
-        return report_errno(cli, "read", path);
+        return client_fail_errno(client, "read", path);
     }
     if ((size_t)size > size_max) {
-        return report(cli, EXIT_FAILED, "", "%s is larger than %zu bytes", path, size_max);
+        return client_fail(client, EXIT_FAILED, "", "%s is larger than %zu bytes", path, size_max);
     }
     *ret_size = (size_t)size;
     return EXIT_DONE;
@@ -33,54 +33,55 @@ static int file_open(const char *path)
                                   : open(path, O_RDONLY | O_CLOEXEC);
 }
 
-enum exit_code file_load(const struct cli *cli, const char *path, size_t size_max,
+enum exit_code file_load(const struct client_context *client, const char *path, size_t size_max,
                          struct bytes *ret_content)
 {
     OWN(fd) int file = file_open(path);
     OWN(bytes) struct bytes content = {0};
 
     if (file < 0) {
-        return report_errno(cli, "open", path);
+        return client_fail_errno(client, "open", path);
     }
     content.data = malloc(size_max + 1);
     if (!content.data) {
-        return report_status(cli, "read a file", STATUS_NO_MEMORY);
+        return client_fail_status(client, "read a file", STATUS_NO_MEMORY);
     }
-    CLI_TRY(read_all(cli, path, file, content.data, size_max, &content.size));
+    CLIENT_TRY(read_all(client, path, file, content.data, size_max, &content.size));
     *ret_content = TAKE(content);
     return EXIT_DONE;
 }
 
-enum exit_code file_load_text(const struct cli *cli, const char *path, size_t size_max,
-                              struct bytes *ret_text)
+enum exit_code file_load_text(const struct client_context *client, const char *path,
+                              size_t size_max, struct bytes *ret_text)
 {
     OWN(bytes) struct bytes saved = {0};
     struct text_error error;
 
-    CLI_TRY(file_load(cli, path, size_max, &saved));
+    CLIENT_TRY(file_load(client, path, size_max, &saved));
     return plain_text_decode(bytes_view(&saved), ret_text, &error) == STATUS_OK
                ? EXIT_DONE
-               : report_text(cli, path, &error);
+               : client_fail_text(client, path, &error);
 }
 
-enum exit_code file_load_secret(const struct cli *cli, const char *path, struct secret *ret_content)
+enum exit_code file_load_secret(const struct client_context *client, const char *path,
+                                struct secret *ret_content)
 {
     OWN(fd) int file = file_open(path);
     OWN(secret) struct secret content = {0}, exact = {0};
     size_t size;
 
     if (file < 0) {
-        return report_errno(cli, "open", path);
+        return client_fail_errno(client, "open", path);
     }
     if (secret_new(SECRET_SIZE_MAX, &content) != STATUS_OK) {
-        return report_status(cli, "read a file", STATUS_NO_MEMORY);
+        return client_fail_status(client, "read a file", STATUS_NO_MEMORY);
     }
-    CLI_TRY(read_all(cli, path, file, content.data, SECRET_SIZE_MAX - 1, &size));
+    CLIENT_TRY(read_all(client, path, file, content.data, SECRET_SIZE_MAX - 1, &size));
     if (size == 0) {
-        return report(cli, EXIT_FAILED, "", "%s is empty", path);
+        return client_fail(client, EXIT_FAILED, "", "%s is empty", path);
     }
     if (secret_copy((struct view){content.data, size}, &exact) != STATUS_OK) {
-        return report_status(cli, "read a file", STATUS_NO_MEMORY);
+        return client_fail_status(client, "read a file", STATUS_NO_MEMORY);
     }
     *ret_content = TAKE(exact);
     return EXIT_DONE;
@@ -133,17 +134,18 @@ static bool write_atomically(const char *path, mode_t mode, struct view content,
     return parent >= 0 && fsync(parent) == 0;
 }
 
-static enum exit_code write_file(const struct cli *cli, const char *path, mode_t mode,
+static enum exit_code write_file(const struct client_context *client, const char *path, mode_t mode,
                                  struct view content, bool may_exist)
 {
     struct stat info;
 
     if (may_exist && stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
-        return report(cli, EXIT_FAILED, "name a file",
-                      "cannot write %s: it is a directory, a device or a pipe", path);
+        return client_fail(client, EXIT_FAILED, "name a file",
+                           "cannot write %s: it is a directory, a device or a pipe", path);
     }
-    return write_atomically(path, mode, content, may_exist) ? EXIT_DONE
-                                                            : report_errno(cli, "write", path);
+    return write_atomically(path, mode, content, may_exist)
+               ? EXIT_DONE
+               : client_fail_errno(client, "write", path);
 }
 
 bool file_try_store(const char *path, mode_t mode, struct view content)
@@ -151,12 +153,13 @@ bool file_try_store(const char *path, mode_t mode, struct view content)
     return write_atomically(path, mode, content, true);
 }
 
-enum exit_code file_store(const struct cli *cli, const char *path, mode_t mode, struct view content)
+enum exit_code file_store(const struct client_context *client, const char *path, mode_t mode,
+                          struct view content)
 {
-    return write_file(cli, path, mode, content, true);
+    return write_file(client, path, mode, content, true);
 }
 
-enum exit_code file_store_message(const struct cli *cli, const char *path,
+enum exit_code file_store_message(const struct client_context *client, const char *path,
                                   const ProtobufCMessageDescriptor *kind, struct view content)
 {
     enum { PRESENT_SIZE_MAX = 256 << 20 };
@@ -167,39 +170,40 @@ enum exit_code file_store_message(const struct cli *cli, const char *path,
         info.st_size > 0) {
         ProtobufCMessage *older;
 
-        CLI_TRY(file_load(cli, path, PRESENT_SIZE_MAX, &present));
+        CLIENT_TRY(file_load(client, path, PRESENT_SIZE_MAX, &present));
         older = protobuf_unpack_strict(kind, bytes_view(&present), present.size);
         if (!older) {
-            return report(cli, EXIT_FAILED, "name another file, or remove this one",
-                          "cannot write %s: it exists already, and is a different kind of file",
-                          path);
+            return client_fail(
+                client, EXIT_FAILED, "name another file, or remove this one",
+                "cannot write %s: it exists already, and is a different kind of file", path);
         }
         protobuf_c_message_free_unpacked(older, NULL);
     }
-    return file_store(cli, path, 0644, content);
+    return file_store(client, path, 0644, content);
 }
 
-enum exit_code file_create(const struct cli *cli, const char *path, mode_t mode,
+enum exit_code file_create(const struct client_context *client, const char *path, mode_t mode,
                            struct view content)
 {
-    return write_file(cli, path, mode, content, false);
+    return write_file(client, path, mode, content, false);
 }
 
-enum exit_code file_rewrite(const struct cli *cli, const char *path, struct view content)
+enum exit_code file_rewrite(const struct client_context *client, const char *path,
+                            struct view content)
 {
     char target[PATH_MAX];
     struct stat info;
 
     return realpath(path, target) && stat(target, &info) == 0
-               ? file_store(cli, target, info.st_mode & 0777, content)
-               : file_create(cli, path, 0644, content);
+               ? file_store(client, target, info.st_mode & 0777, content)
+               : file_create(client, path, 0644, content);
 }
 
-enum exit_code folder_make(const struct cli *cli, const char *path)
+enum exit_code folder_make(const struct client_context *client, const char *path)
 {
     return mkdir(path, 0700) == 0 || errno == EEXIST
                ? EXIT_DONE
-               : report_errno(cli, "create the directory", path);
+               : client_fail_errno(client, "create the directory", path);
 }
 
 void folders_make(const char *path)

@@ -1,4 +1,4 @@
-#include "cli/common/request.h"
+#include "lib/client/base/request.h"
 
 #include "lib/base/status.h"
 

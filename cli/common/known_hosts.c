@@ -1,6 +1,5 @@
-#include "cli/host/known_hosts.h"
+#include "cli/common/known_hosts.h"
 
-#include "cli/common/files.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/host/host_commands.h"
@@ -8,6 +7,7 @@
 #include "lib/appliance/host_access.h"
 #include "lib/base/ip.h"
 #include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/daemon/config_file.h"
 
 #include <dirent.h>

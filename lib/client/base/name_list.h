@@ -1,6 +1,6 @@
 /* Names for people, as in "data, logs". Pure. */
-#ifndef TCCP_CLI_NAME_LIST_H
-#define TCCP_CLI_NAME_LIST_H
+#ifndef TCCP_CLIENT_NAME_LIST_H
+#define TCCP_CLIENT_NAME_LIST_H
 
 #include "lib/protocol/disk/disk_state.h"
 

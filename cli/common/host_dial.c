@@ -1,6 +1,6 @@
-#include "cli/host/host_dial.h"
+#include "cli/common/host_dial.h"
 
-#include "cli/common/identity.h"
+#include "cli/common/connect.h"
 
 #include "lib/appliance/host_access.h"
 #include "lib/base/protobuf.h"

@@ -1,9 +1,7 @@
-#include "cli/common/rollback_memory.h"
-
-#include "cli/common/files.h"
-#include "cli/common/settings.h"
+#include "lib/client/session/rollback_memory.h"
 
 #include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
 #include "lib/protocol/audit/audit_head.h"
 
 #include <inttypes.h>
@@ -12,13 +10,14 @@
 
 enum { SUFFIX_SIZE = 32 };
 
-static bool path_of(const struct digest *perimeter_id, const char *suffix, char ret_path[PATH_MAX])
+static bool path_of(const struct client_context *client, const struct digest *perimeter_id,
+                    const char *suffix, char ret_path[PATH_MAX])
 {
     char id_text[PERIMETER_ID_TEXT_SIZE], name[PERIMETER_ID_TEXT_SIZE + SUFFIX_SIZE];
 
     perimeter_id_print(perimeter_id, id_text);
     (void)snprintf(name, sizeof name, "%s.%s", id_text, suffix);
-    return path_of_state(name, PATH_MAX, ret_path);
+    return client_state_path(client, name, ret_path);
 }
 
 static bool store(const char *path, struct view content)
@@ -27,20 +26,21 @@ static bool store(const char *path, struct view content)
     return file_try_store(path, 0600, content);
 }
 
-void rollback_warn_of_suspicion(const struct digest *perimeter_id, uint64_t suspected_at_s)
+void rollback_warn_of_suspicion(const struct client_context *client,
+                                const struct digest *perimeter_id, uint64_t suspected_at_s)
 {
     char suffix[SUFFIX_SIZE], path[PATH_MAX];
     bool has_path;
 
     (void)snprintf(suffix, sizeof suffix, "rollback-%" PRIu64, suspected_at_s);
-    has_path = path_of(perimeter_id, suffix, path);
+    has_path = path_of(client, perimeter_id, suffix, path);
     if (suspected_at_s == 0 || (has_path && file_exists(path))) {
         return;
     }
-    (void)fprintf(stderr,
-                  "warning: the coordinator may have been rolled back at %s; check that your last "
-                  "changes before then are still in effect\n",
-                  time_show(suspected_at_s).text);
+    client_alert(client, "rollback-suspected",
+                 "the coordinator may have been rolled back at %s; check that your last "
+                 "changes before then are still in effect",
+                 time_show(suspected_at_s).text);
     if (has_path) {
         (void)store(path, view_string(""));
     }
@@ -50,8 +50,7 @@ void rollback_warn_of_suspicion(const struct digest *perimeter_id, uint64_t susp
 static bool head_load(const struct digest *perimeter_id, const char *path, struct bytes *ret_bytes,
                       struct audit_head *ret_head)
 {
-    struct cli_failure ignored;
-    const struct cli silent = {.failure = &ignored};
+    const struct client_context silent = {.quiet = true};
 
     return file_load(&silent, path, AUDIT_HEAD_SIZE_MAX, ret_bytes) == EXIT_DONE &&
            audit_head_check(bytes_view(ret_bytes), perimeter_id, ret_head, NULL) == STATUS_OK;
@@ -66,7 +65,7 @@ static bool continues(const struct audit_head *head, const struct audit_head *kn
 }
 
 /* Returns true if the log does not continue the remembered head. */
-static bool head_follow(const struct digest *perimeter_id, struct cli_session *session,
+static bool head_follow(const struct digest *perimeter_id, struct client_session *session,
                         const char *path, const char *lost_path)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -96,16 +95,18 @@ static bool head_follow(const struct digest *perimeter_id, struct cli_session *s
     return is_lost;
 }
 
-void rollback_check_head(const struct digest *perimeter_id, struct cli_session *session)
+void rollback_check_head(const struct digest *perimeter_id, struct client_session *session)
 {
+    const struct client_context *client = session_context(session);
     char path[PATH_MAX], lost_path[PATH_MAX];
 
-    if (path_of(perimeter_id, "head", path) && path_of(perimeter_id, "head.lost", lost_path) &&
+    if (path_of(client, perimeter_id, "head", path) &&
+        path_of(client, perimeter_id, "head.lost", lost_path) &&
         (head_follow(perimeter_id, session, path, lost_path) || file_exists(lost_path))) {
-        (void)fprintf(stderr,
-                      "warning: the audit log has lost entries that this machine has seen, so "
-                      "recent changes may be undone. Check your VMs and tell the key holders; "
-                      "then move the signed evidence in %s elsewhere\n",
-                      lost_path);
+        client_alert(client, "audit-entries-lost",
+                     "the audit log has lost entries that this machine has seen, so "
+                     "recent changes may be undone. Check your VMs and tell the key holders; "
+                     "then move the signed evidence in %s elsewhere",
+                     lost_path);
     }
 }

@@ -6,16 +6,17 @@
  * - The warnings also appear with -q.
  * - The head is kept apart from that of the `audit` commands, which refuse a log that lost entries.
  */
-#ifndef TCCP_CLI_ROLLBACK_MEMORY_H
-#define TCCP_CLI_ROLLBACK_MEMORY_H
+#ifndef TCCP_CLIENT_ROLLBACK_MEMORY_H
+#define TCCP_CLIENT_ROLLBACK_MEMORY_H
 
-#include "cli/common/session.h"
+#include "lib/client/session/session.h"
 
 /* Warns once of each suspicion that the coordinator has recorded. The time 0 means none. */
-void rollback_warn_of_suspicion(const struct digest *perimeter_id, uint64_t suspected_at_s);
+void rollback_warn_of_suspicion(const struct client_context *client,
+                                const struct digest *perimeter_id, uint64_t suspected_at_s);
 
 /* Compares the audit log with the remembered head, and remembers the present one. A head that the
  * log does not continue is kept, and causes a warning until the user removes it. */
-void rollback_check_head(const struct digest *perimeter_id, struct cli_session *session);
+void rollback_check_head(const struct digest *perimeter_id, struct client_session *session);
 
 #endif

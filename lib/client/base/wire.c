@@ -1,4 +1,4 @@
-#include "cli/common/wire.h"
+#include "lib/client/base/wire.h"
 
 #include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/disk/disk_state.h"

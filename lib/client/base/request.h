@@ -4,8 +4,8 @@
  * Invariant: the kind of a request always matches the field that holds its message, because both
  * come from the one name that is given to ADMIN_REQUEST().
  */
-#ifndef TCCP_CLI_REQUEST_H
-#define TCCP_CLI_REQUEST_H
+#ifndef TCCP_CLIENT_REQUEST_H
+#define TCCP_CLIENT_REQUEST_H
 
 #include "proto/admin.pb-c.h"
 

@@ -1,4 +1,4 @@
-#include "cli/common/size_text.h"
+#include "lib/client/base/size_text.h"
 
 #include <ctype.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* Numbers and sizes as people write them. Pure. */
-#ifndef TCCP_CLI_SIZE_TEXT_H
-#define TCCP_CLI_SIZE_TEXT_H
+#ifndef TCCP_CLIENT_SIZE_TEXT_H
+#define TCCP_CLIENT_SIZE_TEXT_H
 
 #include "lib/base/status.h"
 

@@ -6,7 +6,7 @@
 #ifndef TCCP_CLI_HOST_DIAL_H
 #define TCCP_CLI_HOST_DIAL_H
 
-#include "cli/host/known_hosts.h"
+#include "cli/common/known_hosts.h"
 
 #include "lib/base/text.h"
 #include "lib/transport/client.h"

@@ -6,8 +6,8 @@
  * never an error, because a newer member may send it. Each enum of this file lists only the values
  * that tccpctl acts on. To show a state, print the original text.
  */
-#ifndef TCCP_CLI_WIRE_H
-#define TCCP_CLI_WIRE_H
+#ifndef TCCP_CLIENT_WIRE_H
+#define TCCP_CLIENT_WIRE_H
 
 #include "lib/base/refusal.h"
 #include "lib/crypto/x509.h"

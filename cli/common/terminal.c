@@ -1,0 +1,227 @@
+/*
+ * Shows the client library's events on standard error, and asks its questions.
+ *
+ * Invariant: a held event is always printed, before a question or when the command ends.
+ */
+#include "cli/common/cli.h"
+#include "cli/common/settings.h"
+#include "cli/common/value.h"
+
+#include "lib/image/tool.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+struct held_events {
+    struct writer text;             /* for a command that succeeds */
+    struct value *warnings, *notes; /* for a command that fails */
+    struct value *document;         /* the latest failure, or NULL */
+};
+
+static struct cli *terminal_of(const struct cli *cli)
+{
+    return cli->client.listener.argument;
+}
+
+void cli_hold_events(struct cli *cli)
+{
+    /* A person needs messages at once, and so does the reader of a command that never ends. */
+    if (cli->format != FORMAT_JSON || isatty(STDERR_FILENO) || cli->client.verbose ||
+        option_is_set(cli, "follow") || option_is_set(cli, "watch")) {
+        return;
+    }
+    cli->held = malloc(sizeof *cli->held);
+    if (cli->held) {
+        *cli->held = (struct held_events){writer_new(SIZE_MAX), value_list(), value_list(), NULL};
+    }
+}
+
+static void held_print(struct held_events held)
+{
+    OWN(value) struct value *document = held.document ?: value_object();
+    OWN(writer) struct writer text = held.text;
+
+    value_set(document, "warnings", held.warnings);
+    value_set(document, "notes", held.notes);
+    if (held.document) {
+        value_print_json(document, stderr);
+    } else if (text.size > 0) {
+        (void)fwrite(text.data, 1, text.size, stderr);
+    }
+}
+
+void cli_release_events(const struct cli *cli)
+{
+    struct held_events *held = TAKE(terminal_of(cli)->held);
+
+    if (held) {
+        held_print(*held);
+        free(held);
+    }
+}
+
+static struct value *event_value(const struct client_event *event)
+{
+    struct value *object = value_object();
+
+    value_set_string(object, "code", event->code);
+    value_set_string(object, "message", event->text);
+    return object;
+}
+
+static void failure_print_json(const struct cli *cli, const struct client_event *event,
+                               const char *hint)
+{
+    OWN(value) struct value *document = value_object();
+    struct value *error = event_value(event);
+
+    value_set_string(error, "hint", hint);
+    value_set(document, "error", error);
+    if (cli->held) {
+        struct value *previous = cli->held->document;
+
+        cli->held->document = document;
+        document = previous;
+    }
+    if (document) {
+        value_print_json(document, stderr);
+    }
+}
+
+static void failure_print(const struct cli *cli, const struct client_event *event)
+{
+    const char *hint = event->hint;
+    char help[128] = "see `tccpctl help`";
+
+    if (cli->command) {
+        (void)snprintf(help, sizeof help, "see `tccpctl help %s%s%s`", cli->command->noun,
+                       cli->command->verb ? " " : "", cli->command->verb ?: "");
+    }
+    if (!hint && strcmp(event->code, "usage") == 0) {
+        hint = help;
+    }
+    if (cli->format == FORMAT_JSON) {
+        failure_print_json(cli, event, hint);
+        return;
+    }
+    (void)fprintf(stderr, "tccpctl: %s\n", event->text);
+    if (hint && *hint) {
+        (void)fprintf(stderr, "hint: %s\n", hint);
+    }
+}
+
+static void on_progress(void *argument, const char *line)
+{
+    struct cli *cli = argument;
+
+    if (cli->progress_length > 0) {
+        (void)fprintf(stderr, "%*s\r", TAKE(cli->progress_length), "");
+    }
+    if (line && isatty(STDERR_FILENO)) {
+        /* The cursor returns to the start of the line. The spaces are for the echo of Ctrl-C. */
+        cli->progress_length = fprintf(stderr, "  %s\r", line) - 1;
+    }
+}
+
+static void on_event(void *argument, const struct client_event *event)
+{
+    const char *prefix = event->kind == CLIENT_WARNING ? "warning: " : "";
+    struct cli *cli = argument;
+
+    on_progress(cli, NULL);
+    if (event->kind == CLIENT_FAILURE) {
+        failure_print(cli, event);
+    } else if (!cli->held) {
+        (void)fprintf(stderr, "%s%s\n", prefix, event->text);
+    } else {
+        writer_format(&cli->held->text, "%s%s\n", prefix, event->text);
+        value_add(event->code ? cli->held->warnings : cli->held->notes,
+                  event->code ? event_value(event) : value_string(event->text));
+    }
+}
+
+/* Changed only while on_interrupt() is not the handler. */
+static const char *interrupt_hint;
+
+static void say(const char *text)
+{
+    (void)!write(STDERR_FILENO, text, strlen(text));
+}
+
+static void on_interrupt(int number)
+{
+    say("\ntccpctl: interrupted\nhint: ");
+    say(interrupt_hint);
+    say("\n");
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+static void on_waiting(UNUSED void *argument, const char *hint)
+{
+    struct sigaction before;
+
+    /* What is ignored, as in a shell's background, stays so. */
+    if (sigaction(SIGINT, NULL, &before) != 0 ||
+        (before.sa_handler != SIG_DFL && before.sa_handler != on_interrupt)) {
+        return;
+    }
+    (void)signal(SIGINT, SIG_DFL);
+    interrupt_hint = hint;
+    if (hint && *hint) {
+        (void)signal(SIGINT, on_interrupt);
+    }
+}
+
+enum exit_code confirm(const struct cli *cli, const char *question)
+{
+    char answer[16] = "";
+
+    if (cli->assume_yes) {
+        return EXIT_DONE;
+    }
+    if (!isatty(STDIN_FILENO)) {
+        return report_usage(cli, "%s? There is no terminal to confirm this on: pass --yes",
+                            question);
+    }
+    cli_release_events(cli);
+    (void)fprintf(stderr, "%s? [y/N] ", question);
+    if (!fgets(answer, sizeof answer, stdin) ||
+        (strcasecmp(answer, "y\n") != 0 && strcasecmp(answer, "yes\n") != 0)) {
+        return report(cli, EXIT_FAILED, "", "nothing was done");
+    }
+    return EXIT_DONE;
+}
+
+bool can_ask(const struct cli *cli)
+{
+    return !cli->assume_yes && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
+
+static bool has_person(void *argument)
+{
+    return can_ask(argument);
+}
+
+static enum exit_code on_question(void *argument, const char *question)
+{
+    return confirm(argument, question);
+}
+
+static bool is_cancelled(UNUSED void *argument)
+{
+    return interruption_waits();
+}
+
+void cli_connect_terminal(struct cli *cli)
+{
+    cli->client.listener = (struct client_listener){
+        on_event, on_progress, on_waiting, has_person, on_question, is_cancelled, cli};
+    if (!path_of_state("", sizeof cli->client.state_directory, cli->client.state_directory)) {
+        cli->client.state_directory[0] = '\0';
+    }
+}

@@ -1,0 +1,20 @@
+# The customer's operations, for tccpctl and tccp-web.
+LINK_CLIENT = lib/client/libclient.a lib/disk/libdisk.a lib/image/libimage.a lib/policy/libpolicy.a $(LINK_OBJECTS) \
+	lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
+noinst_LIBRARIES += lib/client/libclient.a
+lib_client_libclient_a_SOURCES = \
+	%D%/base/context.c %D%/base/context.h \
+	%D%/base/files.c %D%/base/files.h \
+	%D%/base/identity.c %D%/base/identity.h \
+	%D%/base/key_file.c %D%/base/key_file.h \
+	%D%/base/meter.c %D%/base/meter.h \
+	%D%/base/name_list.h \
+	%D%/base/remember.c %D%/base/remember.h \
+	%D%/base/request.c %D%/base/request.h \
+	%D%/base/size_text.c %D%/base/size_text.h \
+	%D%/base/wire.c %D%/base/wire.h \
+	%D%/session/progress.c %D%/session/progress.h \
+	%D%/session/rollback_memory.c %D%/session/rollback_memory.h \
+	%D%/session/session.c %D%/session/session.h \
+	%D%/session/trust.c %D%/session/trust.h
+lib_client_libclient_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)

@@ -1,0 +1,24 @@
+/*
+ * Fetches and verifies the perimeter's signed documents.
+ *
+ * Invariant: an accepted bundle is remembered, so that no older one is accepted afterwards.
+ */
+#ifndef TCCP_CLIENT_TRUST_H
+#define TCCP_CLIENT_TRUST_H
+
+#include "lib/client/session/session.h"
+
+/* Fetches the bundle in force, without verifying it. */
+enum exit_code bundle_ask(struct client_session *session, struct bytes *ret_bytes);
+/* The same for the statement on closed members, which is empty if there is none. */
+enum exit_code closed_members_ask(struct client_session *session, struct bytes *ret_bytes);
+
+/* The expectation comes from remember_load(). */
+enum exit_code bundle_accept(const struct client_context *client, const char *what,
+                             struct view bytes, const struct bundle_expectation *expectation,
+                             struct bundle **ret_bundle);
+/* The same with the trust anchor of a session over the network. */
+enum exit_code session_verify_bundle(const struct client_session *session, const char *what,
+                                     struct view bytes, struct bundle **ret_bundle);
+
+#endif
