@@ -81,4 +81,6 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/vm_box.c %D%/vm/vm_box.h \
 	%D%/vm/vm_keys.c %D%/vm/vm_keys.h \
 	%D%/vm/vm_secret.c %D%/vm/vm_secret.h \
+	%D%/vm/vm_spec.c %D%/vm/vm_spec.h \
+	%D%/vm/vm_spec_forms.c %D%/vm/vm_spec_forms.h \
 	%D%/vm/vtpm.c %D%/vm/vtpm.h

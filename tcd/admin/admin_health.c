@@ -181,6 +181,7 @@ static void answer(struct admin_call *call, const struct vm *vm,
     reply.message.policy = protobuf_data(bytes_view(&reply.policy));
     if (!digest_is_zero(&vm->health.profile.digest)) {
         reply.message.profile = protobuf_data(digest_view(&vm->health.profile.digest));
+        reply.message.profile_mac = protobuf_data(digest_view(&vm->health.profile.mac));
     }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH;
     response.vm_health = &reply.message;

@@ -5,15 +5,27 @@
  *     format (u8) = 1 | LaunchPolicy | firewall | count (u8) | networks    each behind its size
  * (u16)
  *
- * Format 2 is the same, for a VM that had a vTPM.
+ * Format 2 is the same, for a VM that had a vTPM. Format 3 is only for a VM with a later machine
+ * option, and ends with the whole set (u32).
  */
 #ifndef TCCP_PROTOCOL_BACKUP_SETTINGS_H
 #define TCCP_PROTOCOL_BACKUP_SETTINGS_H
 
-#include "lib/protocol/vm/guest_setup.h"
-#include "lib/protocol/vm/launch_policy.h"
+#include "lib/protocol/vm/vm_spec.h"
 
 enum { BACKUP_SETTINGS_SIZE_MAX = 16 * 1024 }; /* bytes, of the box */
+
+/* The nonce must be fresh. */
+WARN_UNUSED enum status backup_spec_seal(const struct vm_spec *spec, struct view image_key,
+                                         const struct digest *image,
+                                         const uint8_t nonce[AEAD_NONCE_SIZE],
+                                         struct bytes *ret_box);
+/* Replaces those settings of *spec that the box holds. STATUS_UNTRUSTED: it was changed, or belongs
+ * to another image or key. STATUS_MALFORMED: it needs a later release. */
+WARN_UNUSED enum status backup_spec_open(struct view box, struct view image_key,
+                                         const struct digest *image, struct vm_spec *spec);
+/* The same for the plaintext. */
+WARN_UNUSED enum status backup_spec_parse(struct view bytes, struct vm_spec *spec);
 
 struct backup_settings {
     struct launch_policy policy;

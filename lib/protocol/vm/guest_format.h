@@ -6,6 +6,7 @@
 #define TCCP_PROTOCOL_GUEST_FORMAT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 enum {
     GUEST_VERSION_FIRST = 1,
@@ -40,6 +41,15 @@ enum guest_feature {
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)
 {
     return version >= (unsigned)feature;
+}
+
+/* Optional parts of a machine. A set of these bits is signed, stored and sent as one number. */
+enum machine_option { MACHINE_VTPM = 1 };
+
+/* The set that a format can have. That of a released format never grows. */
+static inline uint32_t guest_format_options(unsigned version)
+{
+    return guest_format_has(version, FEATURE_VTPM) ? MACHINE_VTPM : 0;
 }
 
 /* Orders and the state name the version only from 3 on, so that older programs can read them for

@@ -113,6 +113,9 @@ Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,
     message->allow = message_string(setup->allow);
     message->disk_size = setup->disk_size;
     message->disk_lasts = setup->disk_lasts;
+    message->machine_options = setup->machine.options;
+    message->vcpu_count = setup->machine.vcpu_count;
+    message->memory_size = setup->machine.memory_size;
     return message;
 }
 
@@ -131,6 +134,20 @@ static bool owners_are_good(const Tccp__GuestSetup *message)
     return (message->n_owners == 1 && owner_is_good(owners[0])) ||
            (message->n_owners == 2 && owner_is_good(owners[0]) && owner_is_good(owners[1]) &&
             !view_equal(protobuf_view(owners[0]->key), protobuf_view(owners[1]->key)));
+}
+
+static struct vm_machine machine_of(const Tccp__GuestSetup *message)
+{
+    return (struct vm_machine){.options = message->machine_options,
+                               .vcpu_count = message->vcpu_count,
+                               .memory_size = message->memory_size};
+}
+
+static bool machine_is_good(struct vm_machine machine)
+{
+    return vm_machine_is_signed(&machine)
+               ? (machine.options & ~guest_format_options(GUEST_VERSION_LATEST)) == 0
+               : !machine.options && !machine.vcpu_count && !machine.memory_size;
 }
 
 /* The field that is wrong, or NULL. */
@@ -161,7 +178,7 @@ static const char *find_fault(const Tccp__GuestSetup *message)
         (message->disk_lasts && !disk_size_is_good(message->disk_size))) {
         return "disk_size";
     }
-    return NULL;
+    return machine_is_good(machine_of(message)) ? NULL : "machine_options";
 }
 
 enum status guest_setup_of_message(const Tccp__GuestSetup *message, struct guest_setup **ret_setup,
@@ -192,6 +209,7 @@ enum status guest_setup_of_message(const Tccp__GuestSetup *message, struct guest
     strcpy(setup->allow, message->allow);
     setup->disk_size = message->disk_size;
     setup->disk_lasts = message->disk_lasts;
+    setup->machine = machine_of(message);
     *ret_setup = TAKE(setup);
     return STATUS_OK;
 }

@@ -12,6 +12,7 @@
 #include "lib/base/firewall.h"
 #include "lib/crypto/hpke.h"
 #include "lib/protocol/net/guest_card.h"
+#include "lib/protocol/vm/guest_format.h"
 #include "lib/protocol/vm/vm_box.h"
 #include "lib/protocol/vm/vm_secret.h"
 
@@ -22,6 +23,17 @@ struct guest_owner {
     struct bytes envelope;
 };
 
+struct vm_machine {
+    uint64_t memory_size; /* bytes; 0: the image's */
+    uint32_t vcpu_count;  /* 0: the image's */
+    uint32_t options;     /* a set of enum machine_option */
+};
+/* Whether it has an option that release 0.3 lacks, and so belongs in the signed request. */
+static inline bool vm_machine_is_signed(const struct vm_machine *machine)
+{
+    return (machine->options & ~(uint32_t)MACHINE_VTPM) != 0;
+}
+
 struct guest_setup {
     unsigned owner_count; /* cust_sign, then the second key if there is one */
     struct guest_owner owners[GUEST_OWNER_COUNT_MAX];
@@ -31,6 +43,7 @@ struct guest_setup {
     char allow[FIREWALL_TEXT_LENGTH_MAX + 1]; /* as firewall_show() writes it */
     uint64_t disk_size;                       /* bytes, as the guest sees it; 0: not known */
     bool disk_lasts;                          /* then disk_size_is_good(disk_size) */
+    struct vm_machine machine;                /* zeroes unless vm_machine_is_signed() */
 };
 /* Of one on the heap; NULL is ignored. */
 void guest_setup_free(struct guest_setup *setup);

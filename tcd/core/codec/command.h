@@ -271,7 +271,19 @@ struct guest_traits {
     bool vtpm;                /* only with a persistent disk and FEATURE_VTPM */
     bool image_has_disks;     /* its manifest names second disks, whether or not it has them */
     uint32_t version;         /* of guest_version_to_field() */
+    uint32_t later_options;   /* the machine options other than the vTPM */
 };
+/* Level 7 stores the vTPM in a field of its own. These two convert a set of enum machine_option. */
+static inline uint32_t guest_traits_options(const struct guest_traits *traits)
+{
+    return traits->later_options | (traits->vtpm ? MACHINE_VTPM : 0);
+}
+
+static inline void guest_traits_set_options(struct guest_traits *traits, uint32_t options)
+{
+    traits->vtpm = options & MACHINE_VTPM;
+    traits->later_options = options & ~(uint32_t)MACHINE_VTPM;
+}
 
 /* Without a firewall's text there is none: the VM is of guest version 1. */
 struct guest_launch {

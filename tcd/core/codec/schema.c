@@ -240,6 +240,7 @@ static LAYOUT(guest_traits, struct guest_traits,
     VALUE(disk_lasts, disk_lasts),
     VALUE(image_has_disks, image_has_disks),
     VALUE(vtpm, vtpm),
+    VALUE(machine_options, later_options),
     VALUE_IN(guest_version, version, 0, GUEST_VERSION_LATEST));
 
 static LAYOUT(disk_state, struct disk_state,

@@ -1,0 +1,173 @@
+#include "lib/protocol/vm/vm_spec.h"
+
+#include <ctype.h>
+#include <stddef.h>
+#include <string.h>
+
+#define MEMBER(kind, member) .type = (kind), .offset = offsetof(struct vm_spec, member)
+#define MACHINE_OPTION(name, bit)                                                                  \
+    .key = (name), .off_key = "no-" name, .type = VM_FIELD_OPTION, .option = (bit), .is_fixed = true
+#define NOT_IN_BACKUPS(sentence) .lost_on = VM_PATH_IMPORT | VM_PATH_COPY, .loss = (sentence)
+
+/* clang-format off */
+const struct vm_field vm_fields[] = {
+    {"name", "NAME", "the VM's name, unique among your VMs; it can have letters, digits and - _ . @",
+     .type = VM_FIELD_NAME, .json_key = "name",
+     /* There is nothing to tell, because both commands demand a new name. */
+     NOT_IN_BACKUPS(NULL)},
+    {"network", "NETWORK", "add a NIC on this network; repeatable up to 8 times",
+     .type = VM_FIELD_NETWORKS, .json_key = "networks", .format = FEATURE_SETUP,
+     .is_repeatable = true},
+    {"allow", "RULES", "the inbound firewall rules, as for `vm allow` (default: tcp/22)",
+     .type = VM_FIELD_FIREWALL, .json_key = "allow", .format = FEATURE_SETUP,
+     .is_repeatable = true},
+    {"ssh-key", "FILE", "SSH public keys that may log in; repeatable",
+     MEMBER(VM_FIELD_BYTES, boot.ssh_keys), .format = FEATURE_SETUP, .is_repeatable = true,
+     .is_fixed = true,
+     NOT_IN_BACKUPS("a VM from this backup has only the SSH keys that are on its disk, unless you "
+                    "give it --ssh-key")},
+    {"user-data", "FILE",
+     "user data for cloud-init: #cloud-config or a script, up to 16K, optionally compressed with "
+     "gzip",
+     MEMBER(VM_FIELD_BYTES, boot.user_data), .format = FEATURE_SETUP, .is_fixed = true,
+     NOT_IN_BACKUPS("a VM from this backup has no user data, unless you give it --user-data")},
+    {"hostname", "HOST", "the guest's host name (default: the VM's name)",
+     MEMBER(VM_FIELD_BYTES, boot.host_name), .format = FEATURE_SETUP, .is_fixed = true,
+     NOT_IN_BACKUPS("a VM from this backup uses its own name as its host name, unless you give it "
+                    "--hostname")},
+    {"second-key", "FILE",
+     "the public key of a second owner, who gets the same rights to the VM as you",
+     MEMBER(VM_FIELD_BYTES, second_key), .json_key = "second_key", .format = FEATURE_SETUP,
+     .is_fixed = true,
+     NOT_IN_BACKUPS("a VM from this backup has no second owner, unless you give it --second-key")},
+    {"memory", "SIZE", "the memory size in whole MiB, such as 4G (default: the image's)",
+     MEMBER(VM_FIELD_SIZE, machine.memory_size), .json_key = "memory_size",
+     .format = FEATURE_SETUP},
+    {"vcpu", "NUMBER", "the number of virtual CPUs (default: the image's)",
+     MEMBER(VM_FIELD_NUMBER, machine.vcpu_count), .json_key = "vcpu_count",
+     .format = FEATURE_SETUP},
+    {"disk-size", "SIZE",
+     "the size of the boot disk, such as 20G (default and minimum: the image's size)",
+     MEMBER(VM_FIELD_SIZE, disk_size), .json_key = "disk_size", .format = FEATURE_SETUP},
+    {"ephemeral", NULL, "use no persistent disk, so that each start begins from the image",
+     MEMBER(VM_FIELD_FLAG, is_ephemeral), .is_fixed = true,
+     NOT_IN_BACKUPS("a VM with an ephemeral disk cannot be exported")},
+    {MACHINE_OPTION("vtpm", MACHINE_VTPM), .format = FEATURE_VTPM,
+     .help = "give the VM a TPM 2.0, whose state is kept with its boot disk",
+     .off_help = "give the VM no vTPM (default: a new one, if the exported VM had one)",
+     .json_key = "vtpm", .column = "VTPM"},
+    {"policy", "FILE",
+     "read the VM's policy from this file, whose keys are the options from --require to "
+     "--unknown-is-bad",
+     .type = VM_FIELD_POLICY},
+    {"disk", .type = VM_FIELD_DISKS, .json_key = "second_disks", .format = FEATURE_SETUP,
+     .is_repeatable = true},
+    {"kernel-profile", MEMBER(VM_FIELD_DIGEST, kernel_profile)},
+    {0},
+};
+/* clang-format on */
+_Static_assert(ARRAY_SIZE(vm_fields) <= VM_FIELD_COUNT_MAX, "callers have room for all rows");
+
+const struct vm_spec_disk *vm_spec_find_disk(const struct vm_spec *spec, const char *name)
+{
+    for (unsigned i = 0; i < spec->disk_count; i++) {
+        if (strcmp(spec->disks[i].name, name) == 0) {
+            return &spec->disks[i];
+        }
+    }
+    return NULL;
+}
+
+static bool disks_equal(const struct vm_spec *one, const struct vm_spec *other)
+{
+    for (unsigned i = 0; i < one->disk_count; i++) {
+        const struct vm_spec_disk *disk = vm_spec_find_disk(other, one->disks[i].name);
+
+        if (!disk || disk->size != one->disks[i].size) {
+            return false;
+        }
+    }
+    return one->disk_count == other->disk_count;
+}
+
+bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
+                    const struct vm_spec *other)
+{
+    const void *left = (const char *)one + field->offset;
+    const void *right = (const char *)other + field->offset;
+
+    switch (field->type) {
+    case VM_FIELD_OPTION:
+        return ((one->machine.options ^ other->machine.options) & field->option) == 0;
+    case VM_FIELD_FLAG:
+        return *(const bool *)left == *(const bool *)right;
+    case VM_FIELD_NUMBER:
+        return *(const uint32_t *)left == *(const uint32_t *)right;
+    case VM_FIELD_SIZE:
+        return *(const uint64_t *)left == *(const uint64_t *)right;
+    case VM_FIELD_BYTES:
+        return view_equal(*(const struct view *)left, *(const struct view *)right);
+    case VM_FIELD_DIGEST:
+        return digest_equal(left, right);
+    case VM_FIELD_NAME:
+        return strcmp(one->settings.name, other->settings.name) == 0;
+    case VM_FIELD_POLICY:
+        return launch_policy_equal(&one->settings.policy, &other->settings.policy);
+    case VM_FIELD_NETWORKS:
+        return vm_settings_same_networks(&one->settings, &other->settings);
+    case VM_FIELD_FIREWALL:
+        return (one->settings.network_count == 0 && other->settings.network_count == 0) ||
+               strcmp(firewall_show(&one->firewall).text, firewall_show(&other->firewall).text) ==
+                   0;
+    case VM_FIELD_DISKS:
+        return disks_equal(one, other);
+    }
+    return false;
+}
+
+bool vm_field_is_set(const struct vm_field *field, const struct vm_spec *spec)
+{
+    return !vm_field_equal(field, spec, &(const struct vm_spec){0});
+}
+
+const char *vm_field_loss(const struct vm_field *field, const struct vm_spec *spec,
+                          enum vm_path path)
+{
+    struct vm_spec plain = {.settings = spec->settings};
+    char host_name[NAME_LENGTH_MAX + 1];
+
+    if (!(field->lost_on & path) || !vm_field_is_set(field, spec)) {
+        return NULL;
+    }
+    /* Every launched VM has a host name, but nobody misses one that was only the default. */
+    plain = (struct vm_spec){.boot.host_name = vm_spec_host_name(&plain, host_name)};
+    return vm_field_equal(field, spec, &plain) ? NULL : field->loss;
+}
+
+const struct vm_field *vm_option_beyond_format(uint32_t options, unsigned format)
+{
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if ((options & field->option) && field->format > format) {
+            return field;
+        }
+    }
+    return NULL;
+}
+
+struct view vm_spec_host_name(const struct vm_spec *spec, char buffer[NAME_LENGTH_MAX + 1])
+{
+    size_t length = 0, end = 0;
+
+    if (spec->boot.host_name.size > 0) {
+        return spec->boot.host_name;
+    }
+    for (const char *at = spec->settings.name; *at && length < NAME_LENGTH_MAX; at++) {
+        if (isalnum((unsigned char)*at)) {
+            buffer[length++] = *at;
+            end = length;
+        } else if (length > 0) {
+            buffer[length++] = '-';
+        }
+    }
+    return end ? (struct view){(const uint8_t *)buffer, end} : view_string("vm");
+}

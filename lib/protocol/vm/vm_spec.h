@@ -1,0 +1,94 @@
+/*
+ * All settings that a customer can give a VM, and the table that describes them (ADR 186). Pure.
+ * vm_spec_forms.h converts a specification to and from what is sent and stored. Invariants:
+ *
+ * - Each setting has one row. A setting survives every path, unless its row says otherwise.
+ * - Zeroes mean that a setting is absent, or that the image decides.
+ * - A specification owns nothing. Its views point into memory that the caller keeps.
+ */
+#ifndef TCCP_PROTOCOL_VM_SPEC_H
+#define TCCP_PROTOCOL_VM_SPEC_H
+
+#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/vm/policy_change.h"
+
+struct vm_spec_disk {
+    char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
+    uint64_t size; /* bytes */
+};
+
+struct vm_spec {
+    struct vm_settings settings; /* name, policy and networks */
+    struct firewall firewall;    /* It counts only with a network. */
+    struct vm_machine machine;
+    bool is_ephemeral;
+    uint64_t disk_size; /* bytes, of the boot disk */
+    struct boot_data boot;
+    struct view second_key;       /* SubjectPublicKeyInfo */
+    struct digest kernel_profile; /* the image's, or the one that an owner has added */
+    unsigned disk_count;
+    struct vm_spec_disk disks[SECOND_DISK_COUNT_MAX];
+};
+
+enum vm_field_type {
+    VM_FIELD_OPTION, /* the bit `option` of machine.options */
+    /* These are at `offset`. */
+    VM_FIELD_FLAG,   /* bool */
+    VM_FIELD_NUMBER, /* uint32_t */
+    VM_FIELD_SIZE,   /* uint64_t, in bytes */
+    VM_FIELD_BYTES,  /* struct view */
+    VM_FIELD_DIGEST, /* struct digest */
+    /* A specification has only one of each of these. */
+    VM_FIELD_NAME,
+    VM_FIELD_POLICY,
+    VM_FIELD_NETWORKS,
+    VM_FIELD_FIREWALL,
+    VM_FIELD_DISKS,
+};
+
+/* The ways in which a VM is made again from what was kept of it. Sets of them are bits. */
+enum vm_path {
+    VM_PATH_AGAIN = 1,
+    VM_PATH_IMPORT = 2, /* export, and then import */
+    VM_PATH_COPY = 4,
+    VM_PATH_MIGRATION = 8,
+    VM_PATH_RECOVERY = 16,
+};
+
+struct vm_field {
+    const char *key;      /* the option without its dashes, and the key in a `vm apply` file */
+    const char *argument; /* for help; NULL for a switch */
+    const char *help;     /* NULL if it is not an option of `vm launch` */
+    /* For VM_FIELD_OPTION: the switch with which an import or a copy leaves it out. */
+    const char *off_key, *off_help;
+    const char *json_key; /* in `vm get`; NULL if it is not shown there */
+    const char *column;   /* For VM_FIELD_OPTION: its heading there. */
+    const char *loss;     /* what the user is told on a path in `lost_on` */
+    size_t offset;
+    enum vm_field_type type;
+    enum machine_option option;
+    unsigned format;  /* the first VM format that has it; 0: all have */
+    unsigned lost_on; /* the paths that do not carry it */
+    bool is_repeatable;
+    bool is_fixed; /* It cannot change after the launch. */
+};
+/* In the order of the help text. A row without a key ends it. */
+extern const struct vm_field vm_fields[];
+enum { VM_FIELD_COUNT_MAX = 32 };
+
+bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
+                    const struct vm_spec *other);
+bool vm_field_is_set(const struct vm_field *field, const struct vm_spec *spec);
+/* The sentence for the user if this VM loses the setting on that path, or else NULL. */
+const char *vm_field_loss(const struct vm_field *field, const struct vm_spec *spec,
+                          enum vm_path path);
+
+/* The first machine option in the set that this VM format lacks, or NULL. */
+const struct vm_field *vm_option_beyond_format(uint32_t options, unsigned format);
+
+/* boot.host_name, or else the VM's name as a host name, which is written to `buffer`. */
+struct view vm_spec_host_name(const struct vm_spec *spec, char buffer[NAME_LENGTH_MAX + 1]);
+/* NULL if it has no data disk of that name. */
+const struct vm_spec_disk *vm_spec_find_disk(const struct vm_spec *spec, const char *name);
+
+#endif

@@ -1,0 +1,55 @@
+/*
+ * Converts a VM's specification to and from the forms that are sent and stored. A backup's settings
+ * are in lib/protocol/disk/backup_settings.h. Pure. Invariants:
+ *
+ * - A VM that release 0.3 could launch gets the request of that release, so that its nodes and
+ *   clients can still read it. The size and the vTPM then travel beside the request.
+ * - Any other VM has its whole machine in the signed request, and nothing beside it counts.
+ */
+#ifndef TCCP_PROTOCOL_VM_SPEC_FORMS_H
+#define TCCP_PROTOCOL_VM_SPEC_FORMS_H
+
+#include "lib/protocol/vm/vm_spec.h"
+
+#include "proto/admin.pb-c.h"
+
+/* What an image gives a VM: its data disks and its kernel profile. */
+struct vm_spec vm_spec_of_image(const struct image_manifest *manifest);
+/* Sets the size and the kernel profile of a backup. The export adds the disks as it seals them. */
+void vm_spec_to_image(const struct vm_spec *spec, struct image_manifest *manifest);
+
+/* Fills in all of a setup that guest_setup_seal() does not. disk_size must be the final one. */
+void vm_spec_to_setup(const struct vm_spec *spec, struct guest_setup *setup);
+/* Fills in the fields that travel beside the request, apart from the data disks. */
+void vm_spec_to_launch(const struct vm_spec *spec, Tccp__VmLaunch *launch);
+/* The machine that a launch asks for. `request` is the parsed one of `launch`. */
+struct vm_machine vm_machine_of_launch(const struct launch_request *request,
+                                       const Tccp__VmLaunch *launch);
+
+/* What the request does not hold, for LaunchRecord.unsigned_settings. It is usually empty. */
+WARN_UNUSED enum status vm_spec_to_record(const struct vm_spec *spec,
+                                          const struct image_manifest *manifest,
+                                          struct bytes *ret_unsigned);
+/* The launch that a record repeats. The result points into the request, and lacks what is sealed in
+ * it: the policy and the boot data. STATUS_MALFORMED. */
+WARN_UNUSED enum status vm_spec_of_record(const struct launch_request *request,
+                                          struct view unsigned_settings, struct vm_spec *ret_spec);
+
+/* A VM as it is now, from its authenticated request and settings. The result points into the
+ * request. It lacks the boot data, and has the image's kernel profile. REFUSAL_MALFORMED. */
+WARN_UNUSED enum status vm_spec_of_status(const struct launch_request *request,
+                                          const struct vm_settings *settings,
+                                          const Tccp__VmStatus *status, struct vm_spec *ret_spec,
+                                          struct refusal *ret_refusal);
+/* Adds the boot data, which points into *ret_plaintext. Wipe and free that, even after a failure.
+ */
+WARN_UNUSED enum status vm_spec_open_boot_data(struct vm_spec *spec,
+                                               const struct guest_setup *setup, struct view vm_key,
+                                               const struct digest *vm,
+                                               struct bytes *ret_plaintext);
+
+/* The machine options that the coordinator reports. */
+uint32_t vm_options_of_status(const Tccp__VmStatus *status);
+void vm_options_to_status(uint32_t options, Tccp__VmStatus *status);
+
+#endif
