@@ -34,7 +34,7 @@ PKG_CHECK_MODULES([RAFT], [raft])
 # Statically, so that some of its inner functions can be ours: tcd/replication/raft_wrap.h.
 AS_IF([test ! -f "$($PKG_CONFIG --variable=libdir raft)/libraft.a"],
   [AC_MSG_ERROR([libraft.a is needed: Debian has it in libraft-dev, and libraft's own configure builds it with --enable-static])])
-RAFT_LIBS="-Wl,--wrap=UvOsIoDestroy,--wrap=UvOsFallocate,--wrap=byteCrc32,--wrap=membershipUncommittedChange -Wl,-Bstatic $RAFT_LIBS -Wl,-Bdynamic -llz4 $LIBUV_LIBS"
+RAFT_LIBS="-Wl,--wrap=UvOsIoDestroy,--wrap=UvOsFallocate,--wrap=byteCrc32,--wrap=membershipUncommittedChange,--wrap=electionVote -Wl,-Bstatic $RAFT_LIBS -Wl,-Bdynamic -llz4 $LIBUV_LIBS"
 PKG_CHECK_MODULES([CRYPTO], [libcrypto >= 3.0])
 PKG_CHECK_MODULES([SSL], [libssl >= 3.0])
 PKG_CHECK_MODULES([TSS2], [tss2-esys >= 3.2 tss2-sys tss2-mu tss2-tctildr tss2-rc])

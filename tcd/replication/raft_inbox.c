@@ -22,6 +22,31 @@ int configuration_appended(
 int raft_own_configuration_appended(
     struct raft *raft, raft_index index,
     const struct raft_entry *entry) __asm__("__real_membershipUncommittedChange");
+void vote_requested(struct raft *raft, const struct raft_request_vote *request,
+                    bool *ret_granted) __asm__("__wrap_electionVote");
+void raft_own_vote_requested(struct raft *raft, const struct raft_request_vote *request,
+                             bool *ret_granted) __asm__("__real_electionVote");
+
+/*
+ * The candidate's configuration decides whose vote counts (Ongaro's thesis, section 4.1). libraft
+ * also consults the voter's. A member that has not yet received its promotion would then refuse a
+ * vote without which no leader can send it that promotion. A member that is missing from its own
+ * configuration still refuses, because it may have lost its log.
+ */
+void vote_requested(struct raft *raft, const struct raft_request_vote *request, bool *ret_granted)
+{
+    *ret_granted = false;
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        struct raft_server *server = &raft->configuration.servers[i];
+        const int role = server->role;
+
+        if (server->id == raft->id) {
+            server->role = RAFT_VOTER;
+            raft_own_vote_requested(raft, request, ret_granted);
+            server->role = role;
+        }
+    }
+}
 
 /*
  * Raft has a follower refuse votes for the shortest election timeout after it heard its leader.

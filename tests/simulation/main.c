@@ -128,6 +128,9 @@ static bool run_suspensions(unsigned replicas, uint64_t first, uint64_t last, bo
     return good && (resumes > 0 || first == last);
 }
 
+/* With three replicas, the leader falls before a standby has received its promotion. */
+enum { SEED_MISSED_PROMOTION = 24 };
+
 static bool run_memberships(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
 {
     uint64_t corrected = 0;
@@ -269,7 +272,9 @@ int main(int argc, char **argv)
         "no_rotation_violates_an_invariant");
     say(12, run_suspensions(replicas, CHECK_FIRST, (3 * CHECK_FIRST + last_seed()) / 4, false),
         "no_suspension_violates_an_invariant");
-    say(13, run_memberships(replicas, CHECK_FIRST, (7 * CHECK_FIRST + last_seed()) / 8, false),
+    say(13,
+        run_memberships(replicas, CHECK_FIRST, (7 * CHECK_FIRST + last_seed()) / 8, false) &&
+            run_memberships(replicas, SEED_MISSED_PROMOTION, SEED_MISSED_PROMOTION, false),
         "no_change_of_voters_violates_an_invariant");
     if (runs_all()) {
         say(14, finds(replicas, "search", 400), "a_recovery_that_waits_for_no_host_is_found");
