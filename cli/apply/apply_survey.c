@@ -34,7 +34,7 @@ enum apply_power apply_power_of(const Tccp__VmStatus *vm, const struct launch_po
 
     if (response == HEALTH_SUSPEND || response == HEALTH_TERMINATE ||
         (vm_has_ended(vm) && policy->on_quarantine == ON_QUARANTINE_STOP &&
-         wire_detail_is_quarantine(vm->detail))) {
+         wire_detail_is_quarantine(vm))) {
         return APPLY_HELD;
     }
     switch (wire_vm_state_of(vm->state)) {

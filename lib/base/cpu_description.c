@@ -80,14 +80,14 @@ bool cpu_description_covers(struct view offered, struct view needed)
 struct cpu_shortfall cpu_description_shortfall(struct view offered, struct view needed)
 {
     struct cpu_shortfall shortfall;
-    char names[sizeof shortfall.text - sizeof "the CPU features and 9999 more"] = "";
+    char names[sizeof shortfall.text - sizeof PHRASE_CPU_FEATURE "s and 9999 more"] = "";
     struct view name = cpu_description_next(&needed);
     unsigned count = 0, omitted = 0;
     size_t length = 0;
 
     if (!view_equal(cpu_description_next(&offered), name)) {
-        (void)snprintf(shortfall.text, sizeof shortfall.text, "the CPU vendor %.*s", (int)name.size,
-                       (const char *)name.data);
+        (void)snprintf(shortfall.text, sizeof shortfall.text, PHRASE_CPU_VENDOR " %.*s",
+                       (int)name.size, (const char *)name.data);
         return shortfall;
     }
     for (; (name = missing_next(&offered, &needed)).size > 0; count++) {
@@ -98,7 +98,7 @@ struct cpu_shortfall cpu_description_shortfall(struct view offered, struct view 
             omitted++;
         }
     }
-    length = (size_t)snprintf(shortfall.text, sizeof shortfall.text, "the CPU feature%s %s",
+    length = (size_t)snprintf(shortfall.text, sizeof shortfall.text, PHRASE_CPU_FEATURE "%s %s",
                               count == 1 ? "" : "s", names);
     if (omitted > 0) {
         (void)snprintf(shortfall.text + length, sizeof shortfall.text - length, " and %u more",

@@ -25,6 +25,8 @@ struct view cpu_description_next(struct view *rest);
 /* Whether `offered` has the vendor and all features of `needed`. */
 bool cpu_description_covers(struct view offered, struct view needed);
 
+#define PHRASE_CPU_VENDOR "the CPU vendor"
+#define PHRASE_CPU_FEATURE "the CPU feature"
 /* What is missing if it does not: "the CPU vendor AuthenticAMD", or "the CPU features aes, avx". A
  * long list ends with "and 12 more". */
 struct cpu_shortfall {

@@ -4,6 +4,7 @@
 #include "lib/base/log.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
+#include "tcd/core/cause.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,6 +92,7 @@ static void answer_failure(struct admin_call *call, const char *reason, const ch
 
     failure.reason = protobuf_string(reason);
     failure.detail = protobuf_string(detail);
+    failure.cause = protobuf_string(cause_name(refusal_of_name(reason), detail));
     failure.leader_address = protobuf_string(leader_address);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_FAILURE;
     response.failure = &failure;

@@ -6,6 +6,7 @@
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/cause.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/index.h"
 #include "tcd/core/vm/placement.h"
@@ -102,6 +103,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->memory_size = vm->memory_size;
     item->changed_at_s = vm->changed_at_s;
     item->detail = protobuf_string(observed.detail);
+    item->cause = protobuf_string(*item->detail ? cause_name(REFUSAL_NONE, item->detail) : "");
     item->migration = vm->migration;
     item->migration_progress = vm_orders_migration_progress(session->admin->vm_orders, vm);
     item->last_migration = vm->last_migration;
@@ -226,7 +228,7 @@ static size_t size_of(const Tccp__VmStatus *item)
         SNAPSHOT_PART_SIZE_MAX = CORE_DETAIL_LENGTH_MAX + 160
     };
     size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
-                  strlen(item->allow) + strlen(item->network_problem) +
+                  strlen(item->cause) + strlen(item->allow) + strlen(item->network_problem) +
                   strlen(item->boot_condition) + item->request.len + item->policy_change.len +
                   item->cpu.len + item->launch_policy.len + item->last_words.len +
                   strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +

@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/guest_machine.h"
+#include "tcd/core/cause.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/suspension.h"
@@ -445,7 +446,7 @@ void admin_vm_migrate(struct admin_call *call)
     }
     /* Where the VM must not move, that is said rather than that there is no place for it. */
     if (!vm->policy.may_migrate) {
-        refusal = refusal_make(REFUSAL_NO_PLACEMENT, "its policy forbids migration");
+        refusal = refusal_make(REFUSAL_NO_PLACEMENT, PHRASE_MIGRATION_FORBIDDEN);
     } else {
         demand = placement_demand_of(vm, registry_node(registry, vm->owner.node));
         destination = admin_place(call->session, call->request->vm_migrate->node, &demand,

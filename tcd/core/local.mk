@@ -1,6 +1,7 @@
 # PURE: no I/O, clock or randomness; of OpenSSL only SHA-256.
 noinst_LIBRARIES += tcd/core/libcore.a
 tcd_core_libcore_a_SOURCES = \
+	%D%/cause.c %D%/cause.h \
 	%D%/tenant/accounts.c %D%/tenant/accounts.h \
 	%D%/audit.c %D%/audit.h \
 	%D%/net/cards.c \

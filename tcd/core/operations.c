@@ -1,6 +1,7 @@
 #include "tcd/core/operations.h"
 
 #include "tcd/core/audit.h"
+#include "tcd/core/cause.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_moves.h"
@@ -66,7 +67,7 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
 
     TRY_VERDICT(check_source(registry, vm, command));
     if (!vm->policy.may_migrate) {
-        return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its policy forbids migration");
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT, PHRASE_MIGRATION_FORBIDDEN);
     }
     if (!digest_is_zero(&command->actor)) {
         TRY_VERDICT(disks_check_at_rest(registry, vm));
@@ -81,15 +82,14 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
     }
     /* Its node was to be granted it, and would not be any more: nobody could say that it runs. */
     if (vm->granted_generation != vm->generation) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE, "its node is just being granted it");
+        return state_refuse(registry, REFUSAL_WRONG_STATE, PHRASE_GRANT_PENDING);
     }
     if (destination->id == vm->owner.node) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is there already");
     }
     /* A node that is away destroys what it holds when it comes back and shows its inventory. */
     if (former && (former->registration.live || former->id == destination->id)) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "an earlier copy is still to be destroyed");
+        return state_refuse(registry, REFUSAL_WRONG_STATE, PHRASE_COPY_REMAINS);
     }
     if (command->vm.lifetime_ms == 0 ||
         command->vm.lifetime_ms > (uint64_t)registry->perimeter.lease_s * 1000) {

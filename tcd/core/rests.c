@@ -1,5 +1,6 @@
 #include "tcd/core/rests.h"
 
+#include "tcd/core/cause.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/vm/vms.h"
 
@@ -37,7 +38,8 @@ static enum refusal_code check_registration(struct registry *registry, const str
                                             uint64_t registration)
 {
     if (!node) {
-        return state_refuse(registry, REFUSAL_REGISTRATION, "registration %llu was replaced",
+        return state_refuse(registry, REFUSAL_REGISTRATION,
+                            "registration %llu" PHRASE_REGISTRATION_REPLACED,
                             (unsigned long long)registration);
     }
     return REFUSAL_NONE;

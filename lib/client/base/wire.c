@@ -18,10 +18,13 @@ enum wire_vm_state wire_vm_state_of(const char *name)
     return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
-bool wire_detail_is_quarantine(const char *detail)
+bool wire_detail_is_quarantine(const Tccp__VmStatus *vm)
 {
-    return view_begins_with(view_string(detail), "quarantine of node ") ||
-           view_begins_with(view_string(detail), "revocation of node ");
+    if (*vm->cause) {
+        return strcmp(vm->cause, "quarantine") == 0;
+    }
+    return view_begins_with(view_string(vm->detail), "quarantine of node ") ||
+           view_begins_with(view_string(vm->detail), "revocation of node ");
 }
 
 enum wire_disk_condition wire_disk_condition_of(const char *name)
@@ -145,7 +148,8 @@ enum wire_failure wire_failure_of(const char *reason)
     return wire_name_index(names, ARRAY_SIZE(names), reason);
 }
 
-enum wire_cause wire_cause_of(const struct refusal *refusal)
+/* These are the words of the releases up to 0.3, so they never change. */
+static enum wire_cause cause_of_wording(const struct refusal *refusal)
 {
     const char *detail = refusal->detail;
 
@@ -172,11 +176,23 @@ enum wire_cause wire_cause_of(const struct refusal *refusal)
         (refusal->code == REFUSAL_REGISTRATION && strstr(detail, " was replaced"))) {
         return WIRE_CAUSE_TRANSIENT;
     }
-    if (refusal->code == REFUSAL_NO_PLACEMENT &&
-        (strstr(detail, "without the CPU feature") || strstr(detail, "without the CPU vendor"))) {
-        return WIRE_CAUSE_CPU_LACKING;
-    }
     return WIRE_CAUSE_OTHER;
+}
+
+enum wire_cause wire_cause_of(const struct refusal *refusal)
+{
+    static const char *const names[] = {
+        [WIRE_CAUSE_MEMBER_REPLACED] = "member-replaced",
+        [WIRE_CAUSE_MIGRATION_FORBIDDEN] = "migration-forbidden",
+        [WIRE_CAUSE_RESTART_FORBIDDEN] = "restart-forbidden",
+        [WIRE_CAUSE_CPU_LACKING] = "cpu-lacking",
+        [WIRE_CAUSE_TRANSIENT] = "transient",
+    };
+
+    if (!*refusal->finding.subject) {
+        return cause_of_wording(refusal);
+    }
+    return wire_name_index(names, ARRAY_SIZE(names), refusal->finding.subject);
 }
 
 const char *wire_disk_refusal_words(const char *detail, const char *condition)
@@ -204,17 +220,19 @@ struct refusal wire_refusal_of(const Tccp__Failure *failure, Tccp__AdminRequest_
     const char *detail = failure->detail;
 
     /* The first release calls a request that it does not know malformed. */
-    if (refusal.code == REFUSAL_MALFORMED &&
+    if (!*failure->cause && refusal.code == REFUSAL_MALFORMED &&
         view_begins_with(view_string(detail), "unknown kind of request")) {
         refusal.code = REFUSAL_VERSION;
     }
     /* Members below level 3 answer this way when their state cannot hold a launch. tccpctl has
      * already checked the names, so only --after can be the cause. */
-    if (refusal.code == REFUSAL_NOT_READY && asked == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH &&
+    if (!*failure->cause && refusal.code == REFUSAL_NOT_READY &&
+        asked == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH &&
         strcmp(detail, status_text(STATUS_MALFORMED)) == 0) {
         refusal.code = REFUSAL_LEVEL;
         detail = "--after of more than 24h needs command level 3";
     }
     (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", detail);
+    (void)snprintf(refusal.finding.subject, sizeof refusal.finding.subject, "%s", failure->cause);
     return refusal;
 }

@@ -32,7 +32,7 @@ enum wire_vm_state {
 enum wire_vm_state wire_vm_state_of(const char *name);
 
 /* Whether VmStatus.detail gives the quarantine or revocation of the VM's node as the cause. */
-bool wire_detail_is_quarantine(const char *detail);
+bool wire_detail_is_quarantine(const Tccp__VmStatus *vm);
 
 /* VmStatus.suspension. */
 enum wire_suspension {
@@ -111,8 +111,8 @@ enum wire_failure {
 enum wire_failure wire_failure_of(const char *reason);
 
 /*
- * A few causes have no code of their own. Released members and nodes tell them apart only by the
- * wording of a detail, so that wording is part of the protocol.
+ * A few causes share a refusal code. Current members name them in Failure.cause, which
+ * wire_refusal_of() keeps as the subject of the finding. Older ones differ only in their wording.
  */
 enum wire_cause {
     WIRE_CAUSE_OTHER,

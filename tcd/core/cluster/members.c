@@ -1,6 +1,7 @@
 #include "tcd/core/cluster/members.h"
 
 #include "tcd/core/audit.h"
+#include "tcd/core/cause.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
 
@@ -36,7 +37,8 @@ enum refusal_code members_check_manifest(struct registry *registry,
              !same_name(&former->ak_name, &entry->ak_name)) &&
             !same_name(&facts->member_replaces[i], &former->ak_name)) {
             return state_refuse(registry, REFUSAL_UNDECLARED_REPLACEMENT,
-                                "member %s has another TPM in the manifest in force",
+                                PHRASE_MEMBER_REPLACED
+                                "%s has another TPM in the manifest in force",
                                 entry->name.text);
         }
     }

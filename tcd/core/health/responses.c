@@ -2,6 +2,7 @@
 
 #include "lib/base/text.h"
 #include "tcd/core/audit.h"
+#include "tcd/core/cause.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/health/health.h"
@@ -110,9 +111,9 @@ struct response_cause registry_response_cause(const struct vm *vm, const struct 
                        vm->policy.health.counts_unknown ? "not healthy" : "unhealthy");
     } else if (owner->standing != NODE_GOOD) {
         hex_encode((struct view){vm->pseudonym, PSEUDONYM_SIZE}, pseudonym);
-        (void)snprintf(cause.text, sizeof cause.text, "%s of node %s: %s",
-                       owner->standing == NODE_REVOKED ? "revocation" : "quarantine", pseudonym,
-                       owner->reason);
+        (void)snprintf(cause.text, sizeof cause.text, "%s%s: %s",
+                       owner->standing == NODE_REVOKED ? PHRASE_REVOCATION : PHRASE_QUARANTINE,
+                       pseudonym, owner->reason);
     }
     return cause;
 }

@@ -3,6 +3,7 @@
 #include "lib/base/cpu_description.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_layout.h"
+#include "tcd/core/cause.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
@@ -420,7 +421,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",
         [OBJECTION_UNMARKED] = "with storage that is not mounted or not marked",
-        [OBJECTION_LEFTOVER] = "still to erase an earlier copy of its disk",
+        [OBJECTION_LEFTOVER] = PHRASE_DISK_COPY_REMAINS,
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
         [OBJECTION_CPU_FEATURES] = "without",

@@ -3,6 +3,7 @@
 #include "tcd/core/vm/vms.h"
 
 #include "tcd/core/audit.h"
+#include "tcd/core/cause.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_erasure.h"
@@ -159,8 +160,7 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     }
     if (vm_was_cut_off(vm) && !vm->policy.may_restart &&
         (registry_level(registry) < 2 || !vm_is_owned_by(vm, &command->actor))) {
-        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
-                            "its policy does not allow a new start after a loss");
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT, PHRASE_RESTART_FORBIDDEN);
     }
     if (registry_level(registry) < 2) {
         return vm_check_placement(registry, node, &demand);
@@ -170,8 +170,7 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     }
     /* One that is away destroys what it holds when it comes back and shows its inventory. */
     if (former && former->registration.live) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "an earlier copy is still to be destroyed");
+        return state_refuse(registry, REFUSAL_WRONG_STATE, PHRASE_COPY_REMAINS);
     }
     /* Its node may have come back since that was proposed. */
     if (digest_is_zero(&command->actor) && !pending_is_to_restart(registry, vm)) {

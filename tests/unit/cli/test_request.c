@@ -89,3 +89,25 @@ TEST(refusals_of_old_members_get_the_codes_of_today)
     assert_int_equal(code_of(REFUSAL_NOT_READY, malformed, launch), REFUSAL_LEVEL);
     assert_int_equal(code_of(REFUSAL_NOT_READY, malformed, stop), REFUSAL_NOT_READY);
 }
+
+static enum wire_cause cause_of(const char *detail, const char *cause)
+{
+    Tccp__Failure failure = TCCP__FAILURE__INIT;
+    struct refusal refusal;
+
+    failure.reason = protobuf_string("wrong-state");
+    failure.detail = protobuf_string(detail);
+    failure.cause = protobuf_string(cause);
+    refusal = wire_refusal_of(&failure, TCCP__ADMIN_REQUEST__KIND_VM_START);
+    return wire_cause_of(&refusal);
+}
+
+TEST(the_wording_decides_only_if_a_member_names_no_cause)
+{
+    static const char released[] = "an earlier copy is still to be destroyed";
+
+    assert_int_equal(cause_of(released, ""), WIRE_CAUSE_TRANSIENT);
+    assert_int_equal(cause_of(released, "other"), WIRE_CAUSE_OTHER);
+    assert_int_equal(cause_of("any other words", "transient"), WIRE_CAUSE_TRANSIENT);
+    assert_int_equal(cause_of(released, "of-a-later-release"), WIRE_CAUSE_OTHER);
+}
