@@ -165,7 +165,6 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/host_choice.c %D%/vm/host_choice.h \
 	%D%/vm/launch_checks.c %D%/vm/launch_checks.h \
 	%D%/vm/launch_hosts.c %D%/vm/launch_hosts.h \
-	%D%/vm/launch_record.c %D%/vm/launch_record.h \
 	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \
 	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \

@@ -168,7 +168,7 @@ enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey
     CLI_TRY(path_in(cli, survey->file->image, name, path));
     CLI_TRY(proof_path(cli, path, LAUNCH_PROOF_SUFFIX, sizeof proof, proof));
     if (file_exists(path) && !file_exists(proof)) {
-        CLI_TRY(launch_record_load(cli, path, &record));
+        CLI_TRY(launch_record_load(&cli->client, path, &record));
     }
     subject = digest_equal(&record.vm, &survey->vm.id) ? path : id.text;
     CLI_TRY(apply_launch_line(cli, survey->file, &launch));

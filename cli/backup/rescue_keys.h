@@ -9,9 +9,9 @@
 #ifndef TCCP_CLI_RESCUE_KEYS_H
 #define TCCP_CLI_RESCUE_KEYS_H
 
-#include "cli/vm/launch_record.h"
 #include "cli/vm/vm_owner.h"
 
+#include "lib/client/base/launch_record.h"
 #include "lib/protocol/disk/disk_keys.h"
 
 struct rescued_disk {

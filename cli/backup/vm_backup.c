@@ -233,41 +233,10 @@ static enum exit_code vm_copy(struct cli *cli)
     return vm_launch_backup(cli, backup.session);
 }
 
-/* clang-format off */
-#define EXPORT_OPTIONS                                                                             \
-    {"snapshot", 0, "SNAPSHOT",                                                                    \
-     "export this snapshot of each disk (default: take temporary snapshots)"},                     \
-    {"from", 0, "DIR",                                                                             \
-     "where the nodes' export directory is mounted on this machine (default: the same path as "    \
-     "on the nodes)"},                                                                             \
-    {"image", 0, "DIR",                                                                            \
-     "the directory with the VM's image (default: the location given at launch)"},                 \
-    {"key-file", 0, "FILE",                                                                        \
-     "write the backup's key to this file (default: vm.key in the backup's directory)"}
-#define NO_NETWORK_OPTION                                                                          \
-    {"no-network", 0, NULL, "give the VM no NIC, even if the exported VM had one"}
-#define NO_VTPM_OPTION                                                                             \
-    {"no-vtpm", 0, NULL, "give the VM no vTPM (default: a new one, if the exported VM had one)"}
-/* clang-format on */
-
 OPTIONS(vm_export_options) = {
     EXPORT_OPTIONS,
     LEAVE_OUT_OPTION,
     {"for-perimeter", 0, "ID", "sign the backup for an import into this other perimeter"},
-    OPTIONS_END,
-};
-OPTIONS(vm_import_options) = {
-    NAME_OPTION,    LAUNCH_OPTIONS, NO_NETWORK_OPTION, NO_VTPM_OPTION,
-    DRY_RUN_OPTION, AGAIN_OPTION,   KEY_FILE_OPTION,   OPTIONS_END,
-};
-OPTIONS(vm_copy_options) = {
-    {"out", 0, "DIR",
-     "the directory to create; without an image store, nodes must be able to read it (default: "
-     "./NEW-NAME)"},
-    EXPORT_OPTIONS,
-    LAUNCH_OPTIONS,
-    NO_NETWORK_OPTION,
-    NO_VTPM_OPTION,
     OPTIONS_END,
 };
 OPTIONS(vm_rescue_options) = {

@@ -5,7 +5,8 @@
 
 #include "cli/disk/disk_key.h"
 #include "cli/image/image_folder.h"
-#include "cli/vm/launch_record.h"
+
+#include "lib/client/base/launch_record.h"
 
 /* Before anybody is asked. lasts: the VM's first disk. */
 enum exit_code launch_disks_check(const struct cli *cli, const struct image_folder *image,

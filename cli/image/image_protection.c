@@ -1,9 +1,8 @@
 #include "cli/image/image_protection.h"
 
-#include "cli/vm/launch_record.h"
-
 #include "lib/base/descriptor.h"
 #include "lib/client/base/files.h"
+#include "lib/client/base/launch_record.h"
 #include "lib/protocol/disk/backup_settings.h"
 
 #include <stdio.h>

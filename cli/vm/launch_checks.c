@@ -96,7 +96,7 @@ enum exit_code launch_record_retire(const struct cli *cli, struct client_session
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     bool is_gone;
 
-    CLI_TRY(launch_record_load(cli, path, &record));
+    CLI_TRY(launch_record_load(&cli->client, path, &record));
     CLI_TRY(vms_ask_about(cli, session, hex_digest(&record.vm).text, false, &response));
     /* Another customer's VM is not listed, whether it exists or not. `vm apply` need not wait
      * for a request in flight: only one can get the name, and it compares that VM with its file. */

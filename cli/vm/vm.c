@@ -338,9 +338,6 @@ enum exit_code vm_get(struct cli *cli)
 
 /* --- the commands --- */
 
-OPTIONS(vm_launch_options) = {
-    NAME_OPTION, LAUNCH_OPTIONS, DRY_RUN_OPTION, AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
-};
 OPTIONS(vm_proof_options) = {
     KEY_FILE_OPTION,
     {"needs-host-profile", 0, NULL, "exit with status 3 unless the proof shows the host profile"},

@@ -5,9 +5,9 @@
 #include "cli/common/connect.h"
 #include "cli/common/name_scope.h"
 #include "cli/common/value.h"
-#include "cli/vm/launch_record.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/base/launch_record.h"
 #include "lib/client/base/wire.h"
 #include "lib/protocol/vm/launch_request.h"
 

@@ -178,7 +178,7 @@ static enum exit_code hosts_choose_again(const struct cli *cli, struct vm_launch
 {
     OWN(launch_record) struct launch_record original = {.name = ""};
 
-    CLI_TRY(launch_record_load(cli, launch->record_path, &original));
+    CLI_TRY(launch_record_load(&cli->client, launch->record_path, &original));
     if (original.closed_members.size > 0) {
         launch->hosts = HOSTS_CLOSED_BY_WISH;
         return EXIT_DONE;
@@ -385,7 +385,7 @@ static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launc
     enum status status = record_make(cli, launch);
 
     return status == STATUS_OK
-               ? launch_record_store(cli, launch->record_path, true, &launch->record)
+               ? launch_record_store(&cli->client, launch->record_path, true, &launch->record)
                : report_status(cli, "seal the ticket", status);
 }
 
@@ -394,7 +394,7 @@ static enum exit_code record_begin(const struct cli *cli, struct vm_launch *laun
 {
     if (option_is_set(cli, "again")) {
         launch_record_free(&launch->record);
-        CLI_TRY(launch_record_load(cli, launch->record_path, &launch->record));
+        CLI_TRY(launch_record_load(&cli->client, launch->record_path, &launch->record));
         return key_make(launch) != STATUS_OK
                    ? report_status(cli, "derive the VM's key", STATUS_NO_MEMORY)
                    : EXIT_DONE;
@@ -689,3 +689,28 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
     CLI_TRY(coordinator_verify(cli, &launch));
     return launch_name_check(cli, session);
 }
+
+/* clang-format off */
+#define NO_NETWORK_OPTION                                                                          \
+    {"no-network", 0, NULL, "give the VM no NIC, even if the exported VM had one"}
+#define NO_VTPM_OPTION                                                                             \
+    {"no-vtpm", 0, NULL, "give the VM no vTPM (default: a new one, if the exported VM had one)"}
+/* clang-format on */
+
+const struct option_spec vm_launch_options[] = {
+    NAME_OPTION, LAUNCH_OPTIONS, DRY_RUN_OPTION, AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
+};
+const struct option_spec vm_import_options[] = {
+    NAME_OPTION,    LAUNCH_OPTIONS, NO_NETWORK_OPTION, NO_VTPM_OPTION,
+    DRY_RUN_OPTION, AGAIN_OPTION,   KEY_FILE_OPTION,   OPTIONS_END,
+};
+const struct option_spec vm_copy_options[] = {
+    {"out", 0, "DIR",
+     "the directory to create; without an image store, nodes must be able to read it (default: "
+     "./NEW-NAME)"},
+    EXPORT_OPTIONS,
+    LAUNCH_OPTIONS,
+    NO_NETWORK_OPTION,
+    NO_VTPM_OPTION,
+    OPTIONS_END,
+};

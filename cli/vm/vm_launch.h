@@ -14,7 +14,19 @@ enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session)
 enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *session,
                                  const struct backup_settings *former, uint64_t disk_size);
 
+extern const struct option_spec vm_launch_options[], vm_import_options[], vm_copy_options[];
+
 /* clang-format off */
+#define EXPORT_OPTIONS                                                                             \
+    {"snapshot", 0, "SNAPSHOT",                                                                    \
+     "export this snapshot of each disk (default: take temporary snapshots)"},                     \
+    {"from", 0, "DIR",                                                                             \
+     "where the nodes' export directory is mounted on this machine (default: the same path as "    \
+     "on the nodes)"},                                                                             \
+    {"image", 0, "DIR",                                                                            \
+     "the directory with the VM's image (default: the location given at launch)"},                 \
+    {"key-file", 0, "FILE",                                                                        \
+     "write the backup's key to this file (default: vm.key in the backup's directory)"}
 #define NAME_OPTION                                                                                \
     {"name", 0, "NAME",                                                                            \
      "the VM's name, unique among your VMs; it can have letters, digits and - _ . @"}

@@ -282,7 +282,7 @@ enum exit_code proof_accept(const struct cli *cli, struct client_session *sessio
     /* From now on an older generation is no proof. */
     if (verdict.report.fields.generation > record->generation || record->later_bundle.size > 0) {
         record->generation = verdict.report.fields.generation;
-        CLI_TRY(launch_record_store(cli, record_path, false, record));
+        CLI_TRY(launch_record_store(&cli->client, record_path, false, record));
     }
     CLI_TRY(profile_check(cli, record, &verdict));
     warn(cli, record, &verdict);
@@ -366,7 +366,7 @@ static enum exit_code proof_get(struct cli *cli)
     char path[IMAGE_PATH_SIZE];
 
     CLI_TRY(proof_path(cli, argument_at(cli, 1), LAUNCH_RECORD_SUFFIX, sizeof path, path));
-    CLI_TRY(launch_record_load(cli, path, &record));
+    CLI_TRY(launch_record_load(&cli->client, path, &record));
     CLI_TRY(key_of(cli, path, &record, &key));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));
@@ -384,7 +384,7 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
     CLI_TRY(proof_path(cli, file, LAUNCH_RECORD_SUFFIX, sizeof record_path, record_path));
     CLI_TRY(proof_path(cli, file, LAUNCH_PROOF_SUFFIX, sizeof path, path));
     CLI_TRY(file_load(&cli->client, path, LAUNCH_PROOF_SIZE_MAX, &proof));
-    CLI_TRY(launch_record_load(cli, record_path, &record));
+    CLI_TRY(launch_record_load(&cli->client, record_path, &record));
     CLI_TRY(key_of(cli, record_path, &record, &key));
     CLI_TRY(prove(cli, &record, secret_view(&key), bytes_view(&proof), &verdict));
     CLI_TRY(profile_check(cli, &record, &verdict));

@@ -7,6 +7,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/files.c %D%/base/files.h \
 	%D%/base/identity.c %D%/base/identity.h \
 	%D%/base/key_file.c %D%/base/key_file.h \
+	%D%/base/launch_record.c %D%/base/launch_record.h \
 	%D%/base/meter.c %D%/base/meter.h \
 	%D%/base/name_list.h \
 	%D%/base/remember.c %D%/base/remember.h \

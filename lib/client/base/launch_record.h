@@ -3,11 +3,10 @@
  * (FOLDER/NAME.proof) for ever, and to ask for the very same launch again. No secret but n_U and
  * the salt of K_VM, which are of no use without the image's key.
  */
-#ifndef TCCP_CLI_LAUNCH_RECORD_H
-#define TCCP_CLI_LAUNCH_RECORD_H
+#ifndef TCCP_CLIENT_LAUNCH_RECORD_H
+#define TCCP_CLIENT_LAUNCH_RECORD_H
 
-#include "cli/common/cli.h"
-
+#include "lib/client/base/context.h"
 #include "lib/perimeter/bundle.h"
 #include "lib/protocol/vm/launch_proof.h"
 
@@ -54,10 +53,10 @@ uint64_t launch_record_proof_epoch(const struct launch_record *record,
 bool launch_record_disk_lasts(const struct launch_record *record);
 
 /* Files. Failures are reported. */
-enum exit_code launch_record_load(const struct cli *cli, const char *path,
+enum exit_code launch_record_load(const struct client_context *client, const char *path,
                                   struct launch_record *ret_record);
 /* is_new: must not exist yet. */
-enum exit_code launch_record_store(const struct cli *cli, const char *path, bool is_new,
-                                   const struct launch_record *record);
+enum exit_code launch_record_store(const struct client_context *client, const char *path,
+                                   bool is_new, const struct launch_record *record);
 
 #endif

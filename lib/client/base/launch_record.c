@@ -1,4 +1,4 @@
-#include "cli/vm/launch_record.h"
+#include "lib/client/base/launch_record.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
@@ -147,27 +147,27 @@ bool launch_record_disk_lasts(const struct launch_record *record)
            request.guest && request.guest->disk_lasts;
 }
 
-enum exit_code launch_record_load(const struct cli *cli, const char *path,
+enum exit_code launch_record_load(const struct client_context *client, const char *path,
                                   struct launch_record *ret_record)
 {
     OWN(bytes) struct bytes bytes = {0};
 
-    CLI_TRY(file_load(&cli->client, path, LAUNCH_RECORD_SIZE_MAX, &bytes));
+    CLIENT_TRY(file_load(client, path, LAUNCH_RECORD_SIZE_MAX, &bytes));
     if (launch_record_parse(bytes_view(&bytes), ret_record) != STATUS_OK) {
-        return report(cli, EXIT_FAILED, "", "%s is not a launch record", path);
+        return client_fail(client, EXIT_FAILED, "", "%s is not a launch record", path);
     }
     return EXIT_DONE;
 }
 
-enum exit_code launch_record_store(const struct cli *cli, const char *path, bool is_new,
-                                   const struct launch_record *record)
+enum exit_code launch_record_store(const struct client_context *client, const char *path,
+                                   bool is_new, const struct launch_record *record)
 {
     OWN(bytes) struct bytes bytes = {0};
     enum status status = launch_record_build(record, &bytes);
 
     if (status != STATUS_OK) {
-        return report_status(cli, "save the launch record", status);
+        return client_fail_status(client, "save the launch record", status);
     }
-    return is_new ? file_create(&cli->client, path, 0600, bytes_view(&bytes))
-                  : file_store(&cli->client, path, 0600, bytes_view(&bytes));
+    return is_new ? file_create(client, path, 0600, bytes_view(&bytes))
+                  : file_store(client, path, 0600, bytes_view(&bytes));
 }
