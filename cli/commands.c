@@ -180,7 +180,7 @@ bool noun_exists(const char *noun)
     return false;
 }
 
-const struct cli_command *command_find(const char *noun, const char *verb)
+static const struct cli_command *find_exact(const char *noun, const char *verb)
 {
     for (size_t i = 0; command_at(i); i++) {
         const struct cli_command *command = command_at(i);
@@ -216,14 +216,35 @@ bool group_exists(const char *noun, const char *group)
 const struct cli_command *command_find_in_group(const char *noun, const char *group,
                                                 const char *word)
 {
-    for (size_t i = 0; command_at(i); i++) {
-        const char *second = command_in_group(command_at(i), noun, group);
+    /* Each verb on the left is accepted for the first one on its right that the noun has. */
+    static const char *const aliases[][4] = {
+        {"show", "get", "inspect", "status"},
+        {"get", "show", "inspect", "status"},
+        {"delete", "remove"},
+        {"remove", "delete"},
+        {"create", "add", "launch"},
+        {"add", "create", "launch"},
+    };
+    const char *const only[ARRAY_SIZE(aliases[0])] = {word};
+    const char *const *verbs = only;
+    const struct cli_command *command = NULL;
+    char verb[64];
 
-        if (second && strcmp(second, word) == 0) {
-            return command_at(i);
+    for (size_t i = 0; i < ARRAY_SIZE(aliases); i++) {
+        if (strcmp(word, aliases[i][0]) == 0) {
+            verbs = aliases[i];
         }
     }
-    return NULL;
+    for (size_t i = 0; i < ARRAY_SIZE(only) && verbs[i] && !command; i++) {
+        (void)snprintf(verb, sizeof verb, "%s%s%s", group ?: "", group ? " " : "", verbs[i]);
+        command = find_exact(noun, verb);
+    }
+    return command;
+}
+
+const struct cli_command *command_find(const char *noun, const char *verb)
+{
+    return verb ? command_find_in_group(noun, NULL, verb) : find_exact(noun, NULL);
 }
 
 int command_new_word_length(size_t index)

@@ -39,7 +39,7 @@ const struct cli_command *command_find(const char *noun, const char *verb);
 const char *command_in_group(const struct cli_command *command, const char *noun,
                              const char *group);
 bool group_exists(const char *noun, const char *group);
-/* NULL where there is none. */
+/* Also accepts the aliases of a verb. `group` may be NULL. Returns NULL if there is none. */
 const struct cli_command *command_find_in_group(const char *noun, const char *group,
                                                 const char *word);
 /* Of its verb's first word; 0 where the command before it is of the same group, or it has
@@ -48,6 +48,7 @@ int command_new_word_length(size_t index);
 
 /* --- help.c --- */
 
+void help_first_steps(FILE *file);
 void help_overview(FILE *file);
 /* group NULL: all of the noun. */
 void help_noun(const char *noun, const char *group, FILE *file);

@@ -1,12 +1,16 @@
 /* Help and the man page, both made of the tables of commands. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+
 #include "lib/base/version.h"
 
 #include "config.h"
 
 #include <ctype.h>
 #include <string.h>
+
+#define USAGE "usage: tccpctl NOUN VERB [ARGUMENTS] [options]\n"
+#define ALIASES "You can write show for get, delete for remove, create for add, and vice versa.\n"
 
 enum { LINE_WIDTH = 79, DESCRIPTION_COLUMN = 31 };
 
@@ -100,9 +104,36 @@ static void description_print(const char *text, FILE *file)
     }
 }
 
+void help_first_steps(FILE *file)
+{
+    static const struct {
+        const char *heading, *noun, *verb;
+    } steps[] = {
+        {"Customers", "user", "new"}, {NULL, "user", "enroll"},
+        {NULL, "image", "seal"},      {NULL, "vm", "launch"},
+        {NULL, "vm", "list"},         {"Operators", "status", NULL},
+        {NULL, "node", "list"},       {NULL, "user", "add"},
+        {NULL, "doctor", NULL},       {"Key holders", "ete", "new-key"},
+        {NULL, "ete", "init"},        {NULL, "ete", "sign"},
+        {NULL, "ete", "endorse"},
+    };
+
+    (void)fputs(USAGE, file);
+    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+        const struct cli_command *command = command_find(steps[i].noun, steps[i].verb);
+
+        if (steps[i].heading) {
+            (void)fprintf(file, "\n%s:\n", steps[i].heading);
+        }
+        entry_print(synopsis_of(command).text, command->summary, file);
+    }
+    (void)fputs("\n`tccpctl help` lists all commands, and `tccpctl help NOUN VERB` explains one.\n",
+                file);
+}
+
 void help_overview(FILE *file)
 {
-    (void)fprintf(file, "usage: tccpctl NOUN VERB [ARGUMENTS] [options]\n");
+    (void)fputs(USAGE, file);
     for (size_t i = 0; command_at(i); i++) {
         const struct cli_command *command = command_at(i), *before = i ? command_at(i - 1) : NULL;
 
@@ -113,7 +144,8 @@ void help_overview(FILE *file)
     }
     (void)fprintf(file, "\nCommon options:\n");
     options_print(common_options, file);
-    (void)fprintf(file, "\nRun `tccpctl help NOUN VERB` for the details of a command.\n");
+    (void)fprintf(file,
+                  "\n" ALIASES "Run `tccpctl help NOUN VERB` for the details of a command.\n");
 }
 
 void help_noun(const char *noun, const char *group, FILE *file)
@@ -238,8 +270,11 @@ void help_man(FILE *file)
     (void)fprintf(
         file, ".SH DESCRIPTION\ntccpctl prints data to standard output, and messages to standard "
               "error. An error message says why the command failed and, where possible, what to do "
-              "next. With\n.BR \"\\-o json\" ,\nerrors are printed as JSON too.\n.PP\nAn option "
-              "that is marked as repeatable can be given more than once.\n");
+              "next. With\n.BR \"\\-o json\" ,\nerrors are printed as JSON too. Other messages "
+              "then wait until the command ends, and become the lists warnings (code, message) and "
+              "notes beside the key error. They appear at once, as text, on a terminal and with "
+              "\\-v, \\-\\-follow or \\-\\-watch.\n.PP\nAn option "
+              "that is marked as repeatable can be given more than once.\n" ALIASES);
     (void)fprintf(file, ".SH COMMANDS\n");
     for (size_t i = 0; command_at(i); i++) {
         man_command(command_at(i), file);

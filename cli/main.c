@@ -100,23 +100,19 @@ static enum exit_code report_surplus(const struct cli *cli, const char *word)
 static const struct cli_command *verb_suggest(const struct words *words, const char *word)
 {
     static const char *const synonyms[][2] = {
-        {"create", "launch"},    {"create", "add"},       {"create", "seal"},
-        {"run", "launch"},       {"new", "launch"},       {"new", "add"},
-        {"boot", "launch"},      {"terminate", "delete"}, {"destroy", "delete"},
-        {"rm", "delete"},        {"rm", "remove"},        {"remove", "delete"},
-        {"delete", "remove"},    {"ls", "list"},          {"ps", "list"},
-        {"logs", "log"},         {"clone", "copy"},       {"describe", "get"},
-        {"show", "get"},         {"info", "get"},         {"status", "get"},
-        {"restart", "reboot"},   {"shutdown", "stop"},    {"poweroff", "stop"},
-        {"move", "migrate"},     {"backup", "export"},    {"revert", "restore"},
-        {"rollback", "restore"}, {"upload", "push"},      {"add", "create"},
-        {"take", "create"},
+        {"create", "seal"},      {"run", "launch"},    {"new", "launch"},
+        {"new", "add"},          {"boot", "launch"},   {"terminate", "delete"},
+        {"destroy", "delete"},   {"rm", "delete"},     {"ls", "list"},
+        {"ps", "list"},          {"logs", "log"},      {"clone", "copy"},
+        {"describe", "get"},     {"info", "get"},      {"status", "get"},
+        {"restart", "reboot"},   {"shutdown", "stop"}, {"poweroff", "stop"},
+        {"move", "migrate"},     {"backup", "export"}, {"revert", "restore"},
+        {"rollback", "restore"}, {"upload", "push"},   {"take", "create"},
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++) {
         const struct cli_command *command =
-            words->group ? command_find_in_group(words->noun, words->group, synonyms[i][1])
-                         : command_find(words->noun, synonyms[i][1]);
+            command_find_in_group(words->noun, words->group, synonyms[i][1]);
 
         if (command && strcasecmp(word, synonyms[i][0]) == 0) {
             return command;
@@ -177,8 +173,7 @@ static enum exit_code word_read(struct cli *cli, struct words *words, const char
         words->group = word;
         return EXIT_DONE;
     }
-    cli->command = words->group ? command_find_in_group(words->noun, words->group, word)
-                                : command_find(words->noun, word);
+    cli->command = command_find_in_group(words->noun, words->group, word);
     return cli->command ? EXIT_DONE : report_verb(cli, words, word);
 }
 
@@ -215,6 +210,10 @@ static enum exit_code run(struct cli *cli, struct words *words)
     }
     CLI_TRY(settings_read(cli));
     cli_hold_events(cli);
+    if (!words->noun && cli->format != FORMAT_JSON) {
+        help_first_steps(stderr);
+        return EXIT_USAGE;
+    }
     if (!cli->command) {
         return words->noun ? report_verb(cli, words, NULL)
                            : report_usage(cli, "a command is missing");
