@@ -99,23 +99,28 @@ static void warn(const struct reading *reading)
     const struct cli *cli = reading->source.cli;
 
     if (verifier->begins_late) {
-        note(cli, "warning: the oldest entries are absent; earlier releases did not store them");
+        client_warn(&cli->client, "audit-start-absent",
+                    "the oldest entries are absent; earlier releases did not store them");
     }
     if (verifier->gap_count > 0) {
-        note(cli, "warning: the log lacks %s%s", reading->first_gap,
-             verifier->gap_count > 1 ? ", and more; `audit verify -o json` lists all gaps" : "");
+        client_warn(&cli->client, "audit-gap", "the log lacks %s%s", reading->first_gap,
+                    verifier->gap_count > 1 ? ", and more; `audit verify -o json` lists all gaps"
+                                            : "");
     }
     if (verifier->release_count < subject->releases) {
-        note(cli, "warning: only %" PRIu64 " of the %" PRIu64 " key releases of %s can be shown",
-             verifier->release_count, subject->releases, subject->name);
+        client_warn(&cli->client, "key-releases-missing",
+                    "only %" PRIu64 " of the %" PRIu64 " key releases of %s can be shown",
+                    verifier->release_count, subject->releases, subject->name);
     }
     if (reading->suspects_rollback && !reading->rows) {
-        note(cli, "warning: the coordinator may have been rolled back; the last decisions before "
-                  "each rollback-suspected entry may be neither listed nor counted");
+        client_warn(&cli->client, "rollback-suspected",
+                    "the coordinator may have been rolled back; the last decisions before "
+                    "each rollback-suspected entry may be neither listed nor counted");
     }
     if (reading->was_recovered && !reading->rows) {
-        note(cli, "warning: the coordinator was recovered; the last decisions before that may be "
-                  "neither listed nor counted");
+        client_warn(&cli->client, "recovered",
+                    "the coordinator was recovered; the last decisions before that may be "
+                    "neither listed nor counted");
     }
 }
 
@@ -266,10 +271,9 @@ static enum exit_code audit_list(struct cli *cli)
     listed = list_selected(cli, &reading);
     /* Only the coordinator knows all kinds, so a misspelled one cannot be refused here. */
     if (listed == EXIT_DONE && rows.count == 0 && option_value(cli, "kind")) {
-        note(
-            cli,
-            "warning: no entry has the kind %s; check its spelling against the list without --kind",
-            option_value(cli, "kind"));
+        client_warn(&cli->client, "unknown-kind",
+                    "no entry has the kind %s; check its spelling against the list without --kind",
+                    option_value(cli, "kind"));
     }
     printed = output_rows_end(&rows);
     return listed != EXIT_DONE ? listed : printed;

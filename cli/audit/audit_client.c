@@ -149,10 +149,10 @@ static enum exit_code check_extends(const struct cli *cli, const struct signed_h
         return report_refusal_with(cli, "trust the audit log", &refusal,
                                    hint ? hint : refusal_hint(refusal.code));
     }
-    note(cli,
-         "warning: the ETE's key holders have ordered a recovery (era %" PRIu64
-         "), so the log may lack entries that it had at %s",
-         head->head.era, time_show(known->head.time_s).text);
+    client_warn(&cli->client, "recovered",
+                "the ETE's key holders have ordered a recovery (era %" PRIu64
+                "), so the log may lack entries that it had at %s",
+                head->head.era, time_show(known->head.time_s).text);
     (void)snprintf(suffix, sizeof suffix, ".era-%" PRIu64, known->head.era);
     return memory_store(cli, suffix, known);
 }

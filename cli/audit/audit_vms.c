@@ -61,9 +61,9 @@ static enum exit_code add_purged(const struct cli *cli, struct client_session *s
             }
         }
         if (reply->next_is_missing) {
-            note(cli,
-                 "warning: entry %" PRIu64 " is missing, so VMs deleted before it are not found",
-                 reply->next);
+            client_warn(&cli->client, "audit-gap",
+                        "entry %" PRIu64 " is missing, so VMs deleted before it are not found",
+                        reply->next);
             break;
         }
         if (list.from != 0 && reply->next >= list.from) {

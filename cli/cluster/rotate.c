@@ -278,8 +278,9 @@ static enum exit_code rotate_in_place(const struct rotate *rotate)
         CLI_TRY(session_ask(rotate->session, SESSION_CHANGE, "rotate the seed",
                             ADMIN_REQUEST(perimeter_apply, &apply), &done));
     } else {
-        note(rotate->cli, "warning: epoch %" PRIu64 " began before this run, which changes nothing",
-             rotate->manifest->epoch);
+        client_warn(&rotate->cli->client, "already-rotated",
+                    "epoch %" PRIu64 " began before this run, which changes nothing",
+                    rotate->manifest->epoch);
     }
     return epoch_await(rotate, rotate->session, 0);
 }
@@ -322,7 +323,8 @@ static enum exit_code state_carry(const struct rotate *rotate, struct client_ses
     CLI_TRY(cluster_backup_download(rotate->cli, rotate->session, &backup));
     *ret_era = era_of(backup.verified.content.raft_id) + 1;
     if (audit_path && !file_exists(audit_path) && audit_save(rotate, audit_path) != EXIT_DONE) {
-        note(rotate->cli, "warning: the handover continues without the audit log's entries");
+        client_warn(&rotate->cli->client, "audit-gap",
+                    "the handover continues without the audit log's entries");
     }
     session_restart_timeout(successor);
     CLI_TRY(cluster_backup_upload(successor, bytes_view(&backup.file)));

@@ -229,7 +229,8 @@ enum exit_code key_store(const struct cli *cli, const char *path, const struct p
         return report_errno(cli, "write", taken);
     }
     if (option_is_set(cli, "no-passphrase")) {
-        note(cli, "warning: %s is not encrypted: whoever can read the file has the key", path);
+        client_warn(&cli->client, "key-not-encrypted",
+                    "%s is not encrypted: whoever can read the file has the key", path);
     } else {
         CLI_TRY(new_passphrase(cli, path, &passphrase));
     }

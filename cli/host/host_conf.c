@@ -232,10 +232,10 @@ static void coordinators_review(const struct packing *packing)
         if (address_parse(config_list_item(packing->file, "coordinators", i), &address) ==
                 STATUS_OK &&
             !can_resolve(packing->file, address.host)) {
-            note(packing->cli,
-                 "warning: %s: the host cannot resolve the coordinator %s; add it to `hosts`, or "
-                 "set `name-servers`",
-                 packing->path, address.host);
+            client_warn(&packing->cli->client, "coordinator-unresolved",
+                        "%s: the host cannot resolve the coordinator %s; add it to `hosts`, or "
+                        "set `name-servers`",
+                        packing->path, address.host);
         }
     }
 }

@@ -36,7 +36,8 @@ enum exit_code host_uki_load(const struct cli *cli, const char *path, struct hos
                       "%s is not the image of a closed host", path);
     }
     if (image.certificates.size == 0) {
-        note(cli, "warning: %s is not signed, so it does not start under Secure Boot", path);
+        client_warn(&cli->client, "image-unsigned",
+                    "%s is not signed, so it does not start under Secure Boot", path);
     }
     ret_uki->path = path;
     ret_uki->digest = pe_image_digest(&image);

@@ -116,9 +116,9 @@ static enum exit_code job_add(struct update_plan *plan, const char *name, enum i
                                .result = "unknown"};
     plan->count++;
     if (!only && !known_host_exists(plan->cli, name)) {
-        note(plan->cli,
-             "warning: %s is skipped; if it is a closed host, add it with `tccpctl host trust`",
-             name);
+        client_warn(&plan->cli->client, "host-skipped",
+                    "%s is skipped; if it is a closed host, add it with `tccpctl host trust`",
+                    name);
         return EXIT_DONE;
     }
     note(plan->cli, "%s: checking", name);
@@ -163,11 +163,12 @@ static enum exit_code outage_confirm(const struct update_plan *plan)
         const struct update_job *job = &plan->jobs[i];
 
         if (job->host.state && job->uki->identity.role == IMAGE_MEMBER && !job->runs_image) {
-            note(plan->cli,
-                 "warning: with fewer than three members, there is no coordinator while one of "
-                 "them reboots. If that takes longer than the lease of %u s, VMs are paused or "
-                 "stopped, as their policies say.",
-                 manifest->lease_s);
+            client_warn(
+                &plan->cli->client, "too-few-members",
+                "with fewer than three members, there is no coordinator while one of "
+                "them reboots. If that takes longer than the lease of %u s, VMs are paused or "
+                "stopped, as their policies say.",
+                manifest->lease_s);
             return confirm(plan->cli, "Do you want to continue");
         }
     }

@@ -97,8 +97,9 @@ enum exit_code update_job_check(struct update_job *job)
                       "%s is trying another image, of version %s", job->name, state->version);
     }
     if (strcmp(state->variant, image->variant) != 0) {
-        note(job->cli, "warning: %s is the variant \"%s\", but %s runs another one", job->uki->path,
-             image->variant, job->name);
+        client_warn(&job->cli->client, "other-variant",
+                    "%s is the variant \"%s\", but %s runs another one", job->uki->path,
+                    image->variant, job->name);
     }
     return boot_check(job, bytes_view(&evidence.event_log));
 }

@@ -148,10 +148,11 @@ static enum exit_code image_pin_review(const struct closed_review *review, const
     }
     /* This is no refusal, because the running images must stay allowed during an update. */
     if (pin->number < root->succession) {
-        holder_warn("%s does not pin succession %" PRIu64
-                    ", so its hosts trust retired keys when they boot; build the next image with "
-                    "--succession",
-                    path, root->succession);
+        client_alert(&review->cli->client, "succession-unpinned",
+                     "%s does not pin succession %" PRIu64
+                     ", so its hosts trust retired keys when they boot; build the next image with "
+                     "--succession",
+                     path, root->succession);
     }
     return EXIT_DONE;
 }
@@ -213,7 +214,8 @@ static enum exit_code set_review(struct closed_review *review, const char *path)
         return digest_keep(review->cli, &review->checked, &set->digest);
     }
     if (host_profile_holds(set) && !has_image(review, IMAGE_NODE)) {
-        holder_warn("%s claims the host profile; --image checks that claim", path);
+        client_alert(&review->cli->client, "profile-unchecked",
+                     "%s claims the host profile; --image checks that claim", path);
         return EXIT_DONE;
     }
     status = closed_images_check_set(review->images, review->image_count, set, &refusal);
@@ -246,9 +248,10 @@ static enum status open_by_former_keys(const struct closed_review *review, struc
                       "only a new key may rely on the former key holders: give a statement by the "
                       "current ones");
     }
-    holder_warn("the statement is by the former key holders; ask a current holder whether epoch "
-                "%" PRIu64 " was closed before the succession",
-                ret_statement->scope.epoch);
+    client_alert(&review->cli->client, "former-holders",
+                 "the statement is by the former key holders; ask a current holder whether epoch "
+                 "%" PRIu64 " was closed before the succession",
+                 ret_statement->scope.epoch);
     return STATUS_OK;
 }
 
@@ -421,9 +424,10 @@ static void ignorance_warn(const struct closed_review *review)
     (void)snprintf(statement, sizeof statement, "%s" CLOSED_MEMBERS_SUFFIX,
                    option_value(review->cli, "manifest"));
     if (!has_endorsed(review) || file_exists(statement)) {
-        holder_warn("this key does not know the epoch as closed, so it checks neither TPMs nor "
-                    "withdrawals. "
-                    "If the members are closed, do not sign without " JOIN_OPTIONS);
+        client_alert(&review->cli->client, "closure-unknown",
+                     "this key does not know the epoch as closed, so it checks neither TPMs nor "
+                     "withdrawals. "
+                     "If the members are closed, do not sign without " JOIN_OPTIONS);
     }
 }
 
@@ -446,8 +450,9 @@ static enum exit_code outcome_show(const struct closed_review *review)
          "You also state that the members have been closed since epoch %" PRIu64 " began.",
          review->manifest->epoch);
     if (root->threshold <= root->key_count / 2) {
-        holder_warn("the threshold is not a majority, so other holders could open "
-                    "the members without you");
+        client_alert(&review->cli->client, "minority-threshold",
+                     "the threshold is not a majority, so other holders could open "
+                     "the members without you");
     }
     return EXIT_DONE;
 }

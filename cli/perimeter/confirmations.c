@@ -65,15 +65,18 @@ enum exit_code confirmations_review(const struct closed_review *review,
         ret_confirmations->has[i] |=
             ledger_has(ledger, LEDGER_CONFIRMED, manifest->version, &entry);
         if (!ret_confirmations->has[i]) {
-            holder_warn("%s has not confirmed manifest %" PRIu64 ", so a withdrawn image may still "
-                        "open its seed; see --confirmation in `tccpctl help ete endorse`",
-                        manifest->members[i].name, manifest->version);
+            client_alert(&review->cli->client, "manifest-unconfirmed",
+                         "%s has not confirmed manifest %" PRIu64
+                         ", so a withdrawn image may still "
+                         "open its seed; see --confirmation in `tccpctl help ete endorse`",
+                         manifest->members[i].name, manifest->version);
         }
     }
     if (ledger_has(ledger, LEDGER_CLOSED, manifest->epoch, NULL) &&
         !ledger_has(ledger, LEDGER_LOCKED, manifest->epoch, NULL)) {
-        holder_warn("release 0.3 has sealed this seed, and those copies cannot be "
-                    "retired; see `tccpctl help cluster rotate`");
+        client_alert(&review->cli->client, "seed-not-retirable",
+                     "release 0.3 has sealed this seed, and those copies cannot be "
+                     "retired; see `tccpctl help cluster rotate`");
     }
     return EXIT_DONE;
 }

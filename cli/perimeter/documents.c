@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -302,15 +301,4 @@ void endorsement_describe(struct value *object, const struct endorsement *endors
     value_set_time(part, "not_before", endorsement->not_before_s);
     value_set_time(part, "not_after", endorsement->not_after_s);
     value_set(object, "endorsement", part);
-}
-
-void holder_warn(const char *format, ...)
-{
-    va_list arguments;
-
-    (void)fputs("warning: ", stderr);
-    va_start(arguments, format);
-    (void)vfprintf(stderr, format, arguments);
-    va_end(arguments);
-    (void)fputc('\n', stderr);
 }

@@ -53,7 +53,4 @@ void endorsement_describe(struct value *object, const struct endorsement *endors
 /* The id in its text form. */
 void value_set_perimeter(struct value *object, const char *key, const struct digest *perimeter_id);
 
-/* Prints a security warning. Unlike a note, it is not hidden by --quiet. */
-PRINTF_LIKE(1, 2) void holder_warn(const char *format, ...);
-
 #endif

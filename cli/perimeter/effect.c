@@ -227,7 +227,8 @@ static enum exit_code review(const struct cli *cli, struct client_session *sessi
     }
     CLI_TRY(session_ask(session, SESSION_CHANGE, change->what, change->request, &response));
     if (!effect) {
-        note(cli, "warning: the leader did not report the effect of this change");
+        client_warn(&cli->client, "effect-unknown",
+                    "the leader did not report the effect of this change");
     }
     return show(cli, response->done, effect);
 }

@@ -140,9 +140,10 @@ static enum exit_code init_with_new_keys(const struct cli *cli, const struct roo
     CLI_TRY(folder_make(&cli->client, plan->directory));
     exit_code = keys_make(cli, plan->directory, plan->count, keys);
     if (exit_code == EXIT_DONE) {
-        holder_warn("all private keys were made here, so whoever controls this machine can "
-                    "control the perimeter. For production, have each holder run `tccpctl ete "
-                    "new-key`, and give the public keys as --holder.");
+        client_alert(&cli->client, "keys-made-together",
+                     "all private keys were made here, so whoever controls this machine can "
+                     "control the perimeter. For production, have each holder run `tccpctl ete "
+                     "new-key`, and give the public keys as --holder.");
         for (unsigned i = 0; i < plan->count; i++) {
             spki[i] = private_key_spki(keys[i]);
         }

@@ -64,9 +64,11 @@ static enum exit_code drill(const struct cli *cli, const struct signing *signing
     note(cli, "%s is intact, and your key opens its share. It has the state of %s.", path,
          time_show(state_time_s).text);
     if (ledger_highest(bytes_view(&ledger), LEDGER_ENDORSEMENT) > backup->bundle->seen.epoch) {
-        holder_warn("you have endorsed a later epoch; once that has begun, " HINT_FETCH);
+        client_alert(&cli->client, "backup-outdated",
+                     "you have endorsed a later epoch; once that has begun, " HINT_FETCH);
     } else if (now_s() > state_time_s + DRILL_AGE_MAX_S) {
-        holder_warn("the backup was made more than a week ago; " HINT_FETCH);
+        client_alert(&cli->client, "backup-outdated",
+                     "the backup was made more than a week ago; " HINT_FETCH);
     }
     return EXIT_DONE;
 }

@@ -44,9 +44,10 @@ static enum exit_code leftover_check(const struct cli *cli, const struct signing
                       "%s already holds a complete endorsement, which ends at %s", path,
                       time_show(there->not_after_s).text);
     }
-    holder_warn("%s already holds a complete endorsement, which ends at %s; for a new one, "
-                "remove it first",
-                path, time_show(there->not_after_s).text);
+    client_alert(&cli->client, "already-endorsed",
+                 "%s already holds a complete endorsement, which ends at %s; for a new one, "
+                 "remove it first",
+                 path, time_show(there->not_after_s).text);
     return EXIT_DONE;
 }
 

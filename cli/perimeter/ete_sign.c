@@ -140,8 +140,9 @@ static enum exit_code previous_review(const struct cli *cli, const struct signin
 
     CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
     if (!ledger_has(bytes_view(&ledger), LEDGER_MANIFEST, previous->version, &previous->digest)) {
-        holder_warn("this key has not signed the --previous manifest, which could hide "
-                    "changes; omit that option to see the whole manifest");
+        client_alert(&cli->client, "previous-unsigned",
+                     "this key has not signed the --previous manifest, which could hide "
+                     "changes; omit that option to see the whole manifest");
     }
     return EXIT_DONE;
 }
@@ -204,13 +205,14 @@ enum exit_code ete_sign(struct cli *cli)
              "too. Whether hosts are closed follows from the images, which are checked below.");
     }
     if (!previous.manifest && file.manifest->version > 1) {
-        holder_warn("this does not show what was added or removed; to see that, give the "
-                    "manifest in force as --previous");
+        client_alert(&cli->client, "previous-missing",
+                     "this does not show what was added or removed; to see that, give the "
+                     "manifest in force as --previous");
     }
     for (size_t i = 0; i < value_count(warnings); i++) {
         char *text = value_text(value_at(warnings, i));
 
-        holder_warn("%s", text);
+        client_alert(&cli->client, "manifest-review", "%s", text);
         free(text);
     }
     if (previous.manifest) {

@@ -62,7 +62,8 @@ enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle)
         endorsement_describe(object, &bundle->endorsement);
     }
     if (bundle->manifest->development) {
-        holder_warn("this is a development perimeter: its PCRs protect nothing");
+        client_alert(&cli->client, "development-perimeter",
+                     "this is a development perimeter: its PCRs protect nothing");
     }
     return output_object(cli, object, columns);
 }

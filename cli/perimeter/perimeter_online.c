@@ -34,7 +34,8 @@ static enum exit_code shown_verify(const struct cli *cli, const Tccp__PerimeterB
     if (setting_perimeter(cli)) {
         return bundle_verify(cli, "trust the member's bundle", bytes, ret_bundle);
     }
-    holder_warn("no perimeter is pinned, so this is only what the member's socket reports");
+    client_alert(&cli->client, "perimeter-unpinned",
+                 "no perimeter is pinned, so this is only what the member's socket reports");
     status = bundle_check(bytes, &expectation, ret_bundle, &refusal);
     return status == STATUS_OK ? EXIT_DONE
                                : report_either(cli, "trust the member's bundle", status, &refusal);

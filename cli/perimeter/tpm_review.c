@@ -168,9 +168,10 @@ enum exit_code tpm_review_endorsement(const struct closed_review *review, struct
     ret_verdict->is_verified =
         review->is_founding || ledger_says(review, LEDGER_VERIFIED, &review->seed);
     if (!ret_verdict->is_verified) {
-        holder_warn("this key has not verified the members' TPMs in epoch %" PRIu64
-                    "; see `tccpctl help ete verify`",
-                    review->manifest->epoch);
+        client_alert(&review->cli->client, "tpms-unverified",
+                     "this key has not verified the members' TPMs in epoch %" PRIu64
+                     "; see `tccpctl help ete verify`",
+                     review->manifest->epoch);
     }
     if (review->request->has_challenge) {
         return renewal_review(review, message, ret_verdict);

@@ -141,12 +141,14 @@ enum exit_code withdrawal_review(struct closed_review *review, uint64_t endorsed
         return EXIT_DONE;
     }
     if (review->request->has_challenge && !option_value(cli, "challenge")) {
-        holder_warn("without --challenge, nothing shows that this request is recent");
+        client_alert(&cli->client, "challenge-missing",
+                     "without --challenge, nothing shows that this request is recent");
     }
     CLI_TRY(applied_find(review, &applied));
     if (applied.version > review->manifest->version) {
-        holder_warn("manifest %" PRIu64 " is in force, which is newer than your copy",
-                    applied.version);
+        client_alert(&cli->client, "manifest-outdated",
+                     "manifest %" PRIu64 " is in force, which is newer than your copy",
+                     applied.version);
     }
     if (applied_check(review, &applied, &refusal, &hint) == STATUS_OK) {
         return end_limit(review, start_s + ENDORSEMENT_VALIDITY_MAX_S, is_from_file, endorsement);
@@ -161,7 +163,8 @@ enum exit_code withdrawal_review(struct closed_review *review, uint64_t endorsed
     review->omits_file = !lacks_succession(review, &applied) &&
                          !digest_equal(&applied.manifest, &review->manifest->digest);
     CLI_TRY(end_limit(review, limit_s, is_from_file, endorsement));
-    holder_warn("%s, so this endorsement ends at %s; renew it before then", refusal.detail,
-                time_show(endorsement->not_after_s).text);
+    client_alert(&cli->client, "endorsement-shortened",
+                 "%s, so this endorsement ends at %s; renew it before then", refusal.detail,
+                 time_show(endorsement->not_after_s).text);
     return EXIT_DONE;
 }

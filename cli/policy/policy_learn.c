@@ -136,7 +136,7 @@ static void software_check(const struct lesson *lesson)
 
     node_gaps_find(&gaps);
     if (gaps.is_for_nodes && !lesson->knows_software) {
-        open_note(lesson->cli, "warning", lesson->policy,
+        open_note(lesson->cli, NULL, lesson->policy,
                   "programs and libraries that the node has not used yet are missing: run "
                   "`nodeagent --save-evidence=DIR` on a node of this release, and add --from DIR");
     }
@@ -182,11 +182,11 @@ static enum exit_code logs_check(const struct cli *cli, struct policy *policy)
                       "log under its quote");
     }
     if (!judges_boot) {
-        open_note(cli, "warning", policy,
+        open_note(cli, NULL, policy,
                   "any boot is accepted: the first evidence has no event log; %s", hint);
     }
     if (!policy->judges_files) {
-        open_note(cli, "warning", policy,
+        open_note(cli, NULL, policy,
                   "any file is accepted: no evidence has an IMA log under its quote; %s", hint);
     }
     return EXIT_DONE;

@@ -95,7 +95,11 @@ void open_note(const struct cli *cli, const char *about, struct policy *policy, 
     char text[2 * REFUSAL_DETAIL_SIZE];
 
     FORMAT_ARGUMENTS(text, sizeof text, format);
-    note(cli, "%s: %s", about, text);
+    if (about) {
+        note(cli, "%s: %s", about, text);
+    } else {
+        client_warn(&cli->client, "policy-gap", "%s", text);
+    }
     policy_add_remark(policy, text);
 }
 
@@ -191,7 +195,7 @@ void node_gap_note(void *context, const char *text)
 {
     struct node_gaps *gaps = context;
 
-    open_note(gaps->cli, "warning", gaps->policy, "%s", text);
+    open_note(gaps->cli, NULL, gaps->policy, "%s", text);
     gaps->count++;
 }
 

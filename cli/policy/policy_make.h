@@ -26,7 +26,7 @@ WARN_UNUSED enum status good_log_check(const struct cli *cli, const struct evide
                                        struct refusal *ret_refusal);
 
 /* Something that the policy leaves open: a note that begins with `about`, and a comment in its
- * text. */
+ * text. Without `about`, the note is a warning. */
 PRINTF_LIKE(4, 5)
 void open_note(const struct cli *cli, const char *about, struct policy *policy, const char *format,
                ...);

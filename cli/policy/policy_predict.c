@@ -208,12 +208,12 @@ static enum exit_code profile_add(const struct cli *cli, const char *path, struc
         status = profile_claim(policy, &image, &refusal);
     }
     if (status == STATUS_REFUSED) {
-        open_note(cli, "warning", policy, "nodes will not have the host profile: %s",
-                  refusal.detail);
+        open_note(cli, NULL, policy, "nodes will not have the host profile: %s", refusal.detail);
     } else if (status != STATUS_OK) {
         return report_about(cli, "read", path, status, &refusal);
     } else if (!option_value(cli, "root")) {
-        note(cli, "warning: without --root, the policy lacks the programs of %s", path);
+        client_warn(&cli->client, "policy-gap",
+                    "without --root, the policy lacks the programs of %s", path);
     }
     return EXIT_DONE;
 }
@@ -238,10 +238,10 @@ static enum exit_code role_check(const struct cli *cli, const char *path, struct
     }
     is_node = image.identity.role == IMAGE_NODE;
     if (is_node && option_is_set(cli, "values")) {
-        note(cli,
-             "warning: %s is a node image; members need a member image, and nodes get the host "
-             "profile only with --root in place of --values",
-             path);
+        client_warn(&cli->client, "node-image",
+                    "%s is a node image; members need a member image, and nodes get the host "
+                    "profile only with --root in place of --values",
+                    path);
     }
     for (size_t i = 0; (root = option_value_at(cli, "root", i)); i++) {
         if (root_has_program(root, "tccp-init") &&

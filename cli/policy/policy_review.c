@@ -152,7 +152,7 @@ void warnings_note(const struct cli *cli, const struct value *warnings)
     for (size_t i = 0; i < value_count(warnings); i++) {
         char *text = value_text(value_at(warnings, i));
 
-        note(cli, "warning: %s", text);
+        client_warn(&cli->client, "policy-review", "%s", text);
         free(text);
     }
 }

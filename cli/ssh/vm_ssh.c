@@ -176,10 +176,10 @@ enum exit_code vm_ssh(struct cli *cli)
     CLI_TRY(target_find(cli, &target));
     words_make(cli, &target, &words);
     if (!target.is_open && !option_is_set(cli, "port")) {
-        note(cli,
-             "warning: the firewall of %s does not allow tcp/22 from outside: see `tccpctl vm "
-             "allow`",
-             target.name);
+        client_warn(&cli->client, "ssh-port-closed",
+                    "the firewall of %s does not allow tcp/22 from outside: see `tccpctl vm "
+                    "allow`",
+                    target.name);
     } else if (target.may_be_booting && !option_is_set(cli, "timeout")) {
         cli->client.timeout_s = BOOT_S;
     }
