@@ -159,10 +159,12 @@ enum status qemu_command_build(const char *program, enum accelerator accelerator
         add_option(&command, "-device", "%s", board.display);
         add_option(&command, "-uuid", "%s", guest_machine_uuid(&start->vm).text);
     }
-    if (machine->has_tpm) {
+    if (machine->options & MACHINE_VTPM) {
         add_option(&command, "-chardev", "socket,id=tpm,fd=%d", QEMU_FD_TPM);
         add_option(&command, "-tpmdev", "emulator,id=tpm,chardev=tpm");
-        add_option(&command, "-device", GUEST_TPM_DEVICE);
+    }
+    for (unsigned i = 0; guest_machine_option_device(machine, i); i++) {
+        add_option(&command, "-device", "%s", guest_machine_option_device(machine, i));
     }
     if (machine->has_kernel) {
         add_option(&command, "-kernel", "/proc/self/fd/%d", QEMU_FD_KERNEL);

@@ -118,7 +118,7 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
         guest->variables = TAKE(sandbox.board.flash_variables);
         TRY(guest_stream_pair(&guest->variables_fd, &inherited[QEMU_FD_FLASH_VARIABLES]));
     }
-    if (request->machine.has_tpm) {
+    if (request->machine.options & MACHINE_VTPM) {
         TRY(guest_stream_pair(&guest->tpm_fd, &inherited[QEMU_FD_TPM]));
     }
     TRY(qemu_command_build(settings->qemu, settings->accelerator, request, &command));

@@ -248,14 +248,14 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
     TRY(launcher_watch(launcher, guest->process.pidfd));
     TRY(launcher_watch(launcher, guest->process.output));
     TRY(launcher_watch(launcher, guest->witness_fd));
-    if (request->machine.has_tpm) {
+    if (request->machine.options & MACHINE_VTPM) {
         TRY(helper_add(launcher, guest, HELPER_TPM, &guest->tpm_state_fd, refusal));
     }
     if (request->has_disk) {
         const enum status status =
             helper_add(launcher, guest, HELPER_DISK, &guest->disk_fd, refusal);
 
-        if (status != STATUS_OK && request->machine.has_tpm) {
+        if (status != STATUS_OK && (request->machine.options & MACHINE_VTPM)) {
             helper_process_orphan(launcher->helpers, launcher_now_ms());
         }
         TRY(status);

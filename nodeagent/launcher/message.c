@@ -76,7 +76,7 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     request->has_disk = flags & START_FLAG_DISK;
     machine->has_kernel = flags & START_FLAG_KERNEL;
     machine->has_token_port = flags & START_FLAG_TOKEN_PORT;
-    machine->has_tpm = flags & START_FLAG_TPM;
+    machine->options = flags & START_FLAG_TPM ? MACHINE_VTPM : 0;
     machine->version = GUEST_VERSION_FIRST;
     if (flags & START_FLAG_SETUP) {
         parse_setup(reader, machine);
@@ -86,12 +86,16 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
         reader_require(reader,
                        (flags & START_FLAG_SETUP) && machine->version > GUEST_VERSION_SETUP);
     }
+    if (guest_format_has(machine->version, FEATURE_OPTIONS)) {
+        machine->options = reader_u32(reader);
+        reader_require(reader, !(machine->options & MACHINE_VTPM) == !(flags & START_FLAG_TPM));
+    }
     if (flags & START_FLAG_CPU) {
         request->cpu_flags = reader_sized16(reader, CPU_FLAGS_SIZE_MAX);
         reader_require(reader, request->is_incoming && cpu_flags_are_valid(request->cpu_flags));
     }
     reader_require(reader, !request->has_disk || (flags & START_FLAG_SETUP));
-    reader_require(reader, !machine->has_tpm || request->has_disk);
+    reader_require(reader, !(flags & START_FLAG_TPM) || request->has_disk);
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
     reader_require(reader, guest_machine_is_served(machine));
     reader_require(reader, machine->has_kernel || machine->command_line.size == 0);

@@ -70,7 +70,7 @@ enum {
     START_FLAG_KERNEL = 2,
     START_FLAG_SETUP = 4,
     START_FLAG_DISK = 8,
-    START_FLAG_VERSION = 16, /* a guest version above 2 follows the setup */
+    START_FLAG_VERSION = 16, /* a format above 2 follows the setup; from 4 on, the options too */
     START_FLAG_TOKEN_PORT = 32,
     START_FLAG_TPM = 64,
     START_FLAG_CPU = 128, /* the CPU's flags come last */

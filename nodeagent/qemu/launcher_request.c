@@ -16,6 +16,9 @@ static void encode_setup(struct writer *writer, const struct guest_machine *mach
     if (machine->version > GUEST_VERSION_SETUP) {
         writer_u8(writer, (uint8_t)machine->version);
     }
+    if (guest_format_has(machine->version, FEATURE_OPTIONS)) {
+        writer_u32(writer, machine->options);
+    }
 }
 
 enum status launcher_request_encode(const struct launcher_request *request,
@@ -46,7 +49,7 @@ enum status launcher_request_encode(const struct launcher_request *request,
                             (request->has_disk ? START_FLAG_DISK : 0) |
                             (request->cpu_flags.size > 0 ? START_FLAG_CPU : 0) |
                             (machine->has_kernel ? START_FLAG_KERNEL : 0) |
-                            (machine->has_tpm ? START_FLAG_TPM : 0) |
+                            (machine->options & MACHINE_VTPM ? START_FLAG_TPM : 0) |
                             (machine->has_token_port ? START_FLAG_TOKEN_PORT : 0) |
                             (guest_machine_has_setup(machine) ? START_FLAG_SETUP : 0) |
                             (machine->version > GUEST_VERSION_SETUP ? START_FLAG_VERSION : 0)));

@@ -29,7 +29,7 @@ struct guest_machine entry_machine(const struct vm_entry *entry,
         guest ? guest_machine_with_setup(manifest, guest->version, guest->cards, guest->card_count)
               : guest_machine_of(manifest);
 
-    machine.has_tpm = guest && guest->has_tpm;
+    machine.options = guest ? guest->options : 0;
     machine.has_token_port = entry->tokens.is_enabled;
     return machine;
 }
@@ -198,7 +198,7 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     guest->version = ordered->version;
     guest->policy = ordered->change.version;
     guest->networks_number = ordered->change.networks_number;
-    guest->has_tpm = ordered->vtpm_secret.size > 0;
+    guest->options = ordered->options;
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
     guest->disk_size = setup->disk_size;

@@ -68,7 +68,8 @@ _Static_assert(sizeof(struct guest_notes) == VM_NOTES_SIZE, "the notes fill thei
 /* What a VM of guest version 2 has besides. */
 struct entry_guest {
     /* Of its order. */
-    bool has_tpm, is_ordered;
+    bool is_ordered;
+    uint32_t options; /* a set of enum machine_option */
     struct policy_version policy;
     uint64_t networks_number;
     unsigned version, card_count;

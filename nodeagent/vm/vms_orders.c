@@ -43,7 +43,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
                                   .image = header->image,
                                   .policy = policy_version_of(order)};
 
-    machine.has_tpm = order->guest && order->guest->vtpm_secret.size > 0;
+    machine.options = order->guest ? order->guest->options : 0;
     machine.has_token_port =
         policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
     entry->tokens.is_enabled = machine.has_token_port;

@@ -5,7 +5,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/guest_machine.h"
-#include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_vms.h"
@@ -275,11 +275,10 @@ static enum status guest_take(const struct registry *registry, const struct laun
 }
 
 /* The image's CPUs and memory, unless the request asks for others. */
-static enum status size_choose(const struct launch *launch, struct command *command,
-                               struct refusal *ret_refusal)
+static enum status size_choose(const struct launch *launch, const struct vm_machine *asked,
+                               struct command *command, struct refusal *ret_refusal)
 {
     const struct guest_machine machine = guest_machine_of(&launch->request.manifest);
-    const Tccp__VmLaunch *asked = launch->call->request->vm_launch;
     const uint32_t vcpu_count = asked->vcpu_count ?: machine.vcpus;
     const uint64_t memory_size = asked->memory_size ?: machine.memory_mib * IMAGE_MEMORY_UNIT;
 
@@ -293,21 +292,25 @@ static enum status size_choose(const struct launch *launch, struct command *comm
     return STATUS_OK;
 }
 
-static enum status vtpm_choose(const struct admin_call *call, struct guest_traits *traits,
-                               struct refusal *ret_refusal)
+static enum status options_choose(const struct admin_call *call, uint32_t options,
+                                  struct guest_traits *traits, struct refusal *ret_refusal)
 {
-    const Tccp__VmLaunch *asked = call->request->vm_launch;
+    const uint32_t level = registry_level(admin_registry(call->session->admin));
+    const struct vm_field *field = vm_option_beyond_format(options, launch_version_of_level(level));
 
-    if (asked->vtpm && registry_level(admin_registry(call->session->admin)) < LEVEL_VTPM) {
-        return refuse(ret_refusal, REFUSAL_LEVEL, "a vTPM needs command level %d", LEVEL_VTPM);
+    if (field) {
+        return refuse(ret_refusal, REFUSAL_LEVEL, "--%s needs a command level above %u", field->key,
+                      level);
     }
-    if (asked->vtpm &&
-        (!traits->disk_lasts || !guest_format_has(asked->guest_version_max, FEATURE_VTPM))) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "a vTPM needs a persistent disk and VM format %d", FEATURE_VTPM);
+    field = vm_option_beyond_format(options, call->request->vm_launch->guest_version_max);
+    if (field) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "--%s needs VM format %u", field->key,
+                      field->format);
     }
-    traits->vtpm = asked->vtpm;
-    return STATUS_OK;
+    guest_traits_set_options(traits, options);
+    return traits->vtpm && !traits->disk_lasts
+               ? refuse(ret_refusal, REFUSAL_MALFORMED, "a vTPM needs a persistent disk")
+               : STATUS_OK;
 }
 
 /* Placement sees to the node. This checks the members, and that the proof can carry the answer. */
@@ -347,6 +350,8 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
         .tombstone_horizon_s = registry_tombstone_horizon_s(admin_registry(admin)),
     };
     struct command *command = &launch->command;
+    const struct vm_machine machine =
+        vm_machine_of_launch(&launch->request, call->request->vm_launch);
 
     TRY(launch_request_check(&launch->request, ticket, &context, &launch->vm, ret_refusal));
     TRY(words_check(admin_registry(admin), launch->request.name, &ticket->policy, ret_refusal));
@@ -369,8 +374,9 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.policy = ticket->policy;
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
-    TRY(size_choose(launch, command, ret_refusal));
-    TRY(vtpm_choose(call, &command->launch_authorized.guest.traits, ret_refusal));
+    TRY(size_choose(launch, &machine, command, ret_refusal));
+    TRY(options_choose(call, machine.options, &command->launch_authorized.guest.traits,
+                       ret_refusal));
     TRY(admin_launch_disks(call, &launch->request.manifest, command, ret_refusal));
     if (is_check(call)) {
         return launch_show_places(launch, ret_refusal);

@@ -1,6 +1,7 @@
 /* The list of VMs, as each caller may see it. */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_health.h"
@@ -61,7 +62,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     }
     item->suspension = protobuf_string(suspension_word(vm));
     item->may_suspend = vm->policy.may_suspend && suspension_is_supported(vm);
-    item->vtpm = guest->traits.vtpm;
+    vm_options_to_status(guest_traits_options(&guest->traits), item);
     item->allow = guest->allow;
     item->allow_pending = condition.is_allow_pending;
     item->reboot_pending = guest->reboot_requested;

@@ -25,24 +25,40 @@ static bool fits_version(const struct registry *registry, const struct placement
     return has_place;
 }
 
+unsigned launch_version_of_level(uint32_t level)
+{
+    if (level >= LEVEL_INTEGRITY) {
+        return GUEST_VERSION_INTEGRITY;
+    }
+    return level >= LEVEL_DISPLAY ? GUEST_VERSION_DISPLAY : GUEST_VERSION_SETUP;
+}
+
+static bool version_suffices(const struct guest_traits *traits, const struct launch_policy *policy,
+                             unsigned version)
+{
+    return !(guest_traits_options(traits) & ~guest_format_options(version)) &&
+           !launch_policy_beyond_format(policy, version) &&
+           (!launch_policy_needs_closed_hosts(policy) ||
+            guest_format_has(version, FEATURE_HOST_PROFILE));
+}
+
 void launch_version_choose(const struct registry *registry, uint32_t client_max, const char *wanted,
                            struct command *launch)
 {
     struct guest_launch *guest = &launch->launch_authorized.guest;
+    const unsigned members_max = launch_version_of_level(registry_level(registry));
+    unsigned version = client_max < members_max ? client_max : members_max;
     struct placement_demand plain;
 
     guest->traits.version = 0;
-    if (!guest_launch_is_present(guest) || client_max < GUEST_VERSION_DISPLAY ||
-        registry_level(registry) < LEVEL_DISPLAY) {
+    if (!guest_launch_is_present(guest)) {
         return;
     }
     plain = placement_demand_of_launch(launch);
-    if (client_max >= GUEST_VERSION_INTEGRITY && registry_level(registry) >= LEVEL_INTEGRITY &&
-        fits_version(registry, &plain, wanted, GUEST_VERSION_INTEGRITY)) {
-        guest->traits.version = GUEST_VERSION_INTEGRITY;
-    } else if (guest->traits.vtpm || launch_policy_needs_closed_hosts(plain.policy) ||
-               plain.policy->health.token_needs || plain.policy->may_suspend ||
-               fits_version(registry, &plain, wanted, GUEST_VERSION_DISPLAY)) {
-        guest->traits.version = GUEST_VERSION_DISPLAY;
+    while (version > GUEST_VERSION_SETUP &&
+           version_suffices(&guest->traits, plain.policy, version - 1) &&
+           !fits_version(registry, &plain, wanted, version)) {
+        version--;
     }
+    guest->traits.version = guest_version_to_field(version);
 }

@@ -4,6 +4,9 @@
 
 #include "tcd/core/registry.h"
 
+/* The highest version that a VM with a GuestSetup can have at this command level. */
+unsigned launch_version_of_level(uint32_t level);
+
 /*
  * Sets the version in a LaunchAuthorized with a GuestSetup. It is the highest that the client and
  * all members know, and with which a node takes the VM. A VM that may migrate gets no version that

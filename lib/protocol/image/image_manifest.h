@@ -14,7 +14,6 @@ enum {
     IMAGE_VCPU_COUNT_MAX = 1024,
 };
 #define IMAGE_BLOB_SIZE_MAX (UINT64_C(1) << 46)   /* bytes */
-#define IMAGE_MEMORY_UNIT (UINT64_C(1) << 20)     /* bytes */
 #define IMAGE_MEMORY_SIZE_MAX (UINT64_C(1) << 44) /* bytes */
 
 struct image_blob {

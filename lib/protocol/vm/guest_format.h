@@ -36,6 +36,7 @@ enum guest_feature {
     FEATURE_KEYED_MIGRATION_ONLY = GUEST_VERSION_INTEGRITY,
     /* The disk engine authenticates its ephemeral disk, and copies it at a migration. */
     FEATURE_EPHEMERAL_STORE = GUEST_VERSION_INTEGRITY,
+    FEATURE_OPTIONS = GUEST_VERSION_INTEGRITY, /* machine options other than the vTPM */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

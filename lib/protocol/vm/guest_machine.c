@@ -41,6 +41,14 @@ static const struct guest_device q35_devices[] = {
     {.option = "-global", .value = "driver=cfi.pflash01,property=secure,value=on"},
 };
 
+/* The machine's digest depends on this order. PCI addresses from 0x18 to 0x1e are for these. */
+static const struct {
+    enum machine_option option;
+    const char *device;
+} option_devices[] = {
+    {MACHINE_VTPM, "tpm-tis,tpmdev=tpm"}, /* A migration of tpm-crb can lose a response. */
+};
+
 /* Boot loaders that are set up for a graphical terminal do not boot without one. QEMU has no
  * display backend, so nobody can attach to it. */
 #define DISPLAY_ROM "vgabios-stdvga.bin"
@@ -89,6 +97,7 @@ static bool setup_is_served(const struct guest_machine *machine)
 bool guest_machine_is_served(const struct guest_machine *machine)
 {
     return guest_size_is_served(machine->vcpus, machine->memory_mib * IMAGE_MEMORY_UNIT) &&
+           !(machine->options & ~guest_format_options(machine->version)) &&
            (!machine->has_token_port || guest_format_has(machine->version, FEATURE_TOKENS)) &&
            (guest_machine_has_setup(machine)
                 ? setup_is_served(machine)
@@ -129,6 +138,16 @@ struct guest_board guest_machine_board(const struct guest_machine *machine)
         board.flash_variables = is_secure ? "OVMF_VARS_4M.ms.fd" : "OVMF_VARS_4M.fd";
     }
     return board;
+}
+
+const char *guest_machine_option_device(const struct guest_machine *machine, unsigned index)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(option_devices); i++) {
+        if ((machine->options & option_devices[i].option) && index-- == 0) {
+            return option_devices[i].device;
+        }
+    }
+    return NULL;
 }
 
 struct card_device guest_machine_card(const struct guest_machine *machine, unsigned index)

@@ -6,8 +6,12 @@
 #ifndef TCCP_PROTOCOL_GUEST_MACHINE_H
 #define TCCP_PROTOCOL_GUEST_MACHINE_H
 
-#include "lib/protocol/image/image_manifest.h"
+#include "lib/base/refusal.h"
+#include "lib/base/sha256.h"
 #include "lib/protocol/net/guest_card.h"
+#include "lib/protocol/vm/guest_platform.h"
+
+struct image_manifest; /* The launcher includes this file, and knows no images. */
 
 enum {
     /* Of a VM that a node of this version starts. */
@@ -28,7 +32,6 @@ WARN_UNUSED enum status guest_platform_check_memory(const struct guest_platform 
                                                     uint64_t memory_size,
                                                     struct refusal *ret_refusal);
 
-#define GUEST_TPM_DEVICE "tpm-tis,tpmdev=tpm" /* A migration of tpm-crb can lose a response. */
 #define GUEST_TPM_PROGRAM "/usr/bin/swtpm"
 
 /* Two options of QEMU. */
@@ -71,7 +74,7 @@ struct guest_machine {
     struct view command_line; /* of the kernel; empty where there is none */
     unsigned version;         /* without FEATURE_SETUP, it has nothing below */
     struct guest_platform platform;
-    bool has_tpm;
+    uint32_t options; /* a set of enum machine_option */
     bool has_token_port;
     unsigned card_count;
     struct machine_card cards[GUEST_CARD_COUNT_MAX];
@@ -92,6 +95,8 @@ bool guest_machine_is_served(const struct guest_machine *machine);
 
 /* Of a machine that is served. */
 struct guest_board guest_machine_board(const struct guest_machine *machine);
+/* The value of -device for each of its options in turn, and then NULL. */
+const char *guest_machine_option_device(const struct guest_machine *machine, unsigned index);
 /* The value of one card's -device; its backend is called "card" and the index. */
 struct card_device {
     char text[112];

@@ -2,6 +2,8 @@
  * part of its program. */
 #include "lib/protocol/vm/guest_machine.h"
 
+#include "lib/protocol/image/image_manifest.h"
+
 /* board_digest() of the first release's board, which its nodes name by the type alone. This never
  * changes, whatever becomes of that in guest_machine.c. */
 static const struct digest first_board = {{0xe0, 0xea, 0x78, 0xb6, 0xc3, 0x74, 0xb2, 0xb8,
@@ -79,8 +81,8 @@ struct digest guest_machine_configuration(const struct guest_machine *machine,
     if (machine->has_token_port) {
         canonical_field(&canonical, view_string(TOKEN_BUS_DEVICE " " TOKEN_PORT_DEVICE));
     }
-    if (machine->has_tpm) {
-        canonical_field(&canonical, view_string(GUEST_TPM_DEVICE));
+    for (unsigned i = 0; guest_machine_option_device(machine, i); i++) {
+        canonical_field(&canonical, view_string(guest_machine_option_device(machine, i)));
     }
     return canonical_hash(&canonical);
 }

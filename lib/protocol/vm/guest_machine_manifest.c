@@ -1,6 +1,8 @@
 /* The machine of an image's manifest. The launcher is given a machine, so it does not link this. */
 #include "lib/protocol/vm/guest_machine.h"
 
+#include "lib/protocol/image/image_manifest.h"
+
 #include <string.h>
 
 struct guest_machine guest_machine_of(const struct image_manifest *manifest)

@@ -5,6 +5,8 @@
 
 #include "lib/protocol/vm/guest_format.h"
 
+#define IMAGE_MEMORY_UNIT (UINT64_C(1) << 20) /* bytes */
+
 enum guest_firmware { FIRMWARE_BIOS, FIRMWARE_UEFI, FIRMWARE_UEFI_SECURE_BOOT, FIRMWARE_COUNT };
 /* From CPU_V2 on, each has all that those before it have. CPU_HOST: whatever the node has. */
 enum cpu_level { CPU_HOST, CPU_V2, CPU_V2_AES, CPU_V3, CPU_V4, CPU_LEVEL_COUNT };

@@ -206,6 +206,20 @@ static enum status read_cards(const Tccp__GuestOrder *message, struct ordered_gu
     return STATUS_OK;
 }
 
+/* The coordinator can neither add to the options that the customer has signed, nor drop one. */
+static enum status read_options(const struct vm_machine *requested, struct ordered_guest *guest,
+                                struct refusal *refusal)
+{
+    const uint32_t vtpm = guest->vtpm_secret.size > 0 ? MACHINE_VTPM : 0;
+
+    guest->options = vm_machine_is_signed(requested) ? requested->options : vtpm;
+    if ((guest->options & MACHINE_VTPM) != vtpm ||
+        (guest->options & ~guest_format_options(guest->version))) {
+        return refuse(refusal, REFUSAL_ORDER, "the machine options are not those of the request");
+    }
+    return STATUS_OK;
+}
+
 static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_guest *guest,
                               struct refusal *refusal)
 {
@@ -240,6 +254,7 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
         }
         TRY(bytes_copy(protobuf_view(message->vtpm_secret), &guest->vtpm_secret));
     }
+    TRY(read_options(&setup->machine, guest, refusal));
     guest->allow_number = message->allow_number;
     guest->epoch = message->epoch;
     return firewall_parse(message->allow, &guest->firewall, refusal);

@@ -59,6 +59,7 @@ struct ordered_guest {
     struct launch_request request; /* has a GuestSetup */
     uint64_t epoch;                /* in which the request was signed */
     unsigned version;              /* the guest version, from 2 to GUEST_VERSION_LATEST */
+    uint32_t options;              /* a set of enum machine_option */
     unsigned card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     struct firewall firewall;
@@ -111,8 +112,8 @@ struct order_expectation {
 
 /*
  * Refusals: MALFORMED, BAD_SIGNATURE; ORDER (for another node, or the manifest is not the one that
- * the header names, or cards or disk not those that the customer asked for); REGISTRATION (not our
- * present one).
+ * the header names, or cards, disk or options not those that the customer asked for); REGISTRATION
+ * (not our present one).
  */
 WARN_UNUSED enum status launch_order_check(struct view bytes,
                                            const struct order_expectation *expectation,

@@ -285,6 +285,12 @@ static inline void guest_traits_set_options(struct guest_traits *traits, uint32_
     traits->later_options = options & ~(uint32_t)MACHINE_VTPM;
 }
 
+static inline bool guest_traits_options_are_valid(const struct guest_traits *traits)
+{
+    return !(guest_traits_options(traits) & ~guest_format_options(traits->version)) &&
+           !(traits->later_options & MACHINE_VTPM) && (!traits->vtpm || traits->disk_lasts);
+}
+
 /* Without a firewall's text there is none: the VM is of guest version 1. */
 struct guest_launch {
     struct guest_traits traits;

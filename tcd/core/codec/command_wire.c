@@ -92,13 +92,10 @@ static bool new_disks_are_possible(const struct command *launch)
 static bool launch_is_possible(const struct command *command)
 {
     const struct guest_launch *guest = &command->launch_authorized.guest;
-    const uint32_t options = guest_traits_options(&guest->traits);
 
     return !launch_policy_contradiction(&command->launch_authorized.policy) &&
            guest_platform_is_valid(&guest->traits.platform) && new_disks_are_possible(command) &&
-           !(options & ~guest_format_options(guest->traits.version)) &&
-           !(guest->traits.later_options & MACHINE_VTPM) &&
-           (!guest->traits.vtpm || guest->traits.disk_lasts) &&
+           guest_traits_options_are_valid(&guest->traits) &&
            (!guest->traits.disk_lasts || disk_size_is_good(guest->traits.disk_size)) &&
            (guest_launch_is_present(guest) ||
             (command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX &&

@@ -364,6 +364,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !place_is_known(registry, &owner) || !place_is_known(registry, &peer) ||
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
+        !guest_traits_options_are_valid(&vm->guest.traits) ||
         !ownership_actions_are_consistent(vm) || !health_is_consistent(vm) ||
         !vm_policy_change_is_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||

@@ -1,6 +1,7 @@
 #include "tests/support/vm/node_guest.h"
 
 #include "lib/protocol/cloudinit/boot_volume.h"
+#include "lib/protocol/image/image_manifest.h"
 
 #include <fcntl.h>
 #include <signal.h>

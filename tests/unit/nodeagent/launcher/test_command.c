@@ -7,6 +7,7 @@
 #include "nodeagent/launcher/witness.h"
 
 #include "lib/base/text.h"
+#include "lib/protocol/image/image_manifest.h"
 
 #include <fcntl.h>
 #include <string.h>
