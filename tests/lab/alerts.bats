@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # Alerts about hosts that were installed as the manual says, so that all programs run under their real units.
-# tests/system/alerts.bats covers the remaining rules. The tests of this file build on each other: one perimeter lives
-# through all of them. A tenth of /var/tmp must be free, or the nodes rightly report that their disks are low.
+# tests/system/monitoring/alerts.bats covers the remaining rules. The tests of this file build on each other: one
+# perimeter lives through all of them. A tenth of /var/tmp must be free, or the nodes rightly report that their disks
+# are low.
 # shellcheck disable=SC2154,SC2034  # the support files share these variables
 
 load_support() {

@@ -539,7 +539,7 @@ rule_no_assertion_is_ignored()
 {
     local file
 
-    texts | grep -E '^tests/(.*\.(bats|bash|sh)|system/[a-z_]+)$' | grep -v '^tests/rules/' |
+    texts | grep -E '^tests/(.*\.(bats|bash|sh)|system/[a-z_/]+)$' | grep -v '^tests/rules/' |
         while read -r file; do
             shfmt --to-json --filename "$file" <"$top/$file"
         done 2>&3 | jq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3

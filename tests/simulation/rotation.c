@@ -1,7 +1,7 @@
 /*
  * The seed changes in the middle of the storm: twice in place or, in a run that loses its members,
  * by a handover. The played leader does what tcd/admin/admin_perimeter.c and tcd/server/handover.c
- * do. Seeds are only names here; tests/system/rotation_faults.bats covers their custody.
+ * do. Seeds are only names here; tests/system/keys/rotation_faults.bats covers their custody.
  */
 #include "tests/simulation/world.h"
 

@@ -2,7 +2,7 @@
 # network of its own; if that is not the caller's, $prometheus_enter is a command that enters it.
 #
 # Each minute in the rules is shortened to TCCP_ALERT_MINUTE_S seconds (default 2), and the thresholds are as shipped.
-# tests/system/alert_rules.yml checks the real durations.
+# tests/system/monitoring/alert_rules.yml checks the real durations.
 # shellcheck shell=bash disable=SC2154  # run is the caller's
 
 minute_s=${TCCP_ALERT_MINUTE_S:-2}

@@ -1,38 +1,39 @@
 # Tests on real processes: start, crash, freeze, refuse. They use free ports and folders of their own.
-TESTS += %D%/processes.bats %D%/startup.bats %D%/cluster.bats %D%/quickstart.bats
+# Each feature has a directory. They share this list, because tests start in its order.
+TESTS += %D%/demo/processes.bats %D%/cluster/startup.bats %D%/cluster/cluster.bats %D%/demo/quickstart.bats
 
 # VMs of nodes that are found bad.
-TESTS += %D%/node_verdicts.bats
-TESTS += %D%/quarantine.bats
-TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
+TESTS += %D%/attestation/node_verdicts.bats
+TESTS += %D%/attestation/quarantine.bats
+TESTS += %D%/attestation/nodeagent.bats %D%/cluster/resilience.bats %D%/attestation/tpm.bats
 # Manifests and revocations, and their effect on members and disks.
-TESTS += %D%/members.bats %D%/change_effect.bats
-TESTS += %D%/rollback_counter.bats
+TESTS += %D%/cluster/members.bats %D%/cluster/change_effect.bats
+TESTS += %D%/cluster/rollback_counter.bats
 # VMs that are described in files.
-TESTS += %D%/apply.bats
-LONG_TESTS += %D%/apply_faults.bats %D%/apply_playbook.bats
+TESTS += %D%/apply/apply.bats
+LONG_TESTS += %D%/apply/apply_faults.bats %D%/apply/apply_playbook.bats
 # Verdicts as traits in OpenStack Placement.
-TESTS += %D%/openstack.bats
+TESTS += %D%/openstack/openstack.bats
 # Customers against operators and each other.
-TESTS += %D%/audit.bats
-LONG_TESTS += %D%/audit_faults.bats %D%/audit_upgrade.bats
-TESTS += %D%/owners.bats %D%/certificates.bats
-TESTS += %D%/vm_policy.bats
-LONG_TESTS += %D%/vm_policy_life.bats %D%/vm_policy_faults.bats
+TESTS += %D%/audit/audit.bats
+LONG_TESTS += %D%/audit/audit_faults.bats %D%/audit/audit_upgrade.bats
+TESTS += %D%/client/owners.bats %D%/client/certificates.bats
+TESTS += %D%/vms/vm_policy.bats
+LONG_TESTS += %D%/vms/vm_policy_life.bats %D%/vms/vm_policy_faults.bats
 # An endorsement that expires, and the procedures of docs/operate/emergencies.md.
-TESTS += %D%/expiry.bats
-LONG_TESTS += %D%/emergencies.bats
+TESTS += %D%/keys/expiry.bats
+LONG_TESTS += %D%/operations/emergencies.bats
 # TPMs as manufacturers ship them.
-TESTS += %D%/endorsement_keys.bats
-TESTS += %D%/loud_nodes.bats
-TESTS += %D%/web.bats
-LONG_TESTS += %D%/web_browser.bats
+TESTS += %D%/attestation/endorsement_keys.bats
+TESTS += %D%/attestation/loud_nodes.bats
+TESTS += %D%/monitoring/web.bats
+LONG_TESTS += %D%/monitoring/web_browser.bats
 # Monitoring. The alerts need Prometheus.
-TESTS += %D%/events.bats
-TESTS += %D%/alert_rules.bats %D%/alerts.bats
+TESTS += %D%/monitoring/events.bats
+TESTS += %D%/monitoring/alert_rules.bats %D%/monitoring/alerts.bats
 # tccpctl without a coordinator.
-TESTS += %D%/cli_people.bats
-TESTS += %D%/cli_offline.bats %D%/cli_policy.bats %D%/node_software.bats
+TESTS += %D%/client/cli_people.bats
+TESTS += %D%/client/cli_offline.bats %D%/attestation/cli_policy.bats %D%/attestation/node_software.bats
 check_PROGRAMS += tests/support/tools/request
 tests_support_tools_request_LDADD = $(LINK_PERIMETERTEST)
 # A real launcher and real QEMU; the test plays agent and coordinator.
@@ -47,62 +48,62 @@ check_PROGRAMS += tests/support/tools/agent_stub tests/support/tools/launcher_pl
 tests_support_tools_agent_stub_LDADD = $(LINK_VM)
 tests_support_tools_launcher_plain_LDADD = $(LINK_LAUNCHER)
 SYSTEM_VM = \
-	tests/system/test_launcher \
-	tests/system/test_vm_fence \
-	tests/system/test_vm_launch \
-	tests/system/test_vm_machine \
-	tests/system/test_vm_migration \
-	tests/system/test_vm_migration_busy \
-	tests/system/test_vm_platform \
-	tests/system/test_vm_power
+	tests/system/vms/test_launcher \
+	tests/system/vms/test_vm_fence \
+	tests/system/vms/test_vm_launch \
+	tests/system/vms/test_vm_machine \
+	tests/system/migration/test_vm_migration \
+	tests/system/migration/test_vm_migration_busy \
+	tests/system/vms/test_vm_platform \
+	tests/system/vms/test_vm_power
 check_PROGRAMS += $(SYSTEM_VM)
 TESTS += $(SYSTEM_VM)
-check_PROGRAMS += tests/system/test_vm_migration_faults
-LONG_TESTS += tests/system/test_vm_migration_faults
-tests_system_test_launcher_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
-tests_system_test_vm_fence_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
-tests_system_test_vm_launch_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
-tests_system_test_vm_machine_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
-tests_system_test_vm_migration_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
-tests_system_test_vm_migration_busy_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
-tests_system_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
-check_PROGRAMS += tests/system/test_vm_cancel
-TESTS += tests/system/test_vm_cancel
-tests_system_test_vm_cancel_LDADD = $(LINK_VM) $(LINK_TEST)
-tests_system_test_vm_platform_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
-tests_system_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
+check_PROGRAMS += tests/system/migration/test_vm_migration_faults
+LONG_TESTS += tests/system/migration/test_vm_migration_faults
+tests_system_vms_test_launcher_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
+tests_system_vms_test_vm_fence_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_vms_test_vm_launch_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_vms_test_vm_machine_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
+tests_system_migration_test_vm_migration_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_migration_test_vm_migration_busy_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_migration_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+check_PROGRAMS += tests/system/migration/test_vm_cancel
+TESTS += tests/system/migration/test_vm_cancel
+tests_system_migration_test_vm_cancel_LDADD = $(LINK_VM) $(LINK_TEST)
+tests_system_vms_test_vm_platform_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
+tests_system_vms_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 
 # tccp-disk: alone, and under a launcher.
 check_LIBRARIES += tests/support/libdiskworld.a
 tests_support_libdiskworld_a_SOURCES = tests/support/disk/disk_world.c tests/support/disk/disk_world.h
 LINK_DISK_WORLD = tests/support/libdiskworld.a tests/support/libnodeworld.a $(LINK_DISK_SERVER) $(LINK_VM) \
 	$(LINK_PROTOCOL) $(LINK_TEST)
-SYSTEM_DISK = tests/system/test_disk tests/system/test_disk_copy tests/system/test_disk_variables \
-	tests/system/test_disk_seconds tests/system/test_vm_disk_process
+SYSTEM_DISK = tests/system/disks/test_disk tests/system/disks/test_disk_copy tests/system/disks/test_disk_variables \
+	tests/system/disks/test_disk_seconds tests/system/disks/test_vm_disk_process
 check_PROGRAMS += $(SYSTEM_DISK)
 TESTS += $(SYSTEM_DISK)
-tests_system_test_disk_LDADD = $(LINK_DISK_WORLD)
-tests_system_test_disk_copy_LDADD = $(LINK_DISK_WORLD)
-tests_system_test_disk_seconds_LDADD = $(LINK_DISK_WORLD)
-tests_system_test_disk_variables_LDADD = $(LINK_DISK_WORLD)
-tests_system_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
+tests_system_disks_test_disk_LDADD = $(LINK_DISK_WORLD)
+tests_system_disks_test_disk_copy_LDADD = $(LINK_DISK_WORLD)
+tests_system_disks_test_disk_seconds_LDADD = $(LINK_DISK_WORLD)
+tests_system_disks_test_disk_variables_LDADD = $(LINK_DISK_WORLD)
+tests_system_disks_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
 
 # Virtual TPMs: their state without QEMU, and guests that use them.
 VTPM_WORLD = tests/support/tpm/vtpm_world.c tests/support/tpm/vtpm_world.h
-check_PROGRAMS += tests/system/test_vtpm
-TESTS += tests/system/test_vtpm
-tests_system_test_vtpm_SOURCES = %D%/test_vtpm.c $(VTPM_WORLD)
-tests_system_test_vtpm_LDADD = $(LINK_DISK_WORLD)
-TESTS += %D%/vtpm.bats
-LONG_TESTS += %D%/vtpm_debian.bats %D%/vtpm_recovery.bats
-tests/system/vtpm_debian.log: TEST_LIMIT_S = 5400
+check_PROGRAMS += tests/system/vtpm/test_vtpm
+TESTS += tests/system/vtpm/test_vtpm
+tests_system_vtpm_test_vtpm_SOURCES = %D%/vtpm/test_vtpm.c $(VTPM_WORLD)
+tests_system_vtpm_test_vtpm_LDADD = $(LINK_DISK_WORLD)
+TESTS += %D%/vtpm/vtpm.bats
+LONG_TESTS += %D%/vtpm/vtpm_debian.bats %D%/vtpm/vtpm_recovery.bats
+tests/system/vtpm/vtpm_debian.log: TEST_LIMIT_S = 5400
 
 # The agent's VMs under a real launcher; the test plays the coordinator.
-check_PROGRAMS += tests/system/test_agent_second_disks
-TESTS += tests/system/test_agent_second_disks
-tests_system_test_agent_second_disks_SOURCES = tests/system/test_agent_second_disks.c \
+check_PROGRAMS += tests/system/disks/test_agent_second_disks
+TESTS += tests/system/disks/test_agent_second_disks
+tests_system_disks_test_agent_second_disks_SOURCES = tests/system/disks/test_agent_second_disks.c \
 	tests/support/vm/agent_world.c tests/support/vm/agent_world.h
-tests_system_test_agent_second_disks_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a \
+tests_system_disks_test_agent_second_disks_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a \
 	$(LINK_VMS) $(LINK_TEST)
 
 # A node's answers about health.
@@ -110,12 +111,12 @@ check_LIBRARIES += tests/support/libhealthworld.a
 tests_support_libhealthworld_a_SOURCES = tests/support/health/health_world.c tests/support/health/health_world.h
 LINK_HEALTH_WORLD = tests/support/libhealthworld.a tests/support/libnodeworld.a $(LINK_MONITOR) $(LINK_VMS) \
 	$(LINK_PROFILE_MAKER) $(LINK_TEST)
-check_PROGRAMS += tests/system/test_vm_health
-TESTS += tests/system/test_vm_health
-tests_system_test_vm_health_LDADD = $(LINK_HEALTH_WORLD)
-check_PROGRAMS += tests/system/test_vm_health_covert
-TESTS += tests/system/test_vm_health_covert
-tests_system_test_vm_health_covert_LDADD = $(LINK_HEALTH_WORLD) $(SECCOMP_LIBS)
+check_PROGRAMS += tests/system/health/test_vm_health
+TESTS += tests/system/health/test_vm_health
+tests_system_health_test_vm_health_LDADD = $(LINK_HEALTH_WORLD)
+check_PROGRAMS += tests/system/health/test_vm_health_covert
+TESTS += tests/system/health/test_vm_health_covert
+tests_system_health_test_vm_health_covert_LDADD = $(LINK_HEALTH_WORLD) $(SECCOMP_LIBS)
 
 # lib/scan on a real kernel, which modules of our own change.
 check_LIBRARIES += tests/support/libwatchedguest.a
@@ -123,18 +124,18 @@ tests_support_libwatchedguest_a_SOURCES = \
 	tests/support/health/findings_text.h tests/support/health/watched_guest.c tests/support/health/watched_guest.h
 LINK_WATCHED_GUEST = tests/support/libwatchedguest.a nodeagent/monitor/libmonitor.a $(LINK_SCAN) \
 	$(LINK_PROFILE_MAKER) $(LINK_DAEMON) $(LINK_TEST)
-check_PROGRAMS += tests/system/test_scan tests/system/test_scan_honest
-TESTS += tests/system/test_scan
-tests_system_test_scan_LDADD = $(LINK_WATCHED_GUEST)
-tests_system_test_scan_honest_LDADD = $(LINK_WATCHED_GUEST)
+check_PROGRAMS += tests/system/health/test_scan tests/system/health/test_scan_honest
+TESTS += tests/system/health/test_scan
+tests_system_health_test_scan_LDADD = $(LINK_WATCHED_GUEST)
+tests_system_health_test_scan_honest_LDADD = $(LINK_WATCHED_GUEST)
 
 # tccpctl with a member.
-TESTS += %D%/cli_online.bats
+TESTS += %D%/client/cli_online.bats
 # A customer's images and VMs.
-TESTS += %D%/cli_image.bats %D%/cli_image_formats.bats %D%/cli_image_profile.bats
-TESTS += %D%/cli_vm.bats %D%/image_sources.bats
-TESTS += %D%/image_store.bats
-LONG_TESTS += %D%/image_store_faults.bats %D%/image_store_s3.bats
+TESTS += %D%/images/cli_image.bats %D%/images/cli_image_formats.bats %D%/images/cli_image_profile.bats
+TESTS += %D%/vms/cli_vm.bats %D%/images/image_sources.bats
+TESTS += %D%/images/image_store.bats
+LONG_TESTS += %D%/images/image_store_faults.bats %D%/images/image_store_s3.bats
 
 check_PROGRAMS += tests/support/tools/seed_relay
 tests_support_tools_seed_relay_LDADD = $(LINK_CLI)
@@ -142,39 +143,39 @@ tests_support_tools_seed_relay_LDADD = $(LINK_CLI)
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/tools/vm_customer
 tests_support_tools_vm_customer_LDADD = $(LINK_CLI)
-TESTS += %D%/launch.bats %D%/migration.bats %D%/ephemeral.bats %D%/require_verity.bats
+TESTS += %D%/vms/launch.bats %D%/migration/migration.bats %D%/disks/ephemeral.bats %D%/images/require_verity.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
-TESTS += %D%/console.bats %D%/vm_format.bats %D%/cpu_features.bats
-LONG_TESTS += %D%/guest.bats
+TESTS += %D%/vms/console.bats %D%/vms/vm_format.bats %D%/migration/cpu_features.bats
+LONG_TESTS += %D%/vms/guest.bats
 # The boot volume, as cloud-init reads it.
 check_PROGRAMS += tests/support/tools/boot_volume_dump
 tests_support_tools_boot_volume_dump_LDADD = $(LINK_PROTOCOL)
-TESTS += %D%/cloud_init.bats
+TESTS += %D%/vms/cloud_init.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
-TESTS += %D%/second_disks.bats
-LONG_TESTS += %D%/disk_rescue.bats
-TESTS += %D%/disks.bats
+TESTS += %D%/disks/second_disks.bats
+LONG_TESTS += %D%/disks/disk_rescue.bats
+TESTS += %D%/disks/disks.bats
 # Storage that is not mounted, or not marked.
-TESTS += %D%/storage_marks.bats
+TESTS += %D%/disks/storage_marks.bats
 # Export, import and copy.
-TESTS += %D%/backups.bats
-LONG_TESTS += %D%/discard.bats
+TESTS += %D%/backups/backups.bats
+LONG_TESTS += %D%/disks/discard.bats
 # Suspension to disk.
-TESTS += %D%/suspend.bats
+TESTS += %D%/suspend/suspend.bats
 # The programs of the last release beside these.
-TESTS += %D%/upgrade.bats
+TESTS += %D%/operations/upgrade.bats
 # Reports on real guests whose kernels are changed, and the responses.
-TESTS += %D%/health.bats
+TESTS += %D%/health/health.bats
 # Processes that die, freeze and wake up at the worst moment.
-TESTS += %D%/faults.bats
+TESTS += %D%/cluster/faults.bats
 check_PROGRAMS += tests/support/tools/slow_folder
-LONG_TESTS += %D%/vm_faults.bats
+LONG_TESTS += %D%/vms/vm_faults.bats
 # Running VMs through crashes, an expired manifest and a revocation.
-TESTS += %D%/vm_continuity.bats
+TESTS += %D%/vms/vm_continuity.bats
 check_PROGRAMS += tests/support/tools/secret_scan
 tests_support_tools_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
-TESTS += %D%/clock.bats
+TESTS += %D%/cluster/clock.bats
 check_DATA += tests/support/tools/wall_clock.so
 CLEANFILES += tests/support/tools/wall_clock.so tests/last-port
 tests/support/tools/wall_clock.so: tests/support/tools/wall_clock.c
@@ -183,35 +184,35 @@ check_PROGRAMS += tests/support/tools/boot_log
 tests_support_tools_boot_log_SOURCES = tests/support/tools/boot_log.c tests/support/tpm/ima_log.c tests/support/tpm/ima_log.h
 tests_support_tools_boot_log_LDADD = $(LINK_DAEMON) $(LINK_ATTEST)
 # Appraisal by reference sets.
-TESTS += %D%/policy.bats
-LONG_TESTS += %D%/policy_evidence.bats
+TESTS += %D%/attestation/policy.bats
+LONG_TESTS += %D%/attestation/policy_evidence.bats
 # Logs larger than a message.
-LONG_TESTS += %D%/large_evidence.bats
-LONG_TESTS += %D%/reappraisal.bats
+LONG_TESTS += %D%/attestation/large_evidence.bats
+LONG_TESTS += %D%/attestation/reappraisal.bats
 # The manual, on machines that are namespaces.
-TESTS += %D%/operations.bats
+TESTS += %D%/operations/operations.bats
 
-TESTS += %D%/recovery.bats
+TESTS += %D%/recovery/recovery.bats
 # All members are lost, and the key holders recover from a backup.
-TESTS += %D%/cluster_backup.bats
-LONG_TESTS += %D%/cluster_backup_faults.bats %D%/cluster_backup_vms.bats
+TESTS += %D%/recovery/cluster_backup.bats
+LONG_TESTS += %D%/recovery/cluster_backup_faults.bats %D%/recovery/cluster_backup_vms.bats
 # Retired root keys sign a rival chain of successions.
-TESTS += %D%/successions.bats
+TESTS += %D%/keys/successions.bats
 # Key holders verify the TPMs of closed members.
-TESTS += %D%/custody.bats %D%/custody_upgrade.bats %D%/withdrawal.bats
+TESTS += %D%/keys/custody.bats %D%/keys/custody_upgrade.bats %D%/keys/withdrawal.bats
 check_PROGRAMS += tests/support/tools/request_mix
 tests_support_tools_request_mix_LDADD = $(LINK_ATTESTER)
 
 # The seed is replaced under running VMs.
-TESTS += %D%/rotation.bats %D%/rotation_nodes.bats
-LONG_TESTS += %D%/rotation_closed.bats %D%/rotation_faults.bats
+TESTS += %D%/keys/rotation.bats %D%/keys/rotation_nodes.bats
+LONG_TESTS += %D%/keys/rotation_closed.bats %D%/keys/rotation_faults.bats
 check_DATA += tests/support/tools/die_at_sync.so
 CLEANFILES += tests/support/tools/die_at_sync.so
 tests/support/tools/die_at_sync.so: tests/support/tools/die_at_sync.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 
 # Networks and quotas, without guests.
-TESTS += %D%/networks.bats
+TESTS += %D%/networks/networks.bats
 
 # Network cards, without QEMU.
 check_LIBRARIES += tests/support/libportworld.a
@@ -220,65 +221,66 @@ tests_support_libportworld_a_SOURCES = \
 	tests/support/net/port_frames.c tests/support/net/port_frames.h \
 	tests/support/net/port_world.c tests/support/net/port_world.h
 LINK_PORT_WORLD = tests/support/libportworld.a $(LINK_PORT) $(LINK_NETTEST)
-SYSTEM_PORT = tests/system/test_port tests/system/test_port_filter tests/system/test_port_guests
+SYSTEM_PORT = tests/system/networks/test_port tests/system/networks/test_port_filter \
+	tests/system/networks/test_port_guests
 check_PROGRAMS += $(SYSTEM_PORT)
 TESTS += $(SYSTEM_PORT)
-tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
-tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
-tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
+tests_system_networks_test_port_LDADD = $(LINK_PORT_WORLD)
+tests_system_networks_test_port_filter_LDADD = $(LINK_PORT_WORLD)
+tests_system_networks_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 
 # Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, four images that are built
 # and booted, and thousands of scans of honest guests.
 check_PROGRAMS += tests/support/tools/recorder_watch
-LONG_TESTS += %D%/expiry_vms.bats \
-	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
-	%D%/test_scan_honest %D%/health_honest.bats
+LONG_TESTS += %D%/keys/expiry_vms.bats \
+	%D%/disks/disk_faults.bats %D%/networks/test_port_kernel.sh %D%/images/ordinary_images.bats \
+	%D%/disks/uefi_variables.bats %D%/health/test_scan_honest %D%/health/health_honest.bats
 # Guest tokens in real services.
-TESTS += %D%/tokens.bats
+TESTS += %D%/tokens/tokens.bats
 # Upgrades from the releases before the last.
-LONG_TESTS += %D%/test_upgrade_older.sh
+LONG_TESTS += %D%/operations/test_upgrade_older.sh
 # ./quickstart in a Debian 13 root.
-LONG_TESTS += %D%/test_debian_13.sh
+LONG_TESTS += %D%/demo/test_debian_13.sh
 # The demo again: under QEMU 10, and with a guest that hangs.
-LONG_TESTS += %D%/test_quickstart_qemu_10.sh %D%/quickstart_silent.bats
+LONG_TESTS += %D%/demo/test_quickstart_qemu_10.sh %D%/demo/quickstart_silent.bats
 # ./check samples these faults with tpm.bats.
-LONG_TESTS += %D%/member_tpm.bats
-TESTS += %D%/migration_faults.bats
+LONG_TESTS += %D%/cluster/member_tpm.bats
+TESTS += %D%/migration/migration_faults.bats
 # One VM goes through all its stages, for the sanitizers.
-TESTS += %D%/lifecycle.bats
+TESTS += %D%/vms/lifecycle.bats
 # Each party is killed at each step of a suspension, a resume and a migration.
-LONG_TESTS += %D%/suspend_faults.bats %D%/agent_faults.bats
+LONG_TESTS += %D%/suspend/suspend_faults.bats %D%/migration/agent_faults.bats
 TESTS += $(LONG_TESTS)
-tests/system/suspend_faults.log tests/system/agent_faults.log: TEST_LIMIT_S = 5400
-tests/system/disk_faults.log tests/system/migration_faults.log: TEST_LIMIT_S = 5400
-tests/system/disks.log: TEST_LIMIT_S = 5400
-tests/system/second_disks.log: TEST_LIMIT_S = 5400
-tests/system/tokens.log: TEST_LIMIT_S = 5400
-tests/system/health.log: TEST_LIMIT_S = 5400
-tests/system/health_honest.log: TEST_LIMIT_S = 5400
+tests/system/suspend/suspend_faults.log tests/system/migration/agent_faults.log: TEST_LIMIT_S = 5400
+tests/system/disks/disk_faults.log tests/system/migration/migration_faults.log: TEST_LIMIT_S = 5400
+tests/system/disks/disks.log: TEST_LIMIT_S = 5400
+tests/system/disks/second_disks.log: TEST_LIMIT_S = 5400
+tests/system/tokens/tokens.log: TEST_LIMIT_S = 5400
+tests/system/health/health.log: TEST_LIMIT_S = 5400
+tests/system/health/health_honest.log: TEST_LIMIT_S = 5400
 # Automake would take the name of a program's log for a rule of ours.
-SCAN_HONEST = tests/system/test_scan_honest
+SCAN_HONEST = tests/system/health/test_scan_honest
 $(SCAN_HONEST).log: TEST_LIMIT_S = 5400
-tests/system/test_debian_13.log: TEST_LIMIT_S = 5400
-tests/system/quickstart.log tests/system/test_quickstart_qemu_10.log: TEST_LIMIT_S = 2700
-tests/system/ordinary_images.log: TEST_LIMIT_S = 5400
+tests/system/demo/test_debian_13.log: TEST_LIMIT_S = 5400
+tests/system/demo/quickstart.log tests/system/demo/test_quickstart_qemu_10.log: TEST_LIMIT_S = 2700
+tests/system/images/ordinary_images.log: TEST_LIMIT_S = 5400
 
 # tccp-host and `tccpctl host`, without booting a host.
 check_PROGRAMS += tests/support/tools/init_end
 tests_support_tools_init_end_LDADD = lib/predict/libpredict.a $(LINK_HOST)
-TESTS += %D%/host.bats
-LONG_TESTS += %D%/host_update.bats
+TESTS += %D%/closed_hosts/host.bats
+LONG_TESTS += %D%/closed_hosts/host_update.bats
 
 # Closed members, without booting a host.
-TESTS += %D%/closed_member.bats %D%/rollback.bats
-LONG_TESTS += %D%/closed_members.bats
+TESTS += %D%/closed_hosts/closed_member.bats %D%/closed_hosts/rollback.bats
+LONG_TESTS += %D%/closed_hosts/closed_members.bats
 check_PROGRAMS += tests/support/tools/member_init
 tests_support_tools_member_init_LDADD = $(LINK_TCD)
 
 # When a proof may say that a VM runs on closed hosts.
-TESTS += %D%/host_profile.bats
+TESTS += %D%/closed_hosts/host_profile.bats
 check_DATA += tests/support/tools/memory_lock.so
 CLEANFILES += tests/support/tools/memory_lock.so
 tests/support/tools/memory_lock.so: tests/support/tools/memory_lock.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
-TESTS += %D%/vm_rescue.bats
+TESTS += %D%/disks/vm_rescue.bats

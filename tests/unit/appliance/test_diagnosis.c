@@ -1,4 +1,5 @@
-/* What a closed host says is wrong with it. tests/system/host.bats uses the programs' real lines.
+/* What a closed host says is wrong with it. tests/system/closed_hosts/host.bats uses the programs'
+ * real lines.
  */
 #include "appliance/host/diagnosis.h"
 #include "tests/support/base/test.h"

@@ -1,4 +1,5 @@
-/* What a real guest cannot be made to hold still for. tests/system/test_scan.c has the rest. */
+/* What a real guest cannot be made to hold still for. tests/system/health/test_scan.c has the rest.
+ */
 #include "tests/support/base/test.h"
 #include "tests/support/health/findings_text.h"
 #include "tests/support/health/toy_guest.h"
