@@ -1,6 +1,6 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/client.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a lib/predict/libpredict.a $(LINK_CLIENT)
+LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a $(LINK_CLIENT)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \
@@ -16,7 +16,6 @@ cli_libcli_a_SOURCES = \
 	%D%/audit/audit_source.c %D%/audit/audit_source.h \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
 	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
-	%D%/backup/backup_gap.c %D%/backup/backup_gap.h \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/backup/export_copy.c %D%/backup/export_copy.h \
 	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
@@ -95,19 +94,10 @@ cli_libcli_a_SOURCES = \
 	%D%/host/update_check.c \
 	%D%/host/update_job.c %D%/host/update_job.h \
 	%D%/host/update_roles.c \
-	%D%/image/image.c \
-	%D%/image/image_delivery.c %D%/image/image_delivery.h \
-	%D%/image/image_disk.c %D%/image/image_disk.h \
-	%D%/image/image_folder.c %D%/image/image_folder.h \
-	%D%/image/image_kernels.c %D%/image/image_kernels.h \
+	%D%/image/image.c %D%/image/image.h \
 	%D%/image/image_platform.c %D%/image/image_platform.h \
-	%D%/image/image_profile.c %D%/image/image_profile.h \
-	%D%/image/image_protection.c %D%/image/image_protection.h \
 	%D%/image/image_store.c \
-	%D%/image/image_unpack.c %D%/image/image_unpack.h \
 	%D%/image/image_users.c %D%/image/image_users.h \
-	%D%/image/image_work.c %D%/image/image_work.h \
-	%D%/image/store_client.c %D%/image/store_client.h \
 	%D%/migration/migration_text.c %D%/migration/migration_text.h \
 	%D%/migration/vm_migrate.c \
 	%D%/net/network.c \

@@ -1,12 +1,12 @@
 #include "cli/apply/apply_step.h"
 
 #include "cli/commands.h"
-#include "cli/image/image_folder.h"
 #include "cli/vm/vm_policy.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
+#include "lib/client/image/image_folder.h"
 
 /* A command of the noun `vm`. Unused arguments and options are NULL. */
 struct apply_command {
@@ -165,7 +165,7 @@ enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey
     struct cli launch;
 
     (void)snprintf(name, sizeof name, "%s%s", survey->file->name, LAUNCH_RECORD_SUFFIX);
-    CLI_TRY(path_in(cli, survey->file->image, name, path));
+    CLI_TRY(path_in(&cli->client, survey->file->image, name, path));
     CLI_TRY(proof_path(cli, path, LAUNCH_PROOF_SUFFIX, sizeof proof, proof));
     if (file_exists(path) && !file_exists(proof)) {
         CLI_TRY(launch_record_load(&cli->client, path, &record));

@@ -3,12 +3,12 @@
 #include "cli/apply/apply_step.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_options.h"
-#include "cli/image/image_folder.h"
 #include "cli/image/image_platform.h"
 #include "cli/vm/guest_options.h"
 #include "cli/vm/policy_options.h"
 #include "cli/vm/vm_suspend.h"
 
+#include "lib/client/image/image_folder.h"
 #include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/vm/guest_machine.h"
 
@@ -226,7 +226,7 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
 
     survey->file = file;
     CLI_TRY(apply_launch_line(cli, file, &launch));
-    CLI_TRY(image_folder_load(&launch, file->image, &image));
+    CLI_TRY(image_folder_load(&launch.client, file->image, &image));
     CLI_TRY(guest_options_read(&launch, NULL, &guest));
     CLI_TRY(wanted_read(&launch, &image, &guest, survey));
     CLI_TRY(own_vm_open(cli, session, file->name, &survey->vm));

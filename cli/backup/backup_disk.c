@@ -9,7 +9,6 @@
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store_archive.h"
 #include "lib/image/qcow2_flatten.h"
-#include "lib/image/qemu_img.h"
 #include "lib/protocol/disk/disk_layer_key.h"
 #include "lib/protocol/disk/disk_layout.h"
 #include "lib/protocol/vm/vm_keys.h"
@@ -21,9 +20,10 @@
 #include <unistd.h>
 
 /* Zeroes beyond the file's end. STATUS_CLOSED: interrupted. */
-static enum status sparse_read(int fd, uint64_t offset, uint8_t *data, size_t size)
+static enum status sparse_read(const struct client_context *client, int fd, uint64_t offset,
+                               uint8_t *data, size_t size)
 {
-    if (interruption_waits()) {
+    if (client_is_cancelled(client)) {
         return STATUS_CLOSED;
     }
     while (size > 0) {
@@ -77,7 +77,8 @@ static enum status copy_read(void *argument, enum store_file file, uint64_t offs
 {
     const struct disk_sealing *sealing = argument;
 
-    return sparse_read(sealing->store_fds[file], offset, ret_data, size);
+    return sparse_read(sealing->source->store->client, sealing->store_fds[file], offset, ret_data,
+                       size);
 }
 
 /* A store that has not begun writes nothing, and syncs what another may have written. */
@@ -102,7 +103,8 @@ static enum status base_read(void *argument, uint64_t offset, uint8_t ret_data[Q
 {
     const struct disk_sealing *sealing = argument;
 
-    return sparse_read(sealing->source->base_fd, offset, ret_data, QCOW2_CLUSTER_SIZE);
+    return sparse_read(sealing->source->store->client, sealing->source->base_fd, offset, ret_data,
+                       QCOW2_CLUSTER_SIZE);
 }
 
 static enum status sealing_write(struct disk_sealing *sealing, int fd, uint64_t offset,
@@ -187,7 +189,7 @@ static enum exit_code copy_open(const struct cli *cli, const struct export_copy 
         (void)snprintf(name, sizeof name, "%s" DISK_EXPORT_SUFFIX "/%" PRIu64 ".%s",
                        hex_digest(&sealing->source->id).text, copy->number,
                        store_file_name((enum store_file)i));
-        if (path_in(cli, folder, name, path) != EXIT_DONE) {
+        if (path_in(&cli->client, folder, name, path) != EXIT_DONE) {
             return EXIT_USAGE;
         }
         sealing->store_fds[i] = file_open_regular(path);
@@ -308,8 +310,8 @@ static enum exit_code report_failure(const struct cli *cli, const struct image_w
     char what[sizeof "read the VM's disk " + SECOND_DISK_NAME_LENGTH_MAX];
 
     (void)snprintf(what, sizeof what, "read the VM's disk%s%s", *name ? " " : "", name);
-    if (interruption_waits()) {
-        return report_interruption(cli);
+    if (client_is_cancelled(&cli->client)) {
+        return image_fail_cancelled(&cli->client);
     }
     if (sealing->write_error != 0) {
         errno = sealing->write_error;
@@ -380,7 +382,7 @@ static enum exit_code seal(const struct cli *cli, const char *title, struct disk
     meter_end(&meter);
     work->had_vtpm |= status == STATUS_OK && holds_vtpm(sealing);
     return status == STATUS_OK
-               ? image_work_take_disk(cli, work, manifest_add(&work->manifest, sealing))
+               ? image_work_take_disk(&cli->client, work, manifest_add(&work->manifest, sealing))
                : report_failure(cli, work, status, sealing);
 }
 
@@ -409,7 +411,7 @@ enum exit_code backup_seal_rescued(const struct cli *cli, const struct backup_so
     sealing.accepts_older = option_is_set(cli, "accept-older");
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         (void)snprintf(name, sizeof name, "0.%s", store_file_name((enum store_file)i));
-        CLI_TRY(path_in(cli, disk->directory, name, path));
+        CLI_TRY(path_in(&cli->client, disk->directory, name, path));
         sealing.store_fds[i] = file_open_regular(path);
         if (sealing.store_fds[i] < 0) {
             return report_errno(cli, "open", path);
@@ -432,6 +434,7 @@ enum exit_code backup_seal_settings(const struct cli *cli, const struct backup_s
     }
     entropy_fill(nonce, sizeof nonce);
     status = backup_settings_seal(settings, secret_view(&work->key), &work->image, nonce, &box);
-    return status == STATUS_OK ? image_work_store(cli, work, IMAGE_SETTINGS_FILE, bytes_view(&box))
-                               : report_status(cli, "seal the VM's settings", status);
+    return status == STATUS_OK
+               ? image_work_store(&cli->client, work, IMAGE_SETTINGS_FILE, bytes_view(&box))
+               : report_status(cli, "seal the VM's settings", status);
 }

@@ -1,16 +1,16 @@
 #include "cli/backup/backup_source.h"
 
-#include "cli/backup/backup_gap.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_key.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
-#include "cli/image/image_profile.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
+#include "lib/client/image/backup_gap.h"
+#include "lib/client/image/image_profile.h"
 #include "lib/image/image_copy.h"
 
 #include <errno.h>
@@ -80,7 +80,7 @@ static enum exit_code second_open(const struct cli *cli, struct client_session *
     if (status == STATUS_OK) {
         CLI_TRY(disks_ask(cli, session, hex_digest(&id).text, &response));
         if (response->disks->n_disks != 1) {
-            backup_gap_warn(cli, disk.name, "only its owners can read it");
+            backup_gap_warn(&cli->client, disk.name, "only its owners can read it");
             return EXIT_DONE;
         }
         status = second_unlock(vm, response->disks->disks[0], source_add(sources, disk), &refusal);
@@ -106,7 +106,7 @@ enum exit_code backup_sources_open(const struct cli *cli, struct client_session 
     if (status != STATUS_OK) {
         return report_status(cli, "open the VM's disk", status);
     }
-    CLI_TRY(store_client_open(cli, session, &sources->store));
+    CLI_TRY(store_client_open(session, &sources->store));
     for (size_t i = 0; (name = option_value_at(cli, "leave-out", i)); i++) {
         CLI_TRY(vm_disk_named(cli, listed, name, &disk));
     }
@@ -116,9 +116,9 @@ enum exit_code backup_sources_open(const struct cli *cli, struct client_session 
             continue;
         }
         if (option_is_set(cli, "ephemeral")) {
-            backup_gap_warn(cli, disk.name, "an --ephemeral copy cannot have data disks");
+            backup_gap_warn(&cli->client, disk.name, "an --ephemeral copy cannot have data disks");
         } else if (snapshot && !snapshot_find(disk.status, snapshot)) {
-            backup_gap_warn(cli, disk.name, "it has no snapshot of that name");
+            backup_gap_warn(&cli->client, disk.name, "it has no snapshot of that name");
         } else {
             CLI_TRY(second_open(cli, session, vm, disk, sources));
         }
@@ -189,7 +189,10 @@ static enum exit_code blob_download(const struct cli *cli, const char *whose,
 
     (void)snprintf(what, sizeof what, "download %s", whose);
     if (status == STATUS_OK) {
-        status = image_digest_showing(target_fd, NULL, &digest, &size);
+        struct meter meter;
+
+        status = image_digest_showing(target_fd, meter_begin(&cli->client, &meter), &digest, &size);
+        meter_end(&meter);
     }
     if (status == STATUS_TOO_LARGE ||
         (status == STATUS_OK && !digest_equal(&digest, &blob->digest))) {
@@ -215,7 +218,7 @@ static enum exit_code blob_fetch(const struct cli *cli, const char *whose,
     if (!place->folder) {
         return blob_download(cli, whose, place, blob, target_fd);
     }
-    if (path_in(cli, place->folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
+    if (path_in(&cli->client, place->folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
         return EXIT_USAGE;
     }
     fd = file_open_regular(path);
@@ -228,7 +231,7 @@ static enum exit_code blob_fetch(const struct cli *cli, const char *whose,
     meter_end(&meter);
     (void)close(fd);
     if (status == STATUS_CLOSED) {
-        return report_interruption(cli);
+        return image_fail_cancelled(&cli->client);
     }
     if (status == STATUS_REFUSED && refusal.code == REFUSAL_IMAGE_DIGEST) {
         (void)snprintf(what, sizeof what, "trust %s", whose);
@@ -246,7 +249,8 @@ static enum exit_code blob_keep(const struct cli *cli, const struct blob_place *
                                 const struct image_blob *blob, const struct image_work *work)
 {
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, work->folder, hex_digest(&blob->digest).text, path);
+    enum exit_code exit_code =
+        path_in(&cli->client, work->folder, hex_digest(&blob->digest).text, path);
     int fd;
 
     if (exit_code != EXIT_DONE || blob->size == 0) {
@@ -285,9 +289,9 @@ static enum exit_code profile_keep(const struct cli *cli, const struct blob_plac
     }
     CLI_TRY(image_profile_load(place->store, place->folder, place->directory, digest, &file));
     if (file.size > 0) {
-        return image_work_store(cli, work, hex_digest(digest).text, bytes_view(&file));
+        return image_work_store(&cli->client, work, hex_digest(digest).text, bytes_view(&file));
     }
-    backup_gap_warn_of_profile(cli);
+    backup_gap_warn_of_profile(&cli->client);
     *digest = (struct digest){{0}};
     return EXIT_DONE;
 }
@@ -323,7 +327,8 @@ static enum exit_code origin_fetch(const struct cli *cli, const struct image_wor
     (void)snprintf(whose, sizeof whose, "the backup that the disk %s was created from",
                    source->disk.name);
     if (named) {
-        if (path_in(cli, named, hex_digest(&source->origin.blob.digest).text, path) != EXIT_DONE) {
+        if (path_in(&cli->client, named, hex_digest(&source->origin.blob.digest).text, path) !=
+            EXIT_DONE) {
             return EXIT_USAGE;
         }
         folder = (!folder && !directory) || file_exists(path) ? named : folder;

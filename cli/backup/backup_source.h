@@ -6,10 +6,10 @@
 #define TCCP_CLI_BACKUP_SOURCE_H
 
 #include "cli/disk/listed_disk.h"
-#include "cli/image/image_work.h"
-#include "cli/image/store_client.h"
 #include "cli/vm/vm_owner.h"
 
+#include "lib/client/image/image_work.h"
+#include "lib/client/image/store_client.h"
 #include "lib/protocol/disk/disk_keys.h"
 
 struct backup_source {

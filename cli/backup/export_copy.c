@@ -1,6 +1,5 @@
 #include "cli/backup/export_copy.h"
 
-#include "cli/backup/backup_gap.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
 #include "cli/vm/vm_suspend.h"
@@ -8,6 +7,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/wire.h"
+#include "lib/client/image/backup_gap.h"
 #include "lib/client/session/progress.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
@@ -112,7 +112,7 @@ static enum exit_code own_snapshots_create(const struct cli *cli, struct client_
 static void seconds_give_up(const struct cli *cli, struct export_copies *copies, const char *why)
 {
     for (unsigned i = 1; i < copies->count; i++) {
-        backup_gap_warn(cli, copies->at[i].disk->name, why);
+        backup_gap_warn(&cli->client, copies->at[i].disk->name, why);
     }
     copies->count = 1;
 }

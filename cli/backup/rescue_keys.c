@@ -1,11 +1,11 @@
 #include "cli/backup/rescue_keys.h"
 
 #include "cli/common/passphrase.h"
-#include "cli/image/image_folder.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/image/image_folder.h"
 
 #include <stdlib.h>
 
@@ -202,8 +202,8 @@ static enum exit_code unlock_by_image(const struct cli *cli, struct rescued_disk
             "use the --identity that did, or the VM's second key with --launched-by, or an --image "
             "that holds vm.key and the VM's NAME.launch");
     }
-    CLI_TRY(vm_key_load_from(cli, option_value(cli, "image"), option_value(cli, "image-key"),
-                             &image_key));
+    CLI_TRY(vm_key_load(&cli->client, option_value(cli, "image"), option_value(cli, "image-key"),
+                        &image_key));
     if (secret_derive(secret_view(&image_key), disk) != STATUS_OK) {
         return disk_refuse(cli, disk,
                            refusal_make(REFUSAL_NOT_AUTHORIZED, "the image's key does not open it"),

@@ -1,12 +1,13 @@
 /* `vm export`, `vm import` and `vm copy` (docs/guide/backups.md). A backup is a sealed image. */
 #include "cli/backup/backup_disk.h"
-#include "cli/backup/backup_gap.h"
 #include "cli/backup/vm_rescue.h"
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/disk_options.h"
-#include "cli/image/image_protection.h"
 #include "cli/vm/vm_launch.h"
+
+#include "lib/client/image/backup_gap.h"
+#include "lib/client/image/image_protection.h"
 
 #include <string.h>
 
@@ -74,6 +75,18 @@ static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backu
     return settings_take(cli, backup);
 }
 
+static struct value *backup_gap_value(const Tccp__VmStatus *vm, const struct image_work *work)
+{
+    struct value *list = value_list();
+
+    for (size_t i = 0; i < vm->n_second_disks; i++) {
+        if (!image_manifest_disk(&work->manifest, vm->second_disks[i]->name)) {
+            value_add(list, value_string(vm->second_disks[i]->name));
+        }
+    }
+    return list;
+}
+
 static struct value *backup_value(const struct cli *cli, const struct vm_backup *backup,
                                   const struct export_copy *copy, const struct image_work *work)
 {
@@ -116,9 +129,11 @@ static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
 static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, const char *folder,
                                    struct export_copies *copies)
 {
-    OWN(image_work) struct image_work work = {.manifest = backup->vm.request.manifest};
+    OWN(image_work)
+    struct image_work work = {.key_file = option_value(cli, "key-file"),
+                              .manifest = backup->vm.request.manifest};
 
-    CLI_TRY(image_work_begin(cli, what, folder, &work));
+    CLI_TRY(image_work_begin(&cli->client, what, folder, &work));
     if (launch_policy_needs_closed_hosts(&backup->settings.policy)) {
         image_key_protect(&work.key);
     }
@@ -126,11 +141,11 @@ static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, co
     work.manifest.memory_size = backup->vm.status->memory_size;
     work.manifest.second_disk_count = 0;
     CLI_TRY(disks_write(cli, backup, copies, &work));
-    CLI_TRY(
-        image_work_sign(cli, &work, session_identity(backup->session)->key, &backup->perimeter_id));
+    CLI_TRY(image_work_sign(&cli->client, &work, session_identity(backup->session)->key,
+                            &backup->perimeter_id));
     CLI_TRY(backup_seal_settings(cli, &backup->settings, &work));
-    CLI_TRY(backup_gap_store(cli, backup->vm.status, &work));
-    CLI_TRY(image_work_end(cli, &work));
+    CLI_TRY(backup_gap_store(&cli->client, backup->vm.status, &work));
+    CLI_TRY(image_work_end(&cli->client, &work));
     backup->made = backup_value(cli, backup, &copies->at[0], &work);
     return EXIT_DONE;
 }

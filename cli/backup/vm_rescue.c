@@ -5,10 +5,10 @@
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
-#include "cli/image/image_protection.h"
 #include "cli/vm/policy_options.h"
 
 #include "lib/client/base/remember.h"
+#include "lib/client/image/image_protection.h"
 
 struct rescue {
     struct private_key *identity;
@@ -74,7 +74,7 @@ static enum exit_code sources_open(const struct cli *cli, struct rescue *rescue)
     const struct rescued_disk *first = rescue->files[0] ?: &rescue->disks[0];
 
     rescue->vm = &first->vm;
-    rescue->sources.store.cli = cli;
+    rescue->sources.store.client = &cli->client;
     if (backup_sources_add_boot(&rescue->sources, rescue->vm) != STATUS_OK) {
         return rescued_disk_report_changed(cli, first);
     }
@@ -147,14 +147,16 @@ static bool rescue_is_protected(const struct cli *cli, const struct rescue *resc
 
 static enum exit_code backup_write(const struct cli *cli, struct rescue *rescue)
 {
-    OWN(image_work) struct image_work work = {.manifest = rescue->vm->request.manifest};
+    OWN(image_work)
+    struct image_work work = {.key_file = option_value(cli, "key-file"),
+                              .manifest = rescue->vm->request.manifest};
     struct backup_settings settings = {.network_count = 0};
     bool names_restart;
 
     /* The VM's own policy is in its ticket, which only the lost coordinator could open. */
     CLI_TRY(policy_read(cli, NULL, &settings.policy, &names_restart));
     settings.policy.may_restart = true; /* This is the default for a persistent disk. */
-    CLI_TRY(image_work_begin(cli, "rescue the VM", option_value(cli, "out"), &work));
+    CLI_TRY(image_work_begin(&cli->client, "rescue the VM", option_value(cli, "out"), &work));
     if (rescue_is_protected(cli, rescue)) {
         settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
         image_key_protect(&work.key);
@@ -165,10 +167,10 @@ static enum exit_code backup_write(const struct cli *cli, struct rescue *rescue)
     for (unsigned i = 0; i < rescue->sources.count; i++) {
         CLI_TRY(backup_seal_rescued(cli, &rescue->sources.at[i], rescue->files[i], &work));
     }
-    CLI_TRY(image_work_sign(cli, &work, rescue->identity, &rescue->perimeter_id));
+    CLI_TRY(image_work_sign(&cli->client, &work, rescue->identity, &rescue->perimeter_id));
     settings.had_vtpm = work.had_vtpm;
     CLI_TRY(backup_seal_settings(cli, &settings, &work));
-    CLI_TRY(image_work_end(cli, &work));
+    CLI_TRY(image_work_end(&cli->client, &work));
     return result_show(cli, rescue, &work);
 }
 

@@ -7,6 +7,7 @@
 
 #include "lib/client/base/context.h"
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -69,11 +70,20 @@ void cli_connect_terminal(struct cli *cli);
 void cli_hold_events(struct cli *cli);
 void cli_release_events(const struct cli *cli);
 
+/* In the scope of `OWN(interruptions) const sigset_t before = interruptions_hold();`, SIGINT,
+ * SIGTERM and SIGHUP cancel the library's work, which cleans up. They end the program when the
+ * scope ends. A signal that was ignored (nohup) stays ignored. */
+sigset_t interruptions_hold(void);
+void interruptions_cleanup(const sigset_t *before);
+
 /* An argument; NULL where fewer were given. */
 const char *argument_at(const struct cli *cli, size_t index);
 /* The last value given, or NULL; the n-th value given, or NULL. */
 const char *option_value(const struct cli *cli, const char *name);
 const char *option_value_at(const struct cli *cli, const char *name, size_t index);
+/* All values given; returns their number. */
+size_t option_values(const struct cli *cli, const char *name,
+                     const char *ret_values[OPTION_COUNT_MAX]);
 bool option_is_set(const struct cli *cli, const char *name);
 
 /* Writes a space and then `word`, in quotes if a shell needs them. It is for suggested commands. */

@@ -31,6 +31,17 @@ const char *option_value(const struct cli *cli, const char *name)
     return NULL;
 }
 
+size_t option_values(const struct cli *cli, const char *name,
+                     const char *ret_values[OPTION_COUNT_MAX])
+{
+    size_t count = 0;
+
+    for (const char *value; (value = option_value_at(cli, name, count)); count++) {
+        ret_values[count] = value;
+    }
+    return count;
+}
+
 bool option_is_set(const struct cli *cli, const char *name)
 {
     for (size_t i = 0; i < cli->option_count; i++) {

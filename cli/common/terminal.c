@@ -7,8 +7,6 @@
 #include "cli/common/settings.h"
 #include "cli/common/value.h"
 
-#include "lib/image/tool.h"
-
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -212,9 +210,34 @@ static enum exit_code on_question(void *argument, const char *question)
     return confirm(argument, question);
 }
 
+sigset_t interruptions_hold(void)
+{
+    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+    struct sigaction action;
+    sigset_t ends, before;
+
+    (void)sigemptyset(&ends);
+    for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+        if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
+            (void)sigaddset(&ends, signals[i]);
+        }
+    }
+    (void)sigprocmask(SIG_BLOCK, &ends, &before);
+    return before;
+}
+
+void interruptions_cleanup(const sigset_t *before)
+{
+    (void)sigprocmask(SIG_SETMASK, before, NULL);
+}
+
 static bool is_cancelled(UNUSED void *argument)
 {
-    return interruption_waits();
+    sigset_t waiting;
+
+    return sigpending(&waiting) == 0 &&
+           (sigismember(&waiting, SIGINT) == 1 || sigismember(&waiting, SIGTERM) == 1 ||
+            sigismember(&waiting, SIGHUP) == 1);
 }
 
 void cli_connect_terminal(struct cli *cli)

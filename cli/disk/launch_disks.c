@@ -31,7 +31,7 @@ enum exit_code launch_disks_check(const struct cli *cli, const struct image_fold
                               : "the image's disk is not in the directory");
         }
         if (!option_is_set(cli, "location")) {
-            CLI_TRY(image_folder_check_disk(cli, image, disk, false));
+            CLI_TRY(image_folder_check_disk(&cli->client, image, disk, false));
         }
     }
     return EXIT_DONE;

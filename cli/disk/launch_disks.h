@@ -4,9 +4,9 @@
 #define TCCP_CLI_LAUNCH_DISKS_H
 
 #include "cli/disk/disk_key.h"
-#include "cli/image/image_folder.h"
 
 #include "lib/client/base/launch_record.h"
+#include "lib/client/image/image_folder.h"
 
 /* Before anybody is asked. lasts: the VM's first disk. */
 enum exit_code launch_disks_check(const struct cli *cli, const struct image_folder *image,

@@ -1,13 +1,14 @@
 /* `vm profile add`: a kernel that a guest has got after its image was sealed. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/image/image_profile.h"
-#include "cli/image/store_client.h"
+#include "cli/image/image.h"
 #include "cli/vm/vm_owner.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/image/image_profile.h"
+#include "lib/client/image/store_client.h"
 #include "lib/profile/profile_maker.h"
 #include "lib/protocol/health/health_message.h"
 
@@ -108,7 +109,8 @@ static enum exit_code file_keep(const struct cli *cli, const struct profile_plac
     const struct hex_digest name = hex_digest(&digest);
     struct refusal refusal;
 
-    CLI_TRY(path_in(cli, place->folder ?: owned->request.image_location, name.text, ret_path));
+    CLI_TRY(
+        path_in(&cli->client, place->folder ?: owned->request.image_location, name.text, ret_path));
     if (place->folder) {
         CLI_TRY(file_store(&cli->client, ret_path, 0644, file));
     }
@@ -150,7 +152,7 @@ static enum exit_code add_to(const struct cli *cli, struct client_session *sessi
     char path[IMAGE_PATH_SIZE];
     struct digest digest;
 
-    CLI_TRY(store_client_open(cli, session, &store));
+    CLI_TRY(store_client_open(session, &store));
     place.directory = store_client_directory(&store, owned->request.image_location);
     if (!place.folder && !place.directory) {
         return report_usage(
@@ -180,7 +182,7 @@ static enum exit_code vm_profile_add(struct cli *cli)
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(bytes) struct bytes added = {0};
 
-    CLI_TRY(image_profile_of_kernel(cli, argument_at(cli, 1), &added));
+    CLI_TRY(image_profile_of_kernel(&cli->client, argument_at(cli, 1), &added));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &owned));
     return add_to(cli, session, &owned, bytes_view(&added));

@@ -1,24 +1,16 @@
 /* `image`: disk images sealed for a customer's VM, offline. */
+#include "cli/image/image.h"
+
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
-#include "cli/image/image_disk.h"
-#include "cli/image/image_folder.h"
-#include "cli/image/image_kernels.h"
 #include "cli/image/image_platform.h"
-#include "cli/image/image_profile.h"
-#include "cli/image/image_protection.h"
 
-#include "lib/client/base/files.h"
-#include "lib/image/image_copy.h"
+#include "lib/client/image/image_profile.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 static const struct column columns[] = {
     {"IMAGE", "image", 0},
@@ -69,12 +61,42 @@ static struct value *image_disks_value(const struct image_manifest *manifest)
     return list;
 }
 
-static struct value *manifest_value(const struct image_manifest *manifest, struct view profile,
-                                    const struct digest *image)
+void image_profile_describe(struct view file, struct value *object)
 {
+    OWN(value) struct value *gaps = NULL;
+    struct value *kernels;
+    struct kernel_profiles profiles;
+    char line[PROFILE_LINE_SIZE];
+
+    if (kernel_profiles_parse(file, &profiles) != STATUS_OK) {
+        return;
+    }
+    kernels = value_list();
+    gaps = value_list();
+    for (size_t i = 0; i < profiles.count; i++) {
+        const struct view release = kernel_profile_release(&profiles.kernels[i]);
+
+        (void)snprintf(line, sizeof line, "%.*s", (int)release.size, release.data);
+        value_add(kernels, value_string(line));
+        for (enum kernel_gap gap = 0; gap < KERNEL_GAP_COUNT; gap++) {
+            if (kernel_profile_lacks(&profiles.kernels[i], gap)) {
+                image_profile_gap_text(&profiles.kernels[i], gap, line);
+                value_add(gaps, value_string(line));
+            }
+        }
+    }
+    value_set(object, "profiled_kernels", kernels);
+    if (value_count(gaps) > 0) {
+        value_set(object, "profile_gaps", TAKE(gaps));
+    }
+}
+
+static struct value *summary_value(const struct image_summary *summary)
+{
+    const struct image_manifest *manifest = &summary->manifest;
     struct value *object = value_object();
 
-    value_set_hex(object, "image", digest_view(image));
+    value_set_hex(object, "image", digest_view(&summary->image));
     set_blob(object, "disk", &manifest->disk);
     if (manifest->second_disk_count > 0) {
         value_set(object, "second_disks", image_disks_value(manifest));
@@ -86,7 +108,7 @@ static struct value *manifest_value(const struct image_manifest *manifest, struc
     }
     if (!digest_is_zero(&manifest->kernel_profile)) {
         value_set_hex(object, "kernel_profile", digest_view(&manifest->kernel_profile));
-        image_profile_describe(profile, object);
+        image_profile_describe(bytes_view(&summary->profile), object);
     }
     value_set_number(object, "vcpu_count", manifest->vcpu_count);
     value_set_number(object, "memory_size", manifest->memory_size);
@@ -124,160 +146,57 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
     return platform_options_read(cli, &manifest->platform);
 }
 
-static enum exit_code architecture_check(const struct cli *cli, const char *file,
-                                         const char *architecture)
+static enum exit_code seal_and_show(const struct cli *cli, const struct seal_request *request)
 {
-    struct refusal refusal;
-
-    if (!architecture) {
-        return EXIT_DONE;
-    }
-    refusal =
-        refusal_make(REFUSAL_NO_DISK_IMAGE,
-                     "for %s, and VMs are x86-64: use the one for amd64 or x86_64", architecture);
-    return report_about(cli, "seal", file, STATUS_REFUSED, &refusal);
-}
-
-static enum exit_code disk_examine(const struct cli *cli, struct view kernel,
-                                   const struct disk_image *disk, int disk_fd,
-                                   struct image_work *work, struct bytes *ret_profile)
-{
-    if (kernel.size > 0) {
-        CLI_TRY(architecture_check(cli, option_value(cli, "kernel"), disk_foreign_kernel(kernel)));
-    } else if (disk->has_efi_partition && !disk->has_boot_sector) {
-        CLI_TRY(architecture_check(cli, argument_at(cli, 0), disk_foreign_loader(disk_fd)));
-    }
-    return !option_is_set(cli, "no-kernel-profile")
-               ? image_profile_make(cli, kernel, disk_fd, work, ret_profile)
-               : EXIT_DONE;
-}
-
-/* grub-fstest opens nothing that has no name, so a scratch file gets one for as long as it takes.
- */
-static enum exit_code disk_examine_named(const struct cli *cli, struct view kernel,
-                                         const struct plain_disk *plain, struct image_work *work,
-                                         struct bytes *ret_profile)
-{
-    char nameless[32], path[IMAGE_PATH_SIZE + sizeof "/plain"];
-    struct stat about;
-    enum exit_code exit_code;
-    int named_fd = -1;
-
-    (void)snprintf(nameless, sizeof nameless, "/proc/self/fd/%d", plain->fd);
-    (void)snprintf(path, sizeof path, "%s/plain", work->folder);
-    if (kernel.size == 0 && fstat(plain->fd, &about) == 0 && about.st_nlink == 0 &&
-        linkat(AT_FDCWD, nameless, AT_FDCWD, path, AT_SYMLINK_FOLLOW) == 0) {
-        named_fd = open(path, O_RDONLY | O_CLOEXEC);
-    }
-    exit_code = disk_examine(cli, kernel, &plain->image, named_fd >= 0 ? named_fd : plain->fd, work,
-                             ret_profile);
-    if (named_fd >= 0) {
-        (void)close(named_fd);
-    }
-    /* The directory is going to be published. */
-    return unlink(path) == 0 || errno == ENOENT ? exit_code : report_errno(cli, "remove", path);
-}
-
-static enum exit_code disk_seal(const struct cli *cli, struct view kernel, struct image_work *work,
-                                struct bytes *ret_profile)
-{
-    OWN(plain_disk) struct plain_disk plain = {.fd = -1};
-
-    CLI_TRY(plain_disk_open(cli, work, &plain));
-    CLI_TRY(disk_examine_named(cli, kernel, &plain, work, ret_profile));
-    if (work->manifest.kernel.size == 0) {
-        platform_fit_disk(cli, &plain.image, &work->manifest.platform);
-    }
-    return plain_disk_seal(cli, &plain, work);
-}
-
-static enum exit_code blob_copy(const struct cli *cli, const struct image_work *work,
-                                const char *option, struct bytes *ret_content,
-                                struct image_blob *ret_blob)
-{
-    const char *source = option_value(cli, option);
-
-    if (!source) {
-        return EXIT_DONE;
-    }
-    CLI_TRY(file_load(&cli->client, source, IMAGE_KERNEL_SIZE_MAX, ret_content));
-    if (ret_content->size == 0) {
-        return report(cli, EXIT_FAILED, "", "%s is empty", source);
-    }
-    if (ret_blob == &work->manifest.initrd && disk_is_kernel(bytes_view(ret_content))) {
-        return report_usage(cli, "--initrd: %s is a kernel; are --kernel and --initrd swapped?",
-                            source);
-    }
-    return image_work_store_blob(cli, work, bytes_view(ret_content), ret_blob);
-}
-
-static enum exit_code seal(const struct cli *cli, const struct image_manifest *shape,
-                           const struct private_key *key, const struct digest *perimeter_id)
-{
-    OWN(image_work) struct image_work work = {.manifest = *shape};
-    OWN(bytes) struct bytes kernel = {0}, initrd = {0}, profile = {0};
+    OWN(interruptions) const sigset_t before = interruptions_hold();
+    OWN(image_summary) struct image_summary summary = {0};
     OWN(value) struct value *object = NULL;
 
-    CLI_TRY(image_work_begin(cli, "seal the image", option_value(cli, "out"), &work));
-    if (option_is_set(cli, "needs-host-profile")) {
-        image_key_protect(&work.key);
-    }
-    CLI_TRY(blob_copy(cli, &work, "kernel", &kernel, &work.manifest.kernel));
-    CLI_TRY(blob_copy(cli, &work, "initrd", &initrd, &work.manifest.initrd));
-    if (work.manifest.kernel.size && !work.manifest.initrd.size) {
-        return report_usage(cli,
-                            "--kernel needs --initrd: nodes do not start a kernel without one");
-    }
-    CLI_TRY(disk_seal(cli, bytes_view(&kernel), &work, &profile));
-    CLI_TRY(image_work_sign(cli, &work, key, perimeter_id));
-    CLI_TRY(image_work_end(cli, &work));
-    object = manifest_value(&work.manifest, bytes_view(&profile), &work.image);
-    value_set_string(object, "key_file", work.key_path);
+    CLI_TRY(image_seal(&cli->client, request, &summary));
+    object = summary_value(&summary);
+    value_set_string(object, "key_file", summary.key_path);
     return output_object(cli, object, columns);
 }
 
-static enum exit_code image_seal(struct cli *cli)
+static enum exit_code seal_command(struct cli *cli)
 {
     OWN(private_key) struct private_key *key = NULL;
-    const char *identity = setting_identity(cli);
-    struct image_manifest shape = {.vcpu_count = 0};
-    struct digest perimeter_id;
-    sigset_t before;
-    enum exit_code exit_code;
+    const char *identity = setting_identity(cli), *guest_kernels[OPTION_COUNT_MAX];
+    struct seal_request request = {
+        .disk = argument_at(cli, 0),
+        .out = option_value(cli, "out"),
+        .format = option_value(cli, "format"),
+        .key_file = option_value(cli, "key-file"),
+        .kernel = option_value(cli, "kernel"),
+        .initrd = option_value(cli, "initrd"),
+        .guest_kernels = guest_kernels,
+        .guest_kernel_count = option_values(cli, "guest-kernel", guest_kernels),
+        .firmware_is_fixed = option_is_set(cli, "firmware"),
+        .skips_profile = option_is_set(cli, "no-kernel-profile"),
+        .needs_host_profile = option_is_set(cli, "needs-host-profile"),
+    };
 
-    CLI_TRY(shape_read(cli, &shape));
+    CLI_TRY(shape_read(cli, &request.shape));
     if (!identity) {
         return report_usage(cli, "--identity is missing: the key that signs the image");
     }
-    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
-    /* While Ctrl-C still ends the question for a passphrase. */
+    CLI_TRY(setting_perimeter_id(cli, &request.perimeter_id));
+    /* Ctrl-C must still end the question for a passphrase. */
     CLI_TRY(key_load(cli, identity, &key));
-    before = interruptions_hold();
-    exit_code = seal(cli, &shape, key, &perimeter_id);
-    (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    return exit_code;
+    request.signer = key;
+    return seal_and_show(cli, &request);
 }
 
 /* --- image inspect, image verify --- */
 
-static struct value *folder_value(const struct image_folder *folder)
+static enum exit_code inspect_command(struct cli *cli)
 {
-    OWN(bytes) struct bytes profile = {0};
-    const bool has_profile =
-        image_profile_read(folder->path, &folder->manifest.kernel_profile, &profile) == STATUS_OK;
-
-    return manifest_value(&folder->manifest, has_profile ? bytes_view(&profile) : (struct view){0},
-                          &folder->image);
-}
-
-static enum exit_code image_inspect(struct cli *cli)
-{
-    OWN(image_folder) struct image_folder folder = {.path = ""};
+    OWN(image_summary) struct image_summary summary = {0};
     OWN(value) struct value *object = NULL;
 
-    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &folder));
+    CLI_TRY(image_inspect(&cli->client, argument_at(cli, 0), &summary));
     note(cli, "neither signature nor files were verified: `tccpctl image verify` does that");
-    object = folder_value(&folder);
+    object = summary_value(&summary);
     return output_object(cli, object, columns);
 }
 
@@ -297,19 +216,17 @@ static enum exit_code signer_load(const struct cli *cli, struct public_key **ret
     return public_key_load(&cli->client, path ? path : beside, ret_key);
 }
 
-static enum exit_code image_verify(struct cli *cli)
+static enum exit_code verify_command(struct cli *cli)
 {
-    OWN(image_folder) struct image_folder folder = {.path = ""};
+    OWN(image_summary) struct image_summary summary = {0};
     OWN(public_key) struct public_key *key = NULL;
     OWN(value) struct value *object = NULL;
     struct digest perimeter_id;
 
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
     CLI_TRY(signer_load(cli, &key));
-    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &folder));
-    CLI_TRY(image_folder_check_signature(cli, &folder, &perimeter_id, key));
-    CLI_TRY(image_folder_check_blobs(cli, &folder, true));
-    object = folder_value(&folder);
+    CLI_TRY(image_verify(&cli->client, argument_at(cli, 0), &perimeter_id, key, &summary));
+    object = summary_value(&summary);
     value_set_bool(object, "verified", true);
     return output_object(cli, object, columns);
 }
@@ -363,12 +280,12 @@ const struct cli_command image_commands[] = {
      "derived. You can publish everything except the key.\n"
      "Example:\n"
      "  tccpctl image seal disk.raw --out web --vcpu 2 --memory 1G",
-     image_seal_options, image_seal},
+     image_seal_options, seal_command},
     {"image", "inspect", "DIR", 1, 1, "show the manifest of a sealed image",
      "The command verifies neither the signature nor the files. Use `image verify` for that.", NULL,
-     image_inspect},
+     inspect_command},
     {"image", "verify", "DIR", 1, 1, "verify a sealed image's signature and files",
      "The command works offline. It exits with status 3 if the verification fails.",
-     image_verify_options, image_verify},
+     image_verify_options, verify_command},
     {0},
 };

@@ -81,29 +81,3 @@ enum exit_code platform_options_read(const struct cli *cli, struct guest_platfor
                ? EXIT_DONE
                : report_usage(cli, "Secure Boot needs the machine q35: omit --machine");
 }
-
-void platform_fit_disk(const struct cli *cli, const struct disk_image *disk,
-                       struct guest_platform *platform)
-{
-    const char *given = argument_at(cli, 0);
-
-    if (!option_is_set(cli, "firmware") && disk->has_efi_partition && !disk->has_boot_sector) {
-        platform->firmware = FIRMWARE_UEFI;
-        note(cli,
-             "%s has an EFI system partition and no boot code for a BIOS: its VMs get the firmware "
-             "uefi",
-             given);
-    } else if (platform->firmware == FIRMWARE_BIOS && !disk->has_boot_sector) {
-        note(cli,
-             "warning: %s has no boot sector that a BIOS would start: a VM finds nothing to boot "
-             "there; %s",
-             given,
-             disk->has_efi_partition ? "pass --firmware uefi"
-                                     : "name a kernel with --kernel and --initrd");
-    } else if (platform->firmware != FIRMWARE_BIOS && !disk->has_efi_partition) {
-        note(cli,
-             "warning: %s has no EFI system partition: a VM with UEFI may find nothing to boot "
-             "there",
-             given);
-    }
-}

@@ -30,7 +30,8 @@ static enum exit_code command_begin(const struct cli *cli, struct store_command 
     const struct store_client *client = &command->client;
 
     CLI_TRY(cli_session_open(cli, false, &command->session));
-    CLI_TRY(store_client_open(cli, command->session, &command->client));
+    command->client.replaces = option_is_set(cli, "replace");
+    CLI_TRY(store_client_open(command->session, &command->client));
     if (!client->objects) {
         return report(cli, EXIT_NOT_FOUND, "the operator can configure one in tcd.conf",
                       "this perimeter has no image store");
@@ -55,11 +56,12 @@ static enum exit_code push_check(const struct cli *cli, const struct store_comma
     if (private_key_public(session_identity(command->session)->key, &key) != STATUS_OK) {
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
-    CLI_TRY(
-        image_folder_check_signature(cli, image, &session_trust(command->session)->root.id, key));
-    CLI_TRY(image_folder_check_blobs(cli, image, is_thorough));
+    CLI_TRY(image_folder_check_signature(&cli->client, image,
+                                         &session_trust(command->session)->root.id, key));
+    CLI_TRY(image_folder_check_blobs(&cli->client, image, is_thorough));
     for (unsigned i = 0; i < image->manifest.second_disk_count; i++) {
-        CLI_TRY(image_folder_check_disk(cli, image, &image->manifest.second_disks[i], false));
+        CLI_TRY(
+            image_folder_check_disk(&cli->client, image, &image->manifest.second_disks[i], false));
     }
     return EXIT_DONE;
 }
@@ -78,10 +80,10 @@ static enum exit_code image_push(struct cli *cli)
     char location[IMAGE_LOCATION_SIZE];
     uint64_t sent_size = 0;
 
-    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &image));
+    CLI_TRY(image_folder_load(&cli->client, argument_at(cli, 0), &image));
     CLI_TRY(command_begin(cli, &command));
     CLI_TRY(push_check(cli, &command, &image));
-    CLI_TRY(image_delivery_upload(&command.client, &image, &sent_size));
+    CLI_TRY(image_delivery_upload(&command.client, &image, NULL, &sent_size));
     image_delivery_location(&command.client, &image.image, location);
     value_set_hex(object, "image", digest_view(&image.image));
     value_set_string(object, "location", location);
@@ -217,7 +219,7 @@ static enum exit_code prefix_read(const struct cli *cli, struct hex_digest *ret_
         return report(cli, EXIT_NOT_FOUND, "`tccpctl image list` shows the ids of your images",
                       "%s is neither a directory nor the id of an image", word);
     }
-    exit_code = image_folder_load(cli, word, &folder);
+    exit_code = image_folder_load(&cli->client, word, &folder);
     *ret_prefix = hex_digest(&folder.image);
     return exit_code;
 }
@@ -241,9 +243,10 @@ static enum exit_code image_find(struct store_client *client, const char *prefix
     if (exit_code != EXIT_DONE || count == 1) {
         return exit_code;
     }
-    return count == 0
-               ? report(client->cli, EXIT_NOT_FOUND, hint, "the store has no image %s", prefix)
-               : report(client->cli, EXIT_USAGE, hint, "%zu images begin with %s", count, prefix);
+    return count == 0 ? client_fail(client->client, EXIT_NOT_FOUND, hint,
+                                    "the store has no image %s", prefix)
+                      : client_fail(client->client, EXIT_USAGE, hint, "%zu images begin with %s",
+                                    count, prefix);
 }
 
 static enum exit_code unused_check(const struct cli *cli, struct store_command *command,

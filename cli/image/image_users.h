@@ -2,8 +2,10 @@
 #ifndef TCCP_CLI_IMAGE_USERS_H
 #define TCCP_CLI_IMAGE_USERS_H
 
+#include "cli/common/connect.h"
 #include "cli/common/value.h"
-#include "cli/image/image_delivery.h"
+
+#include "lib/client/image/image_delivery.h"
 
 /* Adds an object {kind, name, location} to the list `users` for each VM of the caller that is not
  * deleted, and for each data disk that began as a disk of a backup. */

@@ -9,20 +9,13 @@
 #ifndef TCCP_CLI_HOST_CHOICE_H
 #define TCCP_CLI_HOST_CHOICE_H
 
-#include <stdbool.h>
+#include "lib/client/image/image_protection.h"
 
 enum host_wish {
     WISH_NONE,
     WISH_CLOSED,   /* --needs-host-profile, or a policy that says the same */
     WISH_ORDINARY, /* --allow-ordinary-hosts */
     WISH_DROPPED,  /* The policy file of an import or a copy turns the backup's requirement off. */
-};
-
-/* In ascending order of strictness. */
-enum image_protection {
-    PROTECTION_NONE,
-    PROTECTION_UNKNOWN, /* A file that could record a requirement is damaged or unreadable. */
-    PROTECTION_REQUIRED,
 };
 
 enum perimeter_hosts {

@@ -1,8 +1,8 @@
 #include "cli/vm/launch_checks.h"
 
-#include "cli/image/image_folder.h"
 #include "cli/vm/vm.h"
 
+#include "lib/client/image/image_folder.h"
 #include "lib/protocol/token/token_claims.h"
 
 #include <errno.h>

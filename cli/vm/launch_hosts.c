@@ -1,7 +1,6 @@
 #include "cli/vm/launch_hosts.h"
 
 #include "cli/common/settings.h"
-#include "cli/image/store_client.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/policy/policy_store.h"
 #include "cli/vm/policy_options.h"
@@ -9,6 +8,7 @@
 #include "lib/attest/host_profile.h"
 #include "lib/base/protobuf.h"
 #include "lib/client/base/remember.h"
+#include "lib/client/image/store_client.h"
 #include "lib/client/session/trust.h"
 #include "lib/perimeter/closed_members.h"
 
@@ -135,8 +135,8 @@ static enum exit_code perimeter_examine(const struct cli *cli, struct client_ses
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct view statement = {0};
 
-    CLI_TRY(session_ask_if_known(cli, session, "launch the VM",
-                                 ADMIN_REQUEST(closed_members_get, &get), &response));
+    CLI_TRY(session_ask_if_known(session, "launch the VM", ADMIN_REQUEST(closed_members_get, &get),
+                                 &response));
     if (response) {
         statement = protobuf_view(response->closed_members->statement);
     }

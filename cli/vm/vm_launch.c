@@ -5,13 +5,10 @@
  */
 #include "cli/vm/vm_launch.h"
 
-#include "cli/backup/backup_gap.h"
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/launch_disks.h"
-#include "cli/image/image_delivery.h"
 #include "cli/image/image_platform.h"
-#include "cli/image/image_protection.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/vm/guest_options.h"
 #include "cli/vm/launch_checks.h"
@@ -21,9 +18,13 @@
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/wire.h"
+#include "lib/client/image/backup_gap.h"
+#include "lib/client/image/image_delivery.h"
+#include "lib/client/image/image_protection.h"
 #include "lib/client/session/trust.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/vm_keys.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -127,7 +128,7 @@ static enum exit_code former_read(const struct cli *cli, struct vm_launch *launc
     OWN(bytes) struct bytes box = {0};
     char path[IMAGE_PATH_SIZE];
 
-    CLI_TRY(path_in(cli, launch->image.path, IMAGE_SETTINGS_FILE, path));
+    CLI_TRY(path_in(&cli->client, launch->image.path, IMAGE_SETTINGS_FILE, path));
     if (!file_exists(path)) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl vm launch` launches any image",
                       "%s is not a backup from `tccpctl vm export`: it has no file `%s`",
@@ -150,22 +151,23 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
     char file[REQUEST_NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
     struct backup_settings former;
 
-    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &launch->image));
-    CLI_TRY(vm_key_load(cli, launch->image.path, &launch->image_key));
+    CLI_TRY(image_folder_load(&cli->client, argument_at(cli, 0), &launch->image));
+    CLI_TRY(vm_key_load(&cli->client, launch->image.path, option_value(cli, "key-file"),
+                        &launch->image_key));
     launch->host_facts.image = image_protection_find(&launch->image, option_value(cli, "key-file"),
                                                      secret_view(&launch->image_key));
     if (is_backup) {
         CLI_TRY(former_read(cli, launch, &former));
-        CLI_TRY(backup_gap_tell(cli, &launch->image, secret_view(&launch->image_key)));
+        CLI_TRY(backup_gap_tell(&cli->client, &launch->image, secret_view(&launch->image_key)));
     }
     if (is_backup && former.had_vtpm) {
         vm_tpm_warn(cli, VTPM_NOT_IMPORTED);
     }
     CLI_TRY(options_read(cli, is_backup ? &former : NULL, launch));
     (void)snprintf(file, sizeof file, "%s%s", option_value(cli, "name"), LAUNCH_RECORD_SUFFIX);
-    CLI_TRY(path_in(cli, launch->image.path, file, launch->record_path));
+    CLI_TRY(path_in(&cli->client, launch->image.path, file, launch->record_path));
     if (!option_is_set(cli, "location")) {
-        CLI_TRY(image_folder_check_blobs(cli, &launch->image, false));
+        CLI_TRY(image_folder_check_blobs(&cli->client, &launch->image, false));
     }
     CLI_TRY(disk_options_read(cli, image_folder_disk_size(&launch->image), &launch->disk));
     return launch_disks_check(cli, &launch->image, launch->disk.lasts);
@@ -252,7 +254,8 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
         view_equal(public_key_spki(launch->guest.second_key), public_key_spki(cust_sign))) {
         return report_usage(cli, "--second-key is your own key: name another one");
     }
-    return image_folder_check_signature(cli, &launch->image, &launch->bundle->root.id, cust_sign);
+    return image_folder_check_signature(&cli->client, &launch->image, &launch->bundle->root.id,
+                                        cust_sign);
 }
 
 /* --- the ticket and the request --- */
@@ -373,11 +376,26 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
         &scope, &signer, &record->request);
 }
 
+static enum exit_code image_deliver(const struct cli *cli, struct vm_launch *launch)
+{
+    struct vm_spec spec = vm_spec_of_image(&launch->image.manifest);
+
+    for (unsigned i = spec.disk_count; i-- > 0;) {
+        if (disk_is_left_out(cli, spec.disks[i].name)) {
+            spec.disks[i] = spec.disks[--spec.disk_count];
+        }
+    }
+    return option_is_set(cli, "location")
+               ? EXIT_DONE
+               : image_delivery_arrange(launch->session, &launch->image, &spec,
+                                        option_is_set(cli, "dry-run"), launch->location);
+}
+
 /* The name comes first, so that nobody waits for an upload in vain. */
 static enum exit_code place_prepare(const struct cli *cli, struct vm_launch *launch)
 {
     CLI_TRY(launch_name_check(cli, launch->session));
-    return image_delivery_arrange(cli, launch->session, &launch->image, launch->location);
+    return image_deliver(cli, launch);
 }
 
 static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launch)
@@ -640,7 +658,7 @@ static enum exit_code launch_run(struct cli *cli, struct client_session *session
     }
     /* This outlasts a failure, which the operator can cause in the hope of a careless retry. */
     if (launch_policy_needs_closed_hosts(&launch.policy)) {
-        image_protection_store(cli, &launch.image, option_value(cli, "key-file"),
+        image_protection_store(&cli->client, &launch.image, option_value(cli, "key-file"),
                                secret_view(&launch.image_key));
     }
     CLI_TRY(record_begin(cli, &launch));

@@ -2,7 +2,6 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
-#include "cli/image/image_folder.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/vm/policy_memory.h"
 #include "cli/vm/vm.h"
@@ -10,6 +9,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
+#include "lib/client/image/image_folder.h"
 #include "lib/client/session/trust.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -300,7 +300,7 @@ static enum exit_code key_of(const struct cli *cli, const char *record_path,
     char folder[IMAGE_PATH_SIZE];
 
     path_beside(record_path, ".", sizeof folder, folder);
-    CLI_TRY(vm_key_load(cli, folder, &image_key));
+    CLI_TRY(vm_key_load(&cli->client, folder, option_value(cli, "key-file"), &image_key));
     if (vm_key_derive(secret_view(&image_key), bytes_view(&record->key_salt), ret_key) !=
         STATUS_OK) {
         return report_status(cli, "derive the VM's key", STATUS_NO_MEMORY);

@@ -1,5 +1,6 @@
 # The customer's operations, for tccpctl and tccp-web.
-LINK_CLIENT = lib/client/libclient.a lib/disk/libdisk.a lib/image/libimage.a lib/policy/libpolicy.a $(LINK_OBJECTS) \
+LINK_CLIENT = lib/client/libclient.a lib/disk/libdisk.a lib/image/libimage.a lib/policy/libpolicy.a \
+	lib/predict/libpredict.a $(LINK_OBJECTS) \
 	lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += lib/client/libclient.a
 lib_client_libclient_a_SOURCES = \
@@ -14,6 +15,17 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/request.c %D%/base/request.h \
 	%D%/base/size_text.c %D%/base/size_text.h \
 	%D%/base/wire.c %D%/base/wire.h \
+	%D%/image/backup_gap.c %D%/image/backup_gap.h \
+	%D%/image/image_delivery.c %D%/image/image_delivery.h \
+	%D%/image/image_disk.c %D%/image/image_disk.h \
+	%D%/image/image_folder.c %D%/image/image_folder.h \
+	%D%/image/image_kernels.c %D%/image/image_kernels.h \
+	%D%/image/image_profile.c %D%/image/image_profile.h \
+	%D%/image/image_protection.c %D%/image/image_protection.h \
+	%D%/image/image_seal.c %D%/image/image_seal.h \
+	%D%/image/image_unpack.c %D%/image/image_unpack.h \
+	%D%/image/image_work.c %D%/image/image_work.h \
+	%D%/image/store_client.c %D%/image/store_client.h \
 	%D%/session/progress.c %D%/session/progress.h \
 	%D%/session/rollback_memory.c %D%/session/rollback_memory.h \
 	%D%/session/session.c %D%/session/session.h \

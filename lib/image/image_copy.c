@@ -2,7 +2,6 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
-#include "lib/image/qemu_img.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +15,7 @@
 enum { CHUNK_SIZE = 1024 * 1024 };
 
 /* One pass: what goes to target_fd (-1: nowhere) is what is hashed. Stops beyond size_max. */
-static enum status pass(int source_fd, int target_fd, uint64_t size_max, bool heeds_signals,
+static enum status pass(int source_fd, int target_fd, uint64_t size_max,
                         const struct image_progress *progress, struct digest *ret_digest,
                         uint64_t *ret_size)
 {
@@ -31,7 +30,7 @@ static enum status pass(int source_fd, int target_fd, uint64_t size_max, bool he
            0) {
         const struct view piece = {chunk.data, (size_t)size};
 
-        if (heeds_signals && interruption_waits()) {
+        if (image_progress_is_cancelled(progress)) {
             return STATUS_CLOSED;
         }
         if (size < 0 || piece.size > size_max - total) {
@@ -51,7 +50,7 @@ static enum status pass(int source_fd, int target_fd, uint64_t size_max, bool he
 
 enum status image_digest(int fd, struct digest *ret_digest, uint64_t *ret_size)
 {
-    return pass(fd, -1, UINT64_MAX, false, NULL, ret_digest, ret_size);
+    return pass(fd, -1, UINT64_MAX, NULL, ret_digest, ret_size);
 }
 
 enum status image_digest_showing(int fd, const struct image_progress *progress,
@@ -59,8 +58,7 @@ enum status image_digest_showing(int fd, const struct image_progress *progress,
 {
     const off_t size = lseek(fd, 0, SEEK_END);
 
-    return size < 0 ? STATUS_IO
-                    : pass(fd, -1, (uint64_t)size, true, progress, ret_digest, ret_size);
+    return size < 0 ? STATUS_IO : pass(fd, -1, (uint64_t)size, progress, ret_digest, ret_size);
 }
 
 /* No write comes after this: the copy's only descriptor left can only read. */
@@ -74,13 +72,11 @@ static enum status memory_seal(int fd, int *ret_fd)
 }
 
 static enum status fill(int source_fd, uint64_t size, const struct digest *digest, int target_fd,
-                        bool heeds_signals, const struct image_progress *progress,
-                        struct refusal *ret_refusal)
+                        const struct image_progress *progress, struct refusal *ret_refusal)
 {
     struct digest seen;
     uint64_t seen_size = 0;
-    enum status status =
-        pass(source_fd, target_fd, size, heeds_signals, progress, &seen, &seen_size);
+    enum status status = pass(source_fd, target_fd, size, progress, &seen, &seen_size);
 
     if (status == STATUS_TOO_LARGE || (status == STATUS_OK && seen_size < size)) {
         return refuse(ret_refusal, REFUSAL_IMAGE_DIGEST,
@@ -108,12 +104,12 @@ enum status image_copy(int source_fd, uint64_t size, const struct digest *digest
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no memory for the image: %s",
                       strerror(errno));
     }
-    TRY(fill(source_fd, size, digest, fd, false, NULL, ret_refusal));
+    TRY(fill(source_fd, size, digest, fd, NULL, ret_refusal));
     return memory_seal(fd, ret_fd);
 }
 
 enum status image_copy_to(int source_fd, uint64_t size, const struct digest *digest, int target_fd,
                           const struct image_progress *progress, struct refusal *ret_refusal)
 {
-    return fill(source_fd, size, digest, target_fd, true, progress, ret_refusal);
+    return fill(source_fd, size, digest, target_fd, progress, ret_refusal);
 }

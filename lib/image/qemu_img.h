@@ -1,7 +1,7 @@
 /*
  * qemu-img as a child process. The passphrase reaches it in a memfd, images as descriptors:
- * neither in an argument, nor in the environment. Blocks; where the caller has blocked SIGINT,
- * SIGTERM or SIGHUP and one of them comes, the child is ended, and the call returns STATUS_CLOSED.
+ * neither in an argument, nor in the environment. Blocks. If `progress` is cancelled, the child
+ * is ended, and the call returns STATUS_CLOSED.
  */
 #ifndef TCCP_IMAGE_QEMU_IMG_H
 #define TCCP_IMAGE_QEMU_IMG_H

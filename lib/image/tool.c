@@ -63,15 +63,6 @@ _Noreturn static void child_run(const struct tool_call *call, int output_fd, pid
     _exit(EXIT_BEFORE_EXEC);
 }
 
-bool interruption_waits(void)
-{
-    sigset_t waiting;
-
-    return sigpending(&waiting) == 0 &&
-           (sigismember(&waiting, SIGINT) == 1 || sigismember(&waiting, SIGTERM) == 1 ||
-            sigismember(&waiting, SIGHUP) == 1);
-}
-
 /* Keeps its lines, but for those that end with a carriage return: "    (12.50/100%)". */
 static void output_add(char output[TOOL_OUTPUT_SIZE], size_t *used, char character,
                        const struct image_progress *progress)
@@ -100,7 +91,7 @@ static void read_output(pid_t pid, int fd, const struct image_progress *progress
         char chunk[512];
         ssize_t size;
 
-        if (interruption_waits()) {
+        if (image_progress_is_cancelled(progress)) {
             (void)kill(pid, SIGKILL);
         }
         if (poll(&output, 1, INTERRUPTION_POLL_MS) <= 0) {
@@ -142,7 +133,7 @@ enum status tool_run(const struct tool_call *call, char ret_output[TOOL_OUTPUT_S
         WEXITSTATUS(wait_status) == EXIT_BEFORE_EXEC) {
         return STATUS_NOT_FOUND;
     }
-    if (wait_status == 0 || interruption_waits()) {
+    if (wait_status == 0 || image_progress_is_cancelled(call->progress)) {
         return wait_status == 0 ? STATUS_OK : STATUS_CLOSED;
     }
     return STATUS_IO;

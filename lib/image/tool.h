@@ -1,7 +1,6 @@
 /*
  * A program that works on a disk image, as a child process. It gets its files as descriptors.
- * Blocks; where the caller has blocked SIGINT, SIGTERM or SIGHUP and one of them comes, the child
- * is ended.
+ * Blocks. The child is killed if the call's `progress` is cancelled.
  */
 #ifndef TCCP_IMAGE_TOOL_H
 #define TCCP_IMAGE_TOOL_H
@@ -35,8 +34,5 @@ struct tool_call {
 /* STATUS_OK when it ended with 0, STATUS_NOT_FOUND where it cannot be run, STATUS_CLOSED after an
  * interruption, else STATUS_IO. ret_output, in any case: the beginning of what it said. */
 WARN_UNUSED enum status tool_run(const struct tool_call *call, char ret_output[TOOL_OUTPUT_SIZE]);
-
-/* Does somebody who blocked those signals have one waiting? */
-bool interruption_waits(void);
 
 #endif

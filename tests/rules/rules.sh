@@ -19,8 +19,8 @@ raft/         tcd/replication/ tests/ bench/
 tss2/         lib/tpm/ tests/
 jansson.h     nodeagent/qmp/ tests/
 confuse.h     lib/daemon/
-archive.h     cli/ tests/
-archive_entry.h cli/ tests/
+archive.h     lib/client/image/ cli/ tests/
+archive_entry.h lib/client/image/ cli/ tests/
 seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/helpers/ appliance/ tests/
 lz4.h         lib/profile/ tests/
 lzma.h        lib/profile/ tests/

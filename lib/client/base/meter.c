@@ -15,9 +15,16 @@ static void meter_show(void *argument, unsigned percent)
     meter->percent = percent;
 }
 
+static bool meter_is_cancelled(void *argument)
+{
+    const struct meter *meter = argument;
+
+    return client_is_cancelled(meter->client);
+}
+
 const struct image_progress *meter_begin(const struct client_context *client, struct meter *meter)
 {
-    *meter = (struct meter){.client = client, .progress = {meter_show, meter}};
+    *meter = (struct meter){.client = client, .progress = {meter_show, meter_is_cancelled, meter}};
     return &meter->progress;
 }
 

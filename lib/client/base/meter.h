@@ -1,4 +1,4 @@
-/* Reports the progress of local work as a percentage. */
+/* Reports the progress of local work as a percentage, and passes a cancellation on to it. */
 #ifndef TCCP_CLIENT_METER_H
 #define TCCP_CLIENT_METER_H
 

@@ -677,6 +677,24 @@ enum exit_code session_ask(struct client_session *session, enum session_kind kin
     return EXIT_DONE;
 }
 
+enum exit_code session_ask_if_known(struct client_session *session, const char *what,
+                                    Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
+{
+    enum exit_code exit_code;
+
+    session_keep_refusals(session, true);
+    exit_code = session_ask(session, SESSION_READ, what, request, ret_response);
+    session_keep_refusals(session, false);
+    if (exit_code == EXIT_DONE || session_refusal(session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    /* The first release calls an unknown request malformed. */
+    return session_refusal(session) == REFUSAL_VERSION ||
+                   session_refusal(session) == REFUSAL_MALFORMED
+               ? EXIT_DONE
+               : client_refuse(session->client, what, session_refusal_said(session));
+}
+
 enum exit_code session_require_level(struct client_session *session, const char *what,
                                      unsigned level, const char *who_needs, const char *hint)
 {

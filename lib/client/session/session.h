@@ -81,6 +81,12 @@ static inline void admin_response_cleanup(Tccp__AdminResponse **response)
     tccp__admin_response__free_unpacked(*response, NULL);
 }
 
+/* As session_ask() for SESSION_READ, but a member of a release that does not know the request is no
+ * failure: *ret_response then stays as it is. */
+enum exit_code session_ask_if_known(struct client_session *session, const char *what,
+                                    Tccp__AdminRequest *request,
+                                    Tccp__AdminResponse **ret_response);
+
 /*
  * What is waited for from now on, in many questions: where the timeout is over before the end, this
  * is said, and EXIT_TIMED_OUT is the result. For what goes on without the caller. That something

@@ -9,7 +9,7 @@
  *     vm_customer ... stop ID
  */
 #include "cli/common/connect.h"
-#include "cli/image/image_folder.h"
+#include "lib/client/image/image_folder.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -96,8 +96,8 @@ static struct bytes request_make(struct cli *cli, struct client_session *session
     tccp__admin_response__free_unpacked(list(session), NULL);
     trust = session_trust(session);
     scope = scope_of(trust);
-    MUST(image_folder_load(cli, folder, &image));
-    MUST(vm_key_load(cli, folder, &vm_key));
+    MUST(image_folder_load(&cli->client, folder, &image));
+    MUST(vm_key_load(&cli->client, folder, NULL, &vm_key));
     entropy_fill(nonce, sizeof nonce);
     entropy_fill(entropy, sizeof entropy);
     nonce_file(folder, "w", nonce);
@@ -182,8 +182,8 @@ static void proof(struct cli *cli, struct client_session *session, char **argume
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_PROOF_GET;
     request.vm_proof_get = &get;
     trust = ask(session, SESSION_READ, &request, &response);
-    MUST(image_folder_load(cli, arguments[0], &image));
-    MUST(vm_key_load(cli, arguments[0], &vm_key));
+    MUST(image_folder_load(&cli->client, arguments[0], &image));
+    MUST(vm_key_load(&cli->client, arguments[0], NULL, &vm_key));
     MUST(public_key_parse(perimeter_key_view(&trust->endorsement.tc_sign), &tc_sign));
     expectation.scope = scope_of(trust);
     expectation.tc_sign = tc_sign;

@@ -1,5 +1,6 @@
-#include "cli/image/image_kernels.h"
+#include "lib/client/image/image_kernels.h"
 
+#include "lib/client/base/meter.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/tool.h"
 
@@ -34,8 +35,8 @@ static const struct place {
 };
 
 /* What `grub-fstest DISK VERB [PATH]` prints, and a NUL that does not count. */
-static enum status grub_ask(int disk_fd, const char *verb, const char *path, size_t size_max,
-                            struct bytes *ret_answer)
+static enum status grub_ask(const struct client_context *client, int disk_fd, const char *verb,
+                            const char *path, size_t size_max, struct bytes *ret_answer)
 {
     char output[TOOL_OUTPUT_SIZE], words[2][DISK_KERNEL_PATH_SIZE];
     char *const arguments[] = {(char[]){"grub-fstest"}, (char[]){TOOL_SOURCE_PATH}, words[0],
@@ -44,6 +45,7 @@ static enum status grub_ask(int disk_fd, const char *verb, const char *path, siz
     const int fd = memfd_create("answer", MFD_CLOEXEC);
     OWN(bytes) struct bytes answer = {0};
     struct stat about;
+    struct meter meter;
     enum status status;
 
     if (fd < 0) {
@@ -51,7 +53,10 @@ static enum status grub_ask(int disk_fd, const char *verb, const char *path, siz
     }
     (void)snprintf(words[0], sizeof words[0], "%s", verb);
     (void)snprintf(words[1], sizeof words[1], "%s", path ? path : "");
-    status = tool_run(&(struct tool_call){arguments, -1, disk_fd, fd, NULL, true, &limits}, output);
+    status = tool_run(
+        &(struct tool_call){arguments, -1, disk_fd, fd, meter_begin(client, &meter), true, &limits},
+        output);
+    meter_end(&meter);
     if (status == STATUS_OK && fstat(fd, &about) == 0) {
         answer = (struct bytes){calloc((size_t)about.st_size + 1, 1), (size_t)about.st_size};
     }
@@ -98,7 +103,8 @@ static void kernel_note(struct disk_kernels *found, const struct disk_kernel *ke
 }
 
 /* STATUS_IO where the folder has nothing to list. */
-static enum status place_search(int disk_fd, const char *device, const struct place *place,
+static enum status place_search(const struct client_context *client, int disk_fd,
+                                const char *device, const struct place *place,
                                 struct disk_kernels *found)
 {
     OWN(bytes) struct bytes listing = {0};
@@ -107,7 +113,7 @@ static enum status place_search(int disk_fd, const char *device, const struct pl
     char *rest;
 
     (void)snprintf(kernel.path, sizeof kernel.path, "%s%s", device, place->folder);
-    TRY(grub_ask(disk_fd, "ls", kernel.path, LISTING_SIZE_MAX, &listing));
+    TRY(grub_ask(client, disk_fd, "ls", kernel.path, LISTING_SIZE_MAX, &listing));
     for (const char *name = strtok_r((char *)listing.data, " \n", &rest); name;
          name = strtok_r(NULL, " \n", &rest)) {
         status = STATUS_OK;
@@ -120,12 +126,13 @@ static enum status place_search(int disk_fd, const char *device, const struct pl
 }
 
 /* What has no root folder has no file system. */
-static enum status device_search(int disk_fd, const char *device, bool is_last_resort,
+static enum status device_search(const struct client_context *client, int disk_fd,
+                                 const char *device, bool is_last_resort,
                                  struct disk_kernels *found)
 {
     for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
         const enum status status = places[i].is_last_resort == is_last_resort
-                                       ? place_search(disk_fd, device, &places[i], found)
+                                       ? place_search(client, disk_fd, device, &places[i], found)
                                        : STATUS_OK;
 
         if (status == STATUS_IO && strcmp(places[i].folder, "/") == 0) {
@@ -136,7 +143,8 @@ static enum status device_search(int disk_fd, const char *device, bool is_last_r
     return STATUS_OK;
 }
 
-enum status disk_kernels_find(int disk_fd, struct disk_kernels *ret_kernels)
+enum status disk_kernels_find(const struct client_context *client, int disk_fd,
+                              struct disk_kernels *ret_kernels)
 {
     OWN(bytes) struct bytes listing = {0};
     const char *devices[DEVICE_COUNT_MAX];
@@ -144,7 +152,7 @@ enum status disk_kernels_find(int disk_fd, struct disk_kernels *ret_kernels)
     char *rest;
 
     ret_kernels->count = 0;
-    TRY(grub_ask(disk_fd, "ls", NULL, LISTING_SIZE_MAX, &listing));
+    TRY(grub_ask(client, disk_fd, "ls", NULL, LISTING_SIZE_MAX, &listing));
     for (const char *word = strtok_r((char *)listing.data, " \n", &rest);
          word && count < DEVICE_COUNT_MAX; word = strtok_r(NULL, " \n", &rest)) {
         if (device_is_in_disk(word)) {
@@ -153,14 +161,14 @@ enum status disk_kernels_find(int disk_fd, struct disk_kernels *ret_kernels)
     }
     for (int is_last_resort = 0; is_last_resort <= 1 && ret_kernels->count == 0; is_last_resort++) {
         for (size_t i = 0; i < count; i++) {
-            TRY(device_search(disk_fd, devices[i], is_last_resort, ret_kernels));
+            TRY(device_search(client, disk_fd, devices[i], is_last_resort, ret_kernels));
         }
     }
     return STATUS_OK;
 }
 
 /* UEFI 2.10, section 3.5.1.1: the loader that firmware starts from a disk that it does not know. */
-const char *disk_foreign_loader(int disk_fd)
+const char *disk_foreign_loader(const struct client_context *client, int disk_fd)
 {
     static const char *const loaders[][2] = {
         {"bootaa64.efi", "64-bit Arm"},
@@ -173,7 +181,7 @@ const char *disk_foreign_loader(int disk_fd)
     size_t count = 0;
     char *rest;
 
-    if (grub_ask(disk_fd, "ls", NULL, LISTING_SIZE_MAX, &devices) != STATUS_OK) {
+    if (grub_ask(client, disk_fd, "ls", NULL, LISTING_SIZE_MAX, &devices) != STATUS_OK) {
         return NULL;
     }
     for (const char *device = strtok_r((char *)devices.data, " \n", &rest);
@@ -183,7 +191,7 @@ const char *disk_foreign_loader(int disk_fd)
 
         (void)snprintf(path, sizeof path, "%s/EFI/BOOT/", device);
         if (!device_is_in_disk(device) ||
-            grub_ask(disk_fd, "ls", path, LISTING_SIZE_MAX, &names) != STATUS_OK) {
+            grub_ask(client, disk_fd, "ls", path, LISTING_SIZE_MAX, &names) != STATUS_OK) {
             continue;
         }
         if (strcasestr((const char *)names.data, "bootx64.efi")) {
@@ -198,8 +206,8 @@ const char *disk_foreign_loader(int disk_fd)
     return architecture;
 }
 
-enum status disk_kernel_read(int disk_fd, const struct disk_kernel *kernel,
-                             struct bytes *ret_content)
+enum status disk_kernel_read(const struct client_context *client, int disk_fd,
+                             const struct disk_kernel *kernel, struct bytes *ret_content)
 {
-    return grub_ask(disk_fd, "cat", kernel->path, IMAGE_KERNEL_SIZE_MAX, ret_content);
+    return grub_ask(client, disk_fd, "cat", kernel->path, IMAGE_KERNEL_SIZE_MAX, ret_content);
 }

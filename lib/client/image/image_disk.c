@@ -1,8 +1,7 @@
-#include "cli/image/image_disk.h"
-
-#include "cli/image/image_unpack.h"
+#include "lib/client/image/image_disk.h"
 
 #include "lib/client/base/meter.h"
+#include "lib/client/image/image_unpack.h"
 #include "lib/image/luks_image.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -15,12 +14,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static enum exit_code report_sealing(const struct cli *cli, enum status status,
+static enum exit_code report_sealing(const struct client_context *client,
+                                     const struct seal_request *request, enum status status,
                                      const struct refusal *refusal)
 {
     return status == STATUS_CLOSED
-               ? report_interruption(cli)
-               : report_about(cli, "seal", argument_at(cli, 0), status, refusal);
+               ? image_fail_cancelled(client)
+               : client_fail_about(client, "seal", request->disk, status, refusal);
 }
 
 void plain_disk_close(struct plain_disk *disk)
@@ -34,7 +34,8 @@ void plain_disk_close(struct plain_disk *disk)
 /* --- to raw bytes --- */
 
 struct opening {
-    const struct cli *cli;
+    const struct client_context *client;
+    const struct seal_request *request;
     const struct image_work *work;
     struct plain_disk *disk;
     struct disk_claim claim;
@@ -64,20 +65,21 @@ static enum status nesting_check(struct opening *opening, enum disk_packing oute
 static enum status layer_remove(struct opening *opening)
 {
     const struct disk_image image = opening->disk->image;
-    const char *given = argument_at(opening->cli, 0);
+    const char *given = opening->request->disk;
     OWN(plain_disk) struct plain_disk outer = *opening->disk;
     struct meter meter;
-    const struct image_progress *progress = meter_begin(&opening->cli->client, &meter);
+    const struct image_progress *progress = meter_begin(opening->client, &meter);
     enum status status;
 
     TRY(image_work_scratch(opening->work, &opening->disk->fd));
     if (image.packing != DISK_UNPACKED) {
-        note(opening->cli, "%s is %s: unpacking it ...", given,
-             disk_packing_is_archive(image.packing) ? "an archive" : "compressed");
-        status = image_unpack(outer.fd, image.packing, opening->disk->fd, progress, opening->name,
-                              &opening->refusal);
+        client_note(opening->client, "%s is %s: unpacking it ...", given,
+                    disk_packing_is_archive(image.packing) ? "an archive" : "compressed");
+        status = image_extract(outer.fd, image.packing, opening->disk->fd, progress, opening->name,
+                               &opening->refusal);
     } else {
-        note(opening->cli, "%s is %s: converting it ...", given, disk_format_name(image.format));
+        client_note(opening->client, "%s is %s: converting it ...", given,
+                    disk_format_name(image.format));
         status =
             disk_image_to_raw(outer.fd, &image, opening->disk->fd, progress, &opening->refusal);
         /* These are the guest's own bytes, whatever they look like. */
@@ -94,12 +96,12 @@ static enum status layer_remove(struct opening *opening)
 
 static enum status layout_refuse_or_warn(struct opening *opening, bool is_certain, const char *text)
 {
-    const char *format = option_value(opening->cli, "format");
+    const char *format = opening->request->format;
 
     if (is_certain && !(format && strcasecmp(format, "raw") == 0)) {
         return refuse(&opening->refusal, REFUSAL_NO_DISK_IMAGE, "%s", text);
     }
-    note(opening->cli, "warning: %s is %s", argument_at(opening->cli, 0), text);
+    client_warn(opening->client, "disk-layout", "%s is %s", opening->request->disk, text);
     return STATUS_OK;
 }
 
@@ -128,25 +130,27 @@ static enum status layout_check(struct opening *opening)
     return layout_refuse_or_warn(opening, lacks_data && layout->is_certain, text);
 }
 
-enum exit_code plain_disk_open(const struct cli *cli, const struct image_work *work,
+enum exit_code plain_disk_open(const struct client_context *client,
+                               const struct seal_request *request, const struct image_work *work,
                                struct plain_disk *ret_disk)
 {
-    const char *given = argument_at(cli, 0), *format = option_value(cli, "format");
-    struct opening opening = {.cli = cli, .work = work, .disk = ret_disk};
+    const char *given = request->disk, *format = request->format;
+    struct opening opening = {.client = client, .request = request, .work = work, .disk = ret_disk};
     struct stat info;
     enum status status;
 
     (void)snprintf(opening.name, sizeof opening.name, "%s", basename(given));
     opening.claim = (struct disk_claim){.name = opening.name, .is_stated = format != NULL};
     if (format && !disk_format_of_word(format, &opening.claim.stated)) {
-        return report_usage(
-            cli, "--format takes raw, qcow2, vmdk, vhd, vhdx, vdi, qed or parallels, not %s",
+        return client_fail_usage(
+            client, "--format takes raw, qcow2, vmdk, vhd, vhdx, vdi, qed or parallels, not %s",
             format);
     }
     /* A pipe with that name would hold us up. */
     ret_disk->fd = open(given, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (ret_disk->fd < 0 || fstat(ret_disk->fd, &info) != 0) {
-        return report(cli, EXIT_NOT_FOUND, "", "cannot open %s: %s", given, strerror(errno));
+        return client_fail(client, EXIT_NOT_FOUND, "", "cannot open %s: %s", given,
+                           strerror(errno));
     }
     opening.claim.is_device = S_ISBLK(info.st_mode);
     status =
@@ -158,12 +162,14 @@ enum exit_code plain_disk_open(const struct cli *cli, const struct image_work *w
     if (status == STATUS_OK) {
         status = layout_check(&opening);
     }
-    return status == STATUS_OK ? EXIT_DONE : report_sealing(cli, status, &opening.refusal);
+    return status == STATUS_OK ? EXIT_DONE
+                               : report_sealing(client, request, status, &opening.refusal);
 }
 
 /* --- from raw bytes --- */
 
-enum exit_code plain_disk_seal(const struct cli *cli, const struct plain_disk *disk,
+enum exit_code plain_disk_seal(const struct client_context *client,
+                               const struct seal_request *request, const struct plain_disk *disk,
                                struct image_work *work)
 {
     OWN(secret) struct secret passphrase = {0};
@@ -173,12 +179,12 @@ enum exit_code plain_disk_seal(const struct cli *cli, const struct plain_disk *d
     char source[32];
 
     (void)snprintf(source, sizeof source, "/proc/self/fd/%d", disk->fd);
-    note(cli, "encrypting %s ...", argument_at(cli, 0));
+    client_note(client, "encrypting %s ...", request->disk);
     if (status == STATUS_OK) {
         status = luks_image_seal(source, work->disk_path, secret_view(&passphrase),
-                                 meter_begin(&cli->client, &meter), &refusal);
+                                 meter_begin(client, &meter), &refusal);
         meter_end(&meter);
     }
-    return status == STATUS_OK ? image_work_take_disk(cli, work, &work->manifest.disk)
-                               : report_sealing(cli, status, &refusal);
+    return status == STATUS_OK ? image_work_take_disk(client, work, &work->manifest.disk)
+                               : report_sealing(client, request, status, &refusal);
 }

@@ -1,11 +1,9 @@
-#include "cli/image/image_profile.h"
-
-#include "cli/image/image_kernels.h"
+#include "lib/client/image/image_profile.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/image/image_kernels.h"
 #include "lib/image/image_copy.h"
-#include "lib/image/tool.h"
 #include "lib/predict/pe_image.h"
 #include "lib/profile/profile_maker.h"
 
@@ -16,20 +14,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { LINE_SIZE = 256 };
-
 static const char *const gap_texts[KERNEL_GAP_COUNT] = {
 #define X(name, text) text,
     KERNEL_GAP_LIST(X)
 #undef X
 };
 
-static void gap_print(const struct kernel_profile *profile, enum kernel_gap gap,
-                      char ret_line[LINE_SIZE])
+void image_profile_gap_text(const struct kernel_profile *profile, enum kernel_gap gap,
+                            char ret_line[PROFILE_LINE_SIZE])
 {
     const struct view release = kernel_profile_release(profile);
 
-    (void)snprintf(ret_line, LINE_SIZE, "Linux %.*s %s", (int)release.size, release.data,
+    (void)snprintf(ret_line, PROFILE_LINE_SIZE, "Linux %.*s %s", (int)release.size, release.data,
                    gap_texts[gap]);
 }
 
@@ -49,12 +45,12 @@ static struct view kernel_within(struct view file)
 }
 
 /* False, and why. */
-static bool profile_of(const struct cli *cli, struct view kernel, struct bytes *ret_file,
-                       struct refusal *ret_refusal)
+static bool profile_of(const struct client_context *client, struct view kernel,
+                       struct bytes *ret_file, struct refusal *ret_refusal)
 {
     const enum status status = kernel_profile_make(kernel_within(kernel), ret_file, ret_refusal);
     struct kernel_profiles made;
-    char line[LINE_SIZE];
+    char line[PROFILE_LINE_SIZE];
 
     if (status != STATUS_OK && status != STATUS_REFUSED) {
         *ret_refusal = refusal_make(REFUSAL_NONE, "%s", status_text(status));
@@ -65,25 +61,25 @@ static bool profile_of(const struct cli *cli, struct view kernel, struct bytes *
     ASSERT(kernel_profiles_parse(bytes_view(ret_file), &made) == STATUS_OK);
     for (enum kernel_gap gap = 0; gap < KERNEL_GAP_COUNT; gap++) {
         if (kernel_profile_lacks(made.kernels, gap)) {
-            gap_print(made.kernels, gap, line);
-            note(cli, "warning: %s", line);
+            image_profile_gap_text(made.kernels, gap, line);
+            client_warn(client, "kernel-profile-gap", "%s", line);
         }
     }
     return true;
 }
 
-enum exit_code image_profile_of_kernel(const struct cli *cli, const char *path,
+enum exit_code image_profile_of_kernel(const struct client_context *client, const char *path,
                                        struct bytes *ret_file)
 {
     OWN(bytes) struct bytes kernel = {0};
     struct refusal refusal;
 
-    CLI_TRY(file_load(&cli->client, path, IMAGE_KERNEL_SIZE_MAX, &kernel));
-    return profile_of(cli, bytes_view(&kernel), ret_file, &refusal)
+    CLIENT_TRY(file_load(client, path, IMAGE_KERNEL_SIZE_MAX, &kernel));
+    return profile_of(client, bytes_view(&kernel), ret_file, &refusal)
                ? EXIT_DONE
-               : report(cli, EXIT_FAILED,
-                        "name the file that the guest boots, such as /boot/vmlinuz-...",
-                        "cannot make a profile of %s: %s", path, refusal.detail);
+               : client_fail(client, EXIT_FAILED,
+                             "name the file that the guest boots, such as /boot/vmlinuz-...",
+                             "cannot make a profile of %s: %s", path, refusal.detail);
 }
 
 /* --- the kernels of an image --- */
@@ -117,90 +113,96 @@ static void set_add(struct profile_set *set, struct bytes *file)
     set->files[set->profiles.count++] = TAKE(*file);
 }
 
-static void set_try(const struct cli *cli, struct profile_set *set, const char *name,
+static void set_try(const struct client_context *client, struct profile_set *set, const char *name,
                     struct view kernel)
 {
     OWN(bytes) struct bytes file = {0};
     struct refusal refusal;
 
-    if (profile_of(cli, kernel, &file, &refusal)) {
+    if (profile_of(client, kernel, &file, &refusal)) {
         set_add(set, &file);
     } else {
-        note(cli, "warning: no profile of %s: %s", name, refusal.detail);
+        client_warn(client, "kernel-not-profiled", "no profile of %s: %s", name, refusal.detail);
     }
 }
 
-static enum exit_code guest_kernels_add(const struct cli *cli, struct profile_set *set)
+static enum exit_code guest_kernels_add(const struct client_context *client,
+                                        const struct seal_request *request, struct profile_set *set)
 {
-    const char *path;
-
-    for (size_t i = 0; (path = option_value_at(cli, "guest-kernel", i)); i++) {
+    for (size_t i = 0; i < request->guest_kernel_count; i++) {
         OWN(bytes) struct bytes file = {0};
 
         if (set->profiles.count == KERNEL_PROFILES_COUNT_MAX) {
-            return report_usage(cli, "a profile has at most %d kernels", KERNEL_PROFILES_COUNT_MAX);
+            return client_fail_usage(client, "a profile has at most %d kernels",
+                                     KERNEL_PROFILES_COUNT_MAX);
         }
-        CLI_TRY(image_profile_of_kernel(cli, path, &file));
+        CLIENT_TRY(image_profile_of_kernel(client, request->guest_kernels[i], &file));
         set_add(set, &file);
     }
     return EXIT_DONE;
 }
 
-static void disk_search(const struct cli *cli, int disk_fd, struct profile_set *set)
+static void disk_search(const struct client_context *client, int disk_fd, struct profile_set *set)
 {
     struct disk_kernels found;
-    const enum status status = disk_kernels_find(disk_fd, &found);
+    const enum status status = disk_kernels_find(client, disk_fd, &found);
 
     if (status == STATUS_NOT_FOUND) {
-        note(cli, "warning: grub-fstest, which finds the kernels in a disk, cannot be run: install "
-                  "grub-common");
+        client_warn(client, "kernel-not-profiled",
+                    "grub-fstest, which finds the kernels in a disk, cannot be run: install "
+                    "grub-common");
     } else if (status != STATUS_OK && status != STATUS_CLOSED) {
-        note(cli, "warning: grub-fstest cannot read the disk");
+        client_warn(client, "kernel-not-profiled", "grub-fstest cannot read the disk");
     }
-    for (size_t i = 0; status == STATUS_OK && i < found.count && !interruption_waits(); i++) {
+    for (size_t i = 0; status == STATUS_OK && i < found.count && !client_is_cancelled(client);
+         i++) {
         const struct disk_kernel *kernel = &found.kernels[i];
         OWN(bytes) struct bytes content = {0};
 
         if (set->profiles.count == KERNEL_PROFILES_COUNT_MAX) {
-            note(cli, "warning: no profile of %s: a profile has at most %d kernels", kernel->path,
-                 KERNEL_PROFILES_COUNT_MAX);
-        } else if (disk_kernel_read(disk_fd, kernel, &content) == STATUS_OK) {
-            note(cli, "profiling %s ...", kernel->path);
-            set_try(cli, set, kernel->path, bytes_view(&content));
+            client_warn(client, "kernel-not-profiled",
+                        "no profile of %s: a profile has at most %d kernels", kernel->path,
+                        KERNEL_PROFILES_COUNT_MAX);
+        } else if (disk_kernel_read(client, disk_fd, kernel, &content) == STATUS_OK) {
+            client_note(client, "profiling %s ...", kernel->path);
+            set_try(client, set, kernel->path, bytes_view(&content));
         } else {
-            note(cli, "warning: no profile of %s: grub-fstest cannot read it", kernel->path);
+            client_warn(client, "kernel-not-profiled",
+                        "no profile of %s: grub-fstest cannot read it", kernel->path);
         }
     }
 }
 
-enum exit_code image_profile_make(const struct cli *cli, struct view kernel, int disk_fd,
-                                  struct image_work *work, struct bytes *ret_file)
+enum exit_code image_profile_make(const struct client_context *client,
+                                  const struct seal_request *request, struct view kernel,
+                                  int disk_fd, struct image_work *work, struct bytes *ret_file)
 {
     OWN(profile_set) struct profile_set set = {.profiles.count = 0};
     struct image_blob blob;
     enum exit_code exit_code = EXIT_DONE;
 
     if (kernel.size > 0) {
-        set_try(cli, &set, option_value(cli, "kernel"), kernel);
+        set_try(client, &set, request->kernel, kernel);
     }
-    if (kernel.size > 0 || option_is_set(cli, "guest-kernel")) {
-        exit_code = guest_kernels_add(cli, &set);
+    if (kernel.size > 0 || request->guest_kernel_count > 0) {
+        exit_code = guest_kernels_add(client, request, &set);
     } else {
-        disk_search(cli, disk_fd, &set);
+        disk_search(client, disk_fd, &set);
     }
-    if (exit_code != EXIT_DONE || interruption_waits()) {
-        return exit_code != EXIT_DONE ? exit_code : report_interruption(cli);
+    if (exit_code != EXIT_DONE || client_is_cancelled(client)) {
+        return exit_code != EXIT_DONE ? exit_code : image_fail_cancelled(client);
     }
     while (set.profiles.count > 0 && kernel_profiles_build(&set.profiles, ret_file) != STATUS_OK) {
-        note(cli, "warning: the profile has no room for its last kernel");
+        client_warn(client, "kernel-not-profiled", "the profile has no room for its last kernel");
         bytes_free(&set.files[--set.profiles.count]);
     }
     if (set.profiles.count == 0) {
-        note(cli, "warning: the image has no kernel profile, so runtime-integrity will be unknown; "
-                  "--guest-kernel names a Linux kernel for one");
+        client_warn(client, "no-kernel-profile",
+                    "the image has no kernel profile, so runtime-integrity will be unknown; "
+                    "--guest-kernel names a Linux kernel for one");
         return EXIT_DONE;
     }
-    exit_code = image_work_store_blob(cli, work, bytes_view(ret_file), &blob);
+    exit_code = image_work_store_blob(client, work, bytes_view(ret_file), &blob);
     work->manifest.kernel_profile = blob.digest;
     return exit_code;
 }
@@ -214,8 +216,8 @@ enum exit_code image_profile_load(struct store_client *store, const char *folder
     struct refusal refusal;
 
     if (status != STATUS_OK && status != STATUS_NOT_FOUND && status != STATUS_UNTRUSTED) {
-        return report(store->cli, EXIT_FAILED, "check the file and its permissions",
-                      "cannot read the kernel profile %s/%s", folder, hex_digest(digest).text);
+        return client_fail(store->client, EXIT_FAILED, "check the file and its permissions",
+                           "cannot read the kernel profile %s/%s", folder, hex_digest(digest).text);
     }
     if (status == STATUS_OK || !directory) {
         return EXIT_DONE;
@@ -225,42 +227,10 @@ enum exit_code image_profile_load(struct store_client *store, const char *folder
     if (status == STATUS_UNTRUSTED || status == STATUS_TOO_LARGE) {
         refusal = refusal_make(REFUSAL_IMAGE_DIGEST, "the image store has changed the file %s",
                                hex_digest(digest).text);
-        return report_refusal_with(store->cli, what, &refusal,
-                                   "name an intact copy of the image with --image, or ask the "
-                                   "operator to restore or remove that file");
+        return client_refuse_with(store->client, what, &refusal,
+                                  "name an intact copy of the image with --image, or ask the "
+                                  "operator to restore or remove that file");
     }
     return status == STATUS_NOT_FOUND ? EXIT_DONE
                                       : store_client_report(store, what, status, &refusal);
-}
-
-/* --- showing --- */
-
-void image_profile_describe(struct view file, struct value *object)
-{
-    OWN(value) struct value *gaps = NULL;
-    struct value *kernels;
-    struct kernel_profiles profiles;
-    char line[LINE_SIZE];
-
-    if (kernel_profiles_parse(file, &profiles) != STATUS_OK) {
-        return;
-    }
-    kernels = value_list();
-    gaps = value_list();
-    for (size_t i = 0; i < profiles.count; i++) {
-        const struct view release = kernel_profile_release(&profiles.kernels[i]);
-
-        (void)snprintf(line, sizeof line, "%.*s", (int)release.size, release.data);
-        value_add(kernels, value_string(line));
-        for (enum kernel_gap gap = 0; gap < KERNEL_GAP_COUNT; gap++) {
-            if (kernel_profile_lacks(&profiles.kernels[i], gap)) {
-                gap_print(&profiles.kernels[i], gap, line);
-                value_add(gaps, value_string(line));
-            }
-        }
-    }
-    value_set(object, "profiled_kernels", kernels);
-    if (value_count(gaps) > 0) {
-        value_set(object, "profile_gaps", TAKE(gaps));
-    }
 }

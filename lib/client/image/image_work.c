@@ -1,11 +1,10 @@
-#include "cli/image/image_work.h"
+#include "lib/client/image/image_work.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
 #include "lib/crypto/entropy.h"
 #include "lib/image/image_copy.h"
-#include "lib/image/qemu_img.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -18,25 +17,9 @@
 
 enum { FOLDER_MODE = 0755 };
 
-sigset_t interruptions_hold(void)
+enum exit_code image_fail_cancelled(const struct client_context *client)
 {
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
-    struct sigaction action;
-    sigset_t ends, before;
-
-    (void)sigemptyset(&ends);
-    for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
-        if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
-            (void)sigaddset(&ends, signals[i]);
-        }
-    }
-    (void)sigprocmask(SIG_BLOCK, &ends, &before);
-    return before;
-}
-
-enum exit_code report_interruption(const struct cli *cli)
-{
-    return report(cli, EXIT_FAILED, "", "interrupted: nothing was sealed");
+    return client_fail(client, EXIT_FAILED, "", "interrupted: nothing was sealed");
 }
 
 static void folder_remove(const char *path)
@@ -64,10 +47,10 @@ void image_work_free(struct image_work *work)
     secret_free(&work->key);
 }
 
-static enum exit_code folder_begin(const struct cli *cli, const char *what, const char *out,
-                                   struct image_work *work)
+static enum exit_code folder_begin(const struct client_context *client, const char *what,
+                                   const char *out, struct image_work *work)
 {
-    const char *key_file = option_value(cli, "key-file");
+    const char *key_file = work->key_file;
     char parent[IMAGE_PATH_SIZE], beside[IMAGE_PATH_SIZE], *absolute, *name;
     size_t length;
 
@@ -76,18 +59,18 @@ static enum exit_code folder_begin(const struct cli *cli, const char *what, cons
         work->out[length - 1] = '\0';
     }
     if (file_exists(work->out)) {
-        return report(cli, EXIT_FAILED, "name a directory that does not exist yet",
-                      "cannot %s: %s exists already", what, work->out);
+        return client_fail(client, EXIT_FAILED, "name a directory that does not exist yet",
+                           "cannot %s: %s exists already", what, work->out);
     }
     if (key_file && file_exists(key_file)) {
-        return report(cli, EXIT_FAILED, "each image has its own key; name another file",
-                      "cannot %s: %s exists already", what, key_file);
+        return client_fail(client, EXIT_FAILED, "each image has its own key; name another file",
+                           "cannot %s: %s exists already", what, key_file);
     }
     path_beside(work->out, ".", sizeof beside, beside);
     absolute = realpath(beside, NULL);
     if (!absolute) {
-        return report(cli, EXIT_NOT_FOUND, "", "cannot open the directory %s: %s", beside,
-                      strerror(errno));
+        return client_fail(client, EXIT_NOT_FOUND, "", "cannot open the directory %s: %s", beside,
+                           strerror(errno));
     }
     (void)snprintf(parent, sizeof parent, "%s", absolute);
     free(absolute);
@@ -97,10 +80,10 @@ static enum exit_code folder_begin(const struct cli *cli, const char *what, cons
         snprintf(work->folder, sizeof work->folder, "%s/%s.%ld.new", parent, beside,
                  (long)getpid()) >= (int)sizeof work->folder) {
         work->folder[0] = '\0';
-        return report_usage(cli, "the path %s is too long", out);
+        return client_fail_usage(client, "the path %s is too long", out);
     }
     if (mkdir(work->folder, 0700) != 0) {
-        enum exit_code exit_code = report_errno(cli, "make", work->out);
+        enum exit_code exit_code = client_fail_errno(client, "make", work->out);
 
         work->folder[0] = '\0';
         return exit_code;
@@ -108,22 +91,22 @@ static enum exit_code folder_begin(const struct cli *cli, const char *what, cons
     return EXIT_DONE;
 }
 
-enum exit_code image_work_begin(const struct cli *cli, const char *what, const char *out,
-                                struct image_work *work)
+enum exit_code image_work_begin(const struct client_context *client, const char *what,
+                                const char *out, struct image_work *work)
 {
-    const char *key_file = option_value(cli, "key-file");
+    const char *key_file = work->key_file;
 
-    CLI_TRY(folder_begin(cli, what, out, work));
-    CLI_TRY(path_in(cli, work->folder, "disk", work->disk_path));
+    CLIENT_TRY(folder_begin(client, what, out, work));
+    CLIENT_TRY(path_in(client, work->folder, "disk", work->disk_path));
     if (!key_file) {
-        CLI_TRY(path_in(cli, work->out, IMAGE_KEY_FILE, work->key_path));
+        CLIENT_TRY(path_in(client, work->out, IMAGE_KEY_FILE, work->key_path));
     }
     if (key_file && snprintf(work->key_path, sizeof work->key_path, "%s", key_file) >=
                         (int)sizeof work->key_path) {
-        return report_usage(cli, "the path %s is too long", key_file);
+        return client_fail_usage(client, "the path %s is too long", key_file);
     }
     if (secret_new(VM_KEY_SIZE, &work->key) != STATUS_OK) {
-        return report_status(cli, "make a key", STATUS_NO_MEMORY);
+        return client_fail_status(client, "make a key", STATUS_NO_MEMORY);
     }
     entropy_fill(work->key.data, work->key.size);
     return EXIT_DONE;
@@ -144,23 +127,24 @@ enum status image_work_scratch(const struct image_work *work, int *ret_fd)
 }
 
 /* Kernel and initrd may be the same file. */
-enum exit_code image_work_store(const struct cli *cli, const struct image_work *work,
+enum exit_code image_work_store(const struct client_context *client, const struct image_work *work,
                                 const char *name, struct view content)
 {
     char path[IMAGE_PATH_SIZE];
 
-    CLI_TRY(path_in(cli, work->folder, name, path));
-    return file_store(&cli->client, path, IMAGE_BLOB_MODE, content);
+    CLIENT_TRY(path_in(client, work->folder, name, path));
+    return file_store(client, path, IMAGE_BLOB_MODE, content);
 }
 
-enum exit_code image_work_store_blob(const struct cli *cli, const struct image_work *work,
-                                     struct view content, struct image_blob *ret_blob)
+enum exit_code image_work_store_blob(const struct client_context *client,
+                                     const struct image_work *work, struct view content,
+                                     struct image_blob *ret_blob)
 {
     *ret_blob = (struct image_blob){sha256(content), content.size};
-    return image_work_store(cli, work, hex_digest(&ret_blob->digest).text, content);
+    return image_work_store(client, work, hex_digest(&ret_blob->digest).text, content);
 }
 
-static enum exit_code sealed_hash(const struct cli *cli, const char *path,
+static enum exit_code sealed_hash(const struct client_context *client, const char *path,
                                   struct image_blob *ret_blob)
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -169,37 +153,37 @@ static enum exit_code sealed_hash(const struct cli *cli, const char *path,
     enum status status;
 
     if (fd < 0) {
-        return report_errno(cli, "open", path);
+        return client_fail_errno(client, "open", path);
     }
-    note(cli, "hashing it ...");
-    status = image_digest_showing(fd, meter_begin(&cli->client, &meter), &ret_blob->digest,
-                                  &ret_blob->size);
+    client_note(client, "hashing it ...");
+    status =
+        image_digest_showing(fd, meter_begin(client, &meter), &ret_blob->digest, &ret_blob->size);
     meter_end(&meter);
     if (status == STATUS_CLOSED) {
-        exit_code = report_interruption(cli);
+        exit_code = image_fail_cancelled(client);
     } else if (status != STATUS_OK) {
-        exit_code = report_status(cli, "read the encrypted disk", status);
+        exit_code = client_fail_status(client, "read the encrypted disk", status);
     } else if (fsync(fd) != 0) {
-        exit_code = report_errno(cli, "write", path);
+        exit_code = client_fail_errno(client, "write", path);
     }
     (void)close(fd);
     return exit_code;
 }
 
-enum exit_code image_work_take_disk(const struct cli *cli, const struct image_work *work,
-                                    struct image_blob *ret_blob)
+enum exit_code image_work_take_disk(const struct client_context *client,
+                                    const struct image_work *work, struct image_blob *ret_blob)
 {
     char target[IMAGE_PATH_SIZE];
 
-    CLI_TRY(sealed_hash(cli, work->disk_path, ret_blob));
-    CLI_TRY(path_in(cli, work->folder, hex_digest(&ret_blob->digest).text, target));
+    CLIENT_TRY(sealed_hash(client, work->disk_path, ret_blob));
+    CLIENT_TRY(path_in(client, work->folder, hex_digest(&ret_blob->digest).text, target));
     if (chmod(work->disk_path, IMAGE_BLOB_MODE) != 0 || rename(work->disk_path, target) != 0) {
-        return report_errno(cli, "write", target);
+        return client_fail_errno(client, "write", target);
     }
     return EXIT_DONE;
 }
 
-enum exit_code image_work_sign(const struct cli *cli, struct image_work *work,
+enum exit_code image_work_sign(const struct client_context *client, struct image_work *work,
                                const struct private_key *key, const struct digest *perimeter_id)
 {
     OWN(bytes) struct bytes document = {0}, signature = {0};
@@ -210,21 +194,21 @@ enum exit_code image_work_sign(const struct cli *cli, struct image_work *work,
         status = image_manifest_sign(bytes_view(&document), perimeter_id, &signer, &signature);
     }
     if (status != STATUS_OK) {
-        return report_status(cli, "make the image's manifest", status);
+        return client_fail_status(client, "make the image's manifest", status);
     }
     work->image = image_manifest_digest(bytes_view(&document));
-    CLI_TRY(image_work_store(cli, work, IMAGE_SIGNATURE_FILE, bytes_view(&signature)));
-    return image_work_store(cli, work, IMAGE_MANIFEST_FILE, bytes_view(&document));
+    CLIENT_TRY(image_work_store(client, work, IMAGE_SIGNATURE_FILE, bytes_view(&signature)));
+    return image_work_store(client, work, IMAGE_MANIFEST_FILE, bytes_view(&document));
 }
 
-static enum exit_code key_write(const struct cli *cli, struct image_work *work)
+static enum exit_code key_write(const struct client_context *client, struct image_work *work)
 {
-    const bool is_elsewhere = option_is_set(cli, "key-file");
+    const bool is_elsewhere = work->key_file != NULL;
     char inside[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, work->folder, IMAGE_KEY_FILE, inside);
+    enum exit_code exit_code = path_in(client, work->folder, IMAGE_KEY_FILE, inside);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = file_create(&cli->client, is_elsewhere ? work->key_path : inside, 0600,
+        exit_code = file_create(client, is_elsewhere ? work->key_path : inside, 0600,
                                 secret_view(&work->key));
     }
     work->has_key_elsewhere = is_elsewhere && exit_code == EXIT_DONE;
@@ -245,21 +229,23 @@ static void name_sync(const char *path)
     }
 }
 
-enum exit_code image_work_end(const struct cli *cli, struct image_work *work)
+enum exit_code image_work_end(const struct client_context *client, struct image_work *work)
 {
-    CLI_TRY(key_write(cli, work));
-    if (interruption_waits()) {
-        return report_interruption(cli);
+    CLIENT_TRY(key_write(client, work));
+    if (client_is_cancelled(client)) {
+        return image_fail_cancelled(client);
     }
     /* rename() would take the place of an empty folder, and of nothing else. */
     if (chmod(work->folder, FOLDER_MODE) != 0 || rename(work->folder, work->out) != 0) {
-        return report(cli, EXIT_FAILED, "", "cannot make %s: %s", work->out, strerror(errno));
+        return client_fail(client, EXIT_FAILED, "", "cannot make %s: %s", work->out,
+                           strerror(errno));
     }
     work->folder[0] = '\0';
     name_sync(work->out);
-    note(cli,
-         "keep %s secret and back it up, because whoever has it can read the image; publish only "
-         "the other files",
-         work->key_path);
+    client_note(
+        client,
+        "keep %s secret and back it up, because whoever has it can read the image; publish only "
+        "the other files",
+        work->key_path);
     return EXIT_DONE;
 }

@@ -1,4 +1,4 @@
-#include "cli/image/image_protection.h"
+#include "lib/client/image/image_protection.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/client/base/files.h"
@@ -37,7 +37,7 @@ static bool key_is_protected(struct view key)
     return secret_equal((struct view){key.data, sizeof key_prefix - 1}, view_string(key_prefix));
 }
 
-void image_protection_store(const struct cli *cli, const struct image_folder *image,
+void image_protection_store(const struct client_context *client, const struct image_folder *image,
                             const char *key_file, struct view key)
 {
     static const char text[] = "VMs that are launched with this key require the host profile.\n";
@@ -49,10 +49,10 @@ void image_protection_store(const struct cli *cli, const struct image_folder *im
 
     if (!key_is_protected(key) && !file_exists(path.text) &&
         !file_try_store(path.text, 0644, view_string(text))) {
-        note(cli,
-             "warning: cannot write %s: %s; keep the launch record, which also reserves the image "
-             "for closed hosts",
-             path.text, strerror(errno));
+        client_alert(client, "protection-not-recorded",
+                     "cannot write %s: %s; keep the launch record, which also reserves the image "
+                     "for closed hosts",
+                     path.text, strerror(errno));
     }
 }
 
@@ -121,7 +121,7 @@ enum image_protection image_protection_of_launches(const char *directory, const 
 static enum image_protection settings_protection(const struct image_folder *image, struct view key)
 {
     OWN(bytes) struct bytes box = {0};
-    struct backup_settings settings;
+    struct vm_spec spec = {0};
     const enum status status =
         file_read(image->path, IMAGE_SETTINGS_FILE, BACKUP_SETTINGS_SIZE_MAX, &box);
 
@@ -129,11 +129,11 @@ static enum image_protection settings_protection(const struct image_folder *imag
         return PROTECTION_NONE;
     }
     if (status != STATUS_OK ||
-        backup_settings_open(bytes_view(&box), key, &image->image, &settings) != STATUS_OK) {
+        backup_spec_open(bytes_view(&box), key, &image->image, &spec) != STATUS_OK) {
         return PROTECTION_UNKNOWN;
     }
-    return launch_policy_needs_closed_hosts(&settings.policy) ? PROTECTION_REQUIRED
-                                                              : PROTECTION_NONE;
+    return launch_policy_needs_closed_hosts(&spec.settings.policy) ? PROTECTION_REQUIRED
+                                                                   : PROTECTION_NONE;
 }
 
 enum image_protection image_protection_find(const struct image_folder *image, const char *key_file,

@@ -1,4 +1,4 @@
-#include "cli/backup/backup_gap.h"
+#include "lib/client/image/backup_gap.h"
 
 #include "lib/client/base/files.h"
 #include "lib/client/base/name_list.h"
@@ -9,31 +9,9 @@
 
 static const char file_name[] = "left-out";
 
-static struct cli loud(const struct cli *cli)
+void backup_gap_warn(const struct client_context *client, const char *name, const char *why)
 {
-    struct cli telling = *cli;
-
-    telling.client.quiet = false;
-    return telling;
-}
-
-void backup_gap_warn(const struct cli *cli, const char *name, const char *why)
-{
-    const struct cli telling = loud(cli);
-
-    note(&telling, "warning: the data disk %s is NOT in the backup: %s", name, why);
-}
-
-struct value *backup_gap_value(const Tccp__VmStatus *vm, const struct image_work *work)
-{
-    struct value *list = value_list();
-
-    for (size_t i = 0; i < vm->n_second_disks; i++) {
-        if (!image_manifest_disk(&work->manifest, vm->second_disks[i]->name)) {
-            value_add(list, value_string(vm->second_disks[i]->name));
-        }
-    }
-    return list;
+    client_alert(client, "disk-left-out", "the data disk %s is NOT in the backup: %s", name, why);
 }
 
 static enum status names_seal(const struct image_work *work, const char *names,
@@ -47,7 +25,7 @@ static enum status names_seal(const struct image_work *work, const char *names,
     return vm_box_seal(secret_view(&key), nonce, view_string(names), ret_box);
 }
 
-enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
+enum exit_code backup_gap_store(const struct client_context *client, const Tccp__VmStatus *vm,
                                 const struct image_work *work)
 {
     OWN(bytes) struct bytes box = {0};
@@ -63,8 +41,9 @@ enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
         return EXIT_DONE;
     }
     status = names_seal(work, names.text, &box);
-    return status == STATUS_OK ? image_work_store(cli, work, file_name, bytes_view(&box))
-                               : report_status(cli, "seal the names of the data disks", status);
+    return status == STATUS_OK
+               ? image_work_store(client, work, file_name, bytes_view(&box))
+               : client_fail_status(client, "seal the names of the data disks", status);
 }
 
 static bool names_open(const struct image_folder *backup, struct view image_key, struct view box,
@@ -81,33 +60,32 @@ static bool names_open(const struct image_folder *backup, struct view image_key,
     return typed_is_valid(TYPED_ASCII, ret_names->text, NULL);
 }
 
-enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder *backup,
-                               struct view image_key)
+enum exit_code backup_gap_tell(const struct client_context *client,
+                               const struct image_folder *backup, struct view image_key)
 {
     OWN(bytes) struct bytes box = {0};
     char path[IMAGE_PATH_SIZE];
     struct name_list names;
-    const struct cli telling = loud(cli);
 
-    CLI_TRY(path_in(cli, backup->path, file_name, path));
+    CLIENT_TRY(path_in(client, backup->path, file_name, path));
     if (!file_exists(path)) {
         return EXIT_DONE;
     }
-    CLI_TRY(file_load(&cli->client, path, sizeof names + VM_BOX_OVERHEAD, &box));
+    CLIENT_TRY(file_load(client, path, sizeof names + VM_BOX_OVERHEAD, &box));
     if (!names_open(backup, image_key, bytes_view(&box), &names)) {
-        return report(
-            cli, EXIT_UNTRUSTED,
+        return client_fail(
+            client, EXIT_UNTRUSTED,
             "the file only lists the data disks that the backup lacks: remove it to continue",
             "cannot trust the backup: %s was changed", path);
     }
-    note(&telling, "warning: the backup lacks these data disks of its VM: %s", names.text);
+    client_alert(client, "disk-left-out", "the backup lacks these data disks of its VM: %s",
+                 names.text);
     return EXIT_DONE;
 }
 
-void backup_gap_warn_of_profile(const struct cli *cli)
+void backup_gap_warn_of_profile(const struct client_context *client)
 {
-    const struct cli telling = loud(cli);
-
-    note(&telling, "warning: the image's kernel profile is missing or damaged, and is left out; "
-                   "run `tccpctl vm profile add` after an import");
+    client_alert(client, "no-kernel-profile",
+                 "the image's kernel profile is missing or damaged, and is left out; "
+                 "run `tccpctl vm profile add` after an import");
 }

@@ -1,9 +1,7 @@
-#include "cli/image/image_delivery.h"
-
-#include "cli/disk/disk_options.h"
-#include "cli/image/image_profile.h"
+#include "lib/client/image/image_delivery.h"
 
 #include "lib/client/base/files.h"
+#include "lib/client/image/image_profile.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,24 +9,24 @@
 
 static const char what[] = "upload the image";
 
-void image_delivery_location(const struct store_client *client, const struct digest *image,
+void image_delivery_location(const struct store_client *store, const struct digest *image,
                              char ret_location[IMAGE_LOCATION_SIZE])
 {
-    (void)snprintf(ret_location, IMAGE_LOCATION_SIZE, "%s/%s", client->store.url,
-                   image_store_image_path(&client->customer, image).text);
+    (void)snprintf(ret_location, IMAGE_LOCATION_SIZE, "%s/%s", store->config.url,
+                   image_store_image_path(&store->customer, image).text);
 }
 
 /* --- uploading --- */
 
 struct image_upload {
-    struct store_client *client;
+    struct store_client *store;
     const struct image_folder *image;
     struct object_path directory;
     uint64_t sent_size;
 };
 
 struct blob_reading {
-    const struct cli *cli;
+    const struct client_context *client;
     const char *title;
     int fd;
     bool has_begun;
@@ -41,7 +39,7 @@ static enum status blob_read(void *argument, uint64_t offset, uint8_t *ret_data,
 
     if (!reading->has_begun) {
         reading->has_begun = true;
-        note(reading->cli, "uploading the image's %s ...", reading->title);
+        client_note(reading->client, "uploading the image's %s ...", reading->title);
     }
     for (size_t done = 0; done < size;) {
         const ssize_t count =
@@ -58,9 +56,9 @@ static enum status blob_read(void *argument, uint64_t offset, uint8_t *ret_data,
 static enum exit_code blob_upload(struct image_upload *upload, const char *title,
                                   const struct image_blob *blob)
 {
-    struct store_client *client = upload->client;
+    struct store_client *store = upload->store;
     const struct hex_digest name = hex_digest(&blob->digest);
-    struct blob_reading reading = {.cli = client->cli, .title = title};
+    struct blob_reading reading = {.client = store->client, .title = title};
     char path[IMAGE_PATH_SIZE];
     struct refusal refusal;
     bool was_sent = false;
@@ -69,26 +67,26 @@ static enum exit_code blob_upload(struct image_upload *upload, const char *title
     if (blob->size == 0) {
         return EXIT_DONE;
     }
-    if (path_in(client->cli, upload->image->path, name.text, path) != EXIT_DONE) {
+    if (path_in(store->client, upload->image->path, name.text, path) != EXIT_DONE) {
         return EXIT_USAGE;
     }
     reading.fd = file_open_regular(path);
     if (reading.fd < 0) {
-        return report_errno(client->cli, "read", path);
+        return client_fail_errno(store->client, "read", path);
     }
-    status = store_client_put(client, upload->directory.text, name.text,
+    status = store_client_put(store, upload->directory.text, name.text,
                               &(struct object_source){blob->size, blob_read, &reading}, &was_sent,
                               &refusal);
     (void)close(reading.fd);
     upload->sent_size += was_sent ? blob->size : 0;
-    return store_client_report(client, what, status, &refusal);
+    return store_client_report(store, what, status, &refusal);
 }
 
 /* A VM runs without its kernel profile. */
 static enum exit_code profile_upload(const struct image_upload *upload)
 {
     const struct digest *digest = &upload->image->manifest.kernel_profile;
-    struct store_client *client = upload->client;
+    struct store_client *store = upload->store;
     OWN(bytes) struct bytes file = {0};
     struct refusal refusal;
     enum status status;
@@ -96,14 +94,15 @@ static enum exit_code profile_upload(const struct image_upload *upload)
     if (digest_is_zero(digest)) {
         return EXIT_DONE;
     }
-    CLI_TRY(image_profile_load(client, upload->image->path, NULL, digest, &file));
+    CLIENT_TRY(image_profile_load(store, upload->image->path, NULL, digest, &file));
     if (file.size == 0) {
-        note(client->cli, "warning: the kernel profile is missing or damaged, and is not uploaded");
+        client_warn(store->client, "no-kernel-profile",
+                    "the kernel profile is missing or damaged, and is not uploaded");
         return EXIT_DONE;
     }
-    status = store_client_save(client, upload->directory.text, hex_digest(digest).text,
+    status = store_client_save(store, upload->directory.text, hex_digest(digest).text,
                                bytes_view(&file), &refusal);
-    return store_client_report(client, what, status, &refusal);
+    return store_client_report(store, what, status, &refusal);
 }
 
 /* The manifest goes first: it lets `image list` show an upload that was interrupted, and it shows
@@ -114,31 +113,32 @@ static enum status image_manifest_upload(const struct image_upload *upload,
     char path[sizeof upload->directory.text + sizeof "/" IMAGE_MANIFEST_FILE];
 
     (void)snprintf(path, sizeof path, "%s/" IMAGE_MANIFEST_FILE, upload->directory.text);
-    TRY(store_client_save(upload->client, NULL, path, bytes_view(&upload->image->manifest_bytes),
+    TRY(store_client_save(upload->store, NULL, path, bytes_view(&upload->image->manifest_bytes),
                           ret_refusal));
-    return objects_check_public(upload->client->objects, path, ret_refusal);
+    return objects_check_public(upload->store->objects, path, ret_refusal);
 }
 
-enum exit_code image_delivery_upload(struct store_client *client, const struct image_folder *image,
-                                     uint64_t *ret_sent_size)
+enum exit_code image_delivery_upload(struct store_client *store, const struct image_folder *image,
+                                     const struct vm_spec *spec, uint64_t *ret_sent_size)
 {
     const struct image_manifest *manifest = &image->manifest;
-    struct image_upload upload = {client, image,
-                                  image_store_image_path(&client->customer, &image->image), 0};
+    struct image_upload upload = {store, image,
+                                  image_store_image_path(&store->customer, &image->image), 0};
     struct refusal refusal;
 
-    CLI_TRY(store_client_report(client, what, image_manifest_upload(&upload, &refusal), &refusal));
-    CLI_TRY(profile_upload(&upload));
-    CLI_TRY(blob_upload(&upload, "kernel", &manifest->kernel));
-    CLI_TRY(blob_upload(&upload, "initrd", &manifest->initrd));
-    CLI_TRY(blob_upload(&upload, "disk", &manifest->disk));
+    CLIENT_TRY(
+        store_client_report(store, what, image_manifest_upload(&upload, &refusal), &refusal));
+    CLIENT_TRY(profile_upload(&upload));
+    CLIENT_TRY(blob_upload(&upload, "kernel", &manifest->kernel));
+    CLIENT_TRY(blob_upload(&upload, "initrd", &manifest->initrd));
+    CLIENT_TRY(blob_upload(&upload, "disk", &manifest->disk));
     for (unsigned i = 0; i < manifest->second_disk_count; i++) {
         const struct image_disk *disk = &manifest->second_disks[i];
         char title[sizeof "data disk " + sizeof disk->name];
 
         (void)snprintf(title, sizeof title, "data disk %s", disk->name);
-        if (!disk_is_left_out(client->cli, disk->name)) {
-            CLI_TRY(blob_upload(&upload, title, &disk->blob));
+        if (!spec || vm_spec_find_disk(spec, disk->name)) {
+            CLIENT_TRY(blob_upload(&upload, title, &disk->blob));
         }
     }
     *ret_sent_size = upload.sent_size;
@@ -147,7 +147,7 @@ enum exit_code image_delivery_upload(struct store_client *client, const struct i
 
 /* --- for a launch --- */
 
-static enum exit_code directory_check(const struct store_client *client,
+static enum exit_code directory_check(const struct store_client *store,
                                       struct client_session *session,
                                       const struct image_folder *image)
 {
@@ -158,8 +158,8 @@ static enum exit_code directory_check(const struct store_client *client,
 
     search.directory = protobuf_string(image->path);
     search.blob = protobuf_data(digest_view(&image->manifest.disk.digest));
-    CLI_TRY(session_ask_if_known(client->cli, session, "launch the VM",
-                                 ADMIN_REQUEST(image_search, &search), &response));
+    CLIENT_TRY(session_ask_if_known(session, "launch the VM", ADMIN_REQUEST(image_search, &search),
+                                    &response));
     if (!response || !response->image_search->is_missing) {
         return EXIT_DONE;
     }
@@ -167,39 +167,37 @@ static enum exit_code directory_check(const struct store_client *client,
     (void)snprintf(hint, sizeof hint,
                    "ask the operator for %s%s; or copy the files with hexadecimal names to a web "
                    "server or to a directory that the nodes have, and name it with --location",
-                   client->objects ? "a login to the image store for the key " : "an image store",
-                   client->objects ? hex_digest(&client->customer).text : "");
-    return report_refusal_with(client->cli, "launch the VM", &refusal, hint);
+                   store->objects ? "a login to the image store for the key " : "an image store",
+                   store->objects ? hex_digest(&store->customer).text : "");
+    return client_refuse_with(store->client, "launch the VM", &refusal, hint);
 }
 
-enum exit_code image_delivery_arrange(const struct cli *cli, struct client_session *session,
-                                      const struct image_folder *image,
-                                      char location[IMAGE_LOCATION_SIZE])
+enum exit_code image_delivery_arrange(struct client_session *session,
+                                      const struct image_folder *image, const struct vm_spec *spec,
+                                      bool is_dry_run, char location[IMAGE_LOCATION_SIZE])
 {
-    OWN(store_client) struct store_client client = {0};
+    const struct client_context *client = session_context(session);
+    OWN(store_client) struct store_client store = {0};
     enum exit_code exit_code;
     uint64_t sent_size;
 
-    if (option_is_set(cli, "location")) {
-        return EXIT_DONE;
-    }
-    CLI_TRY(store_client_open(cli, session, &client));
-    if (!store_client_has_login(&client)) {
+    CLIENT_TRY(store_client_open(session, &store));
+    if (!store_client_has_login(&store)) {
         return snprintf(location, IMAGE_LOCATION_SIZE, "file://%s", image->path) <
                            IMAGE_LOCATION_SIZE &&
                        protocol_text_good(location, REQUEST_LOCATION_LENGTH_MAX)
-                   ? directory_check(&client, session, image)
-                   : report_usage(
-                         cli,
+                   ? directory_check(&store, session, image)
+                   : client_fail_usage(
+                         client,
                          "the location of the image is longer than %d characters, or not ASCII",
                          REQUEST_LOCATION_LENGTH_MAX);
     }
-    image_delivery_location(&client, &image->image, location);
-    if (option_is_set(cli, "dry-run")) {
-        note(cli, "the launch would upload the image to %s", client.store.url);
+    image_delivery_location(&store, &image->image, location);
+    if (is_dry_run) {
+        client_note(client, "the launch would upload the image to %s", store.config.url);
         return EXIT_DONE;
     }
-    exit_code = image_delivery_upload(&client, image, &sent_size);
+    exit_code = image_delivery_upload(&store, image, spec, &sent_size);
     session_begin_anew(session);
     return exit_code;
 }

@@ -1,4 +1,4 @@
-#include "cli/image/image_folder.h"
+#include "lib/client/image/image_folder.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
@@ -23,24 +23,24 @@ void image_folder_free(struct image_folder *folder)
     bytes_free(&folder->signature);
 }
 
-enum exit_code path_in(const struct cli *cli, const char *folder, const char *name,
+enum exit_code path_in(const struct client_context *client, const char *folder, const char *name,
                        char ret_path[IMAGE_PATH_SIZE])
 {
     return snprintf(ret_path, IMAGE_PATH_SIZE, "%s/%s", folder, name) < IMAGE_PATH_SIZE
                ? EXIT_DONE
-               : report_usage(cli, "the path %s is too long", folder);
+               : client_fail_usage(client, "the path %s is too long", folder);
 }
 
-static enum exit_code load(const struct cli *cli, const char *folder, const char *name,
-                           size_t size_max, struct bytes *ret_content)
+static enum exit_code load(const struct client_context *client, const char *folder,
+                           const char *name, size_t size_max, struct bytes *ret_content)
 {
     char path[IMAGE_PATH_SIZE];
 
-    CLI_TRY(path_in(cli, folder, name, path));
-    return file_load(&cli->client, path, size_max, ret_content);
+    CLIENT_TRY(path_in(client, folder, name, path));
+    return file_load(client, path, size_max, ret_content);
 }
 
-enum exit_code image_folder_load(const struct cli *cli, const char *path,
+enum exit_code image_folder_load(const struct client_context *client, const char *path,
                                  struct image_folder *ret_folder)
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
@@ -51,30 +51,31 @@ enum exit_code image_folder_load(const struct cli *cli, const char *path,
 
     if (!absolute || strlen(absolute) >= sizeof folder.path) {
         free(absolute);
-        return report(
-            cli, EXIT_NOT_FOUND,
+        return client_fail(
+            client, EXIT_NOT_FOUND,
             "`tccpctl image seal` creates one from a disk, and `tccpctl vm export` from a VM",
             "there is no image directory %s: %s", path, strerror(errno));
     }
     strcpy(folder.path, absolute);
     free(absolute);
     if (stat(folder.path, &about) == 0 && !S_ISDIR(about.st_mode)) {
-        return report(cli, EXIT_FAILED, "`tccpctl image seal` creates one from a disk",
-                      "%s is a file, not the directory of a sealed image", path);
+        return client_fail(client, EXIT_FAILED, "`tccpctl image seal` creates one from a disk",
+                           "%s is a file, not the directory of a sealed image", path);
     }
-    CLI_TRY(load(cli, folder.path, IMAGE_MANIFEST_FILE, IMAGE_MANIFEST_SIZE_MAX,
-                 &folder.manifest_bytes));
-    CLI_TRY(load(cli, folder.path, IMAGE_SIGNATURE_FILE, SIGNATURE_SIZE_MAX, &folder.signature));
+    CLIENT_TRY(load(client, folder.path, IMAGE_MANIFEST_FILE, IMAGE_MANIFEST_SIZE_MAX,
+                    &folder.manifest_bytes));
+    CLIENT_TRY(
+        load(client, folder.path, IMAGE_SIGNATURE_FILE, SIGNATURE_SIZE_MAX, &folder.signature));
     status = image_manifest_parse(bytes_view(&folder.manifest_bytes), &folder.manifest, &refusal);
     if (status != STATUS_OK) {
-        return report_either(cli, "read the image's manifest", status, &refusal);
+        return client_fail_either(client, "read the image's manifest", status, &refusal);
     }
     folder.image = image_manifest_digest(bytes_view(&folder.manifest_bytes));
     *ret_folder = TAKE(folder);
     return EXIT_DONE;
 }
 
-enum exit_code image_folder_check_signature(const struct cli *cli,
+enum exit_code image_folder_check_signature(const struct client_context *client,
                                             const struct image_folder *folder,
                                             const struct digest *perimeter_id,
                                             const struct public_key *cust_sign)
@@ -85,12 +86,13 @@ enum exit_code image_folder_check_signature(const struct cli *cli,
                              perimeter_id, cust_sign, &refusal);
 
     if (status == STATUS_REFUSED) {
-        return report_refusal_with(cli, "trust the image's manifest", &refusal,
-                                   "it was changed, or sealed with another identity or for another "
-                                   "perimeter: `tccpctl config` shows the ones in use");
+        return client_refuse_with(client, "trust the image's manifest", &refusal,
+                                  "it was changed, or sealed with another identity or for another "
+                                  "perimeter: `tccpctl config` shows the ones in use");
     }
-    return status == STATUS_OK ? EXIT_DONE
-                               : report_either(cli, "trust the image's manifest", status, &refusal);
+    return status == STATUS_OK
+               ? EXIT_DONE
+               : client_fail_either(client, "trust the image's manifest", status, &refusal);
 }
 
 /* --- blobs --- */
@@ -118,8 +120,9 @@ static enum status blob_compare(int fd, const struct image_blob *blob, bool whol
                : refuse(ret_refusal, REFUSAL_IMAGE_DIGEST, "the file has another SHA-256");
 }
 
-static enum exit_code blob_check(const struct cli *cli, const struct image_folder *folder,
-                                 const char *what, const struct image_blob *blob, bool whole)
+static enum exit_code blob_check(const struct client_context *client,
+                                 const struct image_folder *folder, const char *what,
+                                 const struct image_blob *blob, bool whole)
 {
     char name[HEX_SIZE(SHA256_SIZE)], path[IMAGE_PATH_SIZE], sentence[64];
     struct refusal refusal = {.code = REFUSAL_NONE};
@@ -132,11 +135,11 @@ static enum exit_code blob_check(const struct cli *cli, const struct image_folde
     }
     (void)snprintf(sentence, sizeof sentence, "trust the image's %s", what);
     hex_encode(digest_view(&blob->digest), name);
-    CLI_TRY(path_in(cli, folder->path, name, path));
+    CLIENT_TRY(path_in(client, folder->path, name, path));
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, "",
-                      "cannot open the image's %s: %s: %s", what, path, strerror(errno));
+        return client_fail(client, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, "",
+                           "cannot open the image's %s: %s: %s", what, path, strerror(errno));
     }
     status = blob_compare(fd, blob, whole, &refusal);
     if (status == STATUS_OK && blob != &folder->manifest.kernel &&
@@ -145,10 +148,10 @@ static enum exit_code blob_check(const struct cli *cli, const struct image_folde
     }
     (void)close(fd);
     if (status == STATUS_REFUSED && refusal.code == REFUSAL_MALFORMED) {
-        return report(cli, EXIT_UNTRUSTED, "seal the image again",
-                      "cannot trust the image's %s: %s", what, refusal.detail);
+        return client_fail(client, EXIT_UNTRUSTED, "seal the image again",
+                           "cannot trust the image's %s: %s", what, refusal.detail);
     }
-    return status == STATUS_OK ? EXIT_DONE : report_either(cli, sentence, status, &refusal);
+    return status == STATUS_OK ? EXIT_DONE : client_fail_either(client, sentence, status, &refusal);
 }
 
 enum status image_profile_read(const char *folder, const struct digest *digest,
@@ -178,8 +181,8 @@ enum status image_profile_read(const char *folder, const struct digest *digest,
 }
 
 /* A VM runs without it. */
-static enum exit_code profile_check(const struct cli *cli, const struct image_folder *folder,
-                                    bool whole)
+static enum exit_code profile_check(const struct client_context *client,
+                                    const struct image_folder *folder, bool whole)
 {
     const struct digest *digest = &folder->manifest.kernel_profile;
     OWN(bytes) struct bytes file = {0};
@@ -189,15 +192,15 @@ static enum exit_code profile_check(const struct cli *cli, const struct image_fo
     if (digest_is_zero(digest)) {
         return EXIT_DONE;
     }
-    if (path_in(cli, folder->path, hex_digest(digest).text, path) != EXIT_DONE) {
+    if (path_in(client, folder->path, hex_digest(digest).text, path) != EXIT_DONE) {
         return EXIT_USAGE;
     }
     if (!whole) {
         if (!file_exists(path)) {
-            note(cli,
-                 "warning: runtime-integrity will be unknown: the image's kernel profile %s is "
-                 "missing",
-                 path);
+            client_warn(client, "no-kernel-profile",
+                        "runtime-integrity will be unknown: the image's kernel profile %s is "
+                        "missing",
+                        path);
         }
         return EXIT_DONE;
     }
@@ -206,37 +209,38 @@ static enum exit_code profile_check(const struct cli *cli, const struct image_fo
         const struct refusal refusal =
             refusal_make(REFUSAL_IMAGE_DIGEST, "the file has another SHA-256");
 
-        return report_refusal(cli, "trust the image's kernel profile", &refusal);
+        return client_refuse(client, "trust the image's kernel profile", &refusal);
     }
     return status == STATUS_OK
                ? EXIT_DONE
-               : report(cli, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED,
-                        "its VMs start without it, but their kernel cannot be checked",
-                        "cannot open the image's kernel profile: %s: %s", path,
-                        status_text(status));
+               : client_fail(client, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED,
+                             "its VMs start without it, but their kernel cannot be checked",
+                             "cannot open the image's kernel profile: %s: %s", path,
+                             status_text(status));
 }
 
-enum exit_code image_folder_check_disk(const struct cli *cli, const struct image_folder *folder,
+enum exit_code image_folder_check_disk(const struct client_context *client,
+                                       const struct image_folder *folder,
                                        const struct image_disk *disk, bool whole)
 {
     char what[sizeof "data disk " + SECOND_DISK_NAME_LENGTH_MAX];
 
     (void)snprintf(what, sizeof what, "data disk %s", disk->name);
-    return blob_check(cli, folder, what, &disk->blob, whole);
+    return blob_check(client, folder, what, &disk->blob, whole);
 }
 
-enum exit_code image_folder_check_blobs(const struct cli *cli, const struct image_folder *folder,
-                                        bool whole)
+enum exit_code image_folder_check_blobs(const struct client_context *client,
+                                        const struct image_folder *folder, bool whole)
 {
     const struct image_manifest *manifest = &folder->manifest;
 
-    CLI_TRY(blob_check(cli, folder, "disk", &manifest->disk, whole));
-    CLI_TRY(blob_check(cli, folder, "kernel", &manifest->kernel, whole));
-    CLI_TRY(blob_check(cli, folder, "initrd", &manifest->initrd, whole));
+    CLIENT_TRY(blob_check(client, folder, "disk", &manifest->disk, whole));
+    CLIENT_TRY(blob_check(client, folder, "kernel", &manifest->kernel, whole));
+    CLIENT_TRY(blob_check(client, folder, "initrd", &manifest->initrd, whole));
     for (unsigned i = 0; whole && i < manifest->second_disk_count; i++) {
-        CLI_TRY(image_folder_check_disk(cli, folder, &manifest->second_disks[i], true));
+        CLIENT_TRY(image_folder_check_disk(client, folder, &manifest->second_disks[i], true));
     }
-    return profile_check(cli, folder, whole);
+    return profile_check(client, folder, whole);
 }
 
 uint64_t image_folder_disk_size(const struct image_folder *folder)
@@ -261,31 +265,27 @@ uint64_t image_folder_disk_size(const struct image_folder *folder)
 
 /* --- the key --- */
 
-enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct secret *ret_key)
-{
-    return vm_key_load_from(cli, folder, option_value(cli, "key-file"), ret_key);
-}
-
-enum exit_code vm_key_load_from(const struct cli *cli, const char *folder, const char *path,
-                                struct secret *ret_key)
+enum exit_code vm_key_load(const struct client_context *client, const char *folder,
+                           const char *path, struct secret *ret_key)
 {
     OWN(secret) struct secret key = {0};
     char inside[IMAGE_PATH_SIZE];
     struct stat about;
 
     if (!path) {
-        CLI_TRY(path_in(cli, folder, IMAGE_KEY_FILE, inside));
+        CLIENT_TRY(path_in(client, folder, IMAGE_KEY_FILE, inside));
         path = inside;
     }
     if (stat(path, &about) == 0 && (about.st_mode & 077)) {
-        return report(cli, EXIT_DENIED,
-                      "if nobody has read it, run chmod 600 on it; otherwise seal the image again",
-                      "the image's key %s can be read by others", path);
+        return client_fail(
+            client, EXIT_DENIED,
+            "if nobody has read it, run chmod 600 on it; otherwise seal the image again",
+            "the image's key %s can be read by others", path);
     }
-    CLI_TRY(file_load_secret(&cli->client, path, &key));
+    CLIENT_TRY(file_load_secret(client, path, &key));
     if (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key))) {
-        return report(cli, EXIT_FAILED, "", "%s is not an image key: %d bytes are expected", path,
-                      VM_KEY_SIZE);
+        return client_fail(client, EXIT_FAILED, "", "%s is not an image key: %d bytes are expected",
+                           path, VM_KEY_SIZE);
     }
     *ret_key = TAKE(key);
     return EXIT_DONE;

@@ -1,6 +1,4 @@
-#include "cli/image/image_unpack.h"
-
-#include "lib/image/qemu_img.h"
+#include "lib/client/image/image_unpack.h"
 
 #include <archive.h>
 #include <archive_entry.h>
@@ -33,7 +31,7 @@ struct unpacking {
 
 static enum status refuse_damaged(const struct unpacking *unpacking)
 {
-    return interruption_waits()
+    return image_progress_is_cancelled(unpacking->progress)
                ? STATUS_CLOSED
                : refuse(unpacking->refusal, REFUSAL_NO_DISK_IMAGE,
                         "damaged or cut short, so that it cannot be unpacked: get it again");
@@ -86,7 +84,8 @@ static enum status entry_write(const struct unpacking *unpacking, uint64_t size)
         if ((uint64_t)offset + count > size) {
             size = (uint64_t)offset + count;
         }
-        TRY(interruption_waits() ? STATUS_CLOSED : size_check(unpacking, size));
+        TRY(image_progress_is_cancelled(unpacking->progress) ? STATUS_CLOSED
+                                                             : size_check(unpacking, size));
         TRY(block_write(unpacking, (struct view){data, count}, (uint64_t)offset));
         image_progress_tell(unpacking->progress, (uint64_t)lseek(unpacking->source_fd, 0, SEEK_CUR),
                             unpacking->source_size);
@@ -164,9 +163,9 @@ static int packing_set(struct archive *archive, enum disk_packing packing)
     return ARCHIVE_FATAL;
 }
 
-enum status image_unpack(int source_fd, enum disk_packing packing, int target_fd,
-                         const struct image_progress *progress, char name[UNPACKED_NAME_SIZE],
-                         struct refusal *ret_refusal)
+enum status image_extract(int source_fd, enum disk_packing packing, int target_fd,
+                          const struct image_progress *progress, char name[UNPACKED_NAME_SIZE],
+                          struct refusal *ret_refusal)
 {
     const struct unpacking unpacking = {
         .archive = archive_read_new(),

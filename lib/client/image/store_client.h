@@ -1,64 +1,57 @@
 /* The image store that the coordinator names, as this customer can use it
- * (docs/operate/image-store.md). Transfers show their progress on a terminal. */
-#ifndef TCCP_CLI_STORE_CLIENT_H
-#define TCCP_CLI_STORE_CLIENT_H
-
-#include "cli/common/connect.h"
+ * (docs/operate/image-store.md). Transfers report their progress, and can be cancelled. */
+#ifndef TCCP_CLIENT_STORE_CLIENT_H
+#define TCCP_CLIENT_STORE_CLIENT_H
 
 #include "lib/client/base/meter.h"
+#include "lib/client/session/session.h"
 #include "lib/objects/objects.h"
 
 /* Must not be moved once it is open. */
 struct store_client {
-    const struct cli *cli;
-    struct image_store store;
+    const struct client_context *client;
+    bool replaces; /* Uploads overwrite what the store has. */
+    struct image_store config;
     struct digest customer;
     struct bytes ca;
     struct objects *objects; /* NULL: there is no store */
     struct meter meter;
     const struct image_progress *progress;
 };
-void store_client_free(struct store_client *client);
+void store_client_free(struct store_client *store);
 DEFINE_OWN_VALUE(store_client, store_client_free)
 
-/* Asks the coordinator, and succeeds also if it names no store. *client: zeroes, and to be freed in
- * either case. */
-enum exit_code store_client_open(const struct cli *cli, struct client_session *session,
-                                 struct store_client *client);
+/* Asks the coordinator, and succeeds also if it names no store. *store is zeroes apart from
+ * `replaces`, and has to be freed in either case. */
+enum exit_code store_client_open(struct client_session *session, struct store_client *store);
 
-/* As session_ask() for SESSION_READ, but a member of a release that does not know the request is no
- * failure: *ret_response then stays as it is. */
-enum exit_code session_ask_if_known(const struct cli *cli, struct client_session *session,
-                                    const char *what, Tccp__AdminRequest *request,
-                                    Tccp__AdminResponse **ret_response);
-
-static inline bool store_client_has_login(const struct store_client *client)
+static inline bool store_client_has_login(const struct store_client *store)
 {
-    return client->store.login[0] != '\0';
+    return store->config.login[0] != '\0';
 }
 
 /* The directory of the store that an image's location names; NULL if it names none. */
-const char *store_client_directory(const struct store_client *client, const char *location);
+const char *store_client_directory(const struct store_client *store, const char *location);
 
 /* As objects_put() and objects_get(), of a file in a directory; NULL: `name` is the whole path. */
-WARN_UNUSED enum status store_client_put(struct store_client *client, const char *directory,
+WARN_UNUSED enum status store_client_put(struct store_client *store, const char *directory,
                                          const char *name, const struct object_source *source,
                                          bool *ret_was_sent, struct refusal *ret_refusal);
-WARN_UNUSED enum status store_client_get(struct store_client *client, const char *directory,
+WARN_UNUSED enum status store_client_get(struct store_client *store, const char *directory,
                                          const char *name, const struct object_sink *sink,
                                          struct refusal *ret_refusal);
 /* Uploads a small file from memory. */
-WARN_UNUSED enum status store_client_save(struct store_client *client, const char *directory,
+WARN_UNUSED enum status store_client_save(struct store_client *store, const char *directory,
                                           const char *name, struct view content,
                                           struct refusal *ret_refusal);
 /* Downloads a small file into memory. STATUS_UNTRUSTED: it has another digest. */
-WARN_UNUSED enum status store_client_load(struct store_client *client, const char *directory,
+WARN_UNUSED enum status store_client_load(struct store_client *store, const char *directory,
                                           const char *name, const struct digest *digest,
                                           size_t size_max, struct bytes *ret_content,
                                           struct refusal *ret_refusal);
 
 /* Reports a failure of one of these; EXIT_DONE for STATUS_OK. `what`: "upload the image". */
-enum exit_code store_client_report(const struct store_client *client, const char *what,
+enum exit_code store_client_report(const struct store_client *store, const char *what,
                                    enum status status, const struct refusal *refusal);
 
 #endif

@@ -6,18 +6,17 @@
  *     HEX             blobs, named by their SHA-256: disk, kernel, initrd, kernel profile,
  *                     and a backup's second disks
  *     settings        of a backup only (lib/protocol/disk/backup_settings.h)
- *     left-out        of a backup that lacks data disks (cli/backup/backup_gap.h)
+ *     left-out        of a backup that lacks data disks (lib/client/image/backup_gap.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
  *                     own key is derived from it
- *     vm.key.closed   reserves the image for closed hosts (cli/image/image_protection.h)
+ *     vm.key.closed   reserves the image for closed hosts (lib/client/image/image_protection.h)
  *
  * All but vm.key may be published: the disk is encrypted, and whoever changes anything is noticed.
  */
-#ifndef TCCP_CLI_IMAGE_FOLDER_H
-#define TCCP_CLI_IMAGE_FOLDER_H
+#ifndef TCCP_CLIENT_IMAGE_FOLDER_H
+#define TCCP_CLIENT_IMAGE_FOLDER_H
 
-#include "cli/common/cli.h"
-
+#include "lib/client/base/context.h"
 #include "lib/protocol/image/image_manifest.h"
 #include "lib/protocol/vm/vm_secret.h"
 
@@ -38,24 +37,25 @@ void image_folder_free(struct image_folder *folder);
 DEFINE_OWN_VALUE(image_folder, image_folder_free)
 
 /* "FOLDER/NAME"; reports where it is too long. */
-enum exit_code path_in(const struct cli *cli, const char *folder, const char *name,
+enum exit_code path_in(const struct client_context *client, const char *folder, const char *name,
                        char ret_path[IMAGE_PATH_SIZE]);
 
 /* Reads the manifest and its signature, and checks neither signature nor blobs. */
-enum exit_code image_folder_load(const struct cli *cli, const char *path,
+enum exit_code image_folder_load(const struct client_context *client, const char *path,
                                  struct image_folder *ret_folder);
 /* bad-signature unless the customer signed the manifest for this perimeter. */
-enum exit_code image_folder_check_signature(const struct cli *cli,
+enum exit_code image_folder_check_signature(const struct client_context *client,
                                             const struct image_folder *folder,
                                             const struct digest *perimeter_id,
                                             const struct public_key *cust_sign);
 /* image-digest unless all blobs are there as the manifest says; the disk must be encrypted. Without
  * `whole` sizes only, which takes no time; a kernel profile may be missing, and second disks are
  * left to who needs them. */
-enum exit_code image_folder_check_blobs(const struct cli *cli, const struct image_folder *folder,
-                                        bool whole);
+enum exit_code image_folder_check_blobs(const struct client_context *client,
+                                        const struct image_folder *folder, bool whole);
 /* The same of one of its second disks. */
-enum exit_code image_folder_check_disk(const struct cli *cli, const struct image_folder *folder,
+enum exit_code image_folder_check_disk(const struct client_context *client,
+                                       const struct image_folder *folder,
                                        const struct image_disk *disk, bool whole);
 
 /* The file of kernel profiles with that SHA-256, from a folder of blobs. STATUS_NOT_FOUND;
@@ -67,10 +67,9 @@ WARN_UNUSED enum status image_profile_read(const char *folder, const struct dige
  * sealed disk. */
 uint64_t image_folder_disk_size(const struct image_folder *folder);
 
-/* The image's key, from --key-file or the folder's vm.key. Its file must be its owner's alone. */
-enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct secret *ret_key);
-/* The same with `path`, which may be NULL, in place of --key-file. */
-enum exit_code vm_key_load_from(const struct cli *cli, const char *folder, const char *path,
-                                struct secret *ret_key);
+/* The image's key, from `path` or, if that is NULL, the directory's vm.key. The file must be
+ * readable only by its owner. */
+enum exit_code vm_key_load(const struct client_context *client, const char *folder,
+                           const char *path, struct secret *ret_key);
 
 #endif

@@ -9,11 +9,17 @@
  * Release 0.3 wrote only the last two. Invariant: no source can cancel another, so a forged file
  * can only add the requirement.
  */
-#ifndef TCCP_CLI_IMAGE_PROTECTION_H
-#define TCCP_CLI_IMAGE_PROTECTION_H
+#ifndef TCCP_CLIENT_IMAGE_PROTECTION_H
+#define TCCP_CLIENT_IMAGE_PROTECTION_H
 
-#include "cli/image/image_folder.h"
-#include "cli/vm/host_choice.h"
+#include "lib/client/image/image_folder.h"
+
+/* In ascending order of strictness. */
+enum image_protection {
+    PROTECTION_NONE,
+    PROTECTION_UNKNOWN, /* A file that could record a requirement is damaged or unreadable. */
+    PROTECTION_REQUIRED,
+};
 
 /* Puts the requirement into a new random key, before its first use. */
 void image_key_protect(struct secret *key);
@@ -22,7 +28,7 @@ void image_key_protect(struct secret *key);
 
 /* Writes KEY.closed, unless the key itself has the requirement. A failure is only a warning,
  * because the key may come from a pipe or a read-only mount. */
-void image_protection_store(const struct cli *cli, const struct image_folder *image,
+void image_protection_store(const struct client_context *client, const struct image_folder *image,
                             const char *key_file, struct view key);
 
 /* Checks all sources. Reports nothing. */

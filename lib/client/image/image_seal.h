@@ -1,0 +1,47 @@
+/*
+ * Seals, inspects and verifies images, without a coordinator. Invariants:
+ * - Each image gets a fresh key, and its finished directory holds no plaintext of the disk.
+ * - Sealing can be cancelled, and then leaves nothing behind.
+ */
+#ifndef TCCP_CLIENT_IMAGE_SEAL_H
+#define TCCP_CLIENT_IMAGE_SEAL_H
+
+#include "lib/client/image/image_folder.h"
+
+struct seal_request {
+    const char *disk, *out;
+    const char *format;               /* of the disk, such as "qcow2"; NULL: detect it */
+    const char *key_file;             /* NULL: vm.key in `out` */
+    const char *kernel, *initrd;      /* NULL: the disk's boot loader starts the guest */
+    const char *const *guest_kernels; /* to be profiled instead of those in the disk */
+    size_t guest_kernel_count;
+    struct image_manifest shape; /* only its size, command line and platform */
+    bool firmware_is_fixed;      /* Otherwise a disk that needs UEFI gets it. */
+    bool skips_profile, needs_host_profile;
+    const struct private_key *signer;
+    struct digest perimeter_id;
+};
+
+struct image_summary {
+    struct digest image;
+    struct image_manifest manifest;
+    struct bytes profile;           /* empty if it is missing or damaged */
+    char key_path[IMAGE_PATH_SIZE]; /* only of a new image */
+};
+static inline void image_summary_cleanup(struct image_summary *summary)
+{
+    bytes_free(&summary->profile);
+}
+
+/* Creates the directory request->out. */
+enum exit_code image_seal(const struct client_context *client, const struct seal_request *request,
+                          struct image_summary *ret_summary);
+/* Verifies neither the signature nor the files. */
+enum exit_code image_inspect(const struct client_context *client, const char *directory,
+                             struct image_summary *ret_summary);
+/* EXIT_UNTRUSTED unless that key has signed exactly these files for that perimeter. */
+enum exit_code image_verify(const struct client_context *client, const char *directory,
+                            const struct digest *perimeter_id, const struct public_key *signer,
+                            struct image_summary *ret_summary);
+
+#endif
