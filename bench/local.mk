@@ -87,7 +87,7 @@ bench_vm_hosts_LDADD = $(bench_agents_LDADD)
 check_PROGRAMS += bench/probed_tcd
 bench_probed_tcd_SOURCES = %D%/probed_tcd.c %D%/vm_copies.h $(tcd_tcd_SOURCES)
 bench_probed_tcd_CPPFLAGS = $(tcd_tcd_CPPFLAGS)
-bench_probed_tcd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=uv_run,--wrap=vm_orders_tick
+bench_probed_tcd_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=uv_run,--wrap=reconciler_tick
 bench_probed_tcd_LDADD = $(tcd_tcd_LDADD)
 
 # bench/image_store: see its head

@@ -8,7 +8,8 @@
  *   CPU time of real launches. It prints `copied`, and reconciles again once a file `go` exists.
  */
 #include "bench/vm_copies.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/base/context.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,8 +21,8 @@ enum { TURN_SHOWN_MS = 3, NODES_AT_ONCE = 128, HEALTH_PERIOD_S = 30 };
 
 int real_run(uv_loop_t *loop, uv_run_mode mode) __asm__("__real_uv_run");
 int probed_run(uv_loop_t *loop, uv_run_mode mode) __asm__("__wrap_uv_run");
-void real_tick(struct vm_orders *orders, uint64_t now_ms) __asm__("__real_vm_orders_tick");
-void copying_tick(struct vm_orders *orders, uint64_t now_ms) __asm__("__wrap_vm_orders_tick");
+void real_tick(struct reconciler *reconciler, uint64_t now_ms) __asm__("__real_reconciler_tick");
+void copying_tick(struct reconciler *reconciler, uint64_t now_ms) __asm__("__wrap_reconciler_tick");
 
 /* --- turns of the loop --- */
 
@@ -188,18 +189,19 @@ static void lane_advance(void *argument, enum status status, const struct outcom
     consensus_propose(copier->consensus, &command, lane_advance, lane);
 }
 
-void copying_tick(struct vm_orders *orders, uint64_t now_ms)
+void copying_tick(struct reconciler *reconciler, uint64_t now_ms)
 {
     static struct copier copier;
     static struct lane lanes[NODES_AT_ONCE];
-    const struct vm *first = registry_vm_next(vm_orders_registry(orders), &(size_t){0});
+    const struct vm *first = registry_vm_next(context_registry(reconciler->context), &(size_t){0});
 
     copier.is_over = copier.is_over || access("go", F_OK) == 0;
     if (copier.is_over || !first || first->state != VM_RUNNING) {
-        real_tick(orders, now_ms);
+        real_tick(reconciler, now_ms);
     } else if (!copier.original || (copier.has_failed && copier.lane_count == 0)) {
-        copier = (struct copier){
-            .consensus = orders->config.consensus, .original = first, .lane_count = NODES_AT_ONCE};
+        copier = (struct copier){.consensus = reconciler->context->consensus,
+                                 .original = first,
+                                 .lane_count = NODES_AT_ONCE};
         for (size_t i = 0; i < NODES_AT_ONCE; i++) {
             lanes[i] = (struct lane){.copier = &copier};
             lane_advance(&lanes[i], STATUS_OK, NULL);

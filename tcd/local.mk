@@ -124,29 +124,37 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/state_anchor.c %D%/state/state_anchor.h \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
-	%D%/reconcile/disk/vm_disks.c \
-	%D%/reconcile/disk/vm_labels.c \
+	%D%/reconcile/base/agenda.c %D%/reconcile/base/agenda.h \
+	%D%/reconcile/base/context.c %D%/reconcile/base/context.h \
+	%D%/reconcile/base/record_map.c %D%/reconcile/base/record_map.h \
+	%D%/reconcile/base/schedule.c %D%/reconcile/base/schedule.h \
+	%D%/reconcile/base/throttle.c %D%/reconcile/base/throttle.h \
+	%D%/reconcile/disk/checkpoints.c %D%/reconcile/disk/checkpoints.h \
+	%D%/reconcile/disk/disk_cleanup.c %D%/reconcile/disk/disk_cleanup.h \
+	%D%/reconcile/disk/disk_commands.c %D%/reconcile/disk/disk_commands.h \
+	%D%/reconcile/disk/disk_reports.c %D%/reconcile/disk/disk_reports.h \
+	%D%/reconcile/disk/export_jobs.c %D%/reconcile/disk/export_jobs.h \
+	%D%/reconcile/disk/found_labels.c %D%/reconcile/disk/found_labels.h \
+	%D%/reconcile/disk/snapshot_jobs.c %D%/reconcile/disk/snapshot_jobs.h \
+	%D%/reconcile/disk/vm_storage.c %D%/reconcile/disk/vm_storage.h \
+	%D%/reconcile/fence/fencing.c %D%/reconcile/fence/fencing.h \
+	%D%/reconcile/health/health_checks.c %D%/reconcile/health/health_checks.h \
+	%D%/reconcile/health/health_verdicts.c %D%/reconcile/health/health_verdicts.h \
+	%D%/reconcile/host/host_reports.c %D%/reconcile/host/host_reports.h \
 	%D%/reconcile/image/image_search.c %D%/reconcile/image/image_search.h \
 	%D%/reconcile/image/store_logins.c %D%/reconcile/image/store_logins.h \
-	%D%/reconcile/disk/vm_exports.c %D%/reconcile/disk/vm_exports.h \
-	%D%/reconcile/vm/vm_guests.c \
-	%D%/reconcile/health/vm_health.c \
-	%D%/reconcile/health/vm_health_verdicts.c \
+	%D%/reconcile/inventory/listed_copies.c %D%/reconcile/inventory/listed_copies.h \
+	%D%/reconcile/inventory/unknown_vms.c %D%/reconcile/inventory/unknown_vms.h \
+	%D%/reconcile/inventory/vm_search.c %D%/reconcile/inventory/vm_search.h \
+	%D%/reconcile/key/key_release.c %D%/reconcile/key/key_release.h \
+	%D%/reconcile/key/launch_proofs.c %D%/reconcile/key/launch_proofs.h \
+	%D%/reconcile/migration/migrations.c %D%/reconcile/migration/migrations.h \
+	%D%/reconcile/node_messages.c %D%/reconcile/node_messages.h \
+	%D%/reconcile/reconciler.c %D%/reconcile/reconciler.h \
 	%D%/reconcile/token/token_issuer.c %D%/reconcile/token/token_issuer.h \
 	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
-	%D%/reconcile/vm/vm_hosts.c \
-	%D%/reconcile/migration/vm_migrations.c \
-	%D%/reconcile/agenda.c %D%/reconcile/agenda.h \
-	%D%/reconcile/schedule.c %D%/reconcile/schedule.h \
-	%D%/reconcile/node_messages.c \
-	%D%/reconcile/vm_orders.c %D%/reconcile/vm_orders.h \
-	%D%/reconcile/vm_orders_internal.h \
-	%D%/reconcile/vm/vm_release.c \
-	%D%/reconcile/vm/vm_reports.c \
-	%D%/reconcile/vm/vm_search.c \
-	%D%/reconcile/disk/vm_snapshots.c \
-	%D%/reconcile/disk/vm_storage.c %D%/reconcile/disk/vm_storage.h \
-	%D%/reconcile/vm/vm_unknown.c
+	%D%/reconcile/vm/grants.c %D%/reconcile/vm/grants.h \
+	%D%/reconcile/vm/guest_control.c %D%/reconcile/vm/guest_control.h
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 
 # The replicated log.

@@ -20,7 +20,7 @@
 #define HOST_FILE_EK_CERTIFICATE "ek-certificate"
 
 /* How far time servers can change the rate of a host's clocks, including the one that counts
- * leases. A fast and a slow host must together stay within the 5% of vm_orders_fence_ms(). */
+ * leases. A fast and a slow host must together stay within the 5% of fencing_delay_ms(). */
 enum {
     HOST_CLOCK_DRIFT_MAX_PPM = 500,
     HOST_CLOCK_SLEW_MAX_PPM = 10000,

@@ -17,7 +17,7 @@
 #include "tcd/members/leadership.h"
 #include "tcd/members/levels.h"
 #include "tcd/nodes/node_server.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/reconciler.h"
 
 struct admin_call;
 
@@ -53,7 +53,7 @@ struct admin {
     struct evidence_tap *evidence_tap;
     struct console_relay *console_relay;
     struct token_issuer *tokens;
-    struct vm_orders *vm_orders;
+    struct reconciler *reconciler;
     struct backups *backups;
     struct admin_slices *slices;
 

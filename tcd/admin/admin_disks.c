@@ -5,6 +5,8 @@
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/vm/guest_control.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -137,7 +139,8 @@ static enum disk_condition condition_of_copies(const struct disk *disk)
 static enum disk_condition condition_in_guest(const struct disk_survey *survey,
                                               const struct disk *disk)
 {
-    const struct disk_in_guest guest = vm_orders_disk(survey->session->admin->vm_orders, disk);
+    const struct disk_in_guest guest =
+        guest_control_disk(survey->session->admin->reconciler->guests, disk);
 
     if (guest.problem[0]) {
         return CONDITION_WAITS_FOR_DISK;
@@ -267,7 +270,7 @@ void admin_second_disks_count(struct disk_survey *survey, Tccp__StatusReply *rep
 
 void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmStatus *item)
 {
-    const struct vm_orders *orders = survey->session->admin->vm_orders;
+    const struct reconciler *reconciler = survey->session->admin->reconciler;
     const struct disk *disk;
     const enum disk_condition condition = condition_of_vm(survey, vm, &disk);
 
@@ -276,12 +279,12 @@ void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmSt
     item->disk_condition = condition_name(condition, disk);
     item->disk_name = protobuf_string(disk->name.text);
     if (condition == CONDITION_WAITS_FOR_DISK) {
-        item->disk_problem = protobuf_string(vm_orders_disk(orders, disk).problem);
+        item->disk_problem = protobuf_string(guest_control_disk(reconciler->guests, disk).problem);
     }
     /* An ephemeral boot disk is not in the list. */
     for (unsigned i = 0; i <= vm_data_disk_count(vm); i++) {
         const struct copy_progress copy =
-            vm_orders_copy_progress(orders, i == 0 ? &vm->disk : vm->disks[i]);
+            snapshot_jobs_progress(reconciler->snapshots, i == 0 ? &vm->disk : vm->disks[i]);
 
         item->copied_size += copy.copied_size;
         item->copy_size += copy.size;
@@ -345,11 +348,11 @@ static void data_disk_describe(const struct registry *registry, const struct dis
     }
 }
 
-static void guest_describe(const struct vm_orders *orders, const struct disk *disk,
+static void guest_describe(const struct reconciler *reconciler, const struct disk *disk,
                            Tccp__LastingDisk *item)
 {
-    const struct disk_in_guest guest = vm_orders_disk(orders, disk);
-    const struct copy_progress copy = vm_orders_copy_progress(orders, disk);
+    const struct disk_in_guest guest = guest_control_disk(reconciler->guests, disk);
+    const struct copy_progress copy = snapshot_jobs_progress(reconciler->snapshots, disk);
 
     item->guest_size = guest.size;
     item->problem = protobuf_string(guest.problem);
@@ -379,7 +382,7 @@ Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct 
         item->found_left_behind = disk->spare != 0;
     }
     if (disk->vm) {
-        guest_describe(survey->session->admin->vm_orders, disk, item);
+        guest_describe(survey->session->admin->reconciler, disk, item);
     }
     if (disk->is_data) {
         data_disk_describe(registry, disk, item);

@@ -4,7 +4,6 @@
 
 #include "tcd/admin/admin_call.h"
 #include "tcd/core/disk/disks.h"
-#include "tcd/reconcile/vm_orders.h"
 
 enum { SURVEY_STORAGE_COUNT_MAX = 32 };
 

@@ -3,15 +3,15 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
-#include "tcd/reconcile/disk/vm_exports.h"
+#include "tcd/reconcile/disk/export_jobs.h"
 
 static void release(struct admin_call *call, const struct disk *disk, uint64_t number)
 {
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
-    vm_exports_release(call->session->admin->vm_orders, disk, number,
-                       call->request->vm_export->through_store);
+    export_jobs_release(call->session->admin->reconciler->exports, disk, number,
+                        call->request->vm_export->through_store);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     admin_answer(call, &response);
@@ -26,8 +26,8 @@ static void ask(struct admin_call *call, const struct disk *disk, uint64_t numbe
     struct refusal refusal;
     Tccp__DiskState state;
     enum status status =
-        vm_exports_ask(call->session->admin->vm_orders, disk, number,
-                       call->request->vm_export->through_store, &progress, &refusal);
+        export_jobs_poll(call->session->admin->reconciler->exports, disk, number,
+                         call->request->vm_export->through_store, &progress, &refusal);
 
     if (status == STATUS_REFUSED) {
         admin_refuse(call, &refusal);

@@ -8,7 +8,7 @@
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/suspension.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/health/health_checks.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -287,7 +287,8 @@ void admin_vm_attest(struct admin_call *call)
         question.argument = call;
         if (!health_is_measurable(vm)) {
             refusal = refusal_to_look(vm);
-        } else if (vm_orders_attest(call->session->admin->vm_orders, vm, &question) != STATUS_OK) {
+        } else if (health_checks_request(call->session->admin->reconciler->health, vm, &question) !=
+                   STATUS_OK) {
             refusal = refusal_make(REFUSAL_RATE, "too many requests wait for a check of this VM");
         }
     }

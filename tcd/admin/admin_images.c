@@ -57,5 +57,5 @@ void admin_image_search(struct admin_call *call)
         return;
     }
     (void)snprintf(path, sizeof path, "%s/%s", request->directory, hex_digest(&blob).text);
-    image_search_begin(call->session->admin->vm_orders, path, on_searched, call);
+    image_search_begin(call->session->admin->reconciler->images, path, on_searched, call);
 }

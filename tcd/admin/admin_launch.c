@@ -11,7 +11,10 @@
 #include "tcd/admin/admin_vms.h"
 #include "tcd/admin/launch_version.h"
 #include "tcd/core/vm/vms.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/inventory/unknown_vms.h"
+#include "tcd/reconcile/key/key_release.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,7 +87,7 @@ static enum status launch_without_place(struct launch *launch,
         return STATUS_REFUSED;
     }
     if (launch->waits++ < WAIT_COUNT_MAX &&
-        vm_orders_await_hosts(admin->vm_orders, launch_waited, launch)) {
+        host_reports_await(admin->reconciler->hosts, launch_waited, launch)) {
         return STATUS_OK;
     }
     refusal->code = REFUSAL_NODES_TOO_OLD;
@@ -185,8 +188,8 @@ static void launch_committed(void *argument, enum status status, const struct ou
         return;
     }
     if (!outcome->repeated) {
-        vm_orders_release(call->session->admin->vm_orders, &launch->vm, ORDER_LAUNCH);
-        vm_orders_look(call->session->admin->vm_orders, &launch->vm);
+        key_release_begin(call->session->admin->reconciler->keys, &launch->vm, ORDER_LAUNCH);
+        reconciler_visit(call->session->admin->reconciler, &launch->vm);
     }
     hex_encode(digest_view(&launch->vm), vm);
     done.revision = outcome->revision;
@@ -358,7 +361,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     TRY(guest_take(admin_registry(admin), &launch->request, &command->launch_authorized.guest,
                    ret_refusal));
     TRY(profile_check(launch, &ticket->policy, ret_refusal));
-    if (vm_orders_has_unknown(call->session->admin->vm_orders, &launch->vm)) {
+    if (unknown_vms_contain(call->session->admin->reconciler->unknown, &launch->vm)) {
         return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
                       "a node holds it, frozen, from before the coordinator's recovery: an "
                       "operator can delete it");

@@ -6,7 +6,7 @@
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/refusals.h"
 #include "tcd/nodes/staged_verdicts.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/host/host_reports.h"
 
 #include <string.h>
 
@@ -44,7 +44,7 @@ static uint64_t lease_left_ms(const struct admin *admin, const struct node *node
 static void fill_node(const struct admin *admin, Tccp__NodeStatus *item, const struct node *node,
                       Tccp__Attribute *attributes, Tccp__Attribute **attribute_pointers)
 {
-    const struct host_resources *reported = vm_orders_reported_host(admin->vm_orders, node);
+    const struct host_resources *reported = host_reports_latest(admin->reconciler->hosts, node);
 
     tccp__node_status__init(item);
     item->name = protobuf_string(node->name.text);

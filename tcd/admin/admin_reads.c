@@ -14,7 +14,8 @@
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/levels.h"
 #include "tcd/nodes/refusals.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/inventory/unknown_vms.h"
+#include "tcd/reconcile/vm/guest_control.h"
 #include "tcd/replication/replica.h"
 
 #include <config.h>
@@ -78,7 +79,8 @@ static void count_low_disks(const struct admin *admin, Tccp__StatusReply *reply)
 static void count_guest(const struct admin_session *session, struct disk_survey *survey,
                         const struct vm *vm, Tccp__StatusReply *reply)
 {
-    const struct guest_condition condition = vm_orders_guest(session->admin->vm_orders, vm);
+    const struct guest_condition condition =
+        guest_control_condition(session->admin->reconciler->guests, vm);
 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
@@ -142,7 +144,7 @@ static bool count_vms(const struct admin_session *session, struct vm_tally *tall
     }
     cursor = 0;
     while (session->caller != CALLER_CUSTOMER &&
-           vm_orders_unknown_next(session->admin->vm_orders, &cursor)) {
+           unknown_vms_next(session->admin->reconciler->unknown, &cursor)) {
         reply->vms_unknown++;
     }
     admin_second_disks_count(&survey, reply);

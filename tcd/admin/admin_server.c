@@ -5,6 +5,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/core/cause.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -165,7 +166,7 @@ static void proposed(void *argument, enum status status, const struct outcome *o
         admin_refuse(call, &refusal);
     } else {
         if (!digest_is_zero(&call->changed_vm)) {
-            vm_orders_look(call->session->admin->vm_orders, &call->changed_vm);
+            reconciler_visit(call->session->admin->reconciler, &call->changed_vm);
         }
         answer_outcome(call, outcome);
     }

@@ -6,7 +6,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/quotas.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/key/key_release.h"
 
 #include <stdio.h>
 
@@ -239,7 +239,7 @@ static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *requ
     } else if (foresee_start(call->session, vm, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
     } else {
-        vm_orders_try_ticket(call->session->admin->vm_orders, vm, ticket_foreseen, call);
+        key_release_try_ticket(call->session->admin->reconciler->keys, vm, ticket_foreseen, call);
     }
 }
 

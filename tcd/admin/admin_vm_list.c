@@ -13,7 +13,10 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/fence/fencing.h"
+#include "tcd/reconcile/inventory/unknown_vms.h"
+#include "tcd/reconcile/migration/migrations.h"
+#include "tcd/reconcile/vm/guest_control.h"
 
 #include <string.h>
 
@@ -49,7 +52,8 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
                        Tccp__VmStatus *item, const struct vm *vm, void **cards)
 {
     const struct admin_session *session = call->session;
-    const struct guest_condition condition = vm_orders_guest(session->admin->vm_orders, vm);
+    const struct guest_condition condition =
+        guest_control_condition(session->admin->reconciler->guests, vm);
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;
@@ -106,7 +110,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->detail = protobuf_string(observed.detail);
     item->cause = protobuf_string(*item->detail ? cause_name(REFUSAL_NONE, item->detail) : "");
     item->migration = vm->migration;
-    item->migration_progress = vm_orders_migration_progress(session->admin->vm_orders, vm);
+    item->migration_progress = migrations_progress(session->admin->reconciler->migrations, vm);
     item->last_migration = vm->last_migration;
     item->last_migration_done = vm->last_migration_done;
     item->stop_pending = vm->stop_requested;
@@ -187,7 +191,7 @@ static void add_unknown(const struct admin_session *session, const char *word,
     size_t cursor = 0, count = 0;
 
     while (count < VMS_UNKNOWN_COUNT_MAX &&
-           (unknown = vm_orders_unknown_next(session->admin->vm_orders, &cursor))) {
+           (unknown = unknown_vms_next(session->admin->reconciler->unknown, &cursor))) {
         const struct node *node = registry_node(registry, unknown->copy.node);
         Tccp__VmStatus *item = &items[reply->n_vms];
 
@@ -342,7 +346,8 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         }
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);
-            item->restart_pending = vm_orders_is_restarting(call->session->admin->vm_orders, vm);
+            item->restart_pending =
+                fencing_is_restarting(call->session->admin->reconciler->fencing, vm);
         }
         if (*word && (vm->state != VM_STOPPED || suspension_is_saved(vm))) {
             item->cpu = protobuf_data(vm->cpu.description);

@@ -9,7 +9,10 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/suspension.h"
-#include "tcd/reconcile/vm_orders.h"
+#include "tcd/reconcile/inventory/unknown_vms.h"
+#include "tcd/reconcile/key/key_release.h"
+#include "tcd/reconcile/key/launch_proofs.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -244,7 +247,7 @@ static void destruction_committed(void *argument, enum status status, const stru
         admin_refuse(call, &refusal);
         return;
     }
-    vm_orders_destroy_unknown(call->session->admin->vm_orders, &destruction.vm);
+    unknown_vms_destroy(call->session->admin->reconciler->unknown, &destruction.vm);
     done.revision = outcome->revision;
     done.leaf_index = outcome->leaf_index;
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
@@ -287,7 +290,8 @@ void admin_vm_delete(struct admin_call *call)
 
     if (call->session->caller == CALLER_OPERATOR && consensus_leads(admin->consensus) &&
         digest_of_view(protobuf_view(call->request->vm_delete->vm), &vm) == STATUS_OK &&
-        !registry_vm(admin_registry(admin), &vm) && vm_orders_has_unknown(admin->vm_orders, &vm)) {
+        !registry_vm(admin_registry(admin), &vm) &&
+        unknown_vms_contain(admin->reconciler->unknown, &vm)) {
         destroy_unknown(call, &vm);
         return;
     }
@@ -349,8 +353,8 @@ static void transfer_committed(void *argument, enum status status, const struct 
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     if (!outcome->repeated) {
-        vm_orders_release(admin->vm_orders, &transfer.vm, transfer.purpose);
-        vm_orders_look(admin->vm_orders, &transfer.vm);
+        key_release_begin(admin->reconciler->keys, &transfer.vm, transfer.purpose);
+        reconciler_visit(admin->reconciler, &transfer.vm);
     }
     admin_answer(call, &response);
 }
@@ -510,7 +514,7 @@ void admin_vm_start(struct admin_call *call)
     }
     transfer = transfer_begin(call, call->request->vm_start->vm, ORDER_LAUNCH, &vm);
     if (transfer) {
-        vm_orders_try_ticket(admin->vm_orders, vm, start_tried, transfer);
+        key_release_try_ticket(admin->reconciler->keys, vm, start_tried, transfer);
     }
 }
 
@@ -525,8 +529,8 @@ void admin_vm_proof_get(struct admin_call *call)
     if (!vm) {
         return;
     }
-    if (vm_orders_proof(call->session->admin->vm_orders, vm, &proof) != STATUS_OK) {
-        vm_orders_prove(call->session->admin->vm_orders, vm);
+    if (launch_proofs_get(call->session->admin->reconciler->proofs, vm, &proof) != STATUS_OK) {
+        key_release_request_proof(call->session->admin->reconciler->keys, vm);
         refusal =
             vm->state == VM_STOPPED || vm->state == VM_DELETED
                 ? refusal_make(REFUSAL_WRONG_STATE, "the VM is %s: only one that runs is proved",
@@ -559,7 +563,7 @@ void admin_vm_tpm_ca_get(struct admin_call *call)
         admin_refuse(call, &refusal);
         return;
     }
-    status = vm_orders_vtpm_ca(call->session->admin->vm_orders, vm, &certificate);
+    status = key_release_vtpm_ca(call->session->admin->reconciler->keys, vm, &certificate);
     if (status != STATUS_OK) {
         admin_fail(call, status);
         return;

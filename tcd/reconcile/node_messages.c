@@ -1,56 +1,334 @@
-/* Where each message of a node about its VMs goes. */
+#include "tcd/reconcile/node_messages.h"
+
+#include "lib/base/cpu_description.h"
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/index.h"
+#include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/suspension.h"
+#include "tcd/reconcile/disk/checkpoints.h"
+#include "tcd/reconcile/disk/disk_cleanup.h"
+#include "tcd/reconcile/disk/disk_reports.h"
+#include "tcd/reconcile/disk/export_jobs.h"
+#include "tcd/reconcile/disk/found_labels.h"
+#include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/health/health_checks.h"
+#include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/image/image_search.h"
+#include "tcd/reconcile/inventory/listed_copies.h"
+#include "tcd/reconcile/inventory/unknown_vms.h"
+#include "tcd/reconcile/inventory/vm_search.h"
+#include "tcd/reconcile/key/launch_proofs.h"
+#include "tcd/reconcile/migration/migrations.h"
 #include "tcd/reconcile/token/token_issuer.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/vm/grants.h"
+#include "tcd/reconcile/vm/guest_control.h"
 
-static void token_request(struct vm_orders *orders, const struct node *node, struct view message)
-{
-    token_issuer_request(orders->config.tokens, node->registration.id, message);
-}
+#include <stdio.h>
+#include <string.h>
 
-static const struct {
-    Tccp__NodeMessageKind kind;
-    void (*handle)(struct vm_orders *orders, const struct node *node, struct view message);
-} handlers[] = {
-    {TCCP__NODE_MESSAGE_KIND__LAUNCHED, vm_orders_launched},
-    {TCCP__NODE_MESSAGE_KIND__VM_REPORT, vm_orders_report},
-    {TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, vm_orders_inventory},
-    {TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, vm_orders_guest_status},
-    {TCCP__NODE_MESSAGE_KIND__DISK_NOTES, vm_orders_disk_notes},
-    {TCCP__NODE_MESSAGE_KIND__FILE_FOUND, vm_orders_file_found},
-    {TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT, vm_orders_health_measurement},
-    {TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, vm_orders_migration_report},
-    {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vm_orders_migration_ready},
-    {TCCP__NODE_MESSAGE_KIND__TOKEN_REQUEST, token_request},
+enum {
+    DETAIL_SIZE = 160,
+    VM_REPORT_SIZE_MAX = 8192,
+    COPY_COUNT_MAX = 4096, /* of one node: each is compared with each that it had before */
 };
 
-static bool on_message(void *orders, const struct node *node, Tccp__NodeMessageKind kind,
-                       struct view payload)
+/* For people, and from outside: what the state does not take is not to cost the report. */
+static void detail_copy(const char *source, char *detail, size_t size)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(handlers); i++) {
-        if (handlers[i].kind == kind) {
-            handlers[i].handle(orders, node, payload);
+    (void)snprintf(detail, size, "%.*s", DETAIL_SIZE, *source ? source : "its node gave no reason");
+    for (char *at = detail; *at; at++) {
+        if ((uint8_t)*at < 0x20 || *at == 0x7f) {
+            *at = ' ';
+        }
+    }
+}
+
+/* The operator can make an ordinary node say anything. A closed node that loses the profile is
+ * still believed under the registration that has the VM's key. */
+static bool is_credible(const struct vm *vm, const struct node *node)
+{
+    return !launch_policy_needs_closed_hosts(&vm->policy) ||
+           (node_traits(node) >> TRAIT_HOST_PROFILE & 1) ||
+           (vm->owner.registration == node->registration.id && !vm_has_ended(vm));
+}
+
+static void handle_end(struct reconciler *reconciler, const struct vm *vm, const struct node *node,
+                       const Tccp__VmReport *report)
+{
+    struct command command = {.kind = COMMAND_VM_STOPPED};
+
+    listed_copies_ended(reconciler->copies, vm, node);
+    command.vm.cause = report->event == TCCP__VM_EVENT__VM_EVENT_ENDED ? STOP_ENDED : STOP_FAILED;
+    detail_copy(report->detail, command.vm.detail, sizeof command.vm.detail);
+    if (vm_has_setup(vm) && report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
+        command.vm.last_words = protobuf_view(report->last_words);
+    }
+    if (is_credible(vm, node)) {
+        disk_reports_ended(vm, report, &command);
+        command.vm.saved_generation = suspension_is_supported(vm) ? report->saved_generation : 0;
+        if (command.vm.cause == STOP_FAILED &&
+            suspension_may_be_found(vm, report->saved_generation)) {
+            command.kind = COMMAND_VM_MEMORY_FOUND;
+        }
+    }
+    context_propose(reconciler->context, vm, node, &command);
+}
+
+static void handle_suspend_failure(struct reconciler *reconciler, const struct vm *vm,
+                                   const struct node *node, const Tccp__VmReport *report)
+{
+    struct command command = {.kind = COMMAND_VM_SUSPEND_FAILED};
+
+    if (suspension_is_supported(vm)) {
+        detail_copy(report->detail, command.vm.detail, sizeof command.vm.detail);
+        context_propose(reconciler->context, vm, node, &command);
+    }
+}
+
+static bool handle_cpu(struct reconciler *reconciler, const struct vm *vm, const struct node *node,
+                       struct view cpu)
+{
+    struct command command = {.kind = COMMAND_VM_CPU_REPORTED, .vm.cpu = cpu};
+
+    /* Nodes repeat the report on each new connection. */
+    if (view_equal(cpu, vm->cpu.description)) {
+        return true;
+    }
+    if (registry_level(context_registry(reconciler->context)) < LEVEL_CPU_RECORDS ||
+        !cpu_description_is_valid(cpu)) {
+        return false;
+    }
+    context_propose(reconciler->context, vm, node, &command);
+    return true;
+}
+
+/* Of the VM's present generation; the state machine decides whether this registration may say so.
+ * False: there is no such event, or no such disk. */
+static bool handle_event(struct reconciler *reconciler, const struct vm *vm,
+                         const struct node *node, const Tccp__VmReport *report)
+{
+    const struct disk *disk = disk_reports_subject(vm, report);
+    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+
+    /* An end counts whatever disk it blames. */
+    if (!disk && report->event != TCCP__VM_EVENT__VM_EVENT_FAILED) {
+        return false;
+    }
+    detail_copy(report->detail, detail, sizeof detail);
+    switch (report->event) {
+    case TCCP__VM_EVENT__VM_EVENT_RESUMED:
+        context_propose(reconciler->context, vm, node, &(struct command){.kind = COMMAND_RESUMED});
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_ENDED:
+    case TCCP__VM_EVENT__VM_EVENT_FAILED:
+        handle_end(reconciler, vm, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DESTROYED:
+        context_propose(reconciler->context, vm, node,
+                        &(struct command){.kind = COMMAND_COPY_DESTROYED});
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_SUSPEND_FAILED:
+        handle_suspend_failure(reconciler, vm, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_CPU:
+        return handle_cpu(reconciler, vm, node, protobuf_view(report->cpu));
+    case TCCP__VM_EVENT__VM_EVENT_PAUSED:
+        grants_paused(reconciler->grants, vm, node);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_MIGRATING:
+        migrations_progressed(reconciler->migrations, node, vm, report->progress);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED:
+        migrations_failed(reconciler->migrations, node, vm, detail);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_OPENED:
+        disk_reports_opened(reconciler->context, disk, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_ATTACH_FAILED:
+        disk_reports_not_attached(reconciler->context, disk, node, report, detail);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_COPYING:
+        snapshot_jobs_progressed(reconciler->snapshots, disk, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_TAKEN:
+    case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED:
+        snapshot_jobs_ended(reconciler->snapshots, disk, node, report, detail);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_TIDIED:
+        snapshot_jobs_collected(reconciler->snapshots, disk, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_EXPORTING:
+    case TCCP__VM_EVENT__VM_EVENT_EXPORTED:
+    case TCCP__VM_EVENT__VM_EVENT_EXPORT_FAILED:
+        export_jobs_receive(reconciler->exports, disk, node, report, detail);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED: /* of a disk, which may have no VM */
+    case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
+    case _TCCP__VM_EVENT_IS_INT_SIZE:
+        break;
+    }
+    return false;
+}
+
+static void handle_vm_report(struct reconciler *reconciler, const struct node *node,
+                             struct view message)
+{
+    Tccp__VmReport *report = (Tccp__VmReport *)protobuf_unpack(&tccp__vm_report__descriptor,
+                                                               message, VM_REPORT_SIZE_MAX);
+    const struct disk *disk = NULL;
+    const struct vm *vm = NULL;
+    struct digest id = {{0}};
+
+    if (report && digest_of_view(protobuf_view(report->vm), &id) == STATUS_OK) {
+        vm = registry_vm(context_registry(reconciler->context), &id);
+        disk = registry_disk(context_registry(reconciler->context), &id);
+    }
+    if (report && !vm &&
+        (report->event == TCCP__VM_EVENT__VM_EVENT_DESTROYED ||
+         report->event == TCCP__VM_EVENT__VM_EVENT_ENDED ||
+         report->event == TCCP__VM_EVENT__VM_EVENT_FAILED)) {
+        unknown_vms_remove(reconciler->unknown, &id, node);
+    }
+    if (disk && report->event == TCCP__VM_EVENT__VM_EVENT_DISK_ERASED &&
+        report->generation == disk_generation(disk)) {
+        disk_cleanup_erased(reconciler->cleanup, disk, node);
+    } else if (!vm || report->generation != vm->generation ||
+               !handle_event(reconciler, vm, node, report)) {
+        log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);
+    }
+    if (report) {
+        tccp__vm_report__free_unpacked(report, NULL);
+    }
+}
+
+/* --- inventory --- */
+
+static bool inventory_has(const Tccp__VmInventory *inventory, const struct digest *vm)
+{
+    for (size_t i = 0; i < inventory->n_copies; i++) {
+        if (view_equal(protobuf_view(inventory->copies[i]->vm), digest_view(vm))) {
             return true;
         }
     }
     return false;
 }
 
-static void on_resumed(void *orders, const struct node *node)
+static void handle_copy(struct reconciler *reconciler, const struct digest *id,
+                        const struct node *node, const Tccp__VmCopy *copy)
 {
-    vm_orders_resumed(orders, node);
+    const struct vm *vm = registry_vm(context_registry(reconciler->context), id);
+
+    if (!listed_copies_handle(reconciler->copies, id, node, copy->generation) &&
+        is_credible(vm, node)) {
+        vm_search_add_copy(reconciler->search, vm, node, copy);
+    }
 }
 
-static bool needs_connection(void *orders, uint64_t registration_id)
+/* Those that the node does not have any more, or that the state knows by now. */
+static void forget_unknown(struct reconciler *reconciler, const struct node *node,
+                           const Tccp__VmInventory *inventory)
 {
-    return vm_orders_obliges(orders, registration_id);
+    const struct unknown_vm *unknown;
+    size_t cursor = 0;
+
+    while ((unknown = unknown_vms_next(reconciler->unknown, &cursor))) {
+        const struct digest vm = unknown->copy.vm;
+
+        if (unknown->copy.node == node->id &&
+            (!inventory_has(inventory, &vm) ||
+             registry_vm(context_registry(reconciler->context), &vm))) {
+            unknown_vms_remove(reconciler->unknown, &vm, node);
+        }
+    }
 }
 
-struct node_vm_callbacks vm_orders_callbacks(struct vm_orders *orders)
+/* Its agent was started without a launcher, perhaps beside one that runs the VMs on until their
+ * leases are over: none of them is started elsewhere by itself. */
+static bool lacks_launcher(const Tccp__VmInventory *inventory)
 {
-    return (struct node_vm_callbacks){
-        .on_message = on_message,
-        .on_resumed = on_resumed,
-        .needs_connection = needs_connection,
-        .argument = orders,
-    };
+    return inventory->host && strcmp(inventory->host->accelerator, "none") == 0;
+}
+
+static void handle_inventory(struct reconciler *reconciler, const struct node *node,
+                             struct view message)
+{
+    const struct registry *registry = context_registry(reconciler->context);
+    Tccp__VmInventory *inventory =
+        (Tccp__VmInventory *)protobuf_unpack(&tccp__vm_inventory__descriptor, message, 1 << 20);
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    if (!inventory || inventory->n_copies > COPY_COUNT_MAX) {
+        log_event(LOG_NOTICE, "vm-inventory-ignored", "node=%s", node->name.text);
+        if (inventory) {
+            tccp__vm_inventory__free_unpacked(inventory, NULL);
+        }
+        return;
+    }
+    forget_unknown(reconciler, node, inventory);
+    if (inventory->host) {
+        host_reports_receive(reconciler->hosts, node, inventory->host);
+    }
+    if (!lacks_launcher(inventory)) {
+        vm_search_begin_inventory(reconciler->search, node);
+    }
+    for (size_t i = 0; i < inventory->n_copies && !lacks_launcher(inventory); i++) {
+        struct digest id;
+
+        if (digest_of_view(protobuf_view(inventory->copies[i]->vm), &id) == STATUS_OK) {
+            handle_copy(reconciler, &id, node, inventory->copies[i]);
+        }
+    }
+    found_labels_receive(reconciler->labels, node, inventory);
+    while ((vm = registry_node_vm_next(registry, node->id, &cursor))) {
+        struct command command = {
+            .kind = COMMAND_VM_STOPPED,
+            .vm = {.cause = STOP_LOST, .detail = "its node came back without it"},
+        };
+
+        if (vm->owner.node == node->id && vm->owner.registration != node->registration.id &&
+            (vm->state == VM_LAUNCHING || vm->state == VM_RUNNING || vm->state == VM_PAUSED ||
+             vm->state == VM_RESUMING || (vm->state == VM_LOST && vm->lost_with_node)) &&
+            !recovery_seeks(registry, vm) && !inventory_has(inventory, &vm->id)) {
+            if (vm->state != VM_LOST && lacks_launcher(inventory)) {
+                command.vm.cause = STOP_FAILED;
+                (void)snprintf(command.vm.detail, sizeof command.vm.detail,
+                               "its node came back without a launcher");
+            }
+            context_propose(reconciler->context, vm, node, &command);
+        }
+    }
+    tccp__vm_inventory__free_unpacked(inventory, NULL);
+}
+
+bool node_messages_dispatch(struct reconciler *reconciler, const struct node *node,
+                            Tccp__NodeMessageKind kind, struct view message)
+{
+    if (kind == TCCP__NODE_MESSAGE_KIND__LAUNCHED) {
+        launch_proofs_receive(reconciler->proofs, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_REPORT) {
+        handle_vm_report(reconciler, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_INVENTORY) {
+        handle_inventory(reconciler, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__GUEST_STATUS) {
+        guest_control_receive(reconciler->guests, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__DISK_NOTES) {
+        checkpoints_receive(reconciler->checkpoints, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__FILE_FOUND) {
+        image_search_receive(reconciler->images, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT) {
+        health_checks_receive(reconciler->health, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT) {
+        migrations_receive_report(reconciler->migrations, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__MIGRATION_READY) {
+        migrations_receive_ready(reconciler->migrations, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__TOKEN_REQUEST) {
+        token_issuer_request(reconciler->tokens, node->registration.id, message);
+    } else {
+        return false;
+    }
+    return true;
 }

@@ -18,8 +18,8 @@
 #include "tcd/nodes/node_server.h"
 #include "tcd/nodes/refusals.h"
 #include "tcd/nodes/staged_verdicts.h"
+#include "tcd/reconcile/reconciler.h"
 #include "tcd/reconcile/token/token_issuer.h"
-#include "tcd/reconcile/vm_orders.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/chores.h"
 #include "tcd/server/expiry.h"
@@ -218,7 +218,7 @@ static void lead(struct tcd *tcd)
     }
     now_ms = time_boot_ms();
     levels_tick(&tcd->levels, now_ms);
-    vm_orders_tick(tcd->vm_orders, now_ms);
+    reconciler_tick(tcd->reconciler, now_ms);
     node_server_tick(tcd->node_server, now_ms);
     chores_tick(&tcd->chores, tcd->leadership.hindrance, now_ms);
 }
@@ -344,7 +344,7 @@ static void on_leadership(void *argument, bool is_leader, uint64_t term)
     rollback_check_restart(tcd, is_leader, time_boot_ms());
     leases_restart(tcd->leases, tcd_registry(tcd), time_boot_ms());
     evidence_tap_clear(tcd->evidence_tap);
-    vm_orders_restart(tcd->vm_orders, time_boot_ms());
+    reconciler_reset(tcd->reconciler, time_boot_ms());
     console_relay_review(tcd->console_relay);
     node_server_leadership(tcd->node_server, is_leader);
     if (is_leader) {
@@ -733,18 +733,16 @@ static enum status make_node_parts(struct tcd *tcd)
     TRY(console_routes_open(&tcd->console_routes, &tcd->console_relay));
     tcd->tokens =
         token_issuer_new(&tcd->consensus, &tcd->keyring, node_server_link(tcd->node_server));
-    TRY(vm_orders_new(
-        &(struct vm_orders_config){
-            .consensus = &tcd->consensus,
-            .keyring = &tcd->keyring,
-            .nodes = node_server_link(tcd->node_server),
-            .leases = tcd->leases,
-            .store_logins = store_logins_of(&tcd->config),
-            .tokens = tcd->tokens,
-            .now_ms = time_boot_ms,
-        },
-        &tcd->vm_orders));
-    node_server_attach(tcd->node_server, vm_orders_callbacks(tcd->vm_orders), tcd->console_relay);
+    tcd->reconciler = reconciler_new(&(struct reconciler_config){
+        .consensus = &tcd->consensus,
+        .keyring = &tcd->keyring,
+        .nodes = node_server_link(tcd->node_server),
+        .leases = tcd->leases,
+        .store_logins = store_logins_of(&tcd->config),
+        .tokens = tcd->tokens,
+        .now_ms = time_boot_ms,
+    });
+    node_server_attach(tcd->node_server, reconciler_callbacks(tcd->reconciler), tcd->console_relay);
     return STATUS_OK;
 }
 
@@ -771,7 +769,7 @@ static struct admin admin_of(struct tcd *tcd)
         .staged_verdicts = tcd->staged_verdicts,
         .evidence_tap = tcd->evidence_tap,
         .console_relay = tcd->console_relay,
-        .vm_orders = tcd->vm_orders,
+        .reconciler = tcd->reconciler,
         .tokens = tcd->tokens,
         .backups = tcd->backups,
         .dispatch = api_server_dispatch,
@@ -828,7 +826,7 @@ static void finish(struct tcd *tcd)
     quoter_free(tcd->quoter);
     rotation_free(&tcd->rotation);
     membership_free(tcd->membership);
-    vm_orders_free(tcd->vm_orders);
+    reconciler_free(tcd->reconciler);
     token_issuer_free(tcd->tokens);
     activity_free(tcd->activity);
     leases_free(tcd->leases);

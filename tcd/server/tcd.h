@@ -94,7 +94,7 @@ struct tcd {
     struct refusals *refusals;
     struct evidence_tap *evidence_tap;
     struct token_issuer *tokens;
-    struct vm_orders *vm_orders;
+    struct reconciler *reconciler;
     struct console_routes console_routes;
     struct console_relay *console_relay;
     struct membership *membership;

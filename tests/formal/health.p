@@ -27,7 +27,7 @@ fof(measure, axiom, ![Time, Vm, Generation, Property, Result, Made, Value]: (
        & has(encrypt(health_key(Vm), subjects(Vm)))
        & (without(sealed_subjects) => knows(subjects(Vm))) ))).
 
-% --- The leader (tcd/reconcile/health/vm_health.c) ---
+% --- The leader (tcd/reconcile/health/health_checks.c) ---
 
 % check: owning_node prevents false_verdict
 % test: a_certified_node_does_not_answer_for_the_vm_of_another

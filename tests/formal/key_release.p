@@ -28,7 +28,7 @@ fof(launch_other, axiom, ![Policy]: (
 % The customer has been misled into signing a change that drops the host profile.
 fof(misled, axiom, has(sign(customer, change(vm(pk(customer), nonce, image), policy(any, home))))).
 
-% --- The leader (tcd/reconcile/vm/vm_release.c) ---
+% --- The leader (tcd/reconcile/key/key_release.c) ---
 
 % check: ticket_image prevents key_serves_another_image
 % test: a_ticket_does_not_open_with_a_swapped_manifest

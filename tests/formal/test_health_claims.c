@@ -9,11 +9,13 @@
 #include "tests/support/vm/vm.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/protocol/health/health_message.h"
 #include "lib/protocol/health/health_report.h"
 #include "tcd/admin/admin_requests.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/health/health.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdlib.h>
 
@@ -169,7 +171,7 @@ static const struct vm *vm_of(unsigned vm)
 static void time_passes(uint64_t ms)
 {
     world.now_ms += ms;
-    vm_orders_tick(world.leader.orders, world.now_ms);
+    reconciler_tick(world.leader.reconciler, world.now_ms);
 }
 
 static void agent_starts(unsigned node)
@@ -280,8 +282,9 @@ static bool is_taken_from(unsigned node, const struct measured *measured)
 {
     const unsigned before = world.taken_count;
 
-    vm_orders_health_measurement(world.leader.orders, fixture_node(&world.core, node),
-                                 bytes_view(&measured->bytes));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, node),
+                           TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT,
+                           bytes_view(&measured->bytes));
     return world.taken_count > before;
 }
 
@@ -317,7 +320,7 @@ static int start(UNUSED void **state)
         (struct leader_hooks){
             .propose = on_propose, .send = on_send, .answer = on_answer, .now_ms = now_ms});
     world.session = leader_session(&world.leader, CALLER_CUSTOMER, fixture_key_id(FIXTURE_ALICE));
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     return 0;
 }
 
@@ -440,7 +443,7 @@ static void step(void)
     } else if (choice < 9 && draw(2)) {
         agent_starts(node);
     } else if (choice < 9) {
-        vm_orders_restart(world.leader.orders, world.now_ms);
+        reconciler_reset(world.leader.reconciler, world.now_ms);
     } else if (choice < 14) {
         time_passes(draw(40) ? SOON_MS : 31000);
     } else if (choice < 28 && world.order_count > 0) {

@@ -1,7 +1,7 @@
 /*
  * All members are lost in the middle of the storm, and new ones continue from a backup that is a
  * few seconds old. Hosts keep what they had. The leader's part is played after
- * tcd/backup/catch_up.c and tcd/reconcile/vm/vm_search.c.
+ * tcd/backup/catch_up.c and tcd/reconcile/inventory/vm_search.c.
  *
  * These runs have no persistent disks, because the played hosts write no disk labels.
  */

@@ -6,7 +6,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/index.h"
 #include "tcd/core/vm/pending.h"
-#include "tcd/reconcile/schedule.h"
+#include "tcd/reconcile/base/schedule.h"
 
 struct watcher {
     struct schedule schedule;

@@ -9,7 +9,7 @@
 enum { SAMPLE_COUNT_MAX = 16 }; /* for one directory */
 
 struct sample {
-    struct vm_orders *orders;
+    struct reconcile_context *context;
     const struct node *node;
     const char *storage; /* empty: the node's directory of local disks */
     unsigned count;
@@ -19,8 +19,8 @@ static void sample_add(struct sample *sample, const struct digest *id, uint64_t 
 {
     if (sample->count < SAMPLE_COUNT_MAX) {
         sample->count++;
-        vm_orders_command(sample->orders, id, overlay_generation, sample->node,
-                          TCCP__VM_ACTION__VM_ACTION_EXPECT);
+        context_send_action(sample->context, id, overlay_generation, sample->node,
+                            TCCP__VM_ACTION__VM_ACTION_EXPECT);
     }
 }
 
@@ -34,21 +34,22 @@ static void sample_disk(struct sample *sample, const struct disk *disk)
     }
 }
 
-static void sample_local(struct vm_orders *orders, const struct node *node)
+static void sample_local(struct reconcile_context *context, const struct node *node)
 {
-    struct sample sample = {orders, node, "", 0};
+    struct sample sample = {context, node, "", 0};
     const struct disk *disk;
     size_t cursor = 0;
 
-    while ((disk = registry_node_disk_next(vm_orders_registry(orders), node->id, &cursor))) {
+    while ((disk = registry_node_disk_next(context_registry(context), node->id, &cursor))) {
         sample_disk(&sample, disk);
     }
 }
 
-static void sample_shared(struct vm_orders *orders, const struct node *node, const char *storage)
+static void sample_shared(struct reconcile_context *context, const struct node *node,
+                          const char *storage)
 {
-    const struct registry *registry = vm_orders_registry(orders);
-    struct sample sample = {orders, node, storage, 0};
+    const struct registry *registry = context_registry(context);
+    struct sample sample = {context, node, storage, 0};
     const struct disk *disk;
     const struct vm *vm;
     size_t cursor = 0;
@@ -68,13 +69,13 @@ static void sample_shared(struct vm_orders *orders, const struct node *node, con
     }
 }
 
-void vm_storage_name_files(struct vm_orders *orders, const struct node *node,
+void vm_storage_name_files(struct reconcile_context *context, const struct node *node,
                            const Tccp__HostReport *report)
 {
     if ((report->unmarked & 1U << STORAGE_SHARED) != 0 && report->storage[0]) {
-        sample_shared(orders, node, report->storage);
+        sample_shared(context, node, report->storage);
     }
     if ((report->unmarked & 1U << STORAGE_LOCAL) != 0) {
-        sample_local(orders, node);
+        sample_local(context, node);
     }
 }

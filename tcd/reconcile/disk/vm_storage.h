@@ -5,9 +5,9 @@
 #ifndef TCCP_TCD_VM_STORAGE_H
 #define TCCP_TCD_VM_STORAGE_H
 
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/base/context.h"
 
-void vm_storage_name_files(struct vm_orders *orders, const struct node *node,
+void vm_storage_name_files(struct reconcile_context *context, const struct node *node,
                            const Tccp__HostReport *report);
 
 #endif

@@ -2,7 +2,6 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
-#include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +20,20 @@ struct image_search {
     void *argument;
 };
 
+struct image_searches {
+    struct reconcile_context *context;
+    struct image_search *first;
+};
+
+struct image_searches *image_searches_new(struct reconcile_context *context)
+{
+    struct image_searches *images = malloc(sizeof *images);
+
+    ASSERT(images);
+    *images = (struct image_searches){.context = context};
+    return images;
+}
+
 /* *link: where the list points to the search. */
 static void search_end(struct image_search **link, enum status status, bool is_missing)
 {
@@ -33,7 +46,7 @@ static void search_end(struct image_search **link, enum status status, bool is_m
 }
 
 /* Asks as many more nodes as were asked so far; ends the search if none is left. */
-static void search_go_on(struct vm_orders *orders, struct image_search **link)
+static void search_continue(struct image_searches *images, struct image_search **link)
 {
     struct image_search *search = *link;
     const size_t goal = 2 * search->asked_count + FIRST_WAVE_COUNT;
@@ -43,12 +56,12 @@ static void search_go_on(struct vm_orders *orders, struct image_search **link)
     command.action = TCCP__VM_ACTION__VM_ACTION_FIND_FILE;
     command.path = search->path;
     while (search->asked_count < goal &&
-           (node = registry_node_next(vm_orders_registry(orders), &search->cursor))) {
+           (node = registry_node_next(context_registry(images->context), &search->cursor))) {
         if (!node->registration.live) {
             continue;
         }
-        if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
-            vm_orders_send_command(orders, &search->id, node, &command) == STATUS_OK) {
+        if (context_reaches(images->context, node) &&
+            context_send_command(images->context, &search->id, node, &command) == STATUS_OK) {
             search->asked_count++;
         } else {
             search->is_in_doubt = true;
@@ -59,7 +72,7 @@ static void search_go_on(struct vm_orders *orders, struct image_search **link)
     }
 }
 
-void image_search_begin(struct vm_orders *orders, const char *path, image_searched done,
+void image_search_begin(struct image_searches *images, const char *path, image_searched done,
                         void *argument)
 {
     struct image_search *search = malloc(sizeof *search);
@@ -70,22 +83,22 @@ void image_search_begin(struct vm_orders *orders, const char *path, image_search
         done(argument, STATUS_NO_MEMORY, false);
         return;
     }
-    *search = (struct image_search){.next = orders->image_searches,
+    *search = (struct image_search){.next = images->first,
                                     .path = copy,
-                                    .begun_ms = orders->config.now_ms(),
+                                    .begun_ms = images->context->clock_ms(),
                                     .done = done,
                                     .argument = argument};
     entropy_fill(search->id.bytes, sizeof search->id.bytes);
-    orders->image_searches = search;
-    search_go_on(orders, &orders->image_searches);
+    images->first = search;
+    search_continue(images, &images->first);
 }
 
-void vm_orders_file_found(struct vm_orders *orders, UNUSED const struct node *node,
+void image_search_receive(struct image_searches *images, UNUSED const struct node *node,
                           struct view message)
 {
     Tccp__FileFound *answer =
         (Tccp__FileFound *)protobuf_unpack(&tccp__file_found__descriptor, message, ANSWER_SIZE_MAX);
-    struct image_search **link = &orders->image_searches;
+    struct image_search **link = &images->first;
 
     if (!answer) {
         return;
@@ -96,16 +109,16 @@ void vm_orders_file_found(struct vm_orders *orders, UNUSED const struct node *no
     if (*link && answer->is_there) {
         search_end(link, STATUS_OK, false);
     } else if (*link && ++(*link)->answer_count == (*link)->asked_count) {
-        search_go_on(orders, link);
+        search_continue(images, link);
     }
     tccp__file_found__free_unpacked(answer, NULL);
 }
 
-void image_search_tick(struct vm_orders *orders)
+void image_search_tick(struct image_searches *images)
 {
-    const uint64_t now_ms = orders->config.now_ms();
+    const uint64_t now_ms = images->context->clock_ms();
 
-    for (struct image_search **link = &orders->image_searches; *link;) {
+    for (struct image_search **link = &images->first; *link;) {
         if (now_ms - (*link)->begun_ms > PATIENCE_MS) {
             search_end(link, STATUS_OK, false);
         } else {
@@ -114,9 +127,9 @@ void image_search_tick(struct vm_orders *orders)
     }
 }
 
-void image_search_clear(struct vm_orders *orders, enum status status)
+void image_search_clear(struct image_searches *images, enum status status)
 {
-    while (orders->image_searches) {
-        search_end(&orders->image_searches, status, false);
+    while (images->first) {
+        search_end(&images->first, status, false);
     }
 }

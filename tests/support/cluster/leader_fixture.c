@@ -1,6 +1,8 @@
 #include "tests/support/cluster/leader_fixture.h"
 
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "lib/transport/timer.h"
+#include "tcd/reconcile/key/key_release.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdio.h>
 
@@ -129,10 +131,10 @@ static enum status link_send(void *argument, uint64_t registration_id, Tccp__Nod
 
 void leader_assume_key_sent(struct leader *leader, const struct vm *vm, uint64_t now_ms)
 {
-    struct order_state *state = vm_orders_state(leader->orders, &vm->id);
+    struct sent_order *order = editable(key_release_last(leader->reconciler->keys, vm));
 
-    state->released_generation = vm->generation;
-    state->sent_ms = now_ms;
+    order->generation = vm->generation;
+    order->attempted_ms = now_ms;
 }
 
 /* --- users --- */
@@ -173,29 +175,27 @@ void leader_start(struct leader *leader, struct fixture *core, struct leader_hoo
     };
     ASSERT(authority_create(&scope, digest_view(&seed), &leader->keyring.authority) == STATUS_OK);
     ASSERT(leases_new(&leader->leases) == STATUS_OK);
-    ASSERT(vm_orders_new(
-               &(struct vm_orders_config){
-                   .consensus = &leader->consensus,
-                   .keyring = &leader->keyring,
-                   .nodes = leader->nodes,
-                   .leases = leader->leases,
-                   .store_logins = store_logins,
-                   .now_ms = hooks.now_ms ? hooks.now_ms : time_boot_ms,
-               },
-               &leader->orders) == STATUS_OK);
+    leader->reconciler = reconciler_new(&(struct reconciler_config){
+        .consensus = &leader->consensus,
+        .keyring = &leader->keyring,
+        .nodes = leader->nodes,
+        .leases = leader->leases,
+        .store_logins = store_logins,
+        .now_ms = hooks.now_ms ? hooks.now_ms : time_boot_ms,
+    });
     leader->admin = (struct admin){
         .member = "tc-0",
         .store_logins = store_logins,
         .consensus = &leader->consensus,
         .keyring = &leader->keyring,
         .leases = leader->leases,
-        .vm_orders = leader->orders,
+        .reconciler = leader->reconciler,
     };
 }
 
 void leader_stop(struct leader *leader)
 {
-    vm_orders_free(leader->orders);
+    reconciler_free(leader->reconciler);
     leases_free(leader->leases);
     authority_free(leader->keyring.authority);
     fixture_stop(leader->core);

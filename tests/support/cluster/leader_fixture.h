@@ -28,7 +28,7 @@ struct leader {
     struct keyring keyring;
     struct node_link nodes;
     struct leases *leases;
-    struct vm_orders *orders;
+    struct reconciler *reconciler;
     struct admin admin;
 
     /* What a test may change at any time. */

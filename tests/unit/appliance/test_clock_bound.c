@@ -6,7 +6,7 @@
 #include "lib/base/typed.h"
 #include "lib/perimeter/manifest.h"
 #include "nodeagent/launcher/fence.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/fence/fencing.h"
 #include "tests/support/base/test.h"
 
 enum {
@@ -26,7 +26,7 @@ static enum fence_signal signal_at_restart(uint64_t lease_s, uint32_t after_s, u
                                     .deadline_ms = lease_s * 1000 + vm.policy.after_ms,
                                     .action = ON_LOST_LEASE_STOP};
     const uint64_t elapsed_ms =
-        vm_orders_fence_ms(&vm, lease_s) * (MILLION - error_ppm) / (MILLION + error_ppm);
+        fencing_delay_ms(&vm, lease_s) * (MILLION - error_ppm) / (MILLION + error_ppm);
     struct fence fence;
 
     fence_start(&fence, &vm.id, grant.generation, UINT64_MAX, KILL_MS);

@@ -53,7 +53,7 @@ UNIT_TCD = \
 	tests/unit/tcd/reconcile/test_vm_exports \
 	tests/unit/tcd/reconcile/test_vm_guests \
 	tests/unit/tcd/reconcile/test_vm_health \
-	tests/unit/tcd/reconcile/test_vm_orders \
+	tests/unit/tcd/reconcile/test_reconciler \
 	tests/unit/tcd/reconcile/test_vm_policy \
 	tests/unit/tcd/reconcile/test_vm_release \
 	tests/unit/tcd/reconcile/test_vm_reports \
@@ -121,7 +121,7 @@ tests_unit_tcd_state_test_snapshot_child_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fork
 tests_unit_tcd_state_test_snapshot_child_LDADD = tests/support/libnettest.a $(LINK_LEADER_TEST)
 tests_unit_tcd_state_test_machine_snapshot_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_schedule_LDADD = $(LINK_LEADER_TEST)
-tests_unit_tcd_reconcile_test_vm_orders_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_reconciler_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_policy_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_search_LDADD = $(LINK_LEADER_TEST)

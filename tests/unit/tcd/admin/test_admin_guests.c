@@ -8,6 +8,7 @@
 #include "lib/transport/timer.h"
 #include "proto/command.pb-c.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/reconcile/node_messages.h"
 
 #include <stdlib.h>
 
@@ -463,7 +464,8 @@ static void node_reports_disk(unsigned number, uint64_t size, const char *proble
     status.disk_size = size;
     status.disk_problem = protobuf_string(problem);
     assert_ok(protobuf_pack(&status.base, FRAME_SIZE_MAX, &bytes));
-    vm_orders_guest_status(world.leader.orders, fixture_node(&world.core, 0), bytes_view(&bytes));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
 }
 
 TEST(a_guest_that_waits_for_its_disk_or_its_size_is_listed)

@@ -10,6 +10,8 @@
 #include "tests/support/cluster/perimeter.h"
 #include "tests/unit/tcd/wire.h"
 
+#include "tcd/reconcile/reconciler.h"
+
 #include <semaphore.h>
 
 static struct {
@@ -173,7 +175,7 @@ static int setup(UNUSED void **state)
     assert_ok(staged_verdicts_new(&config.staged_verdicts));
     assert_ok(evidence_tap_new(&config.evidence_tap));
     assert_ok(node_server_new(&config, &world.server));
-    node_server_attach(world.server, vm_orders_callbacks(world.leader.orders), NULL);
+    node_server_attach(world.server, reconciler_callbacks(world.leader.reconciler), NULL);
     node_connects();
     world.session.registration_id = world.node->registration.id;
     world.session.state = NODE_SESSION_LIVE;

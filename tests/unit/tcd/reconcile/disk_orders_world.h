@@ -11,7 +11,8 @@
 #include "lib/protocol/disk/second_disk_message.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/state.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -134,7 +135,7 @@ static inline int start(void **state)
     fixture_must(&world.core, fixture_storage(&world.core, 0, "nas", 0));
     fixture_must(&world.core, fixture_storage(&world.core, 1, "nas", 0));
     launch_with_real_ticket(&world.leader, fixture_lasting_launch(&world.core, VM, 0));
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     leader_assume_key_sent(&world.leader, vm(), time_boot_ms());
     return 0;
 }
@@ -152,20 +153,22 @@ static inline const char *told_after(uint64_t passed_ms)
 
     world.told[0] = '\0';
     world.now_ms = (world.now_ms > now_ms ? world.now_ms : now_ms) + passed_ms;
-    vm_orders_tick(world.leader.orders, world.now_ms);
+    reconciler_tick(world.leader.reconciler, world.now_ms);
     return world.told;
 }
 
-typedef void (*taker)(struct vm_orders *orders, const struct node *node, struct view message);
+#define MESSAGE(name) TCCP__NODE_MESSAGE_KIND__##name
 
 /* What the node is told in answer. */
-static inline const char *say(unsigned node, taker take, const ProtobufCMessage *message)
+static inline const char *say(unsigned node, Tccp__NodeMessageKind kind,
+                              const ProtobufCMessage *message)
 {
     OWN(bytes) struct bytes bytes = {0};
 
     world.told[0] = '\0';
     assert_ok(protobuf_pack(message, 1 << 20, &bytes));
-    take(world.leader.orders, fixture_node(&world.core, node), bytes_view(&bytes));
+    assert_true(node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, node),
+                                       kind, bytes_view(&bytes)));
     return world.told;
 }
 
@@ -186,7 +189,7 @@ static inline const char *report(unsigned node, Tccp__VmEvent event, struct disk
 
     *(event == EVENT(FAILED) ? &message.found : &message.disk) =
         disk_state_to_message(&state, &room);
-    return say(node, vm_orders_report, &message.base);
+    return say(node, MESSAGE(VM_REPORT), &message.base);
 }
 
 static inline void say_status(uint64_t disk_size, const char *problem)
@@ -197,7 +200,7 @@ static inline void say_status(uint64_t disk_size, const char *problem)
     status.generation = vm()->generation;
     status.disk_size = disk_size;
     status.disk_problem = protobuf_string(problem);
-    (void)say(0, vm_orders_guest_status, &status.base);
+    (void)say(0, MESSAGE(GUEST_STATUS), &status.base);
 }
 
 static inline void bring_up(void)
@@ -210,7 +213,7 @@ static inline const char *told_when_owner(enum command_kind kind, const char *na
 {
     fixture_must(&world.core, fixture_snapshot_command(&world.core, kind, VM, 0, name));
     world.told[0] = '\0';
-    vm_orders_look(world.leader.orders, &vm()->id);
+    reconciler_visit(world.leader.reconciler, &vm()->id);
     return world.told;
 }
 
@@ -223,7 +226,7 @@ static inline const char *answer(unsigned node, Tccp__VmEvent event, uint64_t nu
     message.number = number;
     message.detail = protobuf_string("no\nroom");
     message.disk = state ? disk_state_to_message(state, &room) : NULL;
-    return say(node, vm_orders_report, &message.base);
+    return say(node, MESSAGE(VM_REPORT), &message.base);
 }
 
 static inline void say_progress(unsigned node, uint64_t number, uint64_t copied_size, uint64_t size)
@@ -233,7 +236,7 @@ static inline void say_progress(unsigned node, uint64_t number, uint64_t copied_
     message.number = number;
     message.copied_size = copied_size;
     message.copy_size = size;
-    (void)say(node, vm_orders_report, &message.base);
+    (void)say(node, MESSAGE(VM_REPORT), &message.base);
 }
 
 #endif

@@ -5,7 +5,8 @@
 
 #include "tcd/core/index.h"
 #include "tcd/core/state.h"
-#include "tcd/reconcile/schedule.h"
+#include "tcd/reconcile/base/agenda.h"
+#include "tcd/reconcile/base/schedule.h"
 
 #include <string.h>
 

@@ -1,6 +1,8 @@
 /* A local disk that moves, as the leader deals with it. */
 #include "tests/unit/tcd/reconcile/disk_orders_world.h"
 
+#include "tcd/reconcile/migration/migrations.h"
+
 TESTS_HAVE(.before_each = start, .after_each = stop);
 
 enum { MINUTE_MS = 60000 };
@@ -17,7 +19,7 @@ static void begin_move(void)
     leader_assume_key_sent(&world.leader, vm(), time_boot_ms());
     ready.migration = vm()->migration;
     ready.address = protobuf_string("192.0.2.1:7000");
-    (void)say(1, vm_orders_migration_ready, &ready.base);
+    (void)say(1, MESSAGE(MIGRATION_READY), &ready.base);
 }
 
 TEST(the_source_is_told_of_its_disk_with_every_ticket)
@@ -69,7 +71,7 @@ static void say_memory_sent(unsigned node, uint64_t migration, uint64_t sent_siz
     progress.migration = migration;
     progress.sent_size = sent_size;
     message.progress = migration ? &progress : NULL;
-    (void)say(node, vm_orders_report, &message.base);
+    (void)say(node, MESSAGE(VM_REPORT), &message.base);
 }
 
 TEST(a_move_lasts_as_long_as_its_source_sends_more_memory)
@@ -78,13 +80,14 @@ TEST(a_move_lasts_as_long_as_its_source_sends_more_memory)
     say_memory_sent(0, 0, 1);
     say_memory_sent(0, vm()->migration + 1, 1);
     say_memory_sent(1, vm()->migration, 1);
-    assert_null(vm_orders_migration_progress(world.leader.orders, vm()));
+    assert_null(migrations_progress(world.leader.reconciler->migrations, vm()));
     for (uint64_t sent = 1; sent <= 100; sent++) {
         (void)told_after(MINUTE_MS / 2);
         say_memory_sent(0, vm()->migration, sent);
     }
     assert_int_equal(vm()->state, VM_MIGRATING);
-    assert_int_equal(vm_orders_migration_progress(world.leader.orders, vm())->sent_size, 100);
+    assert_int_equal(migrations_progress(world.leader.reconciler->migrations, vm())->sent_size,
+                     100);
     (void)told_after(MINUTE_MS);
     say_memory_sent(0, vm()->migration, 100);
     (void)told_after((vm()->memory_size >> 20) * 40 + 1);

@@ -2,6 +2,11 @@
 #include "tests/unit/tcd/reconcile/disk_orders_world.h"
 
 #include "lib/protocol/migration/migration_report.h"
+#include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/reconciler.h"
+#include "tcd/reconcile/vm/grants.h"
+#include "tcd/reconcile/vm/guest_control.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);
 
@@ -21,7 +26,7 @@ TEST(an_opening_counts_only_from_the_owner_at_the_present_generation_and_once)
     Tccp__VmReport late = report_of(EVENT(DISK_OPENED));
 
     late.generation--;
-    assert_string_equal(say(0, vm_orders_report, &late.base), "");
+    assert_string_equal(say(0, MESSAGE(VM_REPORT), &late.base), "");
     assert_string_equal(report(1, EVENT(DISK_OPENED), fixture_disk_state(1, 1, false)), "");
     assert_int_equal(registry_revision(world.core.registry), revision);
     (void)report(0, EVENT(DISK_OPENED), (struct disk_state){0});
@@ -57,7 +62,7 @@ TEST(a_lost_vm_is_not_readopted_after_its_copy_has_ended)
     inventory.copies = copies;
     inventory.n_copies = 1;
     world.is_busy = true;
-    (void)say(0, vm_orders_inventory, &inventory.base);
+    (void)say(0, MESSAGE(VM_INVENTORY), &inventory.base);
     world.is_busy = false;
     (void)report(0, EVENT(FAILED), (struct disk_state){0});
     (void)told_after(LATER_MS);
@@ -70,13 +75,13 @@ TEST(the_disk_goes_before_a_grant_on_a_new_connection_and_after_a_readoption)
     Tccp__VmCopy copy = TCCP__VM_COPY__INIT, *copies[] = {&copy};
 
     bring_up();
-    vm_orders_resumed(world.leader.orders, fixture_node(&world.core, 0));
+    grants_node_reconnected(world.leader.reconciler->grants, fixture_node(&world.core, 0));
     assert_string_equal(world.told, "disk@0 1/0 1G;grant@0;");
     fixture_register(&world.core, 0);
     copy.vm = protobuf_data(digest_view(&vm()->id));
     inventory.copies = copies;
     inventory.n_copies = 1;
-    assert_string_equal(say(0, vm_orders_inventory, &inventory.base), "disk@0 1/0 1G;grant@0;");
+    assert_string_equal(say(0, MESSAGE(VM_INVENTORY), &inventory.base), "disk@0 1/0 1G;grant@0;");
 }
 
 TEST(a_node_that_is_back_without_it_is_told_to_start_it_at_once)
@@ -85,7 +90,7 @@ TEST(a_node_that_is_back_without_it_is_told_to_start_it_at_once)
 
     bring_up();
     fixture_register(&world.core, 0);
-    (void)say(0, vm_orders_inventory, &inventory.base);
+    (void)say(0, MESSAGE(VM_INVENTORY), &inventory.base);
     assert_int_equal(vm()->state, VM_LAUNCHING);
 }
 
@@ -114,8 +119,8 @@ TEST(the_state_that_the_source_reports_goes_to_the_destination_before_its_grant)
     source.disk = fixture_disk_state(2, 7, true);
     assert_ok(migration_report_make(&source, authority_scope(world.leader.keyring.authority),
                                     &signer, &bytes));
-    vm_orders_migration_report(world.leader.orders, fixture_node(&world.core, 0),
-                               bytes_view(&bytes));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, bytes_view(&bytes));
     assert_string_equal(world.told, "disk@1 4/7 1G;grant@1;");
 }
 
@@ -137,7 +142,7 @@ static void say_notes(unsigned node, unsigned of_vm, uint64_t sequence, size_t c
     }
     notes.notes = pointers;
     notes.n_notes = count;
-    (void)say(node, vm_orders_disk_notes, &notes.base);
+    (void)say(node, MESSAGE(DISK_NOTES), &notes.base);
 }
 
 TEST(notes_are_committed_in_one_batch_with_the_last_one_of_each_vm)
@@ -160,7 +165,8 @@ TEST(notes_of_another_node_and_beyond_their_bounds_displace_none)
     say_notes(0, VM, 4, 1);
     say_notes(1, VM, 5, 1);
     say_notes(0, VM, 6, DISK_NOTE_COUNT_MAX + 1);
-    vm_orders_disk_notes(world.leader.orders, fixture_node(&world.core, 0), view_string("\xff"));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__DISK_NOTES, view_string("\xff"));
     (void)told_after(0);
     assert_int_equal(vm()->disk.state.sequence, 4);
 }
@@ -237,7 +243,7 @@ TEST(after_a_recovery_an_ordinary_node_cannot_claim_a_protected_vm)
 
     bring_up_protected();
     fixture_must(&world.core, fixture_recovery(&world.core));
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     register_closed(0);
     fixture_register(&world.core, 1);
     copy.vm = protobuf_data(digest_view(&vm()->id));
@@ -245,7 +251,7 @@ TEST(after_a_recovery_an_ordinary_node_cannot_claim_a_protected_vm)
     inventory.n_copies = 1;
     for (unsigned node = 0; node < 2; node++) {
         copy.generation = vm()->generation + node;
-        (void)say(node, vm_orders_inventory, &inventory.base);
+        (void)say(node, MESSAGE(VM_INVENTORY), &inventory.base);
     }
     (void)told_after(0);
     (void)told_after(LATER_MS);
@@ -265,13 +271,16 @@ TEST(a_new_size_is_told_until_the_guest_has_it)
     assert_string_equal(fixture_try_as(&world.core, FIXTURE_ALICE, resize), "none");
     assert_string_equal(told_after(0), "disk@0 1/0 2G;");
     say_status(FIXTURE_DISK_SIZE, "full\x1b[2J");
-    assert_string_equal(vm_orders_disk(world.leader.orders, &vm()->disk).problem, "full?[2J");
-    assert_int_equal(vm_orders_disk(world.leader.orders, &vm()->disk).size, FIXTURE_DISK_SIZE);
+    assert_string_equal(guest_control_disk(world.leader.reconciler->guests, &vm()->disk).problem,
+                        "full?[2J");
+    assert_int_equal(guest_control_disk(world.leader.reconciler->guests, &vm()->disk).size,
+                     FIXTURE_DISK_SIZE);
     assert_string_equal(told_after(LATER_MS), "disk@0 1/0 2G;");
     say_status(2 * FIXTURE_DISK_SIZE, "full");
     assert_string_equal(told_after(LATER_MS), "");
     (void)report(0, EVENT(ENDED), (struct disk_state){0});
-    assert_string_equal(vm_orders_disk(world.leader.orders, &vm()->disk).problem, "");
+    assert_string_equal(guest_control_disk(world.leader.reconciler->guests, &vm()->disk).problem,
+                        "");
 }
 
 TEST(a_node_is_told_to_erase_from_the_delete_until_it_has)
@@ -282,7 +291,7 @@ TEST(a_node_is_told_to_erase_from_the_delete_until_it_has)
     assert_string_equal(told_after(LATER_MS), "");
     fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_DELETED, VM));
     assert_string_equal(told_after(0), "erase@0 1/0 1G;");
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     fixture_expire(&world.core, 0);
     assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
     assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
@@ -296,13 +305,13 @@ TEST(folder_and_space_of_a_node_enter_the_state_but_no_name_that_is_none)
     Tccp__HostReport message = TCCP__HOST_REPORT__INIT;
 
     message.storage = protobuf_string("../nas");
-    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
+    host_reports_receive(world.leader.reconciler->hosts, fixture_node(&world.core, 1), &message);
     assert_string_equal(host->storage, "");
     message.storage = protobuf_string("san");
-    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
+    host_reports_receive(world.leader.reconciler->hosts, fixture_node(&world.core, 1), &message);
     assert_string_equal(host->storage, "san");
     message.disk_space = 77;
-    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
+    host_reports_receive(world.leader.reconciler->hosts, fixture_node(&world.core, 1), &message);
     assert_int_equal(host->disk_space, 77);
 }
 
@@ -311,7 +320,7 @@ static void report_unmarked(uint32_t unmarked)
     Tccp__HostReport message = TCCP__HOST_REPORT__INIT;
 
     message.unmarked = unmarked;
-    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
+    host_reports_receive(world.leader.reconciler->hosts, fixture_node(&world.core, 1), &message);
 }
 
 static void report_marked(void)

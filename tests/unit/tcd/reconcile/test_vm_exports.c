@@ -1,7 +1,7 @@
 /* Exports of snapshots, as the leader hands them on. */
 #include "tests/unit/tcd/reconcile/disk_orders_world.h"
 
-#include "tcd/reconcile/disk/vm_exports.h"
+#include "tcd/reconcile/disk/export_jobs.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);
 
@@ -23,8 +23,8 @@ static const char *export_ask(uint64_t number)
     struct refusal refusal;
 
     world.told[0] = '\0';
-    if (vm_exports_ask(world.leader.orders, &vm()->disk, number, false, &progress, &refusal) !=
-        STATUS_OK) {
+    if (export_jobs_poll(world.leader.reconciler->exports, &vm()->disk, number, false, &progress,
+                         &refusal) != STATUS_OK) {
         return refusal_name(refusal.code);
     }
     assert_int_equal(progress.state.sequence, 5);
@@ -37,7 +37,7 @@ static void say_exported(unsigned node, uint64_t number, const char *folder)
 
     message.number = number;
     message.folder = protobuf_string(folder);
-    (void)say(node, vm_orders_report, &message.base);
+    (void)say(node, MESSAGE(VM_REPORT), &message.base);
 }
 
 TEST(an_export_is_ready_only_by_the_word_of_the_node_that_was_told)
@@ -60,7 +60,7 @@ TEST(a_vm_has_one_export_at_a_time_until_it_is_released_or_abandoned)
     two_snapshots_take();
     assert_string_equal(export_ask(1), "export@0 #1 of 2;");
     assert_string_equal(export_ask(2), "another export of the VM");
-    vm_exports_release(world.leader.orders, &vm()->disk, 1, false);
+    export_jobs_release(world.leader.reconciler->exports, &vm()->disk, 1, false);
     assert_string_equal(world.told, "unexport@0 #1 of 2;");
     assert_string_equal(export_ask(2), "export@0 #2 of 2;");
     (void)told_after(LATER_MS);

@@ -6,7 +6,10 @@
 
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/reconciler.h"
+#include "tcd/reconcile/vm/guest_control.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -73,7 +76,7 @@ static int start(void **state)
     fixture_bring_up(&world.core, GUEST);
     leader_start(&world.leader, &world.core,
                  (struct leader_hooks){.propose = on_propose, .send = on_send});
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     return 0;
 }
 
@@ -90,7 +93,7 @@ static const char *told_after(uint64_t passed_ms)
 {
     world.told[0] = '\0';
     world.now_ms += passed_ms;
-    vm_orders_tick(world.leader.orders, world.now_ms);
+    reconciler_tick(world.leader.reconciler, world.now_ms);
     return world.told;
 }
 
@@ -119,13 +122,13 @@ static void say(unsigned node, const Tccp__GuestStatus *status)
     OWN(bytes) struct bytes bytes = {0};
 
     assert_ok(protobuf_pack(&status->base, 65536, &bytes));
-    vm_orders_guest_status(world.leader.orders, fixture_node(&world.core, node),
-                           bytes_view(&bytes));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, node),
+                           TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
 }
 
 static struct guest_condition condition(void)
 {
-    return vm_orders_guest(world.leader.orders, fixture_vm(&world.core, GUEST));
+    return guest_control_condition(world.leader.reconciler->guests, fixture_vm(&world.core, GUEST));
 }
 
 TEST(a_status_counts_only_from_the_owner_of_this_run_and_within_its_bounds)
@@ -142,7 +145,8 @@ TEST(a_status_counts_only_from_the_owner_of_this_run_and_within_its_bounds)
     status.generation++;
     status.last_words = protobuf_data(VIEW_OF_ARRAY(words));
     say(0, &status);
-    vm_orders_guest_status(world.leader.orders, fixture_node(&world.core, 0), view_string("\xff"));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, view_string("\xff"));
     assert_int_equal(condition().panicked_at_s, 0);
     status.last_words.len--;
     status.problem = protobuf_string("no bridge\x1b[2J");
@@ -208,7 +212,7 @@ TEST(a_reboot_is_told_until_it_is_done_and_not_by_the_next_leader)
     assert_string_equal(told_after(LATER_MS), "reboot 1 5000 ;");
     status.reboot_number = 1;
     say(0, &status);
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     assert_string_equal(told_after(LATER_MS), "");
 }
 
@@ -234,7 +238,8 @@ static size_t words_kept(size_t size)
     report.event = TCCP__VM_EVENT__VM_EVENT_ENDED;
     report.last_words = protobuf_data((struct view){words, size});
     assert_ok(protobuf_pack(&report.base, 65536, &bytes));
-    vm_orders_report(world.leader.orders, fixture_node(&world.core, 0), bytes_view(&bytes));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__VM_REPORT, bytes_view(&bytes));
     assert_int_equal(vm->state, VM_STOPPED);
     return condition().last_words.size;
 }
@@ -272,19 +277,19 @@ TEST(what_a_node_runs_enters_the_state_when_the_level_has_risen)
     report.cpu_level = report.firmwares = UINT32_MAX; /* of a later release */
     report.networks = networks;
     report.n_networks = ARRAY_SIZE(networks);
-    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 0), &report);
+    host_reports_receive(world.leader.reconciler->hosts, fixture_node(&world.core, 0), &report);
     (void)told_after(LATER_MS);
     assert_string_equal(host->accelerator, "kvm");
     assert_int_equal(host->guest_version, 0);
     fixture_raise_level(world.core.registry);
-    assert_true(vm_orders_await_hosts(world.leader.orders, count_waking, &expected));
+    assert_true(host_reports_await(world.leader.reconciler->hosts, count_waking, &expected));
     (void)told_after(100);
     assert_int_equal(world.woken, 1);
     assert_true(host->guest_version == GUEST_VERSION_SETUP && host->cpu_level == CPU_V4);
     assert_int_equal(host->network_count, 1);
     expected = STATUS_NOT_LEADER;
-    assert_true(vm_orders_await_hosts(world.leader.orders, count_waking, &expected));
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    assert_true(host_reports_await(world.leader.reconciler->hosts, count_waking, &expected));
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     assert_int_equal(world.woken, 2);
-    assert_false(vm_orders_await_hosts(world.leader.orders, count_waking, &expected));
+    assert_false(host_reports_await(world.leader.reconciler->hosts, count_waking, &expected));
 }

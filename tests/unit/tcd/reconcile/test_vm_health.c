@@ -5,8 +5,12 @@
 #include "tests/support/vm/vm.h"
 
 #include "lib/base/log.h"
+#include "lib/protocol/health/health_message.h"
 #include "tcd/core/health/health.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/health/health_checks.h"
+#include "tcd/reconcile/migration/migrations.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/reconciler.h"
 
 enum { VM = 1, SOON_MS = 300 };
 
@@ -68,7 +72,7 @@ static int start(void **state)
     leader_start(&world.leader, &world.core, (struct leader_hooks){.send = on_send});
     /* Ahead of the clock, which so plays no part. */
     world.now_ms = time_boot_ms() + UINT64_C(1000) * 1000 * 1000;
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     return 0;
 }
 
@@ -87,7 +91,7 @@ static unsigned orders_after(uint64_t passed_ms)
 {
     world.order_count = 0;
     world.now_ms += passed_ms;
-    vm_orders_tick(world.leader.orders, world.now_ms);
+    reconciler_tick(world.leader.reconciler, world.now_ms);
     return world.order_count;
 }
 
@@ -111,8 +115,8 @@ static void measure_as(unsigned node, const struct health_order *order, enum hea
     assert_ok(health_measurement_make(order, readings, VIEW_OF_ARRAY(key), &entropy,
                                       authority_scope(world.leader.keyring.authority), &signer,
                                       &bytes));
-    vm_orders_health_measurement(world.leader.orders, fixture_node(&world.core, node),
-                                 bytes_view(&bytes));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, node),
+                           TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT, bytes_view(&bytes));
 }
 
 static void measure(void)
@@ -132,7 +136,7 @@ static enum status ask(enum health_property property)
     struct health_question question = {.nonce = {{7}}, .answered = answered};
 
     question.wants[property] = true;
-    return vm_orders_attest(world.leader.orders, vm(), &question);
+    return health_checks_request(world.leader.reconciler->health, vm(), &question);
 }
 
 static const struct health_watch *watch(enum health_property property)
@@ -233,7 +237,7 @@ TEST(silence_is_unknown_and_a_new_leader_looks_at_once)
 {
     settle();
     assert_ok(ask(PROPERTY_CPU));
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     assert_status(world.answer, STATUS_NOT_LEADER);
     assert_int_equal(orders_after(SOON_MS), 1);
     assert_int_equal(orders_after(2000), 1);
@@ -245,7 +249,7 @@ TEST(silence_is_unknown_and_a_new_leader_looks_at_once)
 TEST(a_late_leader_asks_a_node_before_it_concludes_that_there_is_no_answer)
 {
     settle();
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     world.leader.nodes_are_away = true;
     assert_int_equal(orders_after(SOON_MS), 0);
     world.leader.nodes_are_away = false;
@@ -319,7 +323,7 @@ TEST(a_start_that_is_not_shown_is_not_the_images_and_no_detail_tells_of_the_host
 TEST(a_response_follows_its_commit_at_once_and_who_still_waits_is_refused)
 {
     settle();
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     assert_int_equal(orders_after(SOON_MS), 1);
     assert_ok(ask(PROPERTY_CPU));
     measure_as(0, &world.order, FOUND_COUNT, 2);
@@ -357,11 +361,13 @@ TEST(the_throttle_of_a_migration_is_not_taken_for_a_covert_channel)
     assert_int_equal(orders_after(SOON_MS), 1);
     progress.migration = vm()->migration;
     progress.throttle_percent = 50;
-    vm_migrations_progressed(world.leader.orders, fixture_node(&world.core, 0), vm(), &progress);
+    migrations_progressed(world.leader.reconciler->migrations, fixture_node(&world.core, 0), vm(),
+                          &progress);
     measure();
     assert_null(watch(PROPERTY_COVERT));
     progress.throttle_percent = 0;
-    vm_migrations_progressed(world.leader.orders, fixture_node(&world.core, 0), vm(), &progress);
+    migrations_progressed(world.leader.reconciler->migrations, fixture_node(&world.core, 0), vm(),
+                          &progress);
     measure();
     assert_int_equal(watch(PROPERTY_COVERT)->last.verdict, VERDICT_UNHEALTHY);
 }

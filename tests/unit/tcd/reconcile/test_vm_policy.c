@@ -8,7 +8,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/key/key_release.h"
 
 #include <stdlib.h>
 
@@ -186,7 +186,7 @@ static bool releases_key(void)
     world.has_sent_key = false;
     record->peer.node = world.migrates ? record->owner.node : 0;
     record->migration = world.migrates;
-    vm_orders_release(world.leader.orders, &record->id,
+    key_release_begin(world.leader.reconciler->keys, &record->id,
                       world.migrates ? ORDER_MIGRATE : ORDER_LAUNCH);
     record->peer.node = record->migration = 0;
     record->policy_change = stored;

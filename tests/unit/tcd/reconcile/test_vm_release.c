@@ -9,7 +9,8 @@
 #include "tests/unit/tcd/reconcile/tickets.h"
 
 #include "lib/protocol/disk/disk_message.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/key/key_release.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,6 @@ struct fixture_release {
     struct fixture core;
     struct vm_fixture *vm;
     struct leader leader;
-    struct order_state *state;
     /* The question that the majority was asked last. */
     replica_done done;
     void *argument;
@@ -116,8 +116,7 @@ static int set_up(void **state)
                                        .send = on_send,
                                        .now_ms = now_ms,
                                        .scope = &scope});
-    vm_orders_restart(fixture->leader.orders, now_ms());
-    fixture->state = vm_orders_state(fixture->leader.orders, &fixture->vm->vm);
+    reconciler_reset(fixture->leader.reconciler, now_ms());
     launch(fixture, false);
     *state = fixture;
     return 0;
@@ -140,7 +139,7 @@ TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
 
 static void release(struct fixture_release *fixture)
 {
-    vm_orders_release(fixture->leader.orders, &fixture->vm->vm, ORDER_LAUNCH);
+    key_release_begin(fixture->leader.reconciler->keys, &fixture->vm->vm, ORDER_LAUNCH);
     assert_non_null(fixture->done);
     assert_null(fixture->order.data);
 }
@@ -166,10 +165,16 @@ static void answer(struct fixture_release *fixture, enum status status)
     done(fixture->argument, status);
 }
 
+static const struct sent_order *last_order(const struct fixture_release *fixture)
+{
+    return key_release_last(fixture->leader.reconciler->keys,
+                            registry_vm(fixture->core.registry, &fixture->vm->vm));
+}
+
 static void expect_nothing_sent(struct fixture_release *fixture)
 {
     assert_null(fixture->order.data);
-    assert_int_equal(fixture->state->released_generation, 0);
+    assert_int_equal(last_order(fixture)->generation, 0);
 }
 
 TEST(a_leader_that_leads_no_more_releases_no_key)
@@ -272,7 +277,7 @@ TEST(a_migration_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
     command.vm.vm = fixture->vm->vm;
     command.vm.lifetime_ms = 1000;
     assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
-    vm_orders_release(fixture->leader.orders, &fixture->vm->vm, ORDER_MIGRATE);
+    key_release_begin(fixture->leader.reconciler->keys, &fixture->vm->vm, ORDER_MIGRATE);
     answer(fixture, STATUS_OK);
     expect_nothing_sent(fixture);
 }
@@ -286,7 +291,7 @@ TEST(a_node_that_is_not_connected_has_nothing_released_to_it)
     answer(fixture, STATUS_OK);
     expect_nothing_sent(fixture);
     /* No report is taken for one about this order. */
-    assert_true(digest_is_zero(&fixture->state->order));
+    assert_true(digest_is_zero(&last_order(fixture)->digest));
 }
 
 TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
@@ -306,14 +311,14 @@ TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
 
     release(fixture);
     answer(fixture, STATUS_OK);
-    assert_int_equal(fixture->state->released_generation,
+    assert_int_equal(last_order(fixture)->generation,
                      registry_vm(fixture->core.registry, &vm->vm)->generation);
-    assert_int_equal(fixture->state->sent_ms, now_ms());
+    assert_int_equal(last_order(fixture)->attempted_ms, now_ms());
     assert_ok(
         public_key_parse(authority_tc_sign_public(fixture->leader.keyring.authority), &tc_sign));
     expectation.tc_sign = tc_sign;
     assert_ok(launch_order_check(bytes_view(&fixture->order), &expectation, &order, &refusal));
-    assert_true(digest_equal(&order.digest, &fixture->state->order));
+    assert_true(digest_equal(&order.digest, &last_order(fixture)->digest));
     assert_ok(
         launch_order_open(&order, &expectation.scope, 0, vm->tk_kem, &secret, &policy, &refusal));
     assert_true(view_equal(secret.key, VIEW_OF_ARRAY(vm->key)));

@@ -3,7 +3,10 @@
 #include "tests/support/cluster/leader_fixture.h"
 
 #include "lib/base/protobuf.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/inventory/unknown_vms.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/reconciler.h"
 
 #include "proto/node.pb-c.h"
 
@@ -55,7 +58,7 @@ static void start(struct fixture_reports *fixture)
     fixture_run(&fixture->core, 1, 0);
     leader_start(&fixture->leader, &fixture->core,
                  (struct leader_hooks){.propose = on_propose, .send = on_send});
-    vm_orders_restart(fixture->leader.orders, time_boot_ms());
+    reconciler_reset(fixture->leader.reconciler, time_boot_ms());
     played = fixture;
 }
 
@@ -79,7 +82,8 @@ static void report(struct fixture_reports *fixture, Tccp__VmEvent event, uint64_
     message.event = event;
     message.detail = protobuf_string(detail);
     assert_ok(protobuf_pack(&message.base, 4096, &bytes));
-    vm_orders_report(fixture->leader.orders, fixture_node(&fixture->core, 0), bytes_view(&bytes));
+    node_messages_dispatch(fixture->leader.reconciler, fixture_node(&fixture->core, 0),
+                           TCCP__NODE_MESSAGE_KIND__VM_REPORT, bytes_view(&bytes));
 }
 
 TEST(a_report_about_another_generation_is_ignored)
@@ -127,7 +131,8 @@ TEST(a_vm_that_is_lost_or_failed_has_a_reason)
     assert_string_equal(fixture.command.vm.detail, "its node gave no reason");
     /* Its node registers anew, and holds nothing. */
     fixture_register(&fixture.core, 0);
-    vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0), (struct view){0});
+    node_messages_dispatch(fixture.leader.reconciler, fixture_node(&fixture.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, (struct view){0});
     assert_int_equal(fixture.proposals, 2);
     assert_int_equal(fixture.command.vm.cause, STOP_LOST);
     assert_string_equal(fixture.command.vm.detail, "its node came back without it");
@@ -155,8 +160,8 @@ TEST(a_vm_that_had_ended_is_not_lost_again_with_each_registration)
         assert_int_equal(fixture_do(&fixture.core, &command), REFUSAL_NONE);
         assert_int_equal(fixture_vm(&fixture.core, 1)->state, VM_LOST);
         fixture_register(&fixture.core, 0);
-        vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0),
-                            (struct view){0});
+        node_messages_dispatch(fixture.leader.reconciler, fixture_node(&fixture.core, 0),
+                               TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, (struct view){0});
         assert_int_equal(fixture.proposals, with_node);
         leader_stop(&fixture.leader);
     }
@@ -175,7 +180,8 @@ TEST(a_vm_is_not_lost_with_its_node_for_an_agent_without_a_launcher)
     inventory.host = &host;
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
     fixture_register(&fixture.core, 0);
-    vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
+    node_messages_dispatch(fixture.leader.reconciler, fixture_node(&fixture.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
     assert_int_equal(fixture.command.kind, COMMAND_VM_STOPPED);
     assert_int_equal(fixture.command.vm.cause, STOP_FAILED);
     leader_stop(&fixture.leader);
@@ -195,8 +201,8 @@ static void show_inventory(struct fixture_reports *fixture, const struct digest 
     }
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
     fixture->told = TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED;
-    vm_orders_inventory(fixture->leader.orders, fixture_node(&fixture->core, 0),
-                        bytes_view(&bytes));
+    node_messages_dispatch(fixture->leader.reconciler, fixture_node(&fixture->core, 0),
+                           TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
 }
 
 /* Its coordinator lost its state: the VM is all that there is. */
@@ -210,14 +216,14 @@ TEST(a_vm_that_the_state_does_not_know_is_frozen_until_people_decide)
     show_inventory(&fixture, &vm);
     assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_PAUSE);
     assert_int_equal(fixture.told_generation, 5);
-    assert_true(vm_orders_has_unknown(fixture.leader.orders, &vm));
-    vm_orders_destroy_unknown(fixture.leader.orders, &vm);
+    assert_true(unknown_vms_contain(fixture.leader.reconciler->unknown, &vm));
+    unknown_vms_destroy(fixture.leader.reconciler->unknown, &vm);
     assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_DESTROY);
     /* That may have been lost on its way. */
     show_inventory(&fixture, &vm);
     assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_DESTROY);
     show_inventory(&fixture, NULL);
-    assert_null(vm_orders_unknown_next(fixture.leader.orders, &cursor));
+    assert_null(unknown_vms_next(fixture.leader.reconciler->unknown, &cursor));
     leader_stop(&fixture.leader);
 }
 
@@ -240,19 +246,22 @@ TEST(what_a_node_has_is_brought_into_the_state)
     host.cpu_model = model;
     inventory.host = &host;
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
-    vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
+    node_messages_dispatch(fixture.leader.reconciler, fixture_node(&fixture.core, 0),
+                           TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
     assert_int_equal(fixture.proposals, 0);
     fixture_raise_level(fixture.core.registry);
-    vm_hosts_tick(fixture.leader.orders);
+    host_reports_tick(fixture.leader.reconciler->hosts);
     assert_int_equal(fixture.proposals, 1);
     assert_int_equal(fixture.command.host_reported.memory_size, 1 << 30);
     assert_string_equal(fixture.command.host_reported.accelerator, "kvm");
     assert_int_equal(strlen(fixture.command.host_reported.cpu_model), CORE_VALUE_LENGTH_MAX);
     assert_int_equal(fixture.command.host_reported.cpu_model[1], '?');
     assert_int_equal(fixture_do(&fixture.core, &fixture.command), REFUSAL_NONE);
-    vm_hosts_tick(fixture.leader.orders);
+    host_reports_tick(fixture.leader.reconciler->hosts);
     assert_int_equal(fixture.proposals, 1);
-    assert_int_equal(fixture.leader.orders->hosts.count, 0);
+    assert_true(
+        host_reports_latest(fixture.leader.reconciler->hosts, fixture_node(&fixture.core, 0)) ==
+        &fixture_node(&fixture.core, 0)->host);
     leader_stop(&fixture.leader);
 }
 
@@ -276,12 +285,15 @@ TEST(an_inventory_of_more_copies_than_a_node_can_hold_is_ignored)
     inventory.copies = list;
     for (inventory.n_copies = COPIES; inventory.n_copies >= COPIES - 1; inventory.n_copies--) {
         OWN(bytes) struct bytes bytes = {0};
+        size_t count = 0, cursor = 0;
 
         assert_ok(protobuf_pack(&inventory.base, 1 << 20, &bytes));
-        vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0),
-                            bytes_view(&bytes));
-        assert_int_equal(fixture.leader.orders->unknown.count,
-                         inventory.n_copies == COPIES ? 0 : COPIES - 1);
+        node_messages_dispatch(fixture.leader.reconciler, fixture_node(&fixture.core, 0),
+                               TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
+        while (unknown_vms_next(fixture.leader.reconciler->unknown, &cursor)) {
+            count++;
+        }
+        assert_int_equal(count, inventory.n_copies == COPIES ? 0 : COPIES - 1);
     }
     leader_stop(&fixture.leader);
 }

@@ -5,7 +5,9 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/era.h"
-#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/reconciler.h"
 
 enum { NODES = 3, DAY_MS = 24 * 3600 * 1000 };
 
@@ -96,14 +98,14 @@ static void pass(uint64_t duration_ms)
         registry_free(world.core.registry);
         assert_ok(registry_restore(bytes_view(&snapshot), &world.core.registry));
         world.now_ms += i == 0 ? duration_ms : 0;
-        vm_orders_tick(world.leader.orders, world.now_ms);
+        reconciler_tick(world.leader.reconciler, world.now_ms);
     }
 }
 
 static void recover(void)
 {
     assert_int_equal(apply(fixture_recovery(&world.core)), REFUSAL_NONE);
-    vm_orders_restart(world.leader.orders, world.now_ms);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
     pass(0);
 }
 
@@ -130,7 +132,8 @@ static void comes_back(unsigned node, const struct sighting *has)
     }
     register_with_real_key(&world.core, node);
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
-    vm_orders_inventory(world.leader.orders, fixture_node(&world.core, node), bytes_view(&bytes));
+    node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, node),
+                           TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
     pass(0);
 }
 

@@ -1,6 +1,10 @@
 /* Second disks, as the leader deals with them. */
 #include "tests/unit/tcd/reconcile/disk_orders_world.h"
 
+#include "tcd/reconcile/base/record_map.h"
+#include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/vm/guest_control.h"
+
 TESTS_HAVE(.before_each = start, .after_each = stop);
 
 enum { DATA = 1 };
@@ -29,7 +33,7 @@ static const char *report_of_data(unsigned node, Tccp__VmEvent event, uint64_t n
     message.detail = protobuf_string("why");
     *(event == EVENT(FAILED) ? &message.found : &message.disk) =
         disk_state_to_message(&state, &room);
-    return say(node, vm_orders_report, &message.base);
+    return say(node, MESSAGE(VM_REPORT), &message.base);
 }
 
 /* Of both disks, each as it is remembered. */
@@ -45,7 +49,7 @@ static const char *report_of_all(Tccp__VmEvent event, bool closed)
     message.disk = disk_state_to_message(&first, &room);
     message.second_disks = second_disk_states_to_message(&states, &seconds_room);
     message.n_second_disks = states.count;
-    return say(0, vm_orders_report, &message.base);
+    return say(0, MESSAGE(VM_REPORT), &message.base);
 }
 
 /* The second disk, so many times in one message. */
@@ -65,7 +69,7 @@ static void say_status_of_data(uint64_t size, size_t count)
     status.disk_size = FIXTURE_DISK_SIZE;
     status.second_disks = items;
     status.n_second_disks = count;
-    (void)say(0, vm_orders_guest_status, &status.base);
+    (void)say(0, MESSAGE(GUEST_STATUS), &status.base);
 }
 
 static void bring_up_with_data(void)
@@ -101,12 +105,14 @@ TEST(a_second_disk_is_told_until_it_is_opened_and_then_until_the_guest_has_it)
                         "disk@0 1/0 1G;disk-1 1/0 1G;");
     say_status_of_data(0, 1);
     say_status_of_data(FIXTURE_DISK_SIZE, SECOND_DISK_COUNT_MAX + 1);
-    assert_int_equal(vm_orders_disk(world.leader.orders, data()).size, 0);
+    assert_int_equal(guest_control_disk(world.leader.reconciler->guests, data()).size, 0);
     assert_string_equal(told_after(LATER_MS), "disk@0 1/0 1G;disk-1 1/0 1G;");
     say_status_of_data(FIXTURE_DISK_SIZE, 1);
     assert_string_equal(told_after(LATER_MS), "");
-    assert_string_equal(vm_orders_disk(world.leader.orders, data()).problem, "full?");
-    assert_string_equal(vm_orders_disk(world.leader.orders, &vm()->disk).problem, "");
+    assert_string_equal(guest_control_disk(world.leader.reconciler->guests, data()).problem,
+                        "full?");
+    assert_string_equal(guest_control_disk(world.leader.reconciler->guests, &vm()->disk).problem,
+                        "");
 }
 
 TEST(one_that_is_refused_or_another_is_detached_and_its_node_is_told_until_it_has_dropped_it)
@@ -209,12 +215,12 @@ TEST(a_removed_disk_is_erased_under_its_own_id_and_generation)
     assert_string_equal(told_after(0), "erase@0 1/0 1G;");
     assert_true(digest_equal(&world.addressee, &data()->id));
     erased.vm = protobuf_data(digest_view(&data()->id));
-    (void)say(0, vm_orders_report, &erased.base);
+    (void)say(0, MESSAGE(VM_REPORT), &erased.base);
     assert_true(data()->is_to_erase);
     erased.generation = disk_generation(data());
-    (void)say(0, vm_orders_report, &erased.base);
+    (void)say(0, MESSAGE(VM_REPORT), &erased.base);
     assert_string_equal(told_after(LATER_MS), "");
-    assert_int_equal(world.leader.orders->disks.count, 0);
+    assert_int_equal(record_maps_count(world.leader.reconciler->context, RECORD_PER_DISK), 0);
 }
 
 TEST(a_nodes_word_that_it_runs_second_disks_waits_for_their_level)
@@ -224,7 +230,7 @@ TEST(a_nodes_word_that_it_runs_second_disks_waits_for_their_level)
 
     host.second_disks = true;
     world.core.registry->level = LEVEL_GUESTS;
-    vm_hosts_take(world.leader.orders, node, &host);
+    host_reports_receive(world.leader.reconciler->hosts, node, &host);
     assert_true(node->host.guest_version == 0 && !node->host.second_disks);
     fixture_raise_level(world.core.registry);
     (void)told_after(LATER_MS);
@@ -238,7 +244,7 @@ TEST(its_word_that_it_knows_backups_of_them_waits_for_the_next_level)
 
     host.second_disks = host.disk_backups = true;
     world.core.registry->level = LEVEL_SECOND_DISKS;
-    vm_hosts_take(world.leader.orders, node, &host);
+    host_reports_receive(world.leader.reconciler->hosts, node, &host);
     assert_true(node->host.guest_version == 0 && !node->host.disk_backups);
     fixture_raise_level(world.core.registry);
     (void)told_after(LATER_MS);

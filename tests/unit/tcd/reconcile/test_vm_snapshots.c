@@ -1,6 +1,8 @@
 /* Snapshots and restores, as the leader deals with them. */
 #include "tests/unit/tcd/reconcile/disk_orders_world.h"
 
+#include "tcd/reconcile/disk/snapshot_jobs.h"
+
 TESTS_HAVE(.before_each = start, .after_each = stop);
 
 static const struct vm_snapshot *snapshot_a(void)
@@ -62,14 +64,18 @@ TEST(progress_counts_from_the_taker_for_the_present_attempt_and_never_exceeds_th
 {
     bring_up();
     (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
-    assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 0);
+    assert_int_equal(snapshot_jobs_progress(world.leader.reconciler->snapshots, &vm()->disk).size,
+                     0);
     say_progress(0, 1, 7, 5);
     say_progress(1, 1, 8, 9);
     say_progress(0, 0, 8, 9);
-    assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).copied_size, 7);
-    assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 7);
+    assert_int_equal(
+        snapshot_jobs_progress(world.leader.reconciler->snapshots, &vm()->disk).copied_size, 7);
+    assert_int_equal(snapshot_jobs_progress(world.leader.reconciler->snapshots, &vm()->disk).size,
+                     7);
     (void)report(0, EVENT(ENDED), (struct disk_state){0});
-    assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 0);
+    assert_int_equal(snapshot_jobs_progress(world.leader.reconciler->snapshots, &vm()->disk).size,
+                     0);
 }
 
 TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
@@ -83,7 +89,8 @@ TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
     (void)answer(0, EVENT(SNAPSHOT_TAKEN), 1, NULL);
     (void)told_when_owner(COMMAND_SNAPSHOT_RESTORED, "a");
     say_progress(0, 1, 7, 100);
-    assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 0);
+    assert_int_equal(snapshot_jobs_progress(world.leader.reconciler->snapshots, &vm()->disk).size,
+                     0);
     (void)told_when_owner(COMMAND_RESTART_AUTHORIZED, "");
     generation = vm()->generation;
     for (uint64_t copied = 1; copied <= 100; copied++) {
@@ -91,12 +98,14 @@ TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
         say_progress(0, 1, copied, 100);
         say_progress(1, 1, 200, 200);
         say_progress(0, 0, 200, 200);
-        assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).copied_size,
-                         copied);
+        assert_int_equal(
+            snapshot_jobs_progress(world.leader.reconciler->snapshots, &vm()->disk).copied_size,
+            copied);
     }
     assert_true(vm()->state == VM_LAUNCHING && vm()->generation == generation);
     (void)report(0, EVENT(DISK_OPENED), vm()->disk.state);
-    assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 0);
+    assert_int_equal(snapshot_jobs_progress(world.leader.reconciler->snapshots, &vm()->disk).size,
+                     0);
 }
 
 TEST(after_a_recovery_no_files_are_removed_before_the_node_has_returned_its_labels)
@@ -109,6 +118,6 @@ TEST(after_a_recovery_no_files_are_removed_before_the_node_has_returned_its_labe
     fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_LOCATED, VM));
     fixture_register(&world.core, 0);
     assert_string_equal(told_after(LATER_MS), "");
-    (void)say(0, vm_orders_inventory, &inventory.base);
+    (void)say(0, MESSAGE(VM_INVENTORY), &inventory.base);
     assert_non_null(strstr(told_after(LATER_MS), "tidy@0"));
 }

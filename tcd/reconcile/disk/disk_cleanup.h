@@ -1,0 +1,24 @@
+/*
+ * Has nodes erase deleted disks and stale copies, and passes the disks of a replaced node to its
+ * heir.
+ *
+ * Invariant: files are erased only when the state calls for it, and count as erased only when a
+ * node has reported so for the disk's current generation.
+ */
+#ifndef TCCP_TCD_DISK_CLEANUP_H
+#define TCCP_TCD_DISK_CLEANUP_H
+
+#include "tcd/reconcile/disk/export_jobs.h"
+
+struct disk_cleanup *disk_cleanup_new(struct reconcile_context *context,
+                                      struct export_jobs *exports);
+/* Does the work that no VM has pending: inheritance, and erasing a detached disk. */
+void disk_cleanup_reconcile(struct disk_cleanup *cleanup, const struct disk *disk);
+/* Carries out PENDING_ERASE. */
+void disk_cleanup_erase(struct disk_cleanup *cleanup, const struct disk *disk,
+                        const struct node *node);
+/* Handles DISK_ERASED. The caller has checked the generation. */
+void disk_cleanup_erased(struct disk_cleanup *cleanup, const struct disk *disk,
+                         const struct node *node);
+
+#endif

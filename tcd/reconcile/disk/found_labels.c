@@ -1,0 +1,99 @@
+#include "tcd/reconcile/disk/found_labels.h"
+
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/disk_labels.h"
+
+#include <stdlib.h>
+
+enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature check */
+
+struct found_labels {
+    struct reconcile_context *context;
+    struct vm_search *search;
+    size_t undecided_count; /* of DISK_FOUND proposals */
+};
+
+struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search)
+{
+    struct found_labels *labels = malloc(sizeof *labels);
+
+    ASSERT(labels);
+    *labels = (struct found_labels){.context = context, .search = search};
+    return labels;
+}
+
+static void label_decided(void *argument, enum status status, const struct outcome *outcome)
+{
+    struct found_labels *labels = argument;
+
+    (void)status, (void)outcome;
+    labels->undecided_count--;
+}
+
+static enum status handle_label(struct found_labels *labels, const struct node *node,
+                                struct view bytes, struct refusal *refusal)
+{
+    const struct registry *registry = context_registry(labels->context);
+    const struct authority *authority = labels->context->keyring->authority;
+    OWN(signed_message) struct signed_message message = {{0}, {0}};
+    OWN(public_key) struct public_key *tc_sign = NULL;
+    OWN(command) struct command *command = NULL;
+    struct sighting *sighting;
+    bool is_new;
+
+    TRY(signed_message_parse(SIGNED_DISK_LABEL, bytes, &message, refusal));
+    TRY(command_decode(bytes_view(&message.document), &command));
+    if (command->kind != COMMAND_DISK_FOUND) {
+        return STATUS_MALFORMED;
+    }
+    /* Most labels repeat what the state knows, and are dropped without the cost of a check. */
+    is_new = disk_label_is_news(registry, &command->disk_found);
+    sighting = vm_search_sighting(labels->search, &command->disk_found.id, node);
+    if (!is_new && !sighting) {
+        return STATUS_OK;
+    }
+    TRY(public_key_parse(authority_tc_sign_public(authority), &tc_sign));
+    TRY(document_signature_check(SIGNED_DISK_LABEL, authority_scope(authority),
+                                 bytes_view(&message.document), bytes_view(&message.signature),
+                                 tc_sign, refusal));
+    if (sighting) {
+        sighting->hardware = command->disk_found.hardware;
+        sighting->disk_writer = command->disk_found.state.writer;
+    }
+    if (is_new) {
+        log_event(LOG_NOTICE, "disk-found", "disk=%s node=%s",
+                  hex_short(digest_view(&command->disk_found.id)).text, node->name.text);
+        registry_rest_on_node(node, &command->rests);
+        labels->undecided_count++;
+        consensus_propose(labels->context->consensus, command, label_decided, labels);
+    }
+    return STATUS_OK;
+}
+
+void found_labels_receive(struct found_labels *labels, const struct node *node,
+                          const Tccp__VmInventory *inventory)
+{
+    struct refusal refusal = {0};
+    size_t refused = 0;
+
+    if (registry_level(context_registry(labels->context)) < LEVEL_DISK_RESCUE) {
+        return;
+    }
+    for (size_t i = 0; i < inventory->n_labels && i < LABEL_COUNT_MAX; i++) {
+        refused +=
+            handle_label(labels, node, protobuf_view(inventory->labels[i]), &refusal) != STATUS_OK;
+    }
+    if (refused > 0) {
+        log_event(LOG_WARNING, "labels-refused", "node=%s count=%zu detail=\"%s\"", node->name.text,
+                  refused, refusal.detail);
+    }
+}
+
+bool found_labels_are_awaited(const struct found_labels *labels, const struct node *node)
+{
+    return registry_perimeter(context_registry(labels->context))->era > 0 &&
+           (!vm_search_has_inventory(labels->search, node) || labels->undecided_count > 0);
+}

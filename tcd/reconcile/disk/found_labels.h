@@ -1,0 +1,19 @@
+/*
+ * Handles the disk labels that nodes return after a recovery (tcd/core/disk/disk_labels.h). A label
+ * is an encoded COMMAND_DISK_FOUND.
+ *
+ * Invariant: a label has no effect before the coordinator's own signature on it is verified.
+ */
+#ifndef TCCP_TCD_FOUND_LABELS_H
+#define TCCP_TCD_FOUND_LABELS_H
+
+#include "tcd/reconcile/inventory/vm_search.h"
+
+struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search);
+/* Call it after the inventory's copies have been handled. */
+void found_labels_receive(struct found_labels *labels, const struct node *node,
+                          const Tccp__VmInventory *inventory);
+/* Whether the node may have snapshots that the state has yet to learn from its labels. */
+bool found_labels_are_awaited(const struct found_labels *labels, const struct node *node);
+
+#endif

@@ -1,0 +1,399 @@
+#include "tcd/reconcile/reconciler.h"
+
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/index.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/suspension.h"
+#include "tcd/reconcile/base/record_map.h"
+#include "tcd/reconcile/base/throttle.h"
+#include "tcd/reconcile/disk/checkpoints.h"
+#include "tcd/reconcile/disk/disk_cleanup.h"
+#include "tcd/reconcile/disk/disk_commands.h"
+#include "tcd/reconcile/disk/export_jobs.h"
+#include "tcd/reconcile/disk/found_labels.h"
+#include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/fence/fencing.h"
+#include "tcd/reconcile/health/health_checks.h"
+#include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/image/image_search.h"
+#include "tcd/reconcile/inventory/listed_copies.h"
+#include "tcd/reconcile/inventory/unknown_vms.h"
+#include "tcd/reconcile/inventory/vm_search.h"
+#include "tcd/reconcile/key/key_release.h"
+#include "tcd/reconcile/key/launch_proofs.h"
+#include "tcd/reconcile/migration/migrations.h"
+#include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/vm/grants.h"
+#include "tcd/reconcile/vm/guest_control.h"
+
+#include <stdlib.h>
+
+/* To whom KEY_REISSUED released the key, and what for, the state says. */
+static enum order_purpose reissue_purpose(const struct vm *vm)
+{
+    if (vm->state == VM_MIGRATING) {
+        return ORDER_MIGRATE;
+    }
+    return vm->state == VM_LAUNCHING ? ORDER_LAUNCH : ORDER_READOPT;
+}
+
+static void on_decided(void *argument, const struct digest *id, enum command_kind kind,
+                       enum status status, const struct outcome *outcome)
+{
+    struct reconciler *reconciler = argument;
+    const struct registry *registry = context_registry(reconciler->context);
+    const struct vm *vm = registry_vm(registry, id);
+
+    if (kind == COMMAND_RESTART_AUTHORIZED) {
+        fencing_restart_decided(reconciler->fencing);
+    }
+    if (status != STATUS_OK || outcome->verdict != REFUSAL_NONE || !vm) {
+        log_event(LOG_INFO, "vm-command-refused", "vm=%s kind=%s reason=\"%s\"",
+                  hex_short(digest_view(id)).text, command_kind_name(kind),
+                  outcome ? refusal_name(outcome->verdict) : status_text(status));
+        return;
+    }
+    /* This only records a fact, so the grant that is on its way must not be sent again. */
+    if (kind == COMMAND_VM_CPU_REPORTED) {
+        return;
+    }
+    /* Whatever is to be decided now has not been proposed yet, and nobody was told of it. */
+    throttle_set(reconciler->throttle, vm, THROTTLE_PROPOSAL, 0);
+    if (kind != COMMAND_MIGRATION_REPORTED) {
+        throttle_set(reconciler->throttle, vm, THROTTLE_MESSAGE, 0);
+        throttle_set(reconciler->throttle, vm, THROTTLE_DESTINATION, 0);
+    }
+    if (kind == COMMAND_KEY_REISSUED) {
+        key_release_begin(reconciler->keys, id, reissue_purpose(vm));
+    } else if (kind == COMMAND_MIGRATION_AUTHORIZED) {
+        key_release_begin(reconciler->keys, id, ORDER_MIGRATE);
+    } else if (kind == COMMAND_RESTART_AUTHORIZED) {
+        log_event(LOG_NOTICE, "vm-restarted", "vm=%s generation=%llu detail=\"%s\"",
+                  hex_short(digest_view(&vm->id)).text, (unsigned long long)vm->generation,
+                  vm->detail);
+        if (!suspension_is_saved(vm)) {
+            fencing_back_off(reconciler->fencing, vm);
+        }
+        key_release_begin(reconciler->keys, id, ORDER_LAUNCH);
+        fencing_restart_next(reconciler->fencing);
+    } else if (kind == COMMAND_VM_READOPTED || kind == COMMAND_OWNERSHIP_REVERTED) {
+        key_release_begin(reconciler->keys, id, ORDER_READOPT);
+    } else if (kind == COMMAND_GRANT_ISSUED) {
+        grants_issued(reconciler->grants, vm);
+    } else if (kind == COMMAND_MIGRATION_DONE || kind == COMMAND_MIGRATION_ABORTED) {
+        migrations_send_decision(reconciler->context, vm);
+    } else if (kind == COMMAND_SNAPSHOT_TAKEN || kind == COMMAND_DISK_TIDIED) {
+        disk_commands_send_labels(reconciler->context, vm,
+                                  snapshots_holder(registry, &vm->disk, vm->owner.node));
+    }
+    reconciler_visit(reconciler, id);
+}
+
+static void carry_out(struct reconciler *reconciler, const struct pending *pending)
+{
+    const struct vm *vm = pending->vm;
+    const struct node *node = pending->node;
+
+    schedule_visit(&reconciler->context->schedule, &vm->id, reconciler->context->now_ms);
+    switch (pending->kind) {
+    case PENDING_GRANT:
+        grants_issue(reconciler->grants, vm, node);
+        break;
+    case PENDING_LAUNCH:
+        grants_launch(reconciler->grants, vm, node);
+        break;
+    case PENDING_RESUME:
+        grants_resume(reconciler->grants, vm, node);
+        break;
+    case PENDING_WITHDRAW:
+        grants_withdraw(reconciler->grants, vm, node);
+        break;
+    case PENDING_PAUSE:
+        grants_pause(reconciler->grants, vm, node);
+        break;
+    case PENDING_DESTROY:
+        grants_destroy_copy(reconciler->grants, vm, node);
+        break;
+    case PENDING_STOP:
+        guest_control_stop(reconciler->guests, vm, node);
+        break;
+    case PENDING_SUSPEND:
+        guest_control_suspend(reconciler->guests, vm, node);
+        break;
+    case PENDING_FENCE:
+        fencing_fence(reconciler->fencing, vm, node);
+        break;
+    case PENDING_REVERT:
+        fencing_revert(reconciler->fencing, vm, node);
+        break;
+    case PENDING_RESTART:
+        fencing_restart(reconciler->fencing, vm, node);
+        break;
+    case PENDING_READOPT:
+        listed_copies_readopt(reconciler->copies, vm, node);
+        break;
+    case PENDING_EVACUATE:
+        migrations_evacuate(reconciler->migrations, vm, node);
+        break;
+    case PENDING_TICKET_SOURCE:
+        migrations_drive_source(reconciler->migrations, vm, node);
+        break;
+    case PENDING_TICKET_DESTINATION:
+        migrations_drive_destination(reconciler->migrations, vm, node);
+        break;
+    case PENDING_DONE:
+        migrations_complete(reconciler->migrations, vm);
+        break;
+    case PENDING_ABORT:
+        migrations_abort(reconciler->migrations, vm);
+        break;
+    case PENDING_ERASE:
+        disk_cleanup_erase(reconciler->cleanup, pending->disk, node);
+        break;
+    case PENDING_SNAPSHOT:
+        snapshot_jobs_start(reconciler->snapshots, pending->disk, node);
+        break;
+    case PENDING_ASSIGN:
+        snapshot_jobs_assign(reconciler->snapshots, pending->disk, node);
+        break;
+    case PENDING_TIDY:
+        snapshot_jobs_collect(reconciler->snapshots, pending->disk, node);
+        break;
+    case PENDING_KIND_COUNT:
+        break;
+    }
+}
+
+/* Returns when the VM is due again. */
+static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
+{
+    struct pending pending[PENDING_COUNT_MAX];
+    size_t count = pending_of_vm(context_registry(reconciler->context), vm, pending);
+    bool is_busy = count > 0;
+    uint64_t health_due_ms;
+
+    for (size_t i = 0; i < count; i++) {
+        carry_out(reconciler, &pending[i]);
+    }
+    is_busy |= guest_control_reconcile(reconciler->guests, vm);
+    health_due_ms = health_checks_reconcile(reconciler->health, vm);
+    is_busy |= vm_search_reconcile(reconciler->search, vm);
+    is_busy |= key_release_confirm_run(reconciler->keys, vm);
+    return is_busy ? reconciler->context->now_ms : health_due_ms;
+}
+
+void reconciler_visit(struct reconciler *reconciler, const struct digest *vm_id)
+{
+    const struct vm *vm = registry_vm(context_registry(reconciler->context), vm_id);
+
+    reconciler->context->now_ms = reconciler->context->clock_ms();
+    if (vm && consensus_leads(reconciler->context->consensus)) {
+        schedule_visit(&reconciler->context->schedule, &vm->id, reconcile_vm(reconciler, vm));
+    }
+}
+
+static void visit_now(void *reconciler, const struct digest *vm)
+{
+    reconciler_visit(reconciler, vm);
+}
+
+/* It is deleted, and none of its files are left to erase. */
+static bool disk_is_gone(const struct disk *disk)
+{
+    return disk_is_deleted(disk) && !disk->is_to_erase && disk->leftover_count == 0;
+}
+
+static uint64_t visit_scheduled(void *argument, const struct digest *id)
+{
+    struct reconciler *reconciler = argument;
+    const struct vm *vm = registry_vm(context_registry(reconciler->context), id);
+    const uint64_t due_ms = vm ? reconcile_vm(reconciler, vm) : AGENDA_NEVER;
+    const struct disk *disk;
+
+    if (!vm || disk_is_gone(&vm->disk)) {
+        record_maps_forget(reconciler->context, RECORD_PER_VM, id);
+    }
+    disk = registry_disk(context_registry(reconciler->context), id);
+    if (!disk || disk_is_gone(disk)) {
+        record_maps_forget(reconciler->context, RECORD_PER_DISK, id);
+    } else {
+        disk_cleanup_reconcile(reconciler->cleanup, disk);
+    }
+    return due_ms;
+}
+
+void reconciler_tick(struct reconciler *reconciler, uint64_t now_ms)
+{
+    reconciler->context->now_ms = now_ms;
+    vm_search_tick(reconciler->search);
+    schedule_tick(&reconciler->context->schedule, context_registry(reconciler->context), now_ms);
+    checkpoints_tick(reconciler->checkpoints);
+    host_reports_tick(reconciler->hosts);
+    image_search_tick(reconciler->images);
+}
+
+/* --- connections to nodes --- */
+
+/* Is there anything about this VM that the node at this place has yet to hear, or to be heard of?
+ */
+static bool is_unfinished(const struct reconciler *reconciler, const struct vm *vm)
+{
+    const struct registry *registry = context_registry(reconciler->context);
+    struct pending pending[PENDING_COUNT_MAX];
+    size_t count;
+
+    if (vm->state == VM_MIGRATING || (vm->state == VM_RESUMING && vm->last_migration != 0)) {
+        return true;
+    }
+    /* The answer does not depend on the search: a running VM is either evacuated or paused. */
+    if (vm->peer.node == 0 && pending_seeks_place(registry, vm)) {
+        return vm->state == VM_RUNNING;
+    }
+    count = pending_of_vm(registry, vm, pending);
+    for (size_t i = 0; i < count; i++) {
+        if (pending[i].kind == PENDING_STOP || pending[i].kind == PENDING_WITHDRAW ||
+            pending[i].kind == PENDING_EVACUATE || pending[i].kind == PENDING_DESTROY ||
+            (pending[i].kind == PENDING_PAUSE && !grants_is_paused(reconciler->grants, vm))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A quarantined or revoked node stays connected while its VMs' policies call for commands. */
+static bool needs_connection(void *argument, uint64_t registration)
+{
+    const struct reconciler *reconciler = argument;
+    const struct registry *registry = context_registry(reconciler->context);
+    const struct node *node = registry_node_by_registration(registry, registration);
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    if (!node || node->standing == NODE_GOOD || !node->registration.live) {
+        return false;
+    }
+    while ((vm = registry_node_vm_next(registry, node->id, &cursor))) {
+        if ((vm->owner.registration == registration || vm->peer.registration == registration) &&
+            is_unfinished(reconciler, vm)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool on_message(void *reconciler, const struct node *node, Tccp__NodeMessageKind kind,
+                       struct view payload)
+{
+    return node_messages_dispatch(reconciler, node, kind, payload);
+}
+
+static void on_resumed(void *reconciler, const struct node *node)
+{
+    grants_node_reconnected(((struct reconciler *)reconciler)->grants, node);
+}
+
+static void resend_grant(void *reconciler, const struct vm *vm)
+{
+    grants_resend(((struct reconciler *)reconciler)->grants, vm);
+}
+
+struct node_vm_callbacks reconciler_callbacks(struct reconciler *reconciler)
+{
+    return (struct node_vm_callbacks){
+        .on_message = on_message,
+        .on_resumed = on_resumed,
+        .needs_connection = needs_connection,
+        .argument = reconciler,
+    };
+}
+
+/* --- the parts --- */
+
+struct reconciler *reconciler_new(const struct reconciler_config *config)
+{
+    struct reconciler *self = malloc(sizeof *self);
+    struct reconcile_context *context = malloc(sizeof *context);
+
+    ASSERT(self && context);
+    *context = (struct reconcile_context){.consensus = config->consensus,
+                                          .keyring = config->keyring,
+                                          .nodes = config->nodes,
+                                          .clock_ms = config->now_ms,
+                                          .visit = visit_now,
+                                          .on_decided = on_decided,
+                                          .argument = self};
+    schedule_init(&context->schedule, &(struct schedule_callbacks){visit_scheduled, resend_grant,
+                                                                   config->now_ms, self});
+    *self = (struct reconciler){.context = context, .tokens = config->tokens};
+    self->throttle = throttle_new(context);
+    self->keys = key_release_new(context, self->throttle);
+    self->proofs = launch_proofs_new(context, self->keys);
+    self->fencing = fencing_new(context, self->throttle, self->keys);
+    self->unknown = unknown_vms_new(context);
+    self->copies = listed_copies_new(context, self->unknown);
+    self->search = vm_search_new(context, self->throttle, self->copies);
+    self->images = image_searches_new(context);
+    self->labels = found_labels_new(context, self->search);
+    self->exports = export_jobs_new(context, config->store_logins);
+    self->snapshots = snapshot_jobs_new(context, self->labels, self->exports);
+    self->cleanup = disk_cleanup_new(context, self->exports);
+    self->checkpoints = checkpoints_new(context);
+    self->hosts = host_reports_new(context);
+    self->migrations =
+        migrations_new(context, self->throttle, self->keys, self->snapshots, config->leases);
+    self->grants = grants_new(context, self->throttle, self->keys);
+    self->guests = guest_control_new(context);
+    self->health = health_checks_new(context, self->migrations);
+    return self;
+}
+
+/* Callers that wait get the status. Afterwards no part owns any memory but its own struct. */
+static void parts_clear(struct reconciler *reconciler, enum status status)
+{
+    record_maps_clear(reconciler->context, status);
+    checkpoints_clear(reconciler->checkpoints);
+    fencing_clear(reconciler->fencing);
+    schedule_clear(&reconciler->context->schedule);
+    unknown_vms_clear(reconciler->unknown);
+    host_reports_clear(reconciler->hosts, status);
+    image_search_clear(reconciler->images, status);
+    vm_search_clear(reconciler->search);
+}
+
+void reconciler_reset(struct reconciler *reconciler, uint64_t now_ms)
+{
+    parts_clear(reconciler, STATUS_NOT_LEADER);
+    reconciler->context->now_ms = now_ms;
+}
+
+void reconciler_free(struct reconciler *reconciler)
+{
+    if (!reconciler) {
+        return;
+    }
+    parts_clear(reconciler, STATUS_BUSY);
+    record_maps_free(reconciler->context);
+    free(reconciler->throttle);
+    free(reconciler->keys);
+    free(reconciler->proofs);
+    free(reconciler->fencing);
+    free(reconciler->unknown);
+    free(reconciler->copies);
+    free(reconciler->search);
+    free(reconciler->images);
+    free(reconciler->labels);
+    free(reconciler->exports);
+    free(reconciler->snapshots);
+    free(reconciler->cleanup);
+    free(reconciler->checkpoints);
+    free(reconciler->hosts);
+    free(reconciler->migrations);
+    free(reconciler->grants);
+    free(reconciler->guests);
+    free(reconciler->health);
+    free(reconciler->context);
+    free(reconciler);
+}

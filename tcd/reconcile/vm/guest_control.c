@@ -1,0 +1,335 @@
+#include "tcd/reconcile/vm/guest_control.h"
+
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/reconcile/base/record_map.h"
+#include "tcd/reconcile/disk/disk_commands.h"
+
+#include <stdlib.h>
+
+enum { GUEST_STATUS_SIZE_MAX = 8192, REPEAT_MS = 2000, PROPOSE_AGAIN_MS = 200 };
+
+enum { GUEST_PROBLEM_LENGTH_MAX = 200 };
+
+struct disk_sighting {
+    struct digest id;
+    uint64_t size;
+    char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
+};
+
+/* What the owner's node said last of a guest, and what it was told. */
+struct guest_record {
+    struct digest vm;
+    uint64_t start_generation, generation; /* that it is about */
+    uint64_t allow_number, panicked_at_s;
+    const char *boot; /* as in struct guest_condition */
+    struct bytes last_words;
+    char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
+    unsigned disk_count;
+    struct disk_sighting *disks; /* the first, then the second ones that its node holds */
+    struct last_attempt sent_allow, sent_reboot, sent_stop, sent_suspend, sent_disks;
+    uint64_t rebooted_ms; /* when that was proposed last */
+};
+
+static void record_finalize(void *argument, UNUSED enum status status)
+{
+    struct guest_record *record = argument;
+
+    bytes_free(&record->last_words);
+    free(record->disks);
+}
+
+struct guest_control {
+    struct reconcile_context *context;
+    struct record_map *records;
+};
+
+struct guest_control *guest_control_new(struct reconcile_context *context)
+{
+    struct guest_control *guests = malloc(sizeof *guests);
+
+    ASSERT(guests);
+    *guests = (struct guest_control){.context = context};
+    guests->records =
+        record_map_new(context, RECORD_PER_VM, sizeof(struct guest_record), record_finalize);
+    return guests;
+}
+
+static struct guest_record *record_get(struct guest_control *guests, const struct digest *vm)
+{
+    return record_map_get(guests->records, vm);
+}
+
+/* Of its present run; NULL where its node has said nothing of that. */
+static const struct guest_record *record_of(const struct guest_control *guests, const struct vm *vm)
+{
+    const struct guest_record *record = record_map_find(guests->records, &vm->id);
+
+    return record && record->start_generation == vm->start_generation ? record : NULL;
+}
+
+/* One that is paused gets it with the order that lets it go on; so does one that was never changed.
+ */
+static bool is_allow_pending(const struct vm *vm, const struct guest_record *record)
+{
+    return vm->guest.allow_number > 0 && !vm_has_ended(vm) && vm->state != VM_PAUSED &&
+           !(record && record->generation == vm->generation &&
+             record->allow_number == vm->guest.allow_number);
+}
+
+static struct disk_in_guest disk_in_guest_of(const struct guest_record *record,
+                                             const struct disk *disk)
+{
+    for (unsigned i = 0; record && i < record->disk_count; i++) {
+        if (digest_equal(&record->disks[i].id, &disk->id)) {
+            return (struct disk_in_guest){record->disks[i].size, record->disks[i].problem};
+        }
+    }
+    return (struct disk_in_guest){0, ""};
+}
+
+/* Its node holds other disks than the state has attached, or smaller ones. One that does not run
+ * yet is told before its grant. */
+static bool are_disks_pending(const struct vm *vm, const struct guest_record *record)
+{
+    if (!vm_disk_lasts(vm) || vm->state != VM_RUNNING || vm->granted_generation != vm->generation) {
+        return false;
+    }
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i];
+
+        if (disk->is_opening || disk_in_guest_of(record, disk).size < disk->size) {
+            return true;
+        }
+    }
+    return !record || record->disk_count != vm->disk_count;
+}
+
+struct disk_in_guest guest_control_disk(const struct guest_control *guests, const struct disk *disk)
+{
+    const struct vm *vm = disk->vm;
+    const bool is_in_use = vm && !vm_has_ended(vm) && !disk_is_being_attached(disk);
+
+    return disk_in_guest_of(is_in_use ? record_of(guests, vm) : NULL, disk);
+}
+
+struct guest_condition guest_control_condition(const struct guest_control *guests,
+                                               const struct vm *vm)
+{
+    const struct guest_record *record = vm->state != VM_DELETED ? record_of(guests, vm) : NULL;
+
+    return (struct guest_condition){
+        .is_allow_pending = is_allow_pending(vm, record),
+        .panicked_at_s = record ? record->panicked_at_s : 0,
+        .problem = record && !vm_has_ended(vm) ? record->problem : "",
+        .boot = record && vm->state == VM_RUNNING ? record->boot : NULL,
+        .last_words = bytes_view(record && vm->guest.last_words.size == 0 ? &record->last_words
+                                                                          : &vm->guest.last_words),
+    };
+}
+
+/* --- to the node --- */
+
+static void command_send(struct guest_control *guests, const struct vm *vm, const struct node *node,
+                         struct last_attempt *sent, uint64_t number, Tccp__VmCommand *message)
+{
+    if (context_reaches(guests->context, node) &&
+        context_is_due_for(guests->context, vm->generation, sent, number, REPEAT_MS)) {
+        message->generation = vm->generation;
+        (void)context_send_command(guests->context, &vm->id, node, message);
+    }
+}
+
+void guest_control_stop(struct guest_control *guests, const struct vm *vm, const struct node *node)
+{
+    struct guest_record *record = record_get(guests, &vm->id);
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+
+    message.action = TCCP__VM_ACTION__VM_ACTION_STOP;
+    message.grace_ms = pending_stop_grace_ms(vm, node);
+    command_send(guests, vm, node, &record->sent_stop, message.grace_ms, &message);
+}
+
+void guest_control_suspend(struct guest_control *guests, const struct vm *vm,
+                           const struct node *node)
+{
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+
+    message.action = TCCP__VM_ACTION__VM_ACTION_SUSPEND;
+    command_send(guests, vm, node, &record_get(guests, &vm->id)->sent_suspend, 0, &message);
+}
+
+/* Another whenever a disk comes, goes, is opened or grows: its node then hears of that at once. */
+static uint64_t disks_fingerprint(const struct vm *vm)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        const struct disk *disk = vm->disks[i];
+
+        sum += disk->size + 2 * disk_generation(disk) + disk->is_opening;
+    }
+    return sum;
+}
+
+static void disks_send(struct guest_control *guests, const struct vm *vm, const struct node *node,
+                       struct guest_record *record)
+{
+    if (context_reaches(guests->context, node) &&
+        context_is_due_for(guests->context, vm->generation, &record->sent_disks,
+                           disks_fingerprint(vm), REPEAT_MS)) {
+        (void)disk_commands_send_all(guests->context, vm, node);
+    }
+}
+
+bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm)
+{
+    const struct vm_guest *guest = &vm->guest;
+    Tccp__VmCommand allow = TCCP__VM_COMMAND__INIT, reboot = TCCP__VM_COMMAND__INIT;
+    const struct node *node;
+    struct guest_record *record;
+
+    if ((guest->allow_number == 0 && !guest->reboot_requested && !vm_disk_lasts(vm)) ||
+        vm->state == VM_LAUNCHING || vm_has_ended(vm)) {
+        return false;
+    }
+    node = registry_node(context_registry(guests->context), vm->owner.node);
+    if (!node->registration.live || node->registration.id != vm->owner.registration) {
+        return false;
+    }
+    if (!guest->reboot_requested && !is_allow_pending(vm, record_of(guests, vm)) &&
+        !are_disks_pending(vm, record_of(guests, vm))) {
+        return false;
+    }
+    if (!context_reaches(guests->context, node)) {
+        return true;
+    }
+    record = record_get(guests, &vm->id);
+    if (is_allow_pending(vm, record_of(guests, vm))) {
+        allow.action = TCCP__VM_ACTION__VM_ACTION_ALLOW;
+        allow.number = guest->allow_number;
+        allow.allow = guest->allow;
+        command_send(guests, vm, node, &record->sent_allow, allow.number, &allow);
+    }
+    if (are_disks_pending(vm, record_of(guests, vm))) {
+        disks_send(guests, vm, node, record);
+    }
+    if (guest->reboot_requested && vm->state == VM_RUNNING) {
+        reboot.action = TCCP__VM_ACTION__VM_ACTION_REBOOT;
+        reboot.number = guest->reboot_number;
+        reboot.grace_ms = guest->reboot_grace_ms;
+        command_send(guests, vm, node, &record->sent_reboot, reboot.number, &reboot);
+    }
+    return true;
+}
+
+/* --- from the node --- */
+
+/* For people's terminals, and from outside. */
+static void problem_copy(const char *source, char problem[GUEST_PROBLEM_LENGTH_MAX + 1])
+{
+    size_t length = 0;
+
+    for (; source[length] && length < GUEST_PROBLEM_LENGTH_MAX; length++) {
+        problem[length] = source[length] >= ' ' && source[length] <= '~' ? source[length] : '?';
+    }
+    problem[length] = '\0';
+}
+
+static void disks_update(const struct vm *vm, const Tccp__GuestStatus *message,
+                         struct guest_record *record)
+{
+    free(record->disks);
+    record->disks = calloc(1 + message->n_second_disks, sizeof *record->disks);
+    ASSERT(record->disks);
+    record->disks[0] = (struct disk_sighting){.id = vm->id, .size = message->disk_size};
+    problem_copy(message->disk_problem, record->disks[0].problem);
+    record->disk_count = 1;
+    for (size_t i = 0; i < message->n_second_disks; i++) {
+        const Tccp__SecondDiskStatus *item = message->second_disks[i];
+        struct disk_sighting *sighting = &record->disks[record->disk_count];
+
+        if (digest_of_view(protobuf_view(item->id), &sighting->id) == STATUS_OK) {
+            sighting->size = item->size;
+            problem_copy(item->problem, sighting->problem);
+            record->disk_count++;
+        }
+    }
+}
+
+/* A newer node may report a condition that this version does not know. */
+static const char *boot_condition_name(Tccp__BootCondition condition)
+{
+    if (condition == TCCP__BOOT_CONDITION__BOOT_CONDITION_RESET_LOOP) {
+        return "reset-loop";
+    }
+    return condition == TCCP__BOOT_CONDITION__BOOT_CONDITION_SILENT ? "silent" : NULL;
+}
+
+static void record_update(const struct vm *vm, const Tccp__GuestStatus *message,
+                          struct guest_record *record)
+{
+    if (record->start_generation != vm->start_generation) {
+        record->start_generation = vm->start_generation;
+        record->panicked_at_s = 0;
+        bytes_free(&record->last_words);
+    }
+    record->generation = message->generation;
+    record->allow_number = message->allow_number;
+    record->boot = boot_condition_name(message->boot_condition);
+    problem_copy(message->problem, record->problem);
+    disks_update(vm, message, record);
+    /* A node to which it has moved knows nothing of an earlier panic. */
+    if (message->panicked_at_s != 0) {
+        record->panicked_at_s = message->panicked_at_s;
+        bytes_free(&record->last_words);
+        ASSERT(message->last_words.len == 0 ||
+               bytes_copy(protobuf_view(message->last_words), &record->last_words) == STATUS_OK);
+    }
+}
+
+/* NULL unless the node may say so of it. */
+static const struct vm *subject_of(const struct guest_control *guests, const struct node *node,
+                                   const Tccp__GuestStatus *message)
+{
+    const struct vm *vm = NULL;
+    struct digest id;
+
+    if (message && message->last_words.len <= CORE_LAST_WORDS_SIZE_MAX &&
+        message->n_second_disks <= SECOND_DISK_COUNT_MAX &&
+        digest_of_view(protobuf_view(message->vm), &id) == STATUS_OK) {
+        vm = registry_vm(context_registry(guests->context), &id);
+    }
+    return vm && vm_has_setup(vm) && !vm_has_ended(vm) &&
+                   vm->owner.registration == node->registration.id &&
+                   message->generation >= vm->start_generation &&
+                   message->generation <= vm->generation
+               ? vm
+               : NULL;
+}
+
+void guest_control_receive(struct guest_control *guests, const struct node *node,
+                           struct view message)
+{
+    Tccp__GuestStatus *status = (Tccp__GuestStatus *)protobuf_unpack(
+        &tccp__guest_status__descriptor, message, GUEST_STATUS_SIZE_MAX);
+    const struct vm *vm = subject_of(guests, node, status);
+    struct guest_record *record = vm ? record_get(guests, &vm->id) : NULL;
+
+    if (vm) {
+        record_update(vm, status, record);
+    } else {
+        /* The destination of a migration speaks before it is the owner. */
+        log_event(LOG_DEBUG, "guest-status-ignored", "node=%s", node->name.text);
+    }
+    if (vm && vm->guest.reboot_requested && status->reboot_number == vm->guest.reboot_number &&
+        context_is_due(guests->context, &record->rebooted_ms, PROPOSE_AGAIN_MS)) {
+        context_propose(guests->context, vm, node,
+                        &(struct command){.kind = COMMAND_VM_REBOOTED,
+                                          .vm = {.reboot_number = status->reboot_number}});
+    }
+    if (status) {
+        tccp__guest_status__free_unpacked(status, NULL);
+    }
+}
