@@ -83,6 +83,7 @@ include tcd/local.mk
 include nodeagent/local.mk
 include cli/local.mk
 include appliance/local.mk
+include demo/local.mk
 include tests/local.mk
 include fuzz/local.mk
 include packaging/local.mk
@@ -123,7 +124,7 @@ check-unit:
 	+@bash -o pipefail -c '"$$@" | grep -v "^PASS: "' $@ $(call unit_make,2) TESTS='$(UNIT_QUICK)' check-TESTS
 
 # Prints our C sources and headers, relative to the top of the source tree.
-find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli appliance tests fuzz bench -type f -name '*.[ch]'
+find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli appliance demo tests fuzz bench -type f -name '*.[ch]'
 
 format:
 	$(find_c_files) | xargs -n 100 -P $(CORES) clang-format -i

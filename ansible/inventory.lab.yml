@@ -1,5 +1,5 @@
 ---
-# A development perimeter on the hosts of `tests/lab/lab up tc1 tc2 tc3 n1 n2`.
+# A development perimeter on the hosts of `lab/lab up tc1 tc2 tc3 n1 n2`.
 all:
   vars:
     ansible_user: root

@@ -10,12 +10,12 @@
 #   quantile FRACTION               of the numbers on standard input
 # shellcheck shell=bash disable=SC2154  # top and answer are the caller's
 
-# shellcheck source=tests/support/processes.sh
-. "$top/tests/support/processes.sh"
-# shellcheck source=tests/support/swtpm.sh
-. "$top/tests/support/swtpm.sh"
-# shellcheck source=tests/support/perimeter.sh
-. "$top/tests/support/perimeter.sh"
+# shellcheck source=demo/processes.sh
+. "$top/demo/processes.sh"
+# shellcheck source=demo/swtpm.sh
+. "$top/demo/swtpm.sh"
+# shellcheck source=demo/perimeter.sh
+. "$top/demo/perimeter.sh"
 
 programs=$top/build
 keep=

@@ -14,7 +14,7 @@ dist_sysusers_DATA += packaging/systemd/tccp-web.sysusers.conf
 dist_man_MANS += docs/man/tccp-web.1 docs/man/tccp-web.conf.5
 endif
 
-dist_sbin_SCRIPTS = packaging/openstack/tccp-placement
+dist_sbin_SCRIPTS = placement/tccp-placement
 SYSTEMD_UNITS += packaging/systemd/tccp-placement.service
 dist_sysusers_DATA += packaging/systemd/tccp-placement.sysusers.conf
 dist_man_MANS += docs/man/tccp-placement.8

@@ -9,7 +9,7 @@ check_LIBRARIES += tests/support/libswtpm.a
 tests_support_libswtpm_a_SOURCES = \
 	%D%/support/tpm/swtpm.c %D%/support/tpm/swtpm.h %D%/support/tpm/tpm_commands.c \
 	%D%/support/tpm/tpm_relay.c %D%/support/tpm/tpm_relay.h
-tests_support_libswtpm_a_CPPFLAGS = $(AM_CPPFLAGS) -DSWTPM_SCRIPT='"$(abs_top_srcdir)/tests/support/swtpm.sh"'
+tests_support_libswtpm_a_CPPFLAGS = $(AM_CPPFLAGS) -DSWTPM_SCRIPT='"$(abs_top_srcdir)/demo/swtpm.sh"'
 LINK_SWTPM = tests/support/libswtpm.a $(LINK_TEST)
 
 # Connections in tests: identities, what joins them, and both ends. Link it before LINK_NET.

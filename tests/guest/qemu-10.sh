@@ -8,8 +8,8 @@
 # The packages are unpacked once, into the build directory or into $TCCP_QEMU_10_ROOT. They include no UEFI firmware.
 # shellcheck shell=bash
 
-# shellcheck source=tests/guest/debian.sh
-. "$TOP_SRCDIR/tests/guest/debian.sh"
+# shellcheck source=guest/debian.sh
+. "$TOP_SRCDIR/guest/debian.sh"
 
 # QEMU's sandbox sees only /usr. Every Debian system has this directory, and no test needs its contents.
 qemu_10_prefix=/usr/games

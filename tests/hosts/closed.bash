@@ -6,17 +6,17 @@ bats_require_minimum_version 1.5.0
 TCCP_TEST_TMP=${TCCP_TEST_TMP:-/tmp}
 # shellcheck source=tests/system/support.bash
 . "$TOP_SRCDIR/tests/system/support.bash"
-# shellcheck source=tests/support/store_server.sh
-. "$TOP_SRCDIR/tests/support/store_server.sh"
-# shellcheck source=tests/hosts/closed.sh
-. "$TOP_SRCDIR/tests/hosts/closed.sh"
+# shellcheck source=demo/store_server.sh
+. "$TOP_SRCDIR/demo/store_server.sh"
+# shellcheck source=demo/closed.sh
+. "$TOP_SRCDIR/demo/closed.sh"
 
 # closed_begin MEMBERS NODES, for setup_file.
 closed_begin()
 {
     perimeter_begin
     [ "$(id -u)" = 0 ] || return 0
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$programs/tests/guest/demo"
+    outside "$TOP_SRCDIR/guest/build-guest" "$programs/guest/demo"
     closed_site "$@"
 }
 

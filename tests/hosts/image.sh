@@ -17,8 +17,8 @@
 # shellcheck shell=bash disable=SC2154  # programs is the caller's
 
 host_source=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/guest/kernel-options
-. "$host_source/../guest/kernel-options"
+# shellcheck source=guest/kernel-options
+. "$host_source/../../guest/kernel-options"
 host_modules=(virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk failover
     net_failover virtio_net)
 # An emulated processor virtualizes as AMD's do.
@@ -73,7 +73,7 @@ host_files()
     (
         flock 9
         [ -s "$files/modules/sch_tbf.ko" ] ||
-            "$host_source/../guest/fetch-kernel" "$files" "${host_modules[@]}" "${host_kvm_modules[@]}" \
+            "$host_source/../../guest/fetch-kernel" "$files" "${host_modules[@]}" "${host_kvm_modules[@]}" \
                 "${host_nfs_modules[@]}" sch_tbf || exit 1
         # Debian's test key: the snakeoil variables have it as PK, KEK and db. Its passphrase is public.
         [ -s "$files/snakeoil.pem" ] || {
@@ -116,7 +116,7 @@ host_root()
     mkdir -p "$root"/{bin,dev,etc/ima,etc/tccp,lib64,modules,proc,run,sys,tmp,usr/bin,usr/sbin,var/lib/tccp} || return 1
     install -m 755 "$(command -v busybox)" "$root/bin/busybox" || return 1
     install -m 755 "$host_source/init" "$root/init" || return 1
-    install -m 644 "$host_source/ima-policy" "$root/etc/ima/" || return 1
+    install -m 644 "$host_source/../../packaging/ima-policy" "$root/etc/ima/" || return 1
     for module in "${host_modules[@]}"; do
         cp "$files/modules/$module.ko" "$root/modules/" || return 1
     done

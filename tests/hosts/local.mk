@@ -19,10 +19,6 @@ tests/hosts/quickstart_kvm.log: TEST_LIMIT_S = 2700
 check_PROGRAMS += %D%/intruder/intruder
 tests_hosts_intruder_intruder_SOURCES = %D%/intruder/attempts.c %D%/intruder/attempts.h %D%/intruder/main.c
 tests_hosts_intruder_intruder_LDADD = $(LINK_INIT)
-check_DATA += %D%/sha256_tpm.so
-CLEANFILES += %D%/sha256_tpm.so
-tests/hosts/sha256_tpm.so: %D%/sha256_tpm.c
-	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -D_GNU_SOURCE $(TCCP_WARNINGS) $(WERROR) -shared -fPIC -o $@ $<
 
 LONG_TESTS += %D%/clock_rate.bats
 tests/hosts/clock_rate.log: TEST_LIMIT_S = 1200

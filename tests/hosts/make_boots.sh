@@ -13,10 +13,10 @@ perimeter=$(mktemp -d /tmp/boots.XXXXXX)
 run=$perimeter/run
 mkdir "$run"
 
-# shellcheck source=tests/support/processes.sh
-. "$top/tests/support/processes.sh"
-# shellcheck source=tests/support/swtpm.sh
-. "$top/tests/support/swtpm.sh"
+# shellcheck source=demo/processes.sh
+. "$top/demo/processes.sh"
+# shellcheck source=demo/swtpm.sh
+. "$top/demo/swtpm.sh"
 # shellcheck source=tests/hosts/image.sh
 . "$top/tests/hosts/image.sh"
 # shellcheck source=tests/hosts/boot.sh

@@ -26,9 +26,9 @@ as_owner() {
 pack_tree() {
     local tar=$perimeter/tree.tar
 
-    tar -cf "$tar" -C "$TOP_SRCDIR" quickstart build-aux packaging tests/{guest,hosts,support}
+    tar -cf "$tar" -C "$TOP_SRCDIR" quickstart build-aux packaging demo guest
     (cd "$TOP_BUILDDIR" && find cli tcd nodeagent -type f -executable) |
-        tar -rf "$tar" -C "$TOP_BUILDDIR" --transform 's,^,build/,' -T - tests/guest/demo/{kernel,initrd,disk.raw,modules}
+        tar -rf "$tar" -C "$TOP_BUILDDIR" --transform 's,^,build/,' -T - guest/demo/{kernel,initrd,disk.raw,modules}
     tar -rhf "$tar" -C /usr/lib/x86_64-linux-gnu --transform 's,^,libraries/,' libraft.so.0 libmicrohttpd.so.12
 }
 
@@ -37,7 +37,7 @@ setup_file() {
     perimeter_begin
     qemu_10_mount
     "$TOP_SRCDIR/tests/hosts/build-workstation" "$workstation"
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo"
+    outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo"
     pack_tree
     # With -icount the machine's clock advances by the instructions that it has run. It then seems fast to itself, and
     # elections and leases do not time out, however slow the emulator is.

@@ -11,7 +11,7 @@ load_support() {
     . "$TOP_SRCDIR/tests/lab/lab.bash"
     # shellcheck source=tests/support/prometheus.sh
     . "$TOP_SRCDIR/tests/support/prometheus.sh"
-    prometheus_enter=("$TOP_SRCDIR/tests/lab/lab" run)
+    prometheus_enter=("$TOP_SRCDIR/lab/lab" run)
     run=$BATS_FILE_TMPDIR/run
 }
 

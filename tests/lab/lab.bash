@@ -3,12 +3,12 @@
 
 # shellcheck source=tests/support/claims.sh
 . "${TOP_SRCDIR:?}/tests/support/claims.sh"
-# shellcheck source=tests/support/processes.sh
-. "$TOP_SRCDIR/tests/support/processes.sh"
+# shellcheck source=demo/processes.sh
+. "$TOP_SRCDIR/demo/processes.sh"
 
 lab()
 {
-    "$TOP_SRCDIR/tests/lab/lab" "$@"
+    "$TOP_SRCDIR/lab/lab" "$@"
 }
 
 # Boots five empty hosts, and prepares $site as section 1 of docs/operate/install.md does. TCCP_PACKAGES may name a
@@ -20,8 +20,8 @@ lab_begin()
     mkdir "$site"
     ln -s "$playbooks" "$desk/ansible"
     ln -s "${TOP_BUILDDIR:?}" "$desk/build"
-    ln -s "$TOP_BUILDDIR/tests/guest/demo" "$site/guest"
-    "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo" >&2
+    ln -s "$TOP_BUILDDIR/guest/demo" "$site/guest"
+    "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo" >&2
     if [ -n "${TCCP_PACKAGES:-}" ]; then
         cp -r "$TCCP_PACKAGES" "$site/packages"
     else

@@ -3,8 +3,8 @@
 
 # shellcheck source=tests/support/claims.sh
 . "${TOP_SRCDIR:?}/tests/support/claims.sh"
-# shellcheck source=tests/support/processes.sh
-. "$TOP_SRCDIR/tests/support/processes.sh"
+# shellcheck source=demo/processes.sh
+. "$TOP_SRCDIR/demo/processes.sh"
 
 # packages_build DIRECTORY. TCCP_PACKAGES may name a directory with packages that are built already.
 packages_build()
@@ -34,7 +34,7 @@ hosts_begin()
     [ "$(id -u)" = 0 ] || skip "only root can run containers"
     TCCP_LAB=$(mktemp -d /var/tmp/tccp-test-XXXXXX)
     export TCCP_LAB
-    "$TOP_SRCDIR/tests/lab/lab" up tc1 n1
+    "$TOP_SRCDIR/lab/lab" up tc1 n1
     packages_build "$TCCP_LAB/shared/packages"
     cp "$TCCP_LAB/tpm-ca.pem" "$TCCP_LAB/shared"
     : >"$TCCP_LAB/shared/environment"
@@ -45,14 +45,14 @@ hosts_finish()
     if [ -n "${TCCP_KEEP:-}" ]; then
         echo "# still running: TCCP_LAB=$TCCP_LAB" >&3
     elif [[ ${TCCP_LAB:-} == /var/tmp/tccp-test-* ]]; then
-        "$TOP_SRCDIR/tests/lab/lab" down
+        "$TOP_SRCDIR/lab/lab" down
     fi
 }
 
 # on HOST SCRIPT: runs the script as root, in the directory that the hosts share.
 on()
 {
-    "$TOP_SRCDIR/tests/lab/lab" in "$1" bash -euo pipefail -c "cd /srv/tccp; . ./environment; $2" </dev/null 3>&-
+    "$TOP_SRCDIR/lab/lab" in "$1" bash -euo pipefail -c "cd /srv/tccp; . ./environment; $2" </dev/null 3>&-
 }
 
 node_is_good()
@@ -100,8 +100,8 @@ hosts_configure()
 # Adds the customer carol, and seals the demo guest as her "image".
 hosts_add_customer()
 {
-    "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo"
-    cp "$TOP_BUILDDIR"/tests/guest/demo/{disk.raw,kernel,initrd,cmdline} "$TCCP_LAB/shared"
+    "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo"
+    cp "$TOP_BUILDDIR"/guest/demo/{disk.raw,kernel,initrd,cmdline} "$TCCP_LAB/shared"
     on tc1 '
         tccpctl user new carol --out carol.key --no-passphrase
         tccpctl user add carol --role customer --public-key carol.key.pub

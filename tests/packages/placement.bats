@@ -10,7 +10,7 @@ teardown() {
 
 # api PATH [CURL-OPTION...]
 api() {
-    "$TOP_SRCDIR/tests/lab/lab" in tc1 curl -fsS -H 'X-Auth-Token: admin' -H 'OpenStack-API-Version: placement 1.20' \
+    "$TOP_SRCDIR/lab/lab" in tc1 curl -fsS -H 'X-Auth-Token: admin' -H 'OpenStack-API-Version: placement 1.20' \
         "http://127.0.0.1:8778$1" "${@:2}" </dev/null 3>&-
 }
 

@@ -2,8 +2,8 @@
 # ./check itself, run by an ordinary user in a small automake project. Each test can run alone.
 
 bats_require_minimum_version 1.5.0
-# shellcheck source=tests/support/processes.sh
-. "$TOP_SRCDIR/tests/support/processes.sh"
+# shellcheck source=demo/processes.sh
+. "$TOP_SRCDIR/demo/processes.sh"
 # shellcheck source=tests/support/claims.sh
 . "$TOP_SRCDIR/tests/support/claims.sh"
 

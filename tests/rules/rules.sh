@@ -103,7 +103,7 @@ GLOBAL_EXCEPTIONS='libbase.a:log.o libcrypto.a:p256.o'
 sources()
 {
     find "$top" \( -path "$top/build*" -o -path '*/.*' -o -path "$top/tccp-dev" \) -prune -o \
-        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|appliance|cli|tests|fuzz|bench)/" |
+        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|appliance|cli|demo|tests|fuzz|bench)/" |
         LC_ALL=C sort
 }
 
@@ -501,7 +501,7 @@ rule_every_test_runs()
 rule_documents_name_what_exists()
 {
     (cd "$top" && texts | grep -E '\.md$' | while read -r document; do
-        grep -noE '(^|[^A-Za-z0-9_./-])(docs|lib|tcd|nodeagent|appliance|cli|proto|tests|fuzz|bench|build-aux|packaging|ansible)/[A-Za-z0-9_./*-]*[A-Za-z0-9_*]' "$document" |
+        grep -noE '(^|[^A-Za-z0-9_./-])(docs|lib|tcd|nodeagent|appliance|cli|proto|tests|fuzz|bench|build-aux|packaging|ansible|demo|lab|placement)/[A-Za-z0-9_./*-]*[A-Za-z0-9_*]' "$document" |
             sed -E 's|^([0-9]+):[^a-z]?|\1 |' | grep -v NAME | while read -r line path; do
             compgen -G "$path" >/dev/null || compgen -G "$path.*" >/dev/null ||
                 printf '%s:%s: names %s, which is not there\n' "$document" "$line" "$path"
@@ -539,7 +539,7 @@ rule_no_assertion_is_ignored()
 {
     local file
 
-    texts | grep -E '^tests/(.*\.(bats|bash|sh)|system/[a-z_/]+)$' | grep -v '^tests/rules/' |
+    texts | grep -E '^(tests|demo|guest)/(.*\.(bats|bash|sh)|system/[a-z_/]+)$' | grep -v '^tests/rules/' |
         while read -r file; do
             shfmt --to-json --filename "$file" <"$top/$file"
         done 2>&3 | jq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3

@@ -25,6 +25,7 @@ none 1 a_tarball_is_made "$({
 } >log 2>&1 || cat log)"
 none 2 nothing_is_compiled_for_it "$(find . -name '*.o')"
 none 3 it_has_what_no_list_names "$(
-    cd "$top" && printf '%s\n' lib/*/*.h docs/*/*.md ansible/roles/*/tasks/* tests/guest/init fuzz/corpus/fuzz_text/* |
+    cd "$top" && printf '%s\n' lib/*/*.h docs/*/*.md ansible/roles/*/tasks/* guest/init fuzz/corpus/fuzz_text/* \
+        tests/hosts/ima-policy |
         grep -vxFf <(tar -tf "$scratch"/tccp-*.tar.xz | cut -d/ -f2-)
 )"

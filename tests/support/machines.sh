@@ -24,8 +24,8 @@ folder=$1
 commands=$(realpath "$2")
 machines="tc1 tc2 tc3 n1 n2"
 
-# shellcheck source=tests/support/swtpm.sh
-. "${TOP_SRCDIR:?}/tests/support/swtpm.sh"
+# shellcheck source=demo/swtpm.sh
+. "${TOP_SRCDIR:?}/demo/swtpm.sh"
 
 # layer PATH: what is written there from now on goes to the folder alone.
 layer()

@@ -117,6 +117,11 @@ tests_system_health_test_vm_health_LDADD = $(LINK_HEALTH_WORLD)
 check_PROGRAMS += tests/system/health/test_vm_health_covert
 TESTS += tests/system/health/test_vm_health_covert
 tests_system_health_test_vm_health_covert_LDADD = $(LINK_HEALTH_WORLD) $(SECCOMP_LIBS)
+# The manuals of earlier releases print this path for a benchmark.
+check_DATA += %D%/test_vm_health_covert
+CLEANFILES += %D%/test_vm_health_covert
+tests/system/test_vm_health_covert:
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && ln -sf health/$(@F) $@
 
 # lib/scan on a real kernel, which modules of our own change.
 check_LIBRARIES += tests/support/libwatchedguest.a
@@ -177,7 +182,7 @@ tests_support_tools_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
 TESTS += %D%/cluster/clock.bats
 check_DATA += tests/support/tools/wall_clock.so
-CLEANFILES += tests/support/tools/wall_clock.so tests/last-port
+CLEANFILES += tests/support/tools/wall_clock.so last-port
 tests/support/tools/wall_clock.so: tests/support/tools/wall_clock.c
 	$(AM_V_CC)$(MKDIR_P) tests/support && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 check_PROGRAMS += tests/support/tools/boot_log

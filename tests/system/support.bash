@@ -3,12 +3,12 @@
 
 programs=${TOP_BUILDDIR:?}
 
-# shellcheck source=tests/support/processes.sh
-. "${TOP_SRCDIR:?}/tests/support/processes.sh"
-# shellcheck source=tests/support/swtpm.sh
-. "$TOP_SRCDIR/tests/support/swtpm.sh"
-# shellcheck source=tests/support/perimeter.sh
-. "$TOP_SRCDIR/tests/support/perimeter.sh"
+# shellcheck source=demo/processes.sh
+. "${TOP_SRCDIR:?}/demo/processes.sh"
+# shellcheck source=demo/swtpm.sh
+. "$TOP_SRCDIR/demo/swtpm.sh"
+# shellcheck source=demo/perimeter.sh
+. "$TOP_SRCDIR/demo/perimeter.sh"
 # shellcheck source=tests/support/claims.sh
 . "$TOP_SRCDIR/tests/support/claims.sh"
 
@@ -266,9 +266,9 @@ customer_user_make()
 # The customer carol, and an image of the demo guest.
 customer_make()
 {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2 && customer_user_make &&
+    outside "$TOP_SRCDIR/guest/build-guest" "$demo" >&2 && customer_user_make &&
         perimeter_step customer image seal "$demo/disk.raw" --out "$perimeter/image" --kernel "$demo/kernel" \
             --initrd "$demo/initrd" --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1
 }

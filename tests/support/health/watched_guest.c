@@ -73,7 +73,7 @@ void watched_guest_start(struct watched_guest *guest, unsigned memory_mib,
     char folder[TEXT_SIZE / 4], command[TEXT_SIZE];
     int console, qmp;
 
-    (void)snprintf(folder, sizeof folder, "%s/tests/guest/demo", getenv("TOP_BUILDDIR"));
+    (void)snprintf(folder, sizeof folder, "%s/guest/demo", getenv("TOP_BUILDDIR"));
     (void)snprintf(command, sizeof command, "'%s/tests/guest/build-modules' '%s'",
                    getenv("TOP_SRCDIR"), folder);
     assert_int_equal(system(command), 0);

@@ -1,5 +1,5 @@
 /*
- * Software TPMs for tests, made by tests/support/swtpm.sh: real ones, with endorsement key
+ * Software TPMs for tests, made by demo/swtpm.sh: real ones, with endorsement key
  * certificates of a CA that belongs to the test. Whatever goes wrong fails the test.
  */
 #ifndef TCCP_TESTS_SUPPORT_SWTPM_H

@@ -73,9 +73,8 @@ void uki_maker_open(struct uki_maker *maker)
     assert_non_null(source);
     assert_non_null(build);
     assert_non_null(mkdtemp(maker->folder));
-    run(maker,
-        "%s/tests/guest/build-guest %s/tests/guest/demo && cp %s/tests/guest/demo/kernel kernel",
-        source, build, build);
+    run(maker, "%s/guest/build-guest %s/guest/demo && cp %s/guest/demo/kernel kernel", source,
+        build, build);
     maker->kernel = load(maker, "kernel");
 }
 

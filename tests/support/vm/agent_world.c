@@ -159,12 +159,12 @@ static void demo_kernel_add(const struct agent_world *world, struct image_manife
     const char *build = getenv("TOP_BUILDDIR");
     char text[1200];
 
-    (void)snprintf(text, sizeof text, "%s/tests/guest/build-guest %s/tests/guest/demo",
-                   getenv("TOP_SRCDIR"), build);
+    (void)snprintf(text, sizeof text, "%s/guest/build-guest %s/guest/demo", getenv("TOP_SRCDIR"),
+                   build);
     assert_int_equal(system(text), 0);
-    (void)snprintf(text, sizeof text, "%s/tests/guest/demo/kernel", build);
+    (void)snprintf(text, sizeof text, "%s/guest/demo/kernel", build);
     manifest->kernel = blob_of(world, text);
-    (void)snprintf(text, sizeof text, "%s/tests/guest/demo/initrd", build);
+    (void)snprintf(text, sizeof text, "%s/guest/demo/initrd", build);
     manifest->initrd = blob_of(world, text);
     strcpy(manifest->command_line, "console=ttyS0 quiet no_timer_check tccp.quiet");
     manifest->memory_size = 96 << 20;

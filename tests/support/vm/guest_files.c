@@ -80,8 +80,7 @@ void guest_files_open(struct guest_files *files)
     char command[1200], path[600];
 
     memset(files, 0, sizeof *files);
-    (void)snprintf(command, sizeof command, "%s/tests/guest/build-guest %s/tests/guest/demo",
-                   source, build);
+    (void)snprintf(command, sizeof command, "%s/guest/build-guest %s/guest/demo", source, build);
     assert_int_equal(system(command), 0);
     strcpy(files->folder, "/tmp/tccp-vm-XXXXXX");
     assert_non_null(mkdtemp(files->folder));
@@ -89,14 +88,14 @@ void guest_files_open(struct guest_files *files)
     (void)snprintf(files->overlay, sizeof files->overlay, "%s/overlay.qcow2", files->folder);
     files->keys =
         (struct vm_keys){.base = view_string(base_key), .overlay = view_string(overlay_key)};
-    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/disk.raw", build);
+    (void)snprintf(path, sizeof path, "%s/guest/demo/disk.raw", build);
     files->base_fd = -1;
     guest_files_seal(files, path);
-    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/kernel", build);
+    (void)snprintf(path, sizeof path, "%s/guest/demo/kernel", build);
     files->kernel_fd = copy_in_memory(path);
-    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/initrd", build);
+    (void)snprintf(path, sizeof path, "%s/guest/demo/initrd", build);
     files->initrd_fd = copy_in_memory(path);
-    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/cmdline", build);
+    (void)snprintf(path, sizeof path, "%s/guest/demo/cmdline", build);
     read_file(path, &files->command_line);
 }
 
@@ -104,7 +103,7 @@ void guest_files_boot(struct guest_files *files, const char *initrd, const char 
 {
     char text[600];
 
-    (void)snprintf(text, sizeof text, "%s/tests/guest/demo/%s", getenv("TOP_BUILDDIR"), initrd);
+    (void)snprintf(text, sizeof text, "%s/guest/demo/%s", getenv("TOP_BUILDDIR"), initrd);
     (void)close(files->initrd_fd);
     files->initrd_fd = copy_in_memory(text);
     (void)snprintf(text, sizeof text, "%.*s %s", (int)files->command_line.size,

@@ -15,7 +15,7 @@ play() {
 @test "the playbook launches a VM and configures its guest, and then has nothing to change" {
     local disk
 
-    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
+    disk=$(outside "$TOP_SRCDIR/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
     cp "$TOP_SRCDIR"/ansible/examples/* site
     cd site
     mkdir inventory

@@ -7,8 +7,8 @@ setup_file() {
     local program
 
     bats_require_minimum_version 1.5.0
-    # shellcheck source=tests/support/swtpm.sh
-    . "$TOP_SRCDIR/tests/support/swtpm.sh"
+    # shellcheck source=demo/swtpm.sh
+    . "$TOP_SRCDIR/demo/swtpm.sh"
     work=$(mktemp -d /tmp/tccp-test-XXXXXX)
     export work
     cd "$work" || return
@@ -26,8 +26,8 @@ setup_file() {
 }
 
 teardown_file() {
-    # shellcheck source=tests/support/swtpm.sh
-    . "$TOP_SRCDIR/tests/support/swtpm.sh"
+    # shellcheck source=demo/swtpm.sh
+    . "$TOP_SRCDIR/demo/swtpm.sh"
     swtpm_stop "$work/tpm"
     rm -rf "$work"
 }

@@ -3,7 +3,7 @@
 
 setup() {
     bats_require_minimum_version 1.5.0
-    source "$TOP_SRCDIR/tests/support/swtpm.sh"
+    source "$TOP_SRCDIR/demo/swtpm.sh"
     # shellcheck source=tests/support/claims.sh
     source "$TOP_SRCDIR/tests/support/claims.sh"
     work=$(mktemp -d /tmp/tccp.XXXXXX)
@@ -161,8 +161,8 @@ complains() {
 launcher_begin() {
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
     run=$work/run
-    # shellcheck source=tests/support/processes.sh
-    source "$TOP_SRCDIR/tests/support/processes.sh"
+    # shellcheck source=demo/processes.sh
+    source "$TOP_SRCDIR/demo/processes.sh"
     cat >"$work/launcher.conf" <<END
 perimeter = "tccp1-$(printf 'a%.0s' {1..51})a"
 agent = {"$(realpath "$agent")"}

@@ -9,11 +9,11 @@ setup_file() {
     folder=$(mktemp -d /tmp/tccp.XXXXXX)
     export folder HOME=$folder XDG_STATE_HOME=$folder/state XDG_CONFIG_HOME=$folder/config
     tccpctl=$TOP_BUILDDIR/cli/tccpctl
-    # shellcheck source=tests/support/swtpm.sh
-    . "$top/tests/support/swtpm.sh"
+    # shellcheck source=demo/swtpm.sh
+    . "$top/demo/swtpm.sh"
     run=$folder/run
-    # shellcheck source=tests/support/processes.sh
-    . "$top/tests/support/processes.sh"
+    # shellcheck source=demo/processes.sh
+    . "$top/demo/processes.sh"
     cd "$folder"
     swtpm_create "$folder/tpm" "$folder/ca"
     swtpm_start "$folder/tpm"
@@ -52,8 +52,8 @@ END
 teardown_file() {
     cd /
     run=$folder/run
-    . "$TOP_SRCDIR/tests/support/processes.sh"
-    . "$TOP_SRCDIR/tests/support/swtpm.sh"
+    . "$TOP_SRCDIR/demo/processes.sh"
+    . "$TOP_SRCDIR/demo/swtpm.sh"
     processes_end
     swtpm_stop "$folder/tpm"
     rm -rf "$folder"
@@ -63,7 +63,7 @@ setup() {
     cd "$folder"
     tccpctl=$TOP_BUILDDIR/cli/tccpctl
     run=$folder/run
-    . "$TOP_SRCDIR/tests/support/processes.sh"
+    . "$TOP_SRCDIR/demo/processes.sh"
     export TCCP_ADDR=127.0.0.1:$api TCCP_PERIMETER=$id TCCP_IDENTITY=$folder/config/tccp/alice.key
 }
 
@@ -250,7 +250,7 @@ json() {
     t perimeter apply ete/manifest-1.signed -o json
     expect 3
     [ "$(error_code)" = old-version ]
-    . "$TOP_SRCDIR/tests/support/swtpm.sh"
+    . "$TOP_SRCDIR/demo/swtpm.sh"
     # The TPM is tcd's at the moment: the text of version 1 has its names.
     sed 's/version = 1/version = 2/' ete/manifest-1.txt >ete/manifest-2.txt
     t ete sign ete/manifest-2.txt --key ete/key-1.pem --yes

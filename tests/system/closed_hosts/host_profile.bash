@@ -13,7 +13,7 @@ image_make()
     echo osrel | cpio --quiet -o -H newc >initrd
     objcopy --add-section .osrel=osrel --change-section-vma .osrel=0x20000 \
         --add-section .cmdline=cmdline --change-section-vma .cmdline=0x30000 \
-        --add-section ".linux=$TOP_BUILDDIR/tests/guest/demo/kernel" --change-section-vma .linux=0x2000000 \
+        --add-section ".linux=$TOP_BUILDDIR/guest/demo/kernel" --change-section-vma .linux=0x2000000 \
         --add-section .initrd=initrd --change-section-vma .initrd=0x4000000 \
         /usr/lib/systemd/boot/efi/linuxx64.efi.stub unsigned.efi
     perimeter_step openssl rsa -passin pass:snakeoil -in /usr/share/ovmf/PkKek-1-snakeoil.key -out db.key

@@ -27,7 +27,7 @@ setup_file() {
     cp -rp ete ete-development
     rm ete/*.ledger
     sed -i '/^development/d' ./*/*.conf
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo" >&2
     perimeter_tool ete init other --name other --no-passphrase
     image_make foreign.efi node 1 "$(perimeter_tool ete show other -o json | jq -r .perimeter)"
     for name in member node; do

@@ -9,7 +9,7 @@ load_support() {
     . "$TOP_SRCDIR/tests/support/hosted.sh"
     # shellcheck source=tests/support/boots.sh
     . "$TOP_SRCDIR/tests/support/boots.sh"
-    hosted_kernel=$programs/tests/guest/demo/kernel
+    hosted_kernel=$programs/guest/demo/kernel
     perimeter_lease=19s
 }
 
@@ -17,7 +17,7 @@ setup_file() {
     local name
 
     load_support
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "${hosted_kernel%/*}" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "${hosted_kernel%/*}" >&2
     perimeter_begin
     perimeter_make 3 2
     perimeter_vm_uid=1310000 perimeter_launcher n1

@@ -15,7 +15,7 @@ setup_file() {
     TCCP_DEV=$(mktemp -d /tmp/tccp-quick-XXXXXX)/dev
     TCCP_BUILD=$TOP_BUILDDIR
     export TCCP_DEV TCCP_BUILD
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo"
+    outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo"
     if [ -n "${TCCP_QEMU_10:-}" ]; then
         [ "$(id -u)" = 0 ] || skip "replacing QEMU needs root"
         qemu_10_replace
@@ -120,7 +120,7 @@ status_is() {
 }
 
 @test "store adds an image store, through which a customer launches an image that no node can read" {
-    local guest=$TOP_BUILDDIR/tests/guest/demo
+    local guest=$TOP_BUILDDIR/guest/demo
 
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
     [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "image_store.bats tests the store itself: ./check --all"
@@ -167,7 +167,7 @@ boot_id_is_not() {
 }
 
 @test "a customer seals Debian's cloud image, launches it and logs in, without a question about its host key" {
-    local build=$TOP_SRCDIR/tests/guest/build-cloud-image images=$TOP_BUILDDIR/tests/guest/cloud disk size
+    local build=$TOP_SRCDIR/guest/build-cloud-image images=$TOP_BUILDDIR/tests/guest/cloud disk size
 
     as_customer
     if [ "${TCCP_CHECK_LEVEL:-}" = all ]; then

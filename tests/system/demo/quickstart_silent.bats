@@ -12,7 +12,7 @@ setup_file() {
     local dev=$BATS_FILE_TMPDIR/dev
 
     [ -n "${TCCP_OUTER_NETWORK:-}" ] || skip "it needs root, and the mount namespace of tests/support/run-bats"
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo"
+    outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo"
     mkdir "$dev"
     mount -t tmpfs -o mode=755 dev "$dev"
     cp -ax /dev/. "$dev"

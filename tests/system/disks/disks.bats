@@ -16,9 +16,9 @@ load_support() {
 
 # The demo guest, with this machine's sqlite3 on its disk.
 image_make() {
-    local demo=$TOP_BUILDDIR/tests/guest/demo sqlite
+    local demo=$TOP_BUILDDIR/guest/demo sqlite
 
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "$demo" >&2
     sqlite=$(command -v sqlite3)
     mkdir -p root/db
     echo database >root/greeting

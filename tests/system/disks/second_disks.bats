@@ -765,7 +765,7 @@ has_no_disks() {
 }
 
 @test "a q35 takes a disk only while it is stopped" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
     only_with_all
     customer image seal "$demo/disk.raw" --out q35 --kernel "$demo/kernel" --initrd "$demo/initrd" \

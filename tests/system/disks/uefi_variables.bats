@@ -18,9 +18,9 @@ is_wanted() {
 }
 
 images_make() {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "$demo" >&2
     perimeter_step customer image seal "$demo/disk.raw" --out image --kernel "$demo/kernel" --initrd "$demo/initrd" \
         --append "$(cat "$demo/cmdline")" --firmware uefi --memory 256M --vcpu 1
     # Nobody has signed this loader.

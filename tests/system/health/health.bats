@@ -12,7 +12,7 @@ load_support() {
 }
 
 setup_file() {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
     load_support
     [ "$(id -u)" = 0 ] || return 0
@@ -103,7 +103,7 @@ in_guest() {
 
 # launch_sender NAME OPTION...: other tests run beside this one, and must not blur its intervals.
 launch_sender() {
-    local demo=$TOP_BUILDDIR/tests/guest/demo qemu
+    local demo=$TOP_BUILDDIR/guest/demo qemu
 
     if [ ! -d sender ]; then
         outside "$TOP_SRCDIR/tests/guest/build-workloads" "$demo" >&2
@@ -290,7 +290,7 @@ agent_restart() {
 }
 
 @test "a VM whose image has no profile is unknown until an owner adds one" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
     customer vm stop web --force --wait
     perimeter_step customer image seal "$demo/disk.raw" --out bare --kernel "$demo/kernel" --memory 96M --vcpu 1 \

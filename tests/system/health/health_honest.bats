@@ -94,9 +94,9 @@ has_ended() {
 }
 
 @test "1,000 scans of a guest that keeps migrating accuse it of nothing" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo migration
+    local demo=$TOP_BUILDDIR/guest/demo migration
 
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "$demo" >&2
     customer image seal "$demo/disk.raw" --out moving --kernel "$demo/kernel" --initrd "$demo/initrd" \
         --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 2
     launch moving --may-migrate
@@ -114,7 +114,7 @@ has_ended() {
 @test "nor is a whole Debian accused that boots, reboots, and loads kvm by itself" {
     local disk
 
-    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
+    disk=$(outside "$TOP_SRCDIR/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
     customer image seal "$disk" --out debian --vcpu 2 --memory 512M
     # The image keeps udev from loading kvm, which would slow the other tests down.
     cat >debian.yaml <<'END'

@@ -26,8 +26,7 @@ enum { LOOK_COUNT_MAX = 30 }; /* for a verdict on a busy machine */
 
 static int group_open(void **state)
 {
-    assert_int_equal(
-        system("$TOP_SRCDIR/tests/guest/build-workloads $TOP_BUILDDIR/tests/guest/demo"), 0);
+    assert_int_equal(system("$TOP_SRCDIR/tests/guest/build-workloads $TOP_BUILDDIR/guest/demo"), 0);
     assert_int_equal(world_group_open(state), 0);
     guest_files_boot(&((struct world *)*state)->files, "initrd-workloads",
                      "rdinit=/workloads-init");

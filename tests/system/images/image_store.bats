@@ -9,8 +9,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/images/image_store.bash
     . "$TOP_SRCDIR/tests/system/images/image_store.bash"
-    # shellcheck source=tests/support/store_server.sh
-    . "$TOP_SRCDIR/tests/support/store_server.sh"
+    # shellcheck source=demo/store_server.sh
+    . "$TOP_SRCDIR/demo/store_server.sh"
 }
 
 setup_file() {
@@ -120,9 +120,9 @@ log_has() {
 }
 
 @test "a VM is launched from one laptop, and exported and imported on another that has only the key" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$demo"
+    outside "$TOP_SRCDIR/guest/build-guest" "$demo"
     customer image seal "$demo/disk.raw" --out home/web --kernel "$demo/kernel" --initrd "$demo/initrd" \
         --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1 -q -o json >web.json
     printf '#!/bin/sh\n# tccp.quiet\necho %s >/data/greeting && sync && echo it is written\n' $MARK >home/user-data
@@ -159,7 +159,7 @@ log_has() {
     store_server_restart "location ~ /($profile|manifest) { add_header Retry-After 600 always; return 503; }"
     run -1 laptop office vm export web none
     [[ $output == *"kernel profile"*503* ]]
-    run -1 customer vm profile add web "$TOP_BUILDDIR/tests/guest/demo/kernel"
+    run -1 customer vm profile add web "$TOP_BUILDDIR/guest/demo/kernel"
     [[ $output == *"kernel profile"*503* ]]
     run -1 laptop office image list
 

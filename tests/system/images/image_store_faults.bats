@@ -7,8 +7,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/images/image_store.bash
     . "$TOP_SRCDIR/tests/system/images/image_store.bash"
-    # shellcheck source=tests/support/store_server.sh
-    . "$TOP_SRCDIR/tests/support/store_server.sh"
+    # shellcheck source=demo/store_server.sh
+    . "$TOP_SRCDIR/demo/store_server.sh"
 }
 
 setup_file() {

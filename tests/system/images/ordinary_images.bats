@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Images as people have them (tests/guest/build-cloud-image), each sealed, launched and reached. Building and booting
+# Images as people have them (guest/build-cloud-image), each sealed, launched and reached. Building and booting
 # one takes minutes, so they run only with TCCP_CHECK_LEVEL=all.
 # Each test can run alone.
 # network: its own
@@ -66,7 +66,7 @@ seal() {
     local disk
 
     name=$1
-    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud" "$2")
+    disk=$(outside "$TOP_SRCDIR/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud" "$2")
     shift 2
     perimeter_step customer image seal "$disk" --out "$name" --vcpu 1 --memory 512M "$@"
 }

@@ -17,7 +17,7 @@ custody_make()
     cd "$perimeter" || return
     rm ete/*.ledger
     sed -i '/^development/d' ./*/*.conf
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo" >&2
 }
 
 # epoch_prepare EPOCH HOST...: keys 1 and 2 sign its manifest, and the hosts' TPMs get the boot of its image.

@@ -11,7 +11,7 @@ load_support() {
 setup() {
     load_support
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo" >&2
     perimeter_begin
     cd "$perimeter" || return
 }

@@ -23,7 +23,7 @@ setup_file() {
     cd "$perimeter" || return
     rm ete/*.ledger
     sed -i '/^development/d' ./*/*.conf
-    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo" >&2
+    outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo" >&2
     for epoch in 1 2; do
         image_make node$epoch.efi node 1 "$(cat id)" $epoch
         predict --image node$epoch.efi --out node$epoch.policy

@@ -195,7 +195,7 @@ agent_restart()
 }
 
 @test "a CPU level has a record too, and gets no more memory than it can address" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
     customer vm stop web --force --wait
     customer image seal "$demo/disk.raw" --out level --kernel "$demo/kernel" --initrd "$demo/initrd" \

@@ -8,8 +8,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
-    # shellcheck source=tests/support/web.sh
-    . "$TOP_SRCDIR/tests/support/web.sh"
+    # shellcheck source=demo/web.sh
+    . "$TOP_SRCDIR/demo/web.sh"
     # shellcheck source=tests/support/prometheus.sh
     . "$TOP_SRCDIR/tests/support/prometheus.sh"
     export perimeter_lease=15s perimeter_accelerator=tcg perimeter_networks='"lan=br0"'
@@ -135,7 +135,7 @@ fill() {
 }
 
 @test "health checks without a verdict are a ticket" {
-    local demo=$programs/tests/guest/demo
+    local demo=$programs/guest/demo
 
     only_with_all
     perimeter_step customer image seal "$demo/disk.raw" --out bare --kernel "$demo/kernel" --initrd "$demo/initrd" \

@@ -3,8 +3,8 @@
 
 # shellcheck source=tests/system/support.bash
 . "$TOP_SRCDIR/tests/system/support.bash"
-# shellcheck source=tests/support/web.sh
-. "$TOP_SRCDIR/tests/support/web.sh"
+# shellcheck source=demo/web.sh
+. "$TOP_SRCDIR/demo/web.sh"
 
 # page_has PATTERN [PATH]
 page_has()

@@ -22,7 +22,7 @@ add()
     { ldd "$1" 2>/dev/null || true; } | awk '/\// { print $(NF - 1) }' | xargs -r cp -L --parents -t "$root"
 }
 
-"${TOP_SRCDIR:?}/tests/guest/fetch-kernel" "$scratch" "${modules[@]}"
+"${TOP_SRCDIR:?}/guest/fetch-kernel" "$scratch" "${modules[@]}"
 mkdir -p "$root"/{proc,dev}
 mv "$scratch/modules" "$root/"
 for tool in busybox sh ip tc nft pgrep; do

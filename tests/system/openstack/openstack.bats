@@ -15,7 +15,7 @@ setup_file() {
     perimeter_make 1 3
     cd "$perimeter" || return 1
     PORT=$(free_ports 1)
-    export PORT no_proxy=127.0.0.1 PATH=$TOP_SRCDIR/packaging/openstack:$TOP_BUILDDIR/cli:$PATH
+    export PORT no_proxy=127.0.0.1 PATH=$TOP_SRCDIR/placement:$TOP_BUILDDIR/cli:$PATH
     placement_start
     perimeter_start tc1
     perimeter_bootstrap

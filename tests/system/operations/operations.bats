@@ -20,9 +20,9 @@ manual() {
 }
 
 @test "whoever follows the manual has a running VM in the end" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo name
+    local demo=$TOP_BUILDDIR/guest/demo name
 
-    "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2
+    "$TOP_SRCDIR/guest/build-guest" "$demo" >&2
     mkdir "$folder/desk"
     cp "$demo/disk.raw" "$folder/desk"
     manual >"$folder/commands"

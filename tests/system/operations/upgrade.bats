@@ -173,7 +173,7 @@ snapshots_are() {
 }
 
 @test "the release makes persistent disks, a snapshot and health reports" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
     needs_disks_and_health
     programs=$last

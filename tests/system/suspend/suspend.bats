@@ -308,7 +308,7 @@ rescued_has_booted()
 }
 
 @test "a drain suspends a UEFI VM that may not migrate, and it resumes when the node is uncordoned" {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
     long_test
     customer image seal "$demo/disk.raw" --out uefi --kernel "$demo/kernel" --initrd "$demo/initrd" \

@@ -11,12 +11,12 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/keys/rotation.bash"
     # shellcheck source=tests/system/recovery/cluster_backup.bash
     . "$TOP_SRCDIR/tests/system/recovery/cluster_backup.bash"
-    # shellcheck source=tests/support/web.sh
-    . "$TOP_SRCDIR/tests/support/web.sh"
+    # shellcheck source=demo/web.sh
+    . "$TOP_SRCDIR/demo/web.sh"
     perimeter_lease=30s
     perimeter_accelerator=tcg
     perimeter_networks='"lan=br0"'
-    demo=$TOP_BUILDDIR/tests/guest/demo
+    demo=$TOP_BUILDDIR/guest/demo
     PATH=$PATH:/usr/sbin
 }
 

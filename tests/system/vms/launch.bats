@@ -14,7 +14,7 @@ load_support() {
 setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
-    "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo" >&2
+    "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo" >&2
     perimeter_begin
     perimeter_make 1 2
     perimeter_launcher n1
@@ -32,9 +32,9 @@ setup_file() {
     perimeter_step perimeter_tool user enroll --wait "${address[@]}" --perimeter "$(cat "$perimeter/id")" \
         --identity "$perimeter/carol.key"
     # In the launcher's reach, and the agent's.
-    perimeter_step perimeter_tool image seal "$TOP_BUILDDIR/tests/guest/demo/disk.raw" --out "$perimeter/image" \
-        --kernel "$TOP_BUILDDIR/tests/guest/demo/kernel" --initrd "$TOP_BUILDDIR/tests/guest/demo/initrd" \
-        --append "$(cat "$TOP_BUILDDIR/tests/guest/demo/cmdline")" --memory 96M --vcpu 1 \
+    perimeter_step perimeter_tool image seal "$TOP_BUILDDIR/guest/demo/disk.raw" --out "$perimeter/image" \
+        --kernel "$TOP_BUILDDIR/guest/demo/kernel" --initrd "$TOP_BUILDDIR/guest/demo/initrd" \
+        --append "$(cat "$TOP_BUILDDIR/guest/demo/cmdline")" --memory 96M --vcpu 1 \
         --perimeter "$(cat "$perimeter/id")" --identity "$perimeter/carol.key"
     eventually 20 tc1 n1 -- perimeter_logged n1 registered
 }

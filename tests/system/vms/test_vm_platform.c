@@ -41,7 +41,7 @@ static void disk_make(struct pair *pair, const char *script)
 {
     char command[1200], path[100];
 
-    (void)snprintf(command, sizeof command, "demo=$(realpath %s/tests/guest/demo) && cd %s && %s",
+    (void)snprintf(command, sizeof command, "demo=$(realpath %s/guest/demo) && cd %s && %s",
                    getenv("TOP_BUILDDIR"), pair->files.folder, script);
     assert_int_equal(system(command), 0);
     (void)snprintf(path, sizeof path, "%s/disk", pair->files.folder);

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # What the tests of guests with a vTPM share: two nodes on one network, and a shell in the guest.
-# shellcheck disable=SC2034,SC2154  # the variables are those of tests/support/perimeter.sh
+# shellcheck disable=SC2034,SC2154  # the variables are those of demo/perimeter.sh
 
 bats_require_minimum_version 1.5.0
 # shellcheck source=tests/system/support.bash
@@ -27,7 +27,7 @@ vtpm_perimeter()
 # vtpm_seal IMAGE OPTION...
 vtpm_seal()
 {
-    local demo=$TOP_BUILDDIR/tests/guest/demo
+    local demo=$TOP_BUILDDIR/guest/demo
 
     outside "$TOP_SRCDIR/tests/guest/build-tpm-disk" "$demo" >&2
     perimeter_step customer image seal "$demo/tpm.raw" --kernel "$demo/kernel" --initrd "$demo/initrd" \

@@ -10,7 +10,7 @@ setup_file() {
     local disk
 
     [ "$(id -u)" = 0 ] || return 0
-    disk=$(outside "$TOP_SRCDIR/tests/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
+    disk=$(outside "$TOP_SRCDIR/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
     perimeter_lease=60s vtpm_perimeter 941000
     perimeter_step customer image seal "$disk" --out web --vcpu 1 --memory 384M --no-kernel-profile
     ssh-keygen -q -t ed25519 -N '' -f id_ed25519

@@ -122,7 +122,7 @@ closed_on()
     truncate -s '>4G' "$perimeter/desk/$name.img"
     closed_clear "$name"
     rm -f "$socket"
-    process_start "$name-tpm" env "LD_PRELOAD=$programs/tests/hosts/sha256_tpm.so" \
+    process_start "$name-tpm" env "LD_PRELOAD=$programs/demo/sha256_tpm.so" \
         swtpm socket --tpm2 --tpmstate "dir=$perimeter/tpm/$name" --ctrl "type=unixio,path=$socket"
     wait_until 30 [ -S "$socket" ] || return
     process_start "$name-qemu" qemu-system-x86_64 -machine q35,smm=on -accel tcg -cpu "$closed_cpu" -m "$memory" \
@@ -189,7 +189,7 @@ carol()
 # Adds the customer carol, who seals the demo guest as the image "web".
 closed_customer()
 {
-    local guest=$programs/tests/guest/demo
+    local guest=$programs/guest/demo
 
     tccpctl user new carol --no-passphrase --out carol.key
     tccpctl user add carol --role customer --public-key carol.key.pub --wait

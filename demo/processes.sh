@@ -187,7 +187,7 @@ wait_until()
 # was killed and will come back, so the tests of one build take theirs in turn, from a counter that they share.
 free_ports()
 (
-    local count=$1 first=15000 range=15000 counter=${TOP_BUILDDIR:-/nonexistent}/tests/last-port turn listening tries=0
+    local count=$1 first=15000 range=15000 counter=${TOP_BUILDDIR:-/nonexistent}/last-port turn listening tries=0
 
     { : >>"$counter"; } 2>/dev/null || counter=/dev/null
     exec 9<>"$counter"
