@@ -79,6 +79,7 @@ include lib/daemon/local.mk
 include lib/attester/local.mk
 include lib/checkup/local.mk
 include lib/client/local.mk
+include lib/settings/local.mk
 include tcd/local.mk
 include nodeagent/local.mk
 include cli/local.mk

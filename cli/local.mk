@@ -1,6 +1,6 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/client.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a $(LINK_CLIENT)
+LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a $(LINK_SETTINGS)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \

@@ -1,32 +1,10 @@
 #include "cli/common/connect.h"
 
 #include "cli/common/host_dial.h"
-#include "cli/common/passphrase.h"
-#include "cli/common/settings.h"
 
 #include "lib/appliance/host_access.h"
 
 #include <stdlib.h>
-
-enum exit_code identity_load(const struct cli *cli, bool bare, struct identity *ret_identity)
-{
-    const char *path = setting_identity(cli);
-
-    if (!path) {
-        return report(cli, EXIT_USAGE,
-                      "pass --identity, set TCCP_IDENTITY, or set it in the context; `tccpctl user "
-                      "new` creates a key",
-                      "no identity is given: tccpctl needs the file with your private key");
-    }
-    CLI_TRY(identity_locate(&cli->client, path, bare, ret_identity));
-    ret_identity->key = cli->unlocked_key;
-    ret_identity->borrows_key = cli->unlocked_key != NULL;
-    if (!ret_identity->borrows_key) {
-        CLI_TRY(key_load(cli, path, &ret_identity->key));
-    }
-    return bare ? identity_make_bare(&cli->client, ret_identity)
-                : identity_load_certificate(&cli->client, ret_identity);
-}
 
 static enum exit_code open_with(const struct cli *cli, struct session_config *config,
                                 struct client_session **ret_session)
@@ -95,8 +73,6 @@ enum exit_code cli_session_open_relay(const struct cli *cli, const char *host,
 static enum exit_code open_at(const struct cli *cli, struct session_config *config, bool bare,
                               struct client_session **ret_session)
 {
-    OWN(identity) struct identity identity = {.key = NULL};
-
     for (size_t i = 0; i < config->addresses.count; i++) {
         const char *host = address_relay_host(config->addresses.items[i]);
 
@@ -106,11 +82,7 @@ static enum exit_code open_at(const struct cli *cli, struct session_config *conf
                        : report_usage(cli, "relay:%s must be the only address", host);
         }
     }
-    if (bare || address_list_needs_identity(&config->addresses)) {
-        CLI_TRY(setting_anchor(cli, &config->anchor));
-        CLI_TRY(identity_load(cli, bare, &identity));
-        config->identity = TAKE(identity);
-    }
+    CLI_TRY(user_credentials_load(CLI_SETTINGS(cli), bare, config));
     return open_with(cli, config, ret_session);
 }
 

@@ -2,15 +2,14 @@
 #ifndef TCCP_CLI_CONNECT_H
 #define TCCP_CLI_CONNECT_H
 
-#include "cli/common/cli.h"
+#include "cli/common/settings.h"
 
-#include "lib/client/session/session.h"
+#include "lib/settings/user_key.h"
 
-/* Loads the identity of the settings. A bare one has a self-signed certificate, for enrolling. */
-enum exit_code identity_load(const struct cli *cli, bool bare, struct identity *ret_identity);
+#define identity_load(cli, ...) user_identity_load(CLI_SETTINGS(cli), __VA_ARGS__)
 
-/* `bare`: see identity_load(). Over a unix socket there is neither identity nor verification: the
- * socket belongs to the member's own machine. */
+/* `bare`: see user_identity_load(). Over a unix socket there is neither identity nor verification:
+ * the socket belongs to the member's own machine. */
 enum exit_code cli_session_open(const struct cli *cli, bool bare,
                                 struct client_session **ret_session);
 /* The same with this address in place of --addr. */

@@ -2,17 +2,11 @@
 #ifndef TCCP_CLI_PASSPHRASE_H
 #define TCCP_CLI_PASSPHRASE_H
 
-#include "cli/common/cli.h"
+#include "cli/common/settings.h"
 
-#include "lib/client/base/key_file.h"
+#include "lib/settings/user_key.h"
 
-enum { PASSPHRASE_SIZE_MAX = 1024, PASSPHRASE_SIZE_MIN = 8 };
-
-/*
- * Reads a private key. Where its file is encrypted the passphrase comes from --passphrase-file (its
- * first line), else from the terminal. Failures are reported.
- */
-enum exit_code key_load(const struct cli *cli, const char *path, struct private_key **ret_key);
+#define key_load(cli, path, ret_key) user_key_load(CLI_SETTINGS(cli), path, ret_key)
 
 /*
  * Writes a new private key to `path` (0600; must not exist) and its public half, in base64 with a

@@ -244,7 +244,5 @@ void cli_connect_terminal(struct cli *cli)
 {
     cli->client.listener = (struct client_listener){
         on_event, on_progress, on_waiting, has_person, on_question, is_cancelled, cli};
-    if (!path_of_state("", sizeof cli->client.state_directory, cli->client.state_directory)) {
-        cli->client.state_directory[0] = '\0';
-    }
+    user_state_locate(&cli->client);
 }
