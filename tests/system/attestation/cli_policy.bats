@@ -396,7 +396,7 @@ tried() {
         done
         t policy compile wrong.policy -o json
         expect 1
-        is "$(sed -n '/^{/,$p' errors | jq -r .error.code)" failed
+        is "$(jq -r .error.code errors)" failed
     done <<'TEXTS'
 policy p {\n    colour = red\n}\n|2|5|unknown key
 policy p {\n    pcr 0 =\n}\n|2|12|a value is missing

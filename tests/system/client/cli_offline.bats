@@ -37,9 +37,9 @@ contains() {
     }
 }
 
-# The code of the error, from JSON on standard error (messages may stand before it).
+# The code of the error, from JSON on standard error.
 error_code() {
-    sed -n '/^{/,$p' "$folder/errors" | jq -r .error.code
+    jq -r .error.code "$folder/errors"
 }
 
 json() {
@@ -123,6 +123,41 @@ perimeter_signed() {
     t version --timeout soon
     expect 64
     [ -z "$output" ]
+}
+
+@test "without arguments, one screen shows the first commands of each role" {
+    t
+    expect 64
+    [[ $errors == *Customers:*"vm launch"*Operators:*"node list"*"Key holders:"*"ete sign"*"tccpctl help"* ]]
+    [ "$(wc -l <<<"$errors")" -lt 24 ]
+    [ "$(wc -L <<<"$errors")" -lt 80 ]
+    t -o json
+    [ "$(error_code)" = usage ]
+}
+
+@test "every show, get, delete, remove, create and add accepts its counterpart" {
+    local -A other=([show]=get [get]=show [delete]=remove [remove]=delete [create]=add [add]=create)
+    local commands command
+
+    mapfile -t commands < <("$tccpctl" help | grep -oP '^  \K([a-z]+ )+(show|get|delete|remove|create|add)(?= )')
+    [ ${#commands[@]} -ge 17 ]
+    for command in "${commands[@]}"; do
+        # shellcheck disable=SC2086  # several words
+        t ${command% *} "${other[${command##* }]}" --help
+        contains "$output" "usage: tccpctl $command "
+    done
+    perimeter_make
+    t ete get ete -o name
+    [ "$output" = "$id" ]
+}
+
+@test "with -o json, warnings are part of an error, and text after a success" {
+    t user new alice --no-passphrase --out missing/alice.key -o json
+    expect 4
+    [ "$(jq -c '[.error.code, .warnings[].code]' <<<"$errors")" = '["not-found","key-not-encrypted"]' ]
+    t user new alice --no-passphrase --out alice.key -o json
+    expect 0
+    contains "$errors" "warning: alice.key is not encrypted"
 }
 
 @test "help, man page and completion come from the table of commands" {

@@ -105,7 +105,7 @@ expect() {
 }
 
 error_code() {
-    sed -n '/^{/,$p' "$folder/errors" | jq -r .error.code
+    jq -r .error.code "$folder/errors"
 }
 
 json() {

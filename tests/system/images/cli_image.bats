@@ -192,7 +192,7 @@ seal() {
     expect 0
     before=$(sha256sum image/*)
     seal
-    complains_json=$(sed -n '/^{/,$p' errors | jq -r .error.message)
+    complains_json=$(jq -r .error.message errors)
     expect 1
     [[ $complains_json == *"image exists already"* ]]
     t image seal raw --out other --vcpu 1 --memory 64M --key-file image/vm.key

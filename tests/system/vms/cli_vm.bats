@@ -82,7 +82,7 @@ refused() {
 }
 
 error() {
-    sed -n '/^{/,$p' "$perimeter/errors" | jq -r ".error$1"
+    jq -r ".error$1" "$perimeter/errors"
 }
 
 json() {
@@ -584,7 +584,7 @@ at_terminal() {
 }
 
 @test "a verb of another cloud's tool leads to the right one" {
-    for pair in create:launch terminate:delete ls:list logs:log clone:copy; do
+    for pair in run:launch terminate:delete ls:list logs:log clone:copy; do
         t carol vm "${pair%:*}"
         expect 64
         [[ $errors == *"did you mean \`tccpctl vm ${pair#*:}\`"* ]]
