@@ -136,7 +136,9 @@ static void on_event(void *argument, const struct client_event *event)
     } else if (!cli->held) {
         (void)fprintf(stderr, "%s%s\n", prefix, event->text);
     } else {
-        writer_format(&cli->held->text, "%s%s\n", prefix, event->text);
+        writer_view(&cli->held->text, view_string(prefix));
+        writer_view(&cli->held->text, view_string(event->text));
+        writer_view(&cli->held->text, view_string("\n"));
         value_add(event->code ? cli->held->warnings : cli->held->notes,
                   event->code ? event_value(event) : value_string(event->text));
     }

@@ -185,6 +185,7 @@ enum wire_cause wire_cause_of(const struct refusal *refusal)
         [WIRE_CAUSE_MEMBER_REPLACED] = "member-replaced",
         [WIRE_CAUSE_MIGRATION_FORBIDDEN] = "migration-forbidden",
         [WIRE_CAUSE_RESTART_FORBIDDEN] = "restart-forbidden",
+        [WIRE_CAUSE_POLICY_UNKNOWN] = "policy-unknown",
         [WIRE_CAUSE_CPU_LACKING] = "cpu-lacking",
         [WIRE_CAUSE_TRANSIENT] = "transient",
     };
