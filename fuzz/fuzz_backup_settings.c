@@ -5,10 +5,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct backup_settings settings;
+    struct vm_spec spec = {0};
 
-    if (backup_settings_parse((struct view){data, size}, &settings) == STATUS_OK) {
-        ASSERT(settings.network_count <= GUEST_CARD_COUNT_MAX);
+    if (backup_spec_parse((struct view){data, size}, &spec) == STATUS_OK) {
+        ASSERT(spec.settings.network_count <= GUEST_CARD_COUNT_MAX);
     }
     return 0;
 }

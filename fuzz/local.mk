@@ -182,6 +182,11 @@ fuzz_fuzz_backup_settings_SOURCES = fuzz/fuzz_backup_settings.c $(FUZZ_DRIVER)
 fuzz_fuzz_backup_settings_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_backup_settings_LDFLAGS = $(LINK_FLAGS_FUZZ)
 
+FUZZ_TARGETS += fuzz/fuzz_unsigned_settings
+fuzz_fuzz_unsigned_settings_SOURCES = fuzz/fuzz_unsigned_settings.c $(FUZZ_DRIVER)
+fuzz_fuzz_unsigned_settings_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_unsigned_settings_LDFLAGS = $(LINK_FLAGS_FUZZ)
+
 FUZZ_TARGETS += fuzz/fuzz_disk_keys
 fuzz_fuzz_disk_keys_SOURCES = fuzz/fuzz_disk_keys.c $(FUZZ_DRIVER)
 fuzz_fuzz_disk_keys_LDADD = $(LINK_PROTOCOL)

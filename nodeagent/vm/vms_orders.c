@@ -34,16 +34,12 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
                        const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;
-    struct guest_machine machine =
-        order->guest ? guest_machine_with_setup(&order->manifest, order->guest->version,
-                                                order->guest->cards, order->guest->card_count)
-                     : guest_machine_of(&order->manifest);
+    struct guest_machine machine = launch_order_machine(order);
     struct proof_fields fields = {.vm = header->vm,
                                   .generation = header->generation,
                                   .image = header->image,
                                   .policy = policy_version_of(order)};
 
-    machine.options = order->guest ? order->guest->options : 0;
     machine.has_token_port =
         policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
     entry->tokens.is_enabled = machine.has_token_port;

@@ -43,3 +43,7 @@ tests_property_test_intervals_property_LDADD = $(LINK_HEALTH) $(LINK_TEST)
 check_PROGRAMS += tests/property/test_scan_property
 TESTS += tests/property/test_scan_property
 tests_property_test_scan_property_LDADD = $(LINK_TOY_GUEST) $(LINK_TEST)
+
+check_PROGRAMS += tests/property/test_vm_spec_property
+TESTS += tests/property/test_vm_spec_property
+tests_property_test_vm_spec_property_LDADD = nodeagent/launcher/liblauncher.a $(LINK_LEADER_TEST)

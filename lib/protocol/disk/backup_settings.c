@@ -103,7 +103,7 @@ enum status backup_settings_seal(const struct backup_settings *settings, struct 
     return vm_box_seal(secret_view(&key), nonce, bytes_view(&plaintext), ret_box);
 }
 
-enum status backup_settings_parse(struct view bytes, struct backup_settings *ret_settings)
+static enum status backup_settings_parse(struct view bytes, struct backup_settings *ret_settings)
 {
     struct reader reader = reader_of(bytes);
     const uint8_t format = reader_u8(&reader);

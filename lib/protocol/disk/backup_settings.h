@@ -44,8 +44,5 @@ WARN_UNUSED enum status backup_settings_seal(const struct backup_settings *setti
 WARN_UNUSED enum status backup_settings_open(struct view box, struct view image_key,
                                              const struct digest *image,
                                              struct backup_settings *ret_settings);
-/* Of what is in the box. STATUS_MALFORMED. */
-WARN_UNUSED enum status backup_settings_parse(struct view bytes,
-                                              struct backup_settings *ret_settings);
 
 #endif

@@ -183,6 +183,18 @@ void launch_order_free(struct launch_order *order)
     }
 }
 
+struct guest_machine launch_order_machine(const struct launch_order *order)
+{
+    const struct ordered_guest *guest = order->guest;
+    struct guest_machine machine = guest
+                                       ? guest_machine_with_setup(&order->manifest, guest->version,
+                                                                  guest->cards, guest->card_count)
+                                       : guest_machine_of(&order->manifest);
+
+    machine.options = guest ? guest->options : 0;
+    return machine;
+}
+
 static enum status read_cards(const Tccp__GuestOrder *message, struct ordered_guest *guest,
                               struct refusal *refusal)
 {

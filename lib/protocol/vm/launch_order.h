@@ -12,6 +12,7 @@
 #define TCCP_PROTOCOL_LAUNCH_ORDER_H
 
 #include "lib/protocol/disk/second_disk_order.h"
+#include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/policy_change.h"
 
 enum {
@@ -101,6 +102,8 @@ struct launch_order {
 };
 void launch_order_free(struct launch_order *order);
 DEFINE_OWN_VALUE(launch_order, launch_order_free)
+/* It points into the order, and lacks the token port, which depends on the sealed policy. */
+struct guest_machine launch_order_machine(const struct launch_order *order);
 
 /* Who we are. */
 struct order_expectation {

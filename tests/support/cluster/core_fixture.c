@@ -406,14 +406,14 @@ const struct node *fixture_node(const struct fixture *fixture, unsigned node)
     return registry_node_by_ek(fixture->registry, tpm_name_view(&ek_name));
 }
 
-static struct digest vm_id(unsigned vm)
+static struct digest vm_id(const struct fixture *fixture, unsigned vm)
 {
-    return fixture_digest("vm", vm);
+    return vm == 0 && fixture->first_vm ? *fixture->first_vm : fixture_digest("vm", vm);
 }
 
 const struct vm *fixture_vm(const struct fixture *fixture, unsigned vm)
 {
-    struct digest id = vm_id(vm);
+    struct digest id = vm_id(fixture, vm);
 
     return registry_vm(fixture->registry, &id);
 }
@@ -504,7 +504,7 @@ struct command fixture_launch(const struct fixture *fixture, unsigned vm, unsign
     if (known) {
         registry_rest_on_node(known, &command.rests);
     }
-    command.launch_authorized.vm = vm_id(vm);
+    command.launch_authorized.vm = vm_id(fixture, vm);
     (void)snprintf(command.launch_authorized.name.text, sizeof command.launch_authorized.name.text,
                    "vm-%u", vm);
     command.launch_authorized.customer = fixture_key_id(2000 + vm);
@@ -530,7 +530,7 @@ struct command fixture_vm_command_at(const struct fixture *fixture, enum command
         registry_rest_on_peer(peer, &command.rests);
     }
     command.rests.generation = known ? known->generation : 0;
-    command.vm.vm = vm_id(vm);
+    command.vm.vm = vm_id(fixture, vm);
     return command;
 }
 

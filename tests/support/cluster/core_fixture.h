@@ -58,6 +58,7 @@ struct fixture {
     struct fixture_manifest manifest;
     uint64_t uses; /* counts nonces and keys that were used */
     uint64_t clock;
+    const struct digest *first_vm; /* If set, this is the id of VM 0. */
 };
 
 /* A perimeter with `nodes` nodes (numbers 0 ...) and three members, endorsed, nobody registered. */

@@ -81,7 +81,8 @@ static const char *ask(struct digest key_id, void (*take)(struct admin_call *),
     return refusal_name(world.refusal.code);
 }
 
-static const Tccp__VmsReply *list(uint64_t caller, const char *word, bool whole, struct view after)
+static inline const Tccp__VmsReply *list(uint64_t caller, const char *word, bool whole,
+                                         struct view after)
 {
     Tccp__VmsList message = TCCP__VMS_LIST__INIT;
 
