@@ -17,10 +17,11 @@
 #include "cli/vm/vm_suspend.h"
 
 #include "lib/client/base/wire.h"
-#include "lib/protocol/vm/guest_format.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { QUOTED_LINE_COUNT = 12, PANIC_LINE_COUNT = 40 /* its cause stands above its trace */ };
 #define LINUX_PANIC "Kernel panic - "
@@ -55,7 +56,6 @@ static const struct column columns[] = {
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
     {"PERSISTENT", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
     {"AUTHENTICATED", "disk_authenticated", COLUMN_ALONE},
-    {"VTPM", "vtpm", COLUMN_ALONE},
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
 };
@@ -93,6 +93,8 @@ static const struct answer_rule vm_rules[] = {
     {"actions", .show = SHOW_NEVER},
     {"migration_progress", .show = SHOW_NEVER},
     {"cpu", .show = SHOW_NEVER},
+    {"vtpm", .show = SHOW_NEVER},
+    {"machine_options", .show = SHOW_NEVER},
     {"mobility", .show = SHOW_NEVER},
     {"suspension", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
@@ -131,6 +133,30 @@ static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStat
     return object;
 }
 
+static void machine_options_set(struct value *object, const Tccp__VmStatus *vm)
+{
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (field->type == VM_FIELD_OPTION) {
+            value_set_bool(object, field->json_key, vm_options_of_status(vm) & field->option);
+        }
+    }
+}
+
+/* `vm get` also has a line for each machine option. */
+static enum exit_code vm_print(const struct cli *cli, const struct value *object)
+{
+    struct column all[ARRAY_SIZE(columns) + VM_FIELD_COUNT_MAX] = {0};
+    size_t count = ARRAY_SIZE(columns) - 1;
+
+    memcpy(all, columns, sizeof columns);
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (field->type == VM_FIELD_OPTION) {
+            all[count++] = (struct column){field->column, field->json_key, COLUMN_ALONE};
+        }
+    }
+    return output_object(cli, object, all);
+}
+
 /* What matters most of a VM that the state has nothing to say about; NULL: nothing does. */
 static const char *remark_on(const Tccp__VmStatus *vm)
 {
@@ -159,6 +185,7 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     const bool yields =
         wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_SNAPSHOT_FAILED && remark_on(vm);
 
+    machine_options_set(object, vm);
     if (migration_progress_of(vm)) {
         value_set(object, "migration_progress", migration_progress_value(vm->migration_progress));
     }
@@ -323,7 +350,7 @@ enum exit_code vm_get(struct cli *cli)
     value_set(object, "last_lines", last_lines_of(session, vm));
     value_set(object, "actions", actions_of(vm));
     lines = value_get(object, "last_lines");
-    CLI_TRY(output_object(cli, object, columns));
+    CLI_TRY(vm_print(cli, object));
     if (cli->format != FORMAT_TABLE && cli->format != FORMAT_WIDE) {
         return EXIT_DONE;
     }
