@@ -37,7 +37,6 @@ cli_libcli_a_SOURCES = \
 	%D%/common/connect.c %D%/common/connect.h \
 	%D%/common/host_dial.c %D%/common/host_dial.h \
 	%D%/common/known_hosts.c %D%/common/known_hosts.h \
-	%D%/common/name_scope.c %D%/common/name_scope.h \
 	%D%/common/options.c \
 	%D%/common/output.c %D%/common/output.h \
 	%D%/common/passphrase.c %D%/common/passphrase.h \
@@ -47,6 +46,7 @@ cli_libcli_a_SOURCES = \
 	%D%/common/value.c %D%/common/value.h \
 	%D%/common/value_print.c \
 	%D%/common/value_tree.h \
+	%D%/common/vm_command.c %D%/common/vm_command.h \
 	%D%/completion.c \
 	%D%/console/last_lines.c %D%/console/last_lines.h \
 	%D%/console/vm_console.c \
@@ -56,14 +56,10 @@ cli_libcli_a_SOURCES = \
 	%D%/console/vm_console_terminal.c %D%/console/vm_console_terminal.h \
 	%D%/console/vm_console_text.c %D%/console/vm_console_text.h \
 	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
-	%D%/disk/disk_find.c %D%/disk/disk_find.h \
-	%D%/disk/disk_key.c %D%/disk/disk_key.h \
 	%D%/disk/disk_options.c %D%/disk/disk_options.h \
 	%D%/disk/launch_disks.c %D%/disk/launch_disks.h \
-	%D%/disk/listed_disk.c %D%/disk/listed_disk.h \
 	%D%/disk/vm_disk.c \
 	%D%/disk/vm_disk_list.c \
-	%D%/disk/vm_disk_text.c %D%/disk/vm_disk_text.h \
 	%D%/disk/vm_second_disk.c \
 	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
 	%D%/disk/vm_snapshot_restore.c \
@@ -73,9 +69,7 @@ cli_libcli_a_SOURCES = \
 	%D%/doctor/service.c %D%/doctor/service.h \
 	%D%/doctor/support.c \
 	%D%/health/health_options.c %D%/health/health_options.h \
-	%D%/health/health_reports.c %D%/health/health_reports.h \
 	%D%/health/health_show.c %D%/health/health_show.h \
-	%D%/health/health_text.c %D%/health/health_text.h \
 	%D%/health/token.c \
 	%D%/health/vm_health.c \
 	%D%/health/vm_profile.c \
@@ -98,8 +92,6 @@ cli_libcli_a_SOURCES = \
 	%D%/image/image_platform.c %D%/image/image_platform.h \
 	%D%/image/image_store.c \
 	%D%/image/image_users.c %D%/image/image_users.h \
-	%D%/migration/migration_text.c %D%/migration/migration_text.h \
-	%D%/migration/vm_migrate.c \
 	%D%/net/network.c \
 	%D%/node/node.c %D%/node/node.h \
 	%D%/node/node_drain.c %D%/node/node_drain.h \
@@ -155,23 +147,19 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/host_choice.c %D%/vm/host_choice.h \
 	%D%/vm/launch_checks.c %D%/vm/launch_checks.h \
 	%D%/vm/launch_hosts.c %D%/vm/launch_hosts.h \
-	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \
 	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
 	%D%/vm/user_data.c %D%/vm/user_data.h \
-	%D%/vm/vm.c %D%/vm/vm.h \
+	%D%/vm/vm.c \
 	%D%/vm/vm_change.c \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
-	%D%/vm/vm_find.c \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
-	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
-	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
-	%D%/vm/vm_proof.c \
+	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
-	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
-	%D%/vm/vm_wait.c
+	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c
 cli_tccpctl_LDADD = $(VERSION_STAMP) $(LINK_CLI)

@@ -7,6 +7,7 @@
 #include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
 #include "lib/client/image/image_folder.h"
+#include "lib/client/vm/vm_proof.h"
 
 /* A command of the noun `vm`. Unused arguments and options are NULL. */
 struct apply_command {
@@ -166,7 +167,7 @@ enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey
 
     (void)snprintf(name, sizeof name, "%s%s", survey->file->name, LAUNCH_RECORD_SUFFIX);
     CLI_TRY(path_in(&cli->client, survey->file->image, name, path));
-    CLI_TRY(proof_path(cli, path, LAUNCH_PROOF_SUFFIX, sizeof proof, proof));
+    CLI_TRY(proof_path(&cli->client, path, LAUNCH_PROOF_SUFFIX, sizeof proof, proof));
     if (file_exists(path) && !file_exists(proof)) {
         CLI_TRY(launch_record_load(&cli->client, path, &record));
     }

@@ -1,14 +1,14 @@
 #include "cli/apply/apply_survey.h"
 
 #include "cli/apply/apply_step.h"
-#include "cli/disk/disk_find.h"
 #include "cli/disk/disk_options.h"
 #include "cli/image/image_platform.h"
 #include "cli/vm/guest_options.h"
 #include "cli/vm/policy_options.h"
-#include "cli/vm/vm_suspend.h"
 
+#include "lib/client/disk/disk_find.h"
 #include "lib/client/image/image_folder.h"
+#include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/vm/guest_machine.h"
 
@@ -71,7 +71,7 @@ static enum exit_code own_vm_open(const struct cli *cli, struct client_session *
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(vms_ask_about(cli, session, name, true, &response));
+    CLI_TRY(vms_ask_about(session, name, true, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
         struct refusal refusal = {0};
@@ -203,7 +203,7 @@ static enum exit_code data_disk_find(const struct cli *launch, struct client_ses
         return EXIT_DONE;
     }
     disk->place = APPLY_DISK_ABSENT;
-    CLI_TRY(disks_ask(launch, session, disk->name, &response));
+    CLI_TRY(disks_ask(session, disk->name, &response));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *listed = response->disks->disks[i];
 

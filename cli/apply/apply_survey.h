@@ -9,7 +9,8 @@
 
 #include "cli/apply/apply_plan.h"
 #include "cli/apply/vm_file.h"
-#include "cli/vm/vm_owner.h"
+
+#include "lib/client/vm/vm_owner.h"
 
 struct apply_survey {
     const struct vm_file *file;

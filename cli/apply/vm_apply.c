@@ -11,11 +11,11 @@
 #include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_policy.h"
-#include "cli/vm/vm_suspend.h"
 
 #include "lib/client/base/files.h"
+#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_state.h"
 
 #include <stdlib.h>
 
@@ -214,18 +214,17 @@ static enum exit_code operation_await(struct cli *cli, struct client_session *se
 {
     struct vm_subject subject;
 
-    CLI_TRY(vm_subject_of(cli, "wait for the VM", vm, &subject));
-    vm_wait_patiently(cli, session);
-    return vm_wait(cli, session,
-                   &(struct vm_wait){
-                       .subject = &subject,
-                       .until = "has finished an earlier operation",
-                       .hint = "repeat the command to continue",
-                       .look = wait_check,
-                       .argument = plan,
-                       .takes_end = true,
-                       .takes_suspension = true,
-                   });
+    CLI_TRY(vm_subject_of(&cli->client, "wait for the VM", vm, &subject));
+    vm_wait_patiently(session);
+    return vm_wait(session, &(struct vm_wait){
+                                .subject = &subject,
+                                .until = "has finished an earlier operation",
+                                .hint = "repeat the command to continue",
+                                .look = wait_check,
+                                .argument = plan,
+                                .takes_end = true,
+                                .takes_suspension = true,
+                            });
 }
 
 /* Waits, does one action, or finishes the item. `cli` is a copy, because a wait changes it. */

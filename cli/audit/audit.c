@@ -4,11 +4,11 @@
 #include "cli/audit/audit_source.h"
 #include "cli/audit/audit_vms.h"
 #include "cli/commands.h"
-#include "cli/common/name_scope.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/meter.h"
 #include "lib/client/base/size_text.h"
+#include "lib/client/vm/name_scope.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "cli/audit/audit_vms.h"
 
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/client/base/files.h"
 #include "lib/protocol/audit/audit_slice.h"
@@ -43,7 +43,7 @@ static enum exit_code add_purged(const struct cli *cli, struct client_session *s
     struct audit_slice slice;
     struct audit_entry entry;
 
-    CLI_TRY(name_scope_read(cli, session, &scope));
+    CLI_TRY(name_scope_read(session, &scope));
     list.word = protobuf_string(word);
     do {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -81,12 +81,13 @@ enum exit_code audit_vms_list(const struct cli *cli, struct client_session *sess
     struct vm_subject subject;
     struct name_scope scope;
 
-    CLI_TRY(vms_ask(cli, session, &response));
-    CLI_TRY(name_scope_read(cli, session, &scope));
+    CLI_TRY(vms_ask(session, &response));
+    CLI_TRY(name_scope_read(session, &scope));
     CLI_TRY(add_purged(cli, session, "", vms));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         if (name_scope_lists(&scope, vm_listed_owner(response->vms->vms[i]))) {
-            CLI_TRY(vm_subject_of(cli, "read the audit log", response->vms->vms[i], &subject));
+            CLI_TRY(
+                vm_subject_of(&cli->client, "read the audit log", response->vms->vms[i], &subject));
             vms_add(vms, (struct audit_vm){.id = subject.vm});
         }
     }
@@ -103,9 +104,9 @@ enum exit_code audit_vm_find(const struct cli *cli, struct client_session *sessi
     const Tccp__VmStatus *listed;
     struct vm_subject subject;
 
-    CLI_TRY(vm_look_up_if_any(cli, session, word, false, &response, &listed));
+    CLI_TRY(vm_look_up_if_any(session, word, false, &response, &listed));
     if (listed) {
-        CLI_TRY(vm_subject_of(cli, "read the audit log", listed, &subject));
+        CLI_TRY(vm_subject_of(&cli->client, "read the audit log", listed, &subject));
         *ret_vm = (struct audit_vm){.id = subject.vm};
         return EXIT_DONE;
     }

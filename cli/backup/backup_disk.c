@@ -430,7 +430,7 @@ enum exit_code backup_seal_settings(const struct cli *cli, const struct backup_s
     enum status status;
 
     if (settings->had_vtpm) {
-        vm_tpm_warn(cli, VTPM_NOT_IN_BACKUP);
+        vm_tpm_warn(&cli->client, VTPM_NOT_IN_BACKUP);
     }
     entropy_fill(nonce, sizeof nonce);
     status = backup_settings_seal(settings, secret_view(&work->key), &work->image, nonce, &box);

@@ -1,7 +1,5 @@
 #include "cli/backup/backup_source.h"
 
-#include "cli/disk/disk_find.h"
-#include "cli/disk/disk_key.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
 
@@ -9,6 +7,8 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
+#include "lib/client/disk/disk_find.h"
+#include "lib/client/disk/disk_key.h"
 #include "lib/client/image/backup_gap.h"
 #include "lib/client/image/image_profile.h"
 #include "lib/image/image_copy.h"
@@ -78,7 +78,7 @@ static enum exit_code second_open(const struct cli *cli, struct client_session *
     enum status status = digest_of_view(protobuf_view(disk.status->id), &id);
 
     if (status == STATUS_OK) {
-        CLI_TRY(disks_ask(cli, session, hex_digest(&id).text, &response));
+        CLI_TRY(disks_ask(session, hex_digest(&id).text, &response));
         if (response->disks->n_disks != 1) {
             backup_gap_warn(&cli->client, disk.name, "only its owners can read it");
             return EXIT_DONE;
@@ -108,7 +108,7 @@ enum exit_code backup_sources_open(const struct cli *cli, struct client_session 
     }
     CLI_TRY(store_client_open(session, &sources->store));
     for (size_t i = 0; (name = option_value_at(cli, "leave-out", i)); i++) {
-        CLI_TRY(vm_disk_named(cli, listed, name, &disk));
+        CLI_TRY(vm_disk_named(&cli->client, listed, name, &disk));
     }
     for (size_t i = LISTED_BOOT_DISK + 1; i < listed_disk_count(listed); i++) {
         disk = listed_disk_at(listed, i);
@@ -301,7 +301,7 @@ static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_v
 {
     const struct image_manifest *manifest = &vm->request.manifest;
     const struct blob_place place = {
-        image_folder_of_vm(cli, vm), first->store,
+        option_value(cli, "image") ?: location_folder(vm->request.image_location), first->store,
         store_client_directory(first->store, vm->request.image_location)};
 
     if (!place.folder && !place.directory) {

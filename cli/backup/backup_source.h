@@ -5,11 +5,12 @@
 #ifndef TCCP_CLI_BACKUP_SOURCE_H
 #define TCCP_CLI_BACKUP_SOURCE_H
 
-#include "cli/disk/listed_disk.h"
-#include "cli/vm/vm_owner.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/client/image/image_work.h"
 #include "lib/client/image/store_client.h"
+#include "lib/client/vm/listed_disk.h"
+#include "lib/client/vm/vm_owner.h"
 #include "lib/protocol/disk/disk_keys.h"
 
 struct backup_source {

@@ -1,14 +1,15 @@
 #include "cli/backup/export_copy.h"
 
+#include "cli/common/vm_command.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
-#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/wire.h"
 #include "lib/client/image/backup_gap.h"
 #include "lib/client/session/progress.h"
+#include "lib/client/vm/vm_state.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
 
@@ -102,7 +103,7 @@ static enum exit_code own_snapshots_create(const struct cli *cli, struct client_
     for (unsigned i = 0; i < copies->count; i++) {
         set.disks[i] = *copies->at[i].disk;
     }
-    exit_code = snapshots_create(cli, session, what, &set, copies->snapshot);
+    exit_code = snapshots_create(session, what, argument_at(cli, 0), &set, copies->snapshot);
     copies->owns_snapshots = session_refusal(session) == REFUSAL_NONE;
     return exit_code;
 }
@@ -194,7 +195,7 @@ static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__
     const Tccp__SnapshotStatus *snapshot;
     struct listed_disk disk;
 
-    if (vm_disk_again(awaiting->cli, copy->disk, vm, &disk) != EXIT_DONE) {
+    if (vm_disk_again(&awaiting->cli->client, copy->disk, vm, &disk) != EXIT_DONE) {
         return EXIT_FAILED;
     }
     snapshot = snapshot_find(disk.status, copies->snapshot);
@@ -251,10 +252,10 @@ static enum exit_code snapshots_await(struct cli *cli, struct client_session *se
         .takes_suspension = true,
     };
     const enum exit_code exit_code =
-        vm_subject_of(cli, what, awaiting->copies->at[0].disk->vm, &subject);
+        vm_subject_of(&cli->client, what, awaiting->copies->at[0].disk->vm, &subject);
 
-    vm_wait_patiently(cli, session);
-    return exit_code == EXIT_DONE ? vm_wait(cli, session, &wait) : exit_code;
+    vm_wait_patiently(session);
+    return exit_code == EXIT_DONE ? vm_wait(session, &wait) : exit_code;
 }
 
 static enum exit_code snapshots_take(struct cli *cli, struct client_session *session,
@@ -291,7 +292,7 @@ static enum exit_code snapshots_find(struct cli *cli, struct client_session *ses
 {
     (void)snprintf(copies->snapshot, sizeof copies->snapshot, "%s", name);
     if (!snapshot_find(copies->at[0].disk->status, name)) {
-        return report_no_snapshot(cli, copies->at[0].disk, name);
+        return report_no_snapshot(&cli->client, copies->at[0].disk, name);
     }
     return snapshots_await(cli, session, &(struct awaiting){.cli = cli, .copies = copies});
 }
@@ -300,7 +301,7 @@ enum exit_code export_copies_begin(struct cli *cli, struct client_session *sessi
                                    struct export_copies *copies)
 {
     const char *name = option_value(cli, "snapshot");
-    const unsigned timeout_s = cli->client.timeout_s;
+
     enum exit_code exit_code;
 
     session_restart_timeout(session);
@@ -308,7 +309,7 @@ enum exit_code export_copies_begin(struct cli *cli, struct client_session *sessi
     exit_code =
         name ? snapshots_find(cli, session, name, copies) : snapshots_take(cli, session, copies);
     session_heed_interruptions(session, false);
-    cli->client.timeout_s = timeout_s;
+    session_set_timeout(session, 0);
     return exit_code;
 }
 
@@ -363,13 +364,13 @@ static enum exit_code look_for_files(const struct cli *cli, struct client_sessio
 enum exit_code export_copy_get(struct cli *cli, struct client_session *session,
                                const struct export_copies *copies, struct export_copy *copy)
 {
-    const unsigned timeout_s = cli->client.timeout_s;
+
     struct copy_sight sight = {.waits_for = ""};
     enum exit_code exit_code;
 
     note(cli, "waiting until the node has exported the files ...");
     session_restart_timeout(session);
-    vm_wait_patiently(cli, session);
+    vm_wait_patiently(session);
     session_heed_interruptions(session, true);
     session_set_waiting(session, "the node did not export the files in time",
                         "try again, with a longer --timeout");
@@ -384,7 +385,7 @@ enum exit_code export_copy_get(struct cli *cli, struct client_session *session,
     session_keep_refusals(session, false);
     session_set_waiting(session, NULL, NULL);
     session_heed_interruptions(session, false);
-    cli->client.timeout_s = timeout_s;
+    session_set_timeout(session, 0);
     return exit_code;
 }
 

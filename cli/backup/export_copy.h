@@ -3,8 +3,9 @@
 #ifndef TCCP_CLI_EXPORT_COPY_H
 #define TCCP_CLI_EXPORT_COPY_H
 
-#include "cli/disk/disk_find.h"
+#include "cli/common/vm_command.h"
 
+#include "lib/client/disk/disk_find.h"
 #include "lib/protocol/disk/disk_export.h"
 #include "lib/protocol/disk/disk_state.h"
 

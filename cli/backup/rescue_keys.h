@@ -9,9 +9,10 @@
 #ifndef TCCP_CLI_RESCUE_KEYS_H
 #define TCCP_CLI_RESCUE_KEYS_H
 
-#include "cli/vm/vm_owner.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/client/base/launch_record.h"
+#include "lib/client/vm/vm_owner.h"
 #include "lib/protocol/disk/disk_keys.h"
 
 struct rescued_disk {

@@ -6,6 +6,7 @@
 #include "cli/disk/disk_options.h"
 #include "cli/vm/vm_launch.h"
 
+#include "lib/client/disk/disk_find.h"
 #include "lib/client/image/backup_gap.h"
 #include "lib/client/image/image_protection.h"
 
@@ -66,11 +67,11 @@ static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backu
         CLI_TRY(typed_check(cli, "--snapshot", TYPED_NAME, snapshot));
     }
     CLI_TRY(cli_session_open(cli, false, &backup->session));
-    CLI_TRY(vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm));
+    CLI_TRY(vm_owner_open(backup->session, argument_at(cli, 0), &backup->vm));
     if (!other) {
         backup->perimeter_id = session_trust(backup->session)->root.id;
     }
-    CLI_TRY(vm_lasting_check(cli, what, backup->vm.status));
+    CLI_TRY(vm_lasting_check(&cli->client, what, backup->vm.status));
     CLI_TRY(backup_sources_open(cli, backup->session, &backup->vm, &backup->sources));
     return settings_take(cli, backup);
 }

@@ -3,7 +3,7 @@
 #include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/protocol/cluster/problems.h"
 
@@ -154,7 +154,7 @@ static enum exit_code upgrade_check(struct cli *cli)
     CLI_TRY(session_ask(session, SESSION_READ, "list the nodes",
                         ADMIN_REQUEST(nodes_list, &nodes_list), &nodes));
     vms_list.with_mobility = true;
-    CLI_TRY(vms_ask_pages(cli, session, vms_list, &vms));
+    CLI_TRY(vms_ask_pages(session, vms_list, &vms));
     facts.nodes = nodes->nodes;
     facts.vms = vms->vms;
     return review_show(cli, &facts);

@@ -1,6 +1,6 @@
 #include "cli/cluster/upgrade_review.h"
 
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/client/base/size_text.h"
 #include "lib/client/base/wire.h"

@@ -6,6 +6,7 @@
 #define TCCP_CLI_CLI_H
 
 #include "lib/client/base/context.h"
+#include "lib/client/base/words.h"
 
 #include <signal.h>
 #include <stdbool.h>
@@ -86,12 +87,8 @@ size_t option_values(const struct cli *cli, const char *name,
                      const char *ret_values[OPTION_COUNT_MAX]);
 bool option_is_set(const struct cli *cli, const char *name);
 
-/* Writes a space and then `word`, in quotes if a shell needs them. It is for suggested commands. */
-void shell_word_write(struct writer *writer, const char *word);
-
 /* These report what is wrong as an error of usage. `what`: "--name", "the note". */
-enum exit_code typed_check(const struct cli *cli, const char *what, enum typed_kind kind,
-                           const char *text);
+#define typed_check(cli, ...) client_check_typed(&(cli)->client, __VA_ARGS__)
 /* The value stays as it is where the option is not given. */
 enum exit_code option_duration(const struct cli *cli, const char *name, uint64_t max_s,
                                uint64_t *duration_s);

@@ -52,15 +52,6 @@ bool option_is_set(const struct cli *cli, const char *name)
     return false;
 }
 
-enum exit_code typed_check(const struct cli *cli, const char *what, enum typed_kind kind,
-                           const char *text)
-{
-    struct typed_fault fault;
-
-    return typed_is_valid(kind, text, &fault) ? EXIT_DONE
-                                              : report_usage(cli, "%s: %s", what, fault.text);
-}
-
 enum exit_code option_duration(const struct cli *cli, const char *name, uint64_t max_s,
                                uint64_t *duration_s)
 {
@@ -120,24 +111,4 @@ enum exit_code command_line_check(const struct cli *cli)
         }
     }
     return EXIT_DONE;
-}
-
-void shell_word_write(struct writer *writer, const char *word)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:,=@+";
-
-    if (*word && word[strspn(word, plain)] == '\0') {
-        writer_format(writer, " %s", word);
-        return;
-    }
-    writer_format(writer, " '");
-    for (const char *at = word; *at; at++) {
-        if (*at == '\'') {
-            writer_format(writer, "'\\''");
-        } else {
-            writer_format(writer, "%c", *at);
-        }
-    }
-    writer_format(writer, "'");
 }

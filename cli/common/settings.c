@@ -110,6 +110,7 @@ enum exit_code settings_read(struct cli *cli)
         return report_usage(cli, "unknown format %s: table, wide, json, yaml or name", format);
     }
     cli->client.quiet = option_is_set(cli, "quiet");
+    cli->client.owner = option_value(cli, "owner");
     cli->client.verbose = option_is_set(cli, "verbose");
     cli->assume_yes = option_is_set(cli, "yes");
     cli->colorless = option_is_set(cli, "no-color") || environment_value("NO_COLOR");

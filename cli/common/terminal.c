@@ -247,4 +247,5 @@ void cli_connect_terminal(struct cli *cli)
     cli->client.listener = (struct client_listener){
         on_event, on_progress, on_waiting, has_person, on_question, is_cancelled, cli};
     user_state_locate(&cli->client);
+    cli->client.is_watched = isatty(STDERR_FILENO);
 }

@@ -1,13 +1,14 @@
 /* `vm log` and `vm console`. */
 #include "cli/commands.h"
+#include "cli/common/vm_command.h"
 #include "cli/console/vm_console_keyboard.h"
 #include "cli/console/vm_console_screen.h"
 #include "cli/console/vm_console_terminal.h"
-#include "cli/vm/vm_hints.h"
-#include "cli/vm/vm_owner.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/size_text.h"
+#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_owner.h"
 
 #include <unistd.h>
 
@@ -68,7 +69,7 @@ static enum exit_code show_last_words(struct watch *watch)
     OWN(owned_vm) struct owned_vm now = {0};
     char text[NOTICE_SIZE];
 
-    CLI_TRY(vm_owner_open(watch->cli, watch->session, hex_digest(&watch->vm.id).text, &now));
+    CLI_TRY(vm_owner_open(watch->session, hex_digest(&watch->vm.id).text, &now));
     if (now.last_words.size == 0) {
         const struct refusal refusal = refusal_make(
             REFUSAL_NO_CONSOLE, "%s has ended, and neither its node nor the coordinator has a log",
@@ -166,7 +167,7 @@ static enum exit_code watch_run(struct watch *watch)
 
     if (exit_code == EXIT_DONE) {
         watch->session = session;
-        exit_code = vm_owner_open(watch->cli, session, argument_at(watch->cli, 0), &watch->vm);
+        exit_code = vm_owner_open(session, argument_at(watch->cli, 0), &watch->vm);
     }
     if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, WIRE_VM_PAUSED)) {
         note(watch->cli, "%s is paused and does not respond; %s", watch->vm.name,

@@ -3,9 +3,10 @@
 #ifndef TCCP_CLI_LAUNCH_DISKS_H
 #define TCCP_CLI_LAUNCH_DISKS_H
 
-#include "cli/disk/disk_key.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/client/base/launch_record.h"
+#include "lib/client/disk/disk_key.h"
 #include "lib/client/image/image_folder.h"
 
 /* Before anybody is asked. lasts: the VM's first disk. */

@@ -1,13 +1,15 @@
 /* `vm disk`: its verbs, and the two that serve any disk of a VM. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
-#include "cli/disk/disk_find.h"
 #include "cli/disk/disk_options.h"
-#include "cli/disk/vm_disk_text.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/client/base/size_text.h"
+#include "lib/client/disk/disk_find.h"
+#include "lib/client/vm/vm_disk_text.h"
+#include "lib/client/vm/vm_hints.h"
 #include "lib/protocol/disk/disk_message.h"
 
 #include <stdio.h>
@@ -25,7 +27,7 @@ static enum exit_code look_for_size(void *argument, const Tccp__VmStatus *vm, bo
     const struct growth *growth = argument;
     struct listed_disk disk;
 
-    CLI_TRY(vm_disk_again(growth->cli, &growth->disk, vm, &disk));
+    CLI_TRY(vm_disk_again(&growth->cli->client, &growth->disk, vm, &disk));
     *ret_is_over = vm_has_ended(vm) || disk.status->guest_size >= growth->size;
     return EXIT_DONE;
 }
@@ -43,20 +45,21 @@ static enum exit_code vm_disk_resize(struct cli *cli)
 
     CLI_TRY(disk_size_read(cli, "SIZE", argument_at(cli, 1), &resize.size));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
-    CLI_TRY(vm_disk_choose(cli, what, vm, &disk));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &disk));
     if (resize.size < disk.size) {
         return report(cli, EXIT_FAILED, "SIZE is the new total size, not the amount to add",
                       "cannot %s: it has %s, and a disk cannot shrink", what,
                       size_show(disk.size).text);
     }
     resize.disk = disk.status->id;
-    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_disk_resize, &resize),
-                             &resize.vm, &subject, &response));
+    CLI_TRY(vm_change_listed(session, what, argument_at(cli, 0), vm,
+                             ADMIN_REQUEST(vm_disk_resize, &resize), &resize.vm, &subject,
+                             &response));
     if (option_is_set(cli, "wait") && !vm_has_ended(vm)) {
-        vm_wait_patiently(cli, session);
+        vm_wait_patiently(session);
         CLI_TRY(vm_wait(
-            cli, session,
+            session,
             &(struct vm_wait){
                 .subject = &subject,
                 .until = "sees the new size",
@@ -121,7 +124,7 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
              : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
     /* Even a state with more writes can be on another branch, such as one from before a restore. */
     if (disk->vm->vtpm && !*disk->name) {
-        vm_tpm_warn(cli, VTPM_ACCEPTED);
+        vm_tpm_warn(&cli->client, VTPM_ACCEPTED);
     }
     if (disk->status->found_left_behind && disk->vm->n_second_disks) {
         note(&telling, "Its data disks revert with it: %s.", second_disk_names_of(disk->vm).text);
@@ -141,7 +144,7 @@ static enum exit_code vm_disk_accept(struct cli *cli)
     const Tccp__VmStatus *vm;
 
     CLI_TRY(vm_look_up_once(cli, &vms, &vm));
-    CLI_TRY(vm_disk_choose(cli, what, vm, &disk));
+    CLI_TRY(vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &disk));
     CLI_TRY(accept_confirm(cli, what, &disk));
     /* This VM and this state, whatever has happened while its owner thought about it. */
     accept.vm = vm->vm;

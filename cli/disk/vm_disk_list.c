@@ -1,10 +1,11 @@
 /* `vm disk list`: the disks of one VM, or all second disks. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/disk/disk_find.h"
-#include "cli/disk/vm_disk_text.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/disk/disk_find.h"
+#include "lib/client/vm/vm_disk_text.h"
 #include "lib/protocol/disk/disk_message.h"
 
 #include <stdio.h>
@@ -128,8 +129,8 @@ static enum exit_code list_of_all(const struct cli *cli)
     struct name_scope scope;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(disks_ask(cli, session, "", &response));
-    CLI_TRY(name_scope_read(cli, session, &scope));
+    CLI_TRY(disks_ask(session, "", &response));
+    CLI_TRY(name_scope_read(session, &scope));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const struct listed_disk disk = listed_disk_alone(response->disks->disks[i]);
 

@@ -1,9 +1,8 @@
 /* `vm disk add`, `attach`, `detach` and `remove`: the life of a second disk. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
-#include "cli/disk/disk_find.h"
-#include "cli/disk/disk_key.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
 #include "cli/vm/vm_goal.h"
@@ -11,6 +10,8 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/size_text.h"
+#include "lib/client/disk/disk_find.h"
+#include "lib/client/disk/disk_key.h"
 
 #include <stdio.h>
 
@@ -43,8 +44,8 @@ static enum exit_code attachment_begin(struct attachment *attachment)
     const struct cli *cli = attachment->cli;
 
     CLI_TRY(cli_session_open(cli, false, &attachment->session));
-    CLI_TRY(vm_owner_open(cli, attachment->session, argument_at(cli, 0), &attachment->vm));
-    return vm_lasting_check(cli, attachment->what, attachment->vm.status);
+    CLI_TRY(vm_owner_open(attachment->session, argument_at(cli, 0), &attachment->vm));
+    return vm_lasting_check(&cli->client, attachment->what, attachment->vm.status);
 }
 
 /* A disk that its node could not give to the guest is detached again, and says why. */
@@ -54,7 +55,7 @@ static enum exit_code report_detached(const struct attachment *attachment)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__LastingDisk *disk;
 
-    CLI_TRY(disk_look_up(cli, attachment->session, hex_digest(&attachment->key.id).text,
+    CLI_TRY(disk_look_up(attachment->session, hex_digest(&attachment->key.id).text,
                          attachment->vm.status, &response, &disk));
     return report(cli, EXIT_FAILED,
                   "the disk is not damaged: `tccpctl vm disk attach` tries again. If its files "
@@ -135,16 +136,15 @@ static enum exit_code attachment_ask(struct attachment *attachment, Tccp__AdminR
         return report_status(cli, "seal the disk's key", status);
     }
     *box = protobuf_data(bytes_view(&attachment->box));
-    CLI_TRY(
-        vm_wait_for_rest(cli, attachment->session, attachment->what, vm, &attachment->has_ended));
+    CLI_TRY(vm_wait_for_rest(attachment->session, attachment->what, vm, &attachment->has_ended));
     CLI_TRY(vm_goal_reach(
         cli, attachment->session, vm,
         &(struct vm_goal){attachment->what, request, vm_id, is_attached, &attachment->key.id},
         &subject, &response));
     if (option_is_set(cli, "wait") && !attachment->has_ended) {
-        vm_wait_patiently(cli, attachment->session);
+        vm_wait_patiently(attachment->session);
         CLI_TRY(vm_wait(
-            cli, attachment->session,
+            attachment->session,
             &(struct vm_wait){
                 .subject = &subject,
                 .until = "has the disk",
@@ -165,7 +165,7 @@ enum exit_code vm_disk_add(struct cli *cli)
     const char *name = argument_at(cli, 1);
     enum status status;
 
-    CLI_TRY(disk_name_check(cli, "DISK", name));
+    CLI_TRY(disk_name_check(&cli->client, "DISK", name));
     CLI_TRY(disk_size_read(cli, "SIZE", argument_at(cli, 2), &attachment.size));
     CLI_TRY(attachment_begin(&attachment));
     status = disk_key_make(&attachment.vm, name, &attachment.key);
@@ -187,8 +187,8 @@ enum exit_code vm_disk_attach(struct cli *cli)
     enum status status;
 
     CLI_TRY(attachment_begin(&attachment));
-    CLI_TRY(disk_look_up(cli, attachment.session, argument_at(cli, 1), attachment.vm.status, &disks,
-                         &disk));
+    CLI_TRY(
+        disk_look_up(attachment.session, argument_at(cli, 1), attachment.vm.status, &disks, &disk));
     if (option_is_set(cli, "if-needed") &&
         view_equal(protobuf_view(disk->vm), digest_view(&attachment.vm.id))) {
         return unchanged_show(cli, "%s has the disk %s", attachment.vm.name, disk->name);
@@ -233,13 +233,13 @@ enum exit_code vm_disk_detach(struct cli *cli)
     bool has_ended;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     if (option_is_set(cli, "if-needed") && is_detached(vm, goal.argument)) {
         return unchanged_show(cli, "%s has no such disk", vm->name);
     }
-    CLI_TRY(vm_disk_named(cli, vm, argument_at(cli, 1), &disk));
+    CLI_TRY(vm_disk_named(&cli->client, vm, argument_at(cli, 1), &disk));
     detach.disk = disk.status->id;
-    CLI_TRY(vm_wait_for_rest(cli, session, what, vm, &has_ended));
+    CLI_TRY(vm_wait_for_rest(session, what, vm, &has_ended));
     CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
     if (!response) {
         return unchanged_show(cli, "%s has no such disk", vm->name);
@@ -247,7 +247,7 @@ enum exit_code vm_disk_detach(struct cli *cli)
     note(cli,
          "%s keeps its contents, and counts against the quota until it is removed: `tccpctl vm "
          "disk attach VM %s` attaches it to a VM",
-         disk.name, scoped_name_of(cli, disk.name).text);
+         disk.name, scoped_name_of(&cli->client, disk.name).text);
     return done_show(cli, response->done);
 }
 
@@ -260,7 +260,7 @@ static enum exit_code look_up_once(const struct cli *cli, Tccp__AdminResponse **
     OWN(client_session) struct client_session *session = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    return disk_look_up(cli, session, argument_at(cli, 0), NULL, ret_response, ret_disk);
+    return disk_look_up(session, argument_at(cli, 0), NULL, ret_response, ret_disk);
 }
 
 static enum exit_code remove_confirm(const struct cli *cli, const char *what,
@@ -275,7 +275,7 @@ static enum exit_code remove_confirm(const struct cli *cli, const char *what,
         (void)snprintf(text, sizeof text,
                        "only its owners can detach it: they stop that VM, then run `tccpctl vm "
                        "disk detach %s %s`",
-                       disk->vm_name, scoped_name_of(cli, disk->name).text);
+                       disk->vm_name, scoped_name_of(&cli->client, disk->name).text);
         return report_refusal_with(cli, what, &refusal, text);
     }
     disk_deletion_announce(cli, disk);

@@ -3,50 +3,19 @@
 
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/disk/vm_disk_text.h"
-#include "cli/vm/vm_hints.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/vm/vm_disk_text.h"
+#include "lib/client/vm/vm_hints.h"
 
 #include <stdio.h>
 
 /* --- which one is meant --- */
 
-const Tccp__SnapshotStatus *snapshot_find(const Tccp__LastingDisk *disk, const char *name)
-{
-    for (size_t i = 0; i < disk->n_snapshots; i++) {
-        if (strcmp(disk->snapshots[i]->name, name) == 0) {
-            return disk->snapshots[i];
-        }
-    }
-    return NULL;
-}
-
-struct name_list snapshot_names_of(const Tccp__LastingDisk *disk)
-{
-    struct name_list names = {""};
-
-    for (size_t i = 0; i < disk->n_snapshots; i++) {
-        name_list_add(&names, disk->snapshots[i]->name);
-    }
-    return names;
-}
-
 static enum exit_code name_check(const struct cli *cli)
 {
     return typed_check(cli, "SNAPSHOT", TYPED_NAME, argument_at(cli, 1));
-}
-
-enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_disk *disk,
-                                  const char *name)
-{
-    char hint[sizeof(struct name_list) + sizeof "it has none"];
-
-    (void)snprintf(hint, sizeof hint, "it has%s%s", disk->status->n_snapshots ? ": " : " none",
-                   snapshot_names_of(disk->status).text);
-    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no snapshot %s", listed_disk_holder(disk).text,
-                 name);
-    return EXIT_NOT_FOUND;
 }
 
 static enum exit_code disks_choose(const struct cli *cli, const char *what,
@@ -62,7 +31,7 @@ static enum exit_code disks_choose(const struct cli *cli, const char *what,
     for (size_t i = 1; is_all && i < listed_disk_count(vm) && i < ARRAY_SIZE(ret_set->disks); i++) {
         ret_set->disks[ret_set->count++] = listed_disk_at(vm, i);
     }
-    return vm_disk_choose(cli, what, vm, &ret_set->disks[0]);
+    return vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &ret_set->disks[0]);
 }
 
 enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool needs_all,
@@ -84,10 +53,11 @@ enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool ne
             ret_set->disks[ret_set->count] = chosen.disks[i];
             ret_set->snapshots[ret_set->count++] = snapshot;
         } else if (needs_all) {
-            return report_no_snapshot(cli, &chosen.disks[i], name);
+            return report_no_snapshot(&cli->client, &chosen.disks[i], name);
         }
     }
-    return ret_set->count > 0 ? EXIT_DONE : report_no_snapshot(cli, &chosen.disks[0], name);
+    return ret_set->count > 0 ? EXIT_DONE
+                              : report_no_snapshot(&cli->client, &chosen.disks[0], name);
 }
 
 /* --- list --- */
@@ -142,7 +112,7 @@ static enum exit_code vm_snapshot_list(struct cli *cli)
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
     disk = listed_disk_at(vm, LISTED_BOOT_DISK);
     if (option_is_set(cli, "disk")) {
-        CLI_TRY(vm_disk_named(cli, vm, option_value(cli, "disk"), &disk));
+        CLI_TRY(vm_disk_named(&cli->client, vm, option_value(cli, "disk"), &disk));
     } else if (!vm->disk_lasts) {
         note(cli, "%s has no persistent disk, and so no snapshots", vm->name);
     } else if (vm->n_second_disks) {
@@ -171,7 +141,7 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
     const Tccp__SnapshotStatus *snapshot;
     struct listed_disk disk;
 
-    if (vm_disk_again(taking->cli, taking->disk, vm, &disk) != EXIT_DONE) {
+    if (vm_disk_again(&taking->cli->client, taking->disk, vm, &disk) != EXIT_DONE) {
         return EXIT_FAILED;
     }
     snapshot = snapshot_find(disk.status, taking->name);
@@ -206,17 +176,16 @@ static enum exit_code taking_await(struct cli *cli, struct client_session *sessi
         hint, sizeof hint,
         "the node is still taking the snapshot: `tccpctl vm snapshot list %s%s` shows its progress",
         vm_argument(cli).text, listed_disk_option(taking->disk).text);
-    vm_wait_patiently(cli, session);
-    return vm_wait(cli, session,
-                   &(struct vm_wait){
-                       .subject = subject,
-                       .until = until,
-                       .hint = hint,
-                       .look = look_for_snapshot,
-                       .argument = taking,
-                       .takes_end = true,
-                       .takes_suspension = true,
-                   });
+    vm_wait_patiently(session);
+    return vm_wait(session, &(struct vm_wait){
+                                .subject = subject,
+                                .until = until,
+                                .hint = hint,
+                                .look = look_for_snapshot,
+                                .argument = taking,
+                                .takes_end = true,
+                                .takes_suspension = true,
+                            });
 }
 
 /* The result is that of the first disk; with --all-disks it also names the others. */
@@ -248,28 +217,6 @@ static enum exit_code takings_await(struct cli *cli, struct client_session *sess
     return output_object(cli, result, columns);
 }
 
-enum exit_code snapshots_create(const struct cli *cli, struct client_session *session,
-                                const char *what, const struct snapshot_set *set, const char *name)
-{
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
-    Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
-    ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
-
-    one.vm = all.vm = set->disks[0].vm->vm;
-    one.name = all.name = protobuf_string(name);
-    one.disk = set->disks[0].status->id;
-    all.second_disks = ids;
-    for (size_t i = 1; i < set->count; i++) {
-        ids[all.n_second_disks++] = set->disks[i].status->id;
-    }
-    /* A single disk is requested in the form that members of all releases know. */
-    return vm_ask(cli, session, SESSION_CHANGE, what, set->disks[0].vm,
-                  set->count == 1 ? ADMIN_REQUEST(vm_snapshot_create, &one)
-                                  : ADMIN_REQUEST(vm_snapshots_create, &all),
-                  &response);
-}
-
 static enum exit_code vm_snapshot_create(struct cli *cli)
 {
     static const char what[] = "take the snapshot";
@@ -281,10 +228,10 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
 
     CLI_TRY(name_check(cli));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     CLI_TRY(disks_choose(cli, what, vm, &set));
-    CLI_TRY(vm_subject_of(cli, what, vm, &subject));
-    CLI_TRY(snapshots_create(cli, session, what, &set, argument_at(cli, 1)));
+    CLI_TRY(vm_subject_of(&cli->client, what, vm, &subject));
+    CLI_TRY(snapshots_create(session, what, argument_at(cli, 0), &set, argument_at(cli, 1)));
     if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
         note(cli,
              "the snapshot covers the boot disk only; use --all-disks for all disks, or --disk for "
@@ -339,7 +286,7 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
     const Tccp__VmStatus *vm;
 
     CLI_TRY(vm_look_up_once(cli, &vms, &vm));
-    CLI_TRY(vm_disk_choose(cli, what, vm, &disk));
+    CLI_TRY(vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &disk));
     cancel.vm = vm->vm;
     cancel.disk = disk.status->id;
     CLI_TRY(

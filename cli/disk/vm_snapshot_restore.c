@@ -5,13 +5,14 @@
  */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/vm_command.h"
 #include "cli/disk/vm_snapshot.h"
-#include "cli/vm/vm_hints.h"
-#include "cli/vm/vm_suspend.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
+#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_state.h"
 
 #include <stdio.h>
 
@@ -54,7 +55,7 @@ static enum exit_code restore_ask(struct restore *restore, struct client_session
         Tccp__VmSnapshotRestore message = message_of(restore, i);
 
         tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
-        exit_code = vm_change_listed(restore->cli, session, what, restore->disk.vm,
+        exit_code = vm_change_listed(session, what, argument_at(restore->cli, 0), restore->disk.vm,
                                      ADMIN_REQUEST(vm_snapshot_restore, &message), &message.vm,
                                      &restore->subject, ret_response);
         if (exit_code != EXIT_DONE && i > 0) {
@@ -99,7 +100,7 @@ static enum exit_code restore_confirm(const struct restore *restore)
          *restore->disk.name ? " to " : "", restore->disk.name,
          time_show(restore->snapshot->created_at_s).text);
     if (restore->disk.vm->vtpm && !*restore->disk.name) {
-        vm_tpm_warn(&telling, VTPM_RESTORED);
+        vm_tpm_warn(&telling.client, VTPM_RESTORED);
     }
     if (!telling.assume_yes) {
         note(&telling, "To keep it, first run `tccpctl vm snapshot create %s NAME%s`.",
@@ -128,8 +129,7 @@ static enum exit_code plan_again(struct restore *restore, struct client_session 
     const Tccp__VmStatus *vm;
 
     CLI_TRY(restore_check(restore));
-    CLI_TRY(vm_look_up(restore->cli, session, hex_digest(&restore->subject.vm).text, false,
-                       &response, &vm));
+    CLI_TRY(vm_look_up(session, hex_digest(&restore->subject.vm).text, false, &response, &vm));
     plan(restore, vm);
     restore->starts &= was_to_start;
     return EXIT_DONE;
@@ -143,7 +143,7 @@ static enum exit_code stop_by_force(struct restore *restore, struct client_sessi
 
     session_keep_refusals(session, true);
     exit_code =
-        vm_change_listed(restore->cli, session, "stop the VM", restore->disk.vm,
+        vm_change_listed(session, "stop the VM", argument_at(restore->cli, 0), restore->disk.vm,
                          ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &restore->subject, &response);
     session_keep_refusals(session, false);
     /* It has ended since the last look; if not, the restore is refused. */
@@ -154,7 +154,7 @@ static enum exit_code stop_by_force(struct restore *restore, struct client_sessi
         return report_refusal(restore->cli, "stop the VM", session_refusal_said(session));
     }
     return exit_code == EXIT_DONE
-               ? vm_wait_for_stop(restore->cli, session, &restore->subject,
+               ? vm_wait_for_stop(session, &restore->subject,
                                   "the VM is still stopping, and nothing was restored: repeat the "
                                   "command, then run `tccpctl vm start`")
                : exit_code;
@@ -167,14 +167,14 @@ static enum exit_code start_again(struct restore *restore, struct client_session
     enum exit_code exit_code;
 
     exit_code =
-        vm_change_listed(restore->cli, session, "start the VM", restore->disk.vm,
+        vm_change_listed(session, "start the VM", argument_at(restore->cli, 0), restore->disk.vm,
                          ADMIN_REQUEST(vm_start, &start), &start.vm, &restore->subject, &response);
     if (exit_code != EXIT_DONE) {
         note(restore->cli, "%s is stopped, and will be restored to %s by `tccpctl vm start %s`",
              restore->disk.vm->name, restore->snapshot->name, vm_argument(restore->cli).text);
         return exit_code;
     }
-    return vm_wait_for_start(restore->cli, session, &restore->subject, NULL);
+    return vm_wait_for_start(session, &restore->subject, NULL);
 }
 
 static enum exit_code restore_run(struct restore *restore)
@@ -216,7 +216,7 @@ enum exit_code vm_snapshot_restore(struct cli *cli)
     CLI_TRY(snapshot_look_up(cli, what, true, &vms, &restore.set));
     restore.disk = restore.set.disks[0];
     restore.snapshot = restore.set.snapshots[0];
-    CLI_TRY(vm_subject_of(cli, what, restore.disk.vm, &restore.subject));
+    CLI_TRY(vm_subject_of(&cli->client, what, restore.disk.vm, &restore.subject));
     plan(&restore, restore.disk.vm);
     CLI_TRY(restore_check(&restore));
     CLI_TRY(restore_confirm(&restore));

@@ -1,10 +1,10 @@
 #include "cli/health/health_show.h"
 
 #include "cli/common/output.h"
-#include "cli/health/health_text.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/wire.h"
+#include "lib/client/vm/health_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,9 @@
 #ifndef TCCP_CLI_HEALTH_SHOW_H
 #define TCCP_CLI_HEALTH_SHOW_H
 
-#include "cli/health/health_reports.h"
+#include "cli/common/vm_command.h"
+
+#include "lib/client/vm/health_reports.h"
 
 /* The worst one. answer: may be NULL; reports from before the VM's last start do not count. */
 enum health_verdict health_verdict_in(const struct health_reports *reports,

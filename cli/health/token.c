@@ -1,13 +1,14 @@
 /* `tccpctl token`: what a service needs in order to accept the tokens of guests. */
 #include "cli/commands.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/perimeter.h"
-#include "cli/vm/vm_owner.h"
 
 #include "lib/client/base/files.h"
 #include "lib/client/base/remember.h"
 #include "lib/client/session/trust.h"
+#include "lib/client/vm/vm_owner.h"
 #include "lib/crypto/jwt.h"
 #include "lib/protocol/token/token_claims.h"
 
@@ -210,7 +211,7 @@ static enum exit_code token_role_run(struct cli *cli)
 
     CLI_TRY(audiences_check(cli));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &vm));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
     if (!vm.settings.policy.health.token_needs || !token_name_is_valid(vm.name)) {
         char hint[256];
 

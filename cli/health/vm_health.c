@@ -1,15 +1,17 @@
 /* `vm attest`, `vm health` and `vm resume`. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/settings.h"
+#include "cli/common/vm_command.h"
 #include "cli/health/health_options.h"
 #include "cli/health/health_show.h"
-#include "cli/health/health_text.h"
-#include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_suspend.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
+#include "lib/client/vm/health_text.h"
+#include "lib/client/vm/vm_hints.h"
 #include "lib/crypto/entropy.h"
 
 /* What the command line asks for. */
@@ -91,8 +93,9 @@ static enum exit_code subscribe(const struct cli *cli, struct client_session *se
     watch.n_properties = question->property_count;
     watch.nonce = protobuf_data(digest_view(&question->nonce));
     watch.period_s = (uint32_t)question->period_s;
-    CLI_TRY(vm_ask(cli, session, SESSION_CHANGE, "change the VM's periodic health checks",
-                   owned->status, ADMIN_REQUEST(vm_health_watch, &watch), ret_response));
+    CLI_TRY(vm_ask(session, SESSION_CHANGE, "change the VM's periodic health checks",
+                   argument_at(cli, 0), owned->status, ADMIN_REQUEST(vm_health_watch, &watch),
+                   ret_response));
     if (question->period_s > 0) {
         note(cli, "%s is checked every %s while it runs: `tccpctl vm health %s` shows the verdicts",
              owned->name, duration_show(question->period_s).text, vm_argument(cli).text);
@@ -127,8 +130,8 @@ static enum exit_code look(const struct cli *cli, struct client_session *session
     attest.n_properties = question->property_count;
     attest.nonce = protobuf_data(digest_view(&question->nonce));
     attest.wait = waits;
-    return vm_ask(cli, session, SESSION_READ, "check the VM's health", owned->status,
-                  ADMIN_REQUEST(vm_attest, &attest), ret_response);
+    return vm_ask(session, SESSION_READ, "check the VM's health", argument_at(cli, 0),
+                  owned->status, ADMIN_REQUEST(vm_attest, &attest), ret_response);
 }
 
 /* --- answering --- */
@@ -163,7 +166,7 @@ static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
                           : vm_hint_to_run(vm, vm_argument(cli).text).text,
                       "cannot write %s: there are no reports yet", path);
     }
-    return path ? health_reports_store(cli, path, reports) : EXIT_DONE;
+    return path ? health_reports_store(&cli->client, path, reports) : EXIT_DONE;
 }
 
 /* The answer to a question has a report for all that was asked for. */
@@ -188,8 +191,8 @@ static enum exit_code answer_show(const struct cli *cli, struct client_session *
     OWN(health_reports) struct health_reports reports = {0};
     OWN(value) struct value *object = NULL;
 
-    CLI_TRY(health_reports_take(cli, session, owned, answer, question ? &question->nonce : NULL,
-                                &reports));
+    CLI_TRY(
+        health_reports_take(session, owned, answer, question ? &question->nonce : NULL, &reports));
     if (question) {
         CLI_TRY(check_whole(cli, question, &reports));
     }
@@ -223,7 +226,7 @@ static enum exit_code vm_attest(struct cli *cli)
 
     CLI_TRY(question_read(cli, &question));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &owned));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &owned));
     if (stops || question.period_s > 0) {
         CLI_TRY(subscribe(cli, session, &owned, &question, &subscribed));
     }
@@ -231,7 +234,7 @@ static enum exit_code vm_attest(struct cli *cli)
         return done_show(cli, subscribed->done);
     }
     if (waits) {
-        vm_wait_patiently(cli, session);
+        vm_wait_patiently(session);
     }
     CLI_TRY(look(cli, session, &owned, &question, waits, &looked));
     if (!waits) {
@@ -252,7 +255,7 @@ static enum exit_code health_verify(const struct cli *cli, const char *path)
 {
     OWN(health_reports) struct health_reports reports = {0};
     OWN(value) struct value *object = NULL;
-    struct digest nonce = {{0}};
+    struct digest nonce = {{0}}, perimeter_id;
     enum exit_code exit_code;
     enum exit_code demanded;
 
@@ -260,7 +263,9 @@ static enum exit_code health_verify(const struct cli *cli, const char *path)
         return report_usage(cli, "--out and --current need a VM, not a file");
     }
     CLI_TRY(nonce_read(cli, &nonce));
-    CLI_TRY(health_reports_load(cli, path, digest_is_zero(&nonce) ? NULL : &nonce, &reports));
+    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
+    CLI_TRY(health_reports_load(&cli->client, path, &perimeter_id,
+                                digest_is_zero(&nonce) ? NULL : &nonce, &reports));
     warn(cli, &reports);
     note(cli, "the coordinator has signed these reports about the VM %s",
          hex_digest(&reports.reports[0].vm).text);
@@ -297,9 +302,9 @@ static enum exit_code vm_health(struct cli *cli)
                                  "expected");
     }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &owned));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &owned));
     get.vm = protobuf_data(digest_view(&owned.id));
-    CLI_TRY(vm_ask(cli, session, SESSION_READ, "get the VM's health", owned.status,
+    CLI_TRY(vm_ask(session, SESSION_READ, "get the VM's health", argument_at(cli, 0), owned.status,
                    ADMIN_REQUEST(vm_health_get, &get), &response));
     if (!vm_is_in(owned.status, WIRE_VM_RUNNING)) {
         note(cli, "%s is %s%s%s", owned.name, vm_state_word(owned.status),
@@ -347,7 +352,7 @@ static enum exit_code vm_resume(struct cli *cli)
     CLI_TRY(option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s));
     resume.grace_s = (uint32_t)grace_s;
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     if (*vm->suspension && grace_s > 0) {
         return report_usage(cli, "--for is only for a VM that its health policy has paused");
     }
@@ -362,8 +367,8 @@ static enum exit_code vm_resume(struct cli *cli)
     if (grace_s > 0) {
         CLI_TRY(grace_check_level(session));
     }
-    CLI_TRY(vm_change_listed(cli, session, "resume the VM", vm, ADMIN_REQUEST(vm_resume, &resume),
-                             &resume.vm, &subject, &response));
+    CLI_TRY(vm_change_listed(session, "resume the VM", argument_at(cli, 0), vm,
+                             ADMIN_REQUEST(vm_resume, &resume), &resume.vm, &subject, &response));
     if (grace_s > 0) {
         note(cli,
              "the health policy of %s does not respond for %s; `tccpctl vm resume %s` ends "
@@ -371,11 +376,11 @@ static enum exit_code vm_resume(struct cli *cli)
              subject.name, duration_show(grace_s).text, vm_argument(cli).text);
     }
     if (option_is_set(cli, "wait")) {
-        vm_wait_patiently(cli, session);
-        CLI_TRY(vm_wait(
-            cli, session,
-            &(struct vm_wait){
-                .subject = &subject, .until = "runs", .look = look_for_run, .argument = cli}));
+        vm_wait_patiently(session);
+        CLI_TRY(vm_wait(session, &(struct vm_wait){.subject = &subject,
+                                                   .until = "runs",
+                                                   .look = look_for_run,
+                                                   .argument = cli}));
     }
     return done_show(cli, response->done);
 }

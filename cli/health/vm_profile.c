@@ -1,14 +1,16 @@
 /* `vm profile add`: a kernel that a guest has got after its image was sealed. */
 #include "cli/commands.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/image/image.h"
-#include "cli/vm/vm_owner.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_profile.h"
 #include "lib/client/image/store_client.h"
+#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_owner.h"
 #include "lib/profile/profile_maker.h"
 #include "lib/protocol/health/health_message.h"
 
@@ -138,15 +140,17 @@ static enum exit_code commit(const struct cli *cli, struct client_session *sessi
     mac = health_profile_mac(secret_view(&box_key), digest);
     set.profile = protobuf_data(digest_view(digest));
     set.mac = protobuf_data(digest_view(&mac));
-    return vm_change_listed(cli, session, what, owned->status, ADMIN_REQUEST(vm_profile_set, &set),
-                            &set.vm, &subject, &response);
+    return vm_change_listed(session, what, argument_at(cli, 0), owned->status,
+                            ADMIN_REQUEST(vm_profile_set, &set), &set.vm, &subject, &response);
 }
 
 static enum exit_code add_to(const struct cli *cli, struct client_session *session,
                              const struct owned_vm *owned, struct view added)
 {
     OWN(store_client) struct store_client store = {0};
-    struct profile_place place = {.folder = image_folder_of_vm(cli, owned), .store = &store};
+    struct profile_place place = {.folder = option_value(cli, "image")
+                                                ?: location_folder(owned->request.image_location),
+                                  .store = &store};
     OWN(bytes) struct bytes file = {0};
     OWN(value) struct value *object = value_object();
     char path[IMAGE_PATH_SIZE];
@@ -184,7 +188,7 @@ static enum exit_code vm_profile_add(struct cli *cli)
 
     CLI_TRY(image_profile_of_kernel(&cli->client, argument_at(cli, 1), &added));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &owned));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &owned));
     return add_to(cli, session, &owned, bytes_view(&added));
 }
 

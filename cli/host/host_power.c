@@ -1,8 +1,8 @@
 /* `tccpctl host reboot`, `poweroff` and `wipe`, which first say what would be lost. */
 #include "cli/common/settings.h"
+#include "cli/common/vm_command.h"
 #include "cli/host/host_client.h"
 #include "cli/host/host_commands.h"
-#include "cli/vm/vm.h"
 
 #include "lib/protocol/cluster/problems.h"
 
@@ -44,7 +44,7 @@ static bool node_warn(const struct cli *cli, const struct host_client *host, boo
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(writer) struct writer names = writer_new(NAMES_SIZE);
 
-    if (coordinator_open(cli, host, &session) && vms_ask(cli, session, &response) == EXIT_DONE) {
+    if (coordinator_open(cli, host, &session) && vms_ask(session, &response) == EXIT_DONE) {
         vms_name(response->vms, host->state->name, wipes, &names);
     } else if (host->state->volume_mounted || wipes) {
         writer_format(&names, "not known without the coordinator");

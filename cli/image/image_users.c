@@ -1,7 +1,6 @@
 #include "cli/image/image_users.h"
 
-#include "cli/disk/disk_find.h"
-
+#include "lib/client/disk/disk_find.h"
 #include "lib/protocol/disk/disk_origin.h"
 #include "lib/protocol/disk/second_disk.h"
 
@@ -25,7 +24,7 @@ static enum exit_code vm_add(const struct cli *cli, struct client_session *sessi
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(vms_ask_about(cli, session, hex_digest(id).text, true, &response));
+    CLI_TRY(vms_ask_about(session, hex_digest(id).text, true, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
         OWN(launch_request) struct launch_request request = {0};
@@ -66,7 +65,7 @@ static enum exit_code disk_add(const struct cli *cli, struct client_session *ses
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(disks_ask(cli, session, hex_digest(id).text, &response));
+    CLI_TRY(disks_ask(session, hex_digest(id).text, &response));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = response->disks->disks[i];
         OWN(disk_origin) struct disk_origin origin = {0};
@@ -87,7 +86,7 @@ static enum exit_code disks_add(const struct cli *cli, struct client_session *se
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct digest id;
 
-    CLI_TRY(disks_ask(cli, session, "", &response));
+    CLI_TRY(disks_ask(session, "", &response));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = response->disks->disks[i];
 
@@ -105,7 +104,7 @@ enum exit_code image_users_find(const struct cli *cli, struct client_session *se
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct digest id;
 
-    CLI_TRY(vms_ask(cli, session, &response));
+    CLI_TRY(vms_ask(session, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 

@@ -8,13 +8,13 @@
 
 #include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/migration/migration_text.h"
 #include "cli/node/node.h"
 #include "cli/vm/vm_cpu.h"
-#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/session/progress.h"
+#include "lib/client/vm/migration_text.h"
+#include "lib/client/vm/vm_state.h"
 #include "lib/transport/timer.h"
 
 #include <inttypes.h>
@@ -232,7 +232,7 @@ static enum exit_code look(struct drain *drain)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(vms_ask(drain->cli, drain->session, &response));
+    CLI_TRY(vms_ask(drain->session, &response));
     for (size_t i = 0; i < drain->count; i++) {
         struct drain_vm *vm = &drain->vms[i];
 

@@ -2,7 +2,7 @@
 #ifndef TCCP_CLI_NODE_DRAIN_H
 #define TCCP_CLI_NODE_DRAIN_H
 
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 
 enum drain_state {
     DRAIN_WAITS, /* to be moved, or until it can be */

@@ -2,8 +2,9 @@
 #ifndef TCCP_CLI_SSH_HOST_H
 #define TCCP_CLI_SSH_HOST_H
 
-#include "cli/vm/vm_owner.h"
+#include "cli/common/vm_command.h"
 
+#include "lib/client/vm/vm_owner.h"
 #include "lib/protocol/cloudinit/boot_data.h"
 
 enum { SSH_SETTING_COUNT = 10 };

@@ -1,7 +1,6 @@
 #include "cli/ssh/ssh_wait.h"
 
-#include "cli/common/name_scope.h"
-
+#include "lib/client/vm/name_scope.h"
 #include "lib/transport/timer.h"
 
 #include <errno.h>
@@ -147,7 +146,7 @@ enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *con
     while ((error = knock(address)) != 0 && error != ENETUNREACH && time_boot_ms() < until_ms) {
         if (!has_said) {
             note(cli, "waiting until %s answers at %s; `tccpctl vm log %s --follow` shows its boot",
-                 name, route.host, scoped_name_of(cli, name).text);
+                 name, route.host, scoped_name_of(&cli->client, name).text);
             has_said = true;
         }
         (void)poll(NULL, 0, PAUSE_MS);

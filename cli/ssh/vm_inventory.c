@@ -10,7 +10,8 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/ssh/ssh_host.h"
-#include "cli/vm/vm_suspend.h"
+
+#include "lib/client/vm/vm_state.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -46,7 +47,7 @@ static enum exit_code host_visit(const struct cli *cli, struct client_session *s
 
     hex_encode(protobuf_view(listed->vm), id);
     session_restart_timeout(session);
-    CLI_TRY(vms_ask_about(cli, session, id, true, &owned.response));
+    CLI_TRY(vms_ask_about(session, id, true, &owned.response));
     /* It may have been deleted since the list was made. */
     if (owned.response->vms->n_vms != 1 || vm_is_in(owned.response->vms->vms[0], WIRE_VM_DELETED)) {
         return EXIT_DONE;
@@ -84,12 +85,12 @@ static enum exit_code hosts_visit(const struct cli *cli, host_visitor visit, str
         CLI_TRY(typed_check(cli, "--login", TYPED_NAME, login));
     }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vms_ask(cli, session, &response));
+    CLI_TRY(vms_ask(session, &response));
     if (session_is_staff(session)) {
         return report(cli, EXIT_DENIED, "use a customer's identity",
                       "only a VM's owners know its SSH host key");
     }
-    CLI_TRY(name_scope_read(cli, session, &scope));
+    CLI_TRY(name_scope_read(session, &scope));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 

@@ -3,8 +3,9 @@
 #include "cli/commands.h"
 #include "cli/ssh/ssh_host.h"
 #include "cli/ssh/ssh_wait.h"
-#include "cli/vm/vm_hints.h"
-#include "cli/vm/vm_suspend.h"
+
+#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_state.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -152,7 +153,7 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
         return report_usage(cli, "USER@NAME or NAME is expected first, not %s", word);
     }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(cli, session, word + user.size, &owned));
+    CLI_TRY(vm_owner_open(session, word + user.size, &owned));
     if (owned.status->n_cards == 0) {
         return report(
             cli, EXIT_FAILED,
@@ -160,9 +161,10 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
             "%s has no NIC", owned.name);
     }
     if (vm_has_ended(owned.status) || vm_is_in(owned.status, WIRE_VM_PAUSED)) {
-        return report(cli, EXIT_FAILED,
-                      vm_hint_to_run(owned.status, scoped_name_of(cli, word + user.size).text).text,
-                      "%s is %s", owned.name, vm_state_word(owned.status));
+        return report(
+            cli, EXIT_FAILED,
+            vm_hint_to_run(owned.status, scoped_name_of(&cli->client, word + user.size).text).text,
+            "%s is %s", owned.name, vm_state_word(owned.status));
     }
     status = target_fill(cli, &owned, user, target);
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "find the VM's host key", status);

@@ -1,9 +1,10 @@
 #include "cli/tenant/user_remove.h"
 
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
-#include "cli/disk/disk_find.h"
 
 #include "lib/client/base/size_text.h"
+#include "lib/client/disk/disk_find.h"
 
 #include <stdio.h>
 
@@ -75,7 +76,7 @@ static enum exit_code vms_add(struct holdings *holdings, struct client_session *
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(vms_ask(holdings->cli, session, &response));
+    CLI_TRY(vms_ask(session, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
@@ -94,7 +95,7 @@ static enum exit_code disks_add(struct holdings *holdings, struct client_session
 
     /* A coordinator that is too old to list data disks has none. */
     session_keep_refusals(session, true);
-    exit_code = disks_ask(holdings->cli, session, "", &response);
+    exit_code = disks_ask(session, "", &response);
     session_keep_refusals(session, false);
     if (session_refusal(session) == REFUSAL_VERSION || session_refusal(session) == REFUSAL_LEVEL) {
         return EXIT_DONE;

@@ -1,8 +1,9 @@
 #include "cli/vm/launch_checks.h"
 
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/client/image/image_folder.h"
+#include "lib/client/vm/vm_proof.h"
 #include "lib/protocol/token/token_claims.h"
 
 #include <errno.h>
@@ -22,7 +23,7 @@ enum exit_code launch_name_check(const struct cli *cli, struct client_session *s
     const struct digest customer = session_caller(session);
     struct refusal refusal;
 
-    CLI_TRY(vms_ask_about(cli, session, name, false, &response));
+    CLI_TRY(vms_ask_about(session, name, false, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
@@ -77,9 +78,9 @@ static enum exit_code file_retire(const struct cli *cli, const char *record_path
 {
     char path[IMAGE_PATH_SIZE], retired[IMAGE_PATH_SIZE], tail[64];
 
-    CLI_TRY(proof_path(cli, record_path, suffix, sizeof path, path));
+    CLI_TRY(proof_path(&cli->client, record_path, suffix, sizeof path, path));
     (void)snprintf(tail, sizeof tail, ".%s%s", hex_short(digest_view(&record->vm)).text, suffix);
-    CLI_TRY(proof_path(cli, record_path, tail, sizeof retired, retired));
+    CLI_TRY(proof_path(&cli->client, record_path, tail, sizeof retired, retired));
     if (rename(path, retired) == 0) {
         note(cli, "the earlier VM %s is gone or renamed; its file is now %s", record->name,
              retired);
@@ -97,7 +98,7 @@ enum exit_code launch_record_retire(const struct cli *cli, struct client_session
     bool is_gone;
 
     CLI_TRY(launch_record_load(&cli->client, path, &record));
-    CLI_TRY(vms_ask_about(cli, session, hex_digest(&record.vm).text, false, &response));
+    CLI_TRY(vms_ask_about(session, hex_digest(&record.vm).text, false, &response));
     /* Another customer's VM is not listed, whether it exists or not. `vm apply` need not wait
      * for a request in flight: only one can get the name, and it compares that VM with its file. */
     is_gone =

@@ -1,22 +1,22 @@
 /* `vm`: its verbs, and the two that show VMs. */
-#include "cli/vm/vm.h"
-
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "cli/common/vm_command.h"
 #include "cli/console/last_lines.h"
 #include "cli/disk/disk_deletion.h"
-#include "cli/disk/vm_disk_text.h"
-#include "cli/health/health_text.h"
-#include "cli/migration/migration_text.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_launch.h"
-#include "cli/vm/vm_owner.h"
+#include "cli/vm/vm_migrate.h"
 #include "cli/vm/vm_suspend.h"
 
 #include "lib/client/base/wire.h"
+#include "lib/client/vm/health_text.h"
+#include "lib/client/vm/migration_text.h"
+#include "lib/client/vm/vm_disk_text.h"
+#include "lib/client/vm/vm_owner.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdio.h>
@@ -247,8 +247,8 @@ enum exit_code vm_list(struct cli *cli)
     /* A failure must not leave half a list. Only a table is printed at its end, so the other
      * formats need all pages first. */
     CLI_TRY(rows.table ? vms_ask_page(session, (ProtobufCBinaryData){0}, &page)
-                       : vms_ask(cli, session, &page));
-    CLI_TRY(name_scope_read(cli, session, &scope));
+                       : vms_ask(session, &page));
+    CLI_TRY(name_scope_read(session, &scope));
     while (page->vms->has_more && page->vms->n_vms > 0) {
         OWN(admin_response) Tccp__AdminResponse *last = TAKE(page);
 
@@ -341,7 +341,7 @@ enum exit_code vm_get(struct cli *cli)
     struct answer_plan plan;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), true, &response, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), true, &response, &vm));
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(cli, &plan, vm);
     cpu_values_set(object, vm->cpu);

@@ -1,6 +1,7 @@
 /* `vm stop`, `start`, `reboot`, `allow`, `resize` and `delete`. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/vm_snapshot.h"
 #include "cli/image/image_platform.h"
@@ -8,56 +9,18 @@
 #include "cli/vm/guest_options.h"
 #include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_goal.h"
-#include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_policy.h"
 #include "cli/vm/vm_suspend.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/size_text.h"
+#include "lib/client/vm/vm_hints.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
 enum { GRACE_DEFAULT_S = 60 };
-
-enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp__VmStatus *vm,
-                             struct vm_subject *ret_subject)
-{
-    (void)snprintf(ret_subject->name, sizeof ret_subject->name, "%s", vm->name);
-    ret_subject->disk_lasts = vm->disk_lasts;
-    return digest_of_view(protobuf_view(vm->vm), &ret_subject->vm) == STATUS_OK
-               ? EXIT_DONE
-               : report(cli, EXIT_FAILED, "",
-                        "cannot %s: the coordinator listed the VM without an id", what);
-}
-
-enum exit_code vm_change_listed(const struct cli *cli, struct client_session *session,
-                                const char *what, const Tccp__VmStatus *vm,
-                                Tccp__AdminRequest *request, ProtobufCBinaryData *id,
-                                struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
-{
-    CLI_TRY(vm_subject_of(cli, what, vm, ret_subject));
-    *id = protobuf_data(digest_view(&ret_subject->vm));
-    return vm_ask(cli, session, SESSION_CHANGE, what, vm, request, ret_response);
-}
-
-enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
-{
-    static const struct column columns[] = {{NULL, NULL, 0}};
-    OWN(value) struct value *object = value_object();
-    char text[256];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    note(cli, "%s: nothing was changed", text);
-    value_set_bool(object, "changed", false);
-    return cli->format == FORMAT_JSON || cli->format == FORMAT_YAML
-               ? output_object(cli, object, columns)
-               : EXIT_DONE;
-}
 
 /* With --if-needed: whether the goal is reached, so that no confirmation is needed. */
 static enum exit_code goal_check(const struct cli *cli, const struct vm_goal *goal,
@@ -72,7 +35,7 @@ static enum exit_code goal_check(const struct cli *cli, const struct vm_goal *go
         return EXIT_DONE;
     }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up_if_any(cli, session, argument_at(cli, 0), false, &response, &vm));
+    CLI_TRY(vm_look_up_if_any(session, argument_at(cli, 0), false, &response, &vm));
     *ret_is_reached = goal->is_reached(vm, goal->argument);
     return EXIT_DONE;
 }
@@ -87,7 +50,7 @@ static enum exit_code change(struct cli *cli, const struct vm_goal *goal,
     const Tccp__VmStatus *vm;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     CLI_TRY(vm_goal_reach(cli, session, vm, goal, ret_subject, &response));
     if (!response) {
         return unchanged_show(cli, "it is no longer necessary to %s", goal->what);
@@ -96,8 +59,8 @@ static enum exit_code change(struct cli *cli, const struct vm_goal *goal,
         struct vm_wait about = *wait;
 
         about.subject = ret_subject;
-        vm_wait_patiently(cli, session);
-        CLI_TRY(vm_wait(cli, session, &about));
+        vm_wait_patiently(session);
+        CLI_TRY(vm_wait(session, &about));
     }
     return done_show(cli, response->done);
 }
@@ -203,15 +166,15 @@ static enum exit_code start_await_stop(struct cli *cli, struct client_session *s
     struct vm_subject subject;
 
     if (vm_is_being_saved(vm)) {
-        CLI_TRY(vm_subject_of(cli, what, vm, &subject));
+        CLI_TRY(vm_subject_of(&cli->client, what, vm, &subject));
         return vm_wait_for_suspension(cli, session, &subject);
     }
     if (!vm->stop_pending || vm_has_ended(vm)) {
         return EXIT_DONE;
     }
-    CLI_TRY(vm_subject_of(cli, what, vm, &subject));
+    CLI_TRY(vm_subject_of(&cli->client, what, vm, &subject));
     note(cli, "%s is being stopped, and will be started afterwards", vm->name);
-    return vm_wait_for_stop(cli, session, &subject,
+    return vm_wait_for_stop(session, &subject,
                             "the guest is still shutting down, and no start was asked for: run "
                             "`tccpctl vm start` again");
 }
@@ -236,9 +199,9 @@ static enum exit_code started_show(struct cli *cli, struct client_session *sessi
 {
     struct vm_subject subject;
 
-    CLI_TRY(vm_subject_of(cli, "start the VM", vm, &subject));
+    CLI_TRY(vm_subject_of(&cli->client, "start the VM", vm, &subject));
     if (option_is_set(cli, "wait")) {
-        CLI_TRY(vm_wait_for_start(cli, session, &subject, NULL));
+        CLI_TRY(vm_wait_for_start(session, &subject, NULL));
         CLI_TRY(vm_policy_after_start(cli, session, vm));
     }
     return unchanged_show(cli, "%s has already been started", vm->name);
@@ -276,7 +239,7 @@ enum exit_code vm_start_listed(struct cli *cli, struct client_session *session,
         vm_cpu_warn_if_unchecked(cli, subject.name, response->done);
     }
     if (option_is_set(cli, "wait")) {
-        CLI_TRY(vm_wait_for_start(cli, session, &subject, NULL));
+        CLI_TRY(vm_wait_for_start(session, &subject, NULL));
         CLI_TRY(vm_policy_after_start(cli, session, vm));
     }
     CLI_TRY(done_show(cli, response->done));
@@ -291,7 +254,7 @@ enum exit_code vm_start(struct cli *cli)
     const Tccp__VmStatus *vm;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     return vm_start_listed(cli, session, vm);
 }
 
@@ -360,14 +323,14 @@ enum exit_code vm_resize(struct cli *cli)
         return report_usage(cli, "--memory or --vcpu is needed");
     }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     if (!vm_is_in(vm, WIRE_VM_STOPPED)) {
         return report(cli, exit_code_of(REFUSAL_WRONG_STATE),
                       vm_hint_to_stop(vm, vm_argument(cli).text).text, "cannot %s: it is %s", what,
                       vm->state);
     }
-    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_resize, &resize), &resize.vm,
-                             &subject, &response));
+    CLI_TRY(vm_change_listed(session, what, argument_at(cli, 0), vm,
+                             ADMIN_REQUEST(vm_resize, &resize), &resize.vm, &subject, &response));
     note(cli, "%s has %s and %u vCPU from its next start: `tccpctl vm start %s`", vm->name,
          size_show(resize.memory_size ? resize.memory_size : vm->memory_size).text,
          resize.vcpu_count ? resize.vcpu_count : vm->vcpu_count, vm_argument(cli).text);
@@ -397,7 +360,7 @@ static enum exit_code delete_confirm(const struct cli *cli)
                        snapshot_names_of(listed_disk_at(vm, LISTED_BOOT_DISK).status).text);
     }
     if (vm && vm->vtpm) {
-        vm_tpm_warn(cli, VTPM_DELETED);
+        vm_tpm_warn(&cli->client, VTPM_DELETED);
     }
     if (vm && vm->n_second_disks) {
         note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
@@ -432,9 +395,9 @@ enum exit_code vm_delete_run(struct cli *cli)
     CLI_TRY(delete_confirm(cli));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY((option_is_set(cli, "if-needed") ? vm_look_up_if_any : vm_look_up)(
-        cli, session, argument_at(cli, 0), false, &vms, &vm));
+        session, argument_at(cli, 0), false, &vms, &vm));
     if (vm && vm->vtpm && !can_ask(cli)) {
-        vm_tpm_warn(cli, VTPM_DELETED);
+        vm_tpm_warn(&cli->client, VTPM_DELETED);
     }
     if (vm) {
         delete_request.keep_files = disk_deletion_keeps(cli, vm->disk);

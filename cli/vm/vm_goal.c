@@ -1,8 +1,9 @@
 #include "cli/vm/vm_goal.h"
 
-#include "cli/vm/vm_hints.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/base/text.h"
+#include "lib/client/vm/vm_hints.h"
 
 enum exit_code vm_goal_reach(const struct cli *cli, struct client_session *session,
                              const Tccp__VmStatus *vm, const struct vm_goal *goal,
@@ -15,15 +16,14 @@ enum exit_code vm_goal_reach(const struct cli *cli, struct client_session *sessi
     struct refusal refusal;
 
     session_keep_refusals(session, checks_again);
-    exit_code = vm_change_listed(cli, session, goal->what, vm, goal->request, goal->id, ret_subject,
-                                 ret_response);
+    exit_code = vm_change_listed(session, goal->what, argument_at(cli, 0), vm, goal->request,
+                                 goal->id, ret_subject, ret_response);
     session_keep_refusals(session, false);
     if (!checks_again || session_refusal(session) == REFUSAL_NONE) {
         return exit_code;
     }
     refusal = *session_refusal_said(session);
-    CLI_TRY(
-        vm_look_up_if_any(cli, session, hex_digest(&ret_subject->vm).text, false, &vms, &current));
+    CLI_TRY(vm_look_up_if_any(session, hex_digest(&ret_subject->vm).text, false, &vms, &current));
     if (goal->is_reached(current, goal->argument)) {
         return EXIT_DONE;
     }

@@ -2,7 +2,7 @@
 #ifndef TCCP_CLI_VM_GOAL_H
 #define TCCP_CLI_VM_GOAL_H
 
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 
 struct vm_goal {
     const char *what; /* "stop the VM" */

@@ -13,6 +13,7 @@
 #include "cli/vm/guest_options.h"
 #include "cli/vm/launch_checks.h"
 #include "cli/vm/launch_hosts.h"
+#include "cli/vm/vm_proof.h"
 #include "cli/vm/vm_tpm.h"
 
 #include "lib/base/protobuf.h"
@@ -161,7 +162,7 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
         CLI_TRY(backup_gap_tell(&cli->client, &launch->image, secret_view(&launch->image_key)));
     }
     if (is_backup && former.had_vtpm) {
-        vm_tpm_warn(cli, VTPM_NOT_IMPORTED);
+        vm_tpm_warn(&cli->client, VTPM_NOT_IMPORTED);
     }
     CLI_TRY(options_read(cli, is_backup ? &former : NULL, launch));
     (void)snprintf(file, sizeof file, "%s%s", option_value(cli, "name"), LAUNCH_RECORD_SUFFIX);
@@ -677,10 +678,14 @@ static enum exit_code launch_run(struct cli *cli, struct client_session *session
     if (!option_is_set(cli, "wait")) {
         return launched_show(cli, &launch, response->done);
     }
-    vm_wait_patiently(cli, launch.session);
-    CLI_TRY(proof_ask(cli, launch.session, &launch.record, true, &proof));
-    return proof_accept(cli, launch.session, launch.record_path, &launch.record,
-                        secret_view(&launch.key), bytes_view(&proof));
+    vm_wait_patiently(launch.session);
+    CLI_TRY(proof_ask(launch.session, &launch.record, true, &proof));
+    struct verified_proof verified;
+
+    CLI_TRY(proof_accept(launch.session, launch.record_path, &launch.record,
+                         secret_view(&launch.key), bytes_view(&proof), profile_demand_of(cli),
+                         &verified));
+    return proof_show(cli, &verified);
 }
 
 enum exit_code vm_launch_run(struct cli *cli)

@@ -2,8 +2,8 @@
 #ifndef TCCP_CLI_VM_LAUNCH_H
 #define TCCP_CLI_VM_LAUNCH_H
 
+#include "cli/common/vm_command.h"
 #include "cli/disk/disk_options.h"
-#include "cli/vm/vm.h"
 
 #include "lib/protocol/disk/backup_settings.h"
 

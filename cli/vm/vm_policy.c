@@ -2,14 +2,16 @@
 #include "cli/vm/vm_policy.h"
 
 #include "cli/commands.h"
+#include "cli/common/vm_command.h"
 #include "cli/vm/guest_options.h"
-#include "cli/vm/policy_memory.h"
 #include "cli/vm/policy_settings.h"
-#include "cli/vm/vm_hints.h"
 #include "cli/vm/vm_launch.h"
-#include "cli/vm/vm_suspend.h"
 
 #include "lib/base/arithmetic.h"
+#include "lib/client/vm/policy_memory.h"
+#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_proof.h"
+#include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/token/token_claims.h"
 
@@ -107,13 +109,12 @@ static enum exit_code changed_vm_open(const struct cli *cli, struct client_sessi
     struct vm_subject subject;
     struct refusal refusal;
 
-    CLI_TRY(vm_subject_of(cli, "start the VM", vm, &subject));
+    CLI_TRY(vm_subject_of(&cli->client, "start the VM", vm, &subject));
     if (policy_memory_load(session, &subject.vm, &known, &refusal) != STATUS_OK) {
         return report_refusal(cli, "start the VM", &refusal);
     }
-    return known.version.number == 0
-               ? EXIT_DONE
-               : vm_owner_open(cli, session, hex_digest(&subject.vm).text, owned);
+    return known.version.number == 0 ? EXIT_DONE
+                                     : vm_owner_open(session, hex_digest(&subject.vm).text, owned);
 }
 
 enum exit_code vm_policy_before_start(const struct cli *cli, struct client_session *session,
@@ -132,8 +133,7 @@ enum exit_code vm_policy_after_start(const struct cli *cli, struct client_sessio
     struct launch_verdict verdict;
 
     CLI_TRY(changed_vm_open(cli, session, vm, &owned));
-    return owned.status ? owned_vm_prove(cli, session, &owned, false, &record, &verdict)
-                        : EXIT_DONE;
+    return owned.status ? owned_vm_prove(session, &owned, false, &record, &verdict) : EXIT_DONE;
 }
 
 /* --- the change --- */
@@ -270,7 +270,7 @@ static enum exit_code vm_policy_show(struct cli *cli)
     OWN(value) struct value *object = value_object();
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &vm));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
     CLI_TRY(coordinator_check(cli, &vm));
     return settings_show(cli, &vm.settings, &vm.change, object);
 }
@@ -341,7 +341,7 @@ static enum exit_code vm_policy_set(struct cli *cli)
     struct vm_settings *wanted = &base.settings;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &vm));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
     CLI_TRY(coordinator_check(cli, &vm));
     CLI_TRY(base_find(cli, session, &vm, &base));
     CLI_TRY(options_apply(cli, &vm, wanted));

@@ -2,7 +2,9 @@
 #ifndef TCCP_CLI_VM_POLICY_H
 #define TCCP_CLI_VM_POLICY_H
 
-#include "cli/vm/vm_owner.h"
+#include "cli/common/vm_command.h"
+
+#include "lib/client/vm/vm_owner.h"
 
 /* Reports why the caller cannot give the VM these settings, even once it is stopped, and warns of
  * settings that would have no effect. */

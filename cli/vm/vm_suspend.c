@@ -2,33 +2,10 @@
 
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/vm_command.h"
 #include "cli/vm/vm_goal.h"
-#include "cli/vm/vm_hints.h"
 
-bool vm_is_saved(const Tccp__VmStatus *vm)
-{
-    return wire_suspension_of(vm->suspension) == WIRE_SUSPENSION_SAVED;
-}
-
-bool vm_is_being_saved(const Tccp__VmStatus *vm)
-{
-    return wire_suspension_of(vm->suspension) == WIRE_SUSPENSION_SAVING;
-}
-
-const char *vm_state_word(const Tccp__VmStatus *vm)
-{
-    switch (wire_suspension_of(vm->suspension)) {
-    case WIRE_SUSPENSION_SAVING:
-        return vm_is_in(vm, WIRE_VM_RUNNING) ? "suspending" : vm->state;
-    case WIRE_SUSPENSION_SAVED:
-        return "suspended";
-    case WIRE_SUSPENSION_LOADING:
-        return "resuming";
-    case WIRE_SUSPENSION_NONE:
-        break;
-    }
-    return vm->state;
-}
+#include "lib/client/vm/vm_hints.h"
 
 static enum exit_code look_for_suspension(void *argument, const Tccp__VmStatus *vm,
                                           bool *ret_is_over)
@@ -54,15 +31,14 @@ static enum exit_code look_for_suspension(void *argument, const Tccp__VmStatus *
 enum exit_code vm_wait_for_suspension(struct cli *cli, struct client_session *session,
                                       const struct vm_subject *subject)
 {
-    vm_wait_patiently(cli, session);
-    return vm_wait(cli, session,
-                   &(struct vm_wait){
-                       .subject = subject,
-                       .until = "is suspended",
-                       .look = look_for_suspension,
-                       .argument = cli,
-                       .takes_end = true,
-                   });
+    vm_wait_patiently(session);
+    return vm_wait(session, &(struct vm_wait){
+                                .subject = subject,
+                                .until = "is suspended",
+                                .look = look_for_suspension,
+                                .argument = cli,
+                                .takes_end = true,
+                            });
 }
 
 static bool needs_no_request(const Tccp__VmStatus *vm, UNUSED const void *argument)
@@ -82,7 +58,7 @@ enum exit_code vm_suspend(struct cli *cli)
     const Tccp__VmStatus *vm;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     CLI_TRY(vm_goal_reach(cli, session, vm, &goal, &subject, &response));
     if (option_is_set(cli, "wait")) {
         CLI_TRY(vm_wait_for_suspension(cli, session, &subject));

@@ -2,13 +2,7 @@
 #ifndef TCCP_CLI_VM_SUSPEND_H
 #define TCCP_CLI_VM_SUSPEND_H
 
-#include "cli/vm/vm.h"
-
-/* Whether it is suspended to disk. The coordinator lists such a VM as stopped. */
-bool vm_is_saved(const Tccp__VmStatus *vm);
-bool vm_is_being_saved(const Tccp__VmStatus *vm);
-/* Its state as people see it, which may also be "suspending" or "suspended". */
-const char *vm_state_word(const Tccp__VmStatus *vm);
+#include "cli/common/vm_command.h"
 
 enum exit_code vm_suspend(struct cli *cli);
 /* `vm start` of a VM that was looked up, which resumes a suspended one. */

@@ -4,8 +4,8 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/common/vm_command.h"
 #include "cli/perimeter/certificate_files.h"
-#include "cli/vm/vm.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
@@ -37,28 +37,6 @@ enum exit_code vm_tpm_launch_check(const struct cli *cli, struct client_session 
     /* Older members would ignore the field, and launch the VM without a TPM. */
     return session_require_level(session, "launch the VM", VTPM_LEVEL, "a vTPM needs",
                                  "ask the operator to upgrade the perimeter");
-}
-
-void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss)
-{
-    static const char *const warnings[] = {
-        [VTPM_NOT_IN_BACKUP] = "the vTPM is NOT in the backup. A LUKS volume that is sealed to it "
-                               "opens from the backup only with a passphrase or a recovery key",
-        [VTPM_NOT_IMPORTED] =
-            "the new VM does NOT have the keys of the original's vTPM. Open sealed "
-            "volumes with a passphrase or a recovery key, and seal them again",
-        [VTPM_RESTORED] = "the vTPM goes back with the boot disk. Keys that it has stored since "
-                          "then are lost, even if a data disk needs them, and its counters go back",
-        [VTPM_ACCEPTED] = "the vTPM continues from that state too. Keys that are not in it are "
-                          "lost, even if a data disk needs them, and its counters can go back",
-        [VTPM_DELETED] =
-            "the vTPM is deleted with the VM. Data disks and backups that are sealed to "
-            "it then open only with a passphrase or a recovery key",
-    };
-    struct cli loud = *cli;
-
-    loud.client.quiet = false;
-    note(&loud, "warning: %s", warnings[loss]);
 }
 
 /* Whatever the reason is, a script has to see that the certificate is not trusted. */
@@ -99,7 +77,7 @@ static enum exit_code vm_tpm_ca(struct cli *cli)
     struct vtpm_ca ca;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
     if (!vm->vtpm) {
         return report(cli, EXIT_NOT_FOUND, "a VM gets one at its launch, with --vtpm",
                       "cannot %s: %s has no vTPM", what, vm->name);

@@ -4,20 +4,12 @@
 
 #include "cli/common/connect.h"
 
+#include "lib/client/vm/vm_tpm.h"
+
 /* Reads --vtpm and --no-vtpm. had_vtpm: the image is a backup of a VM that had one. */
 enum exit_code vm_tpm_option_read(const struct cli *cli, bool had_vtpm, bool *ret_wants_vtpm);
 /* Reports what stands against launching a VM with a vTPM. */
 enum exit_code vm_tpm_launch_check(const struct cli *cli, struct client_session *session,
                                    bool has_persistent_disk);
-
-enum vtpm_loss {
-    VTPM_NOT_IN_BACKUP,
-    VTPM_NOT_IMPORTED,
-    VTPM_RESTORED,
-    VTPM_ACCEPTED,
-    VTPM_DELETED
-};
-/* Prints even with -q. */
-void vm_tpm_warn(const struct cli *cli, enum vtpm_loss loss);
 
 #endif

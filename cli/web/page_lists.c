@@ -1,13 +1,13 @@
 #include "cli/web/page_lists.h"
 
-#include "cli/health/health_text.h"
-#include "cli/vm/vm_hints.h"
-#include "cli/vm/vm_suspend.h"
 #include "cli/web/html.h"
 
 #include "lib/base/character.h"
 #include "lib/base/format.h"
 #include "lib/base/time_text.h"
+#include "lib/client/vm/health_text.h"
+#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cluster/member_status.h"
 
 #include <string.h>

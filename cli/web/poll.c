@@ -2,10 +2,10 @@
 
 #include "cli/common/connect.h"
 #include "cli/common/settings.h"
-#include "cli/disk/disk_find.h"
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 #include "cli/web/reports.h"
 
+#include "lib/client/disk/disk_find.h"
 #include "lib/transport/address.h"
 
 #include <stdio.h>
@@ -80,8 +80,8 @@ static enum exit_code lists_ask(struct web_poll *poll, struct client_session *se
     lists->at_s = now_s();
     poll->cli.client.timeout_s = LIST_TIMEOUT_S;
     session_restart_timeout(session);
-    CLI_TRY(vms_ask(&poll->cli, session, &lists->vms));
-    result = disks_ask(&poll->cli, session, "", &disks);
+    CLI_TRY(vms_ask(session, &lists->vms));
+    result = disks_ask(session, "", &disks);
     if (result == EXIT_DONE) {
         lists->disks = TAKE(disks);
     }

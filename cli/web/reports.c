@@ -1,8 +1,7 @@
 #include "cli/web/reports.h"
 
-#include "cli/health/health_reports.h"
-
 #include "lib/base/text.h"
+#include "lib/client/vm/health_reports.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,12 +27,12 @@ static enum exit_code vm_verify(const struct cli *cli, struct client_session *se
     Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
     struct vm_subject subject;
 
-    CLI_TRY(vm_subject_of(cli, "get the VM's health", vm, &subject));
-    CLI_TRY(vm_owner_open(cli, session, hex_digest(&subject.vm).text, &owned));
+    CLI_TRY(vm_subject_of(&cli->client, "get the VM's health", vm, &subject));
+    CLI_TRY(vm_owner_open(session, hex_digest(&subject.vm).text, &owned));
     get.vm = vm->vm;
     CLI_TRY(session_ask(session, SESSION_READ, "get the VM's health",
                         ADMIN_REQUEST(vm_health_get, &get), &response));
-    CLI_TRY(health_reports_take(cli, session, &owned, response->vm_health, NULL, &verified));
+    CLI_TRY(health_reports_take(session, &owned, response->vm_health, NULL, &verified));
     for (unsigned i = 0; i < verified.file.count; i++) {
         reports[(*count)++] = (struct web_report){
             .vm = vm,

@@ -15,6 +15,10 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/request.c %D%/base/request.h \
 	%D%/base/size_text.c %D%/base/size_text.h \
 	%D%/base/wire.c %D%/base/wire.h \
+	%D%/base/words.c %D%/base/words.h \
+	%D%/disk/disk_find.c %D%/disk/disk_find.h \
+	%D%/disk/disk_key.c %D%/disk/disk_key.h \
+	%D%/disk/snapshot.c %D%/disk/snapshot.h \
 	%D%/image/backup_gap.c %D%/image/backup_gap.h \
 	%D%/image/image_delivery.c %D%/image/image_delivery.h \
 	%D%/image/image_disk.c %D%/image/image_disk.h \
@@ -29,5 +33,19 @@ lib_client_libclient_a_SOURCES = \
 	%D%/session/progress.c %D%/session/progress.h \
 	%D%/session/rollback_memory.c %D%/session/rollback_memory.h \
 	%D%/session/session.c %D%/session/session.h \
-	%D%/session/trust.c %D%/session/trust.h
+	%D%/session/trust.c %D%/session/trust.h \
+	%D%/vm/health_reports.c %D%/vm/health_reports.h \
+	%D%/vm/health_text.c %D%/vm/health_text.h \
+	%D%/vm/listed_disk.c %D%/vm/listed_disk.h \
+	%D%/vm/migration_text.c %D%/vm/migration_text.h \
+	%D%/vm/name_scope.c %D%/vm/name_scope.h \
+	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
+	%D%/vm/vm_disk_text.c %D%/vm/vm_disk_text.h \
+	%D%/vm/vm_find.c %D%/vm/vm_find.h \
+	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
+	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
+	%D%/vm/vm_state.c %D%/vm/vm_state.h \
+	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
+	%D%/vm/vm_wait.c %D%/vm/vm_wait.h
 lib_client_libclient_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)

@@ -85,7 +85,11 @@ struct client_context {
     const char *subject;
     /* Holds what protects against rollbacks, and ends with a slash. Empty if there is none. */
     char state_directory[PATH_MAX];
+    /* Whose VMs and disks names refer to: a key id, a public key file or a user. NULL: the
+     * caller's. */
+    const char *owner;
     unsigned timeout_s;
+    bool is_watched; /* A person follows the notes, so a wait also notes each new state. */
     bool quiet, verbose;
 };
 

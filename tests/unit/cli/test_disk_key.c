@@ -1,5 +1,5 @@
 /* Which second disks an owner's client gives to a VM, whatever the coordinator lists. */
-#include "cli/disk/disk_key.h"
+#include "lib/client/disk/disk_key.h"
 
 #include "lib/base/protobuf.h"
 

@@ -1,7 +1,7 @@
 /* Lasting disks in tccpctl: what is asked, what is never asked, and what people are told. */
 #include "cli/commands.h"
-#include "cli/disk/vm_disk_text.h"
 #include "cli/vm/policy_options.h"
+#include "lib/client/vm/vm_disk_text.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"

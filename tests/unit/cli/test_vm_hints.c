@@ -1,6 +1,6 @@
 /* What the client advises about a VM in each of its states, and how it shows a verdict. */
-#include "cli/health/health_text.h"
-#include "cli/vm/vm_hints.h"
+#include "lib/client/vm/health_text.h"
+#include "lib/client/vm/vm_hints.h"
 
 #include "tests/support/base/test.h"
 

@@ -1,5 +1,5 @@
 /* A coordinator that lists its VMs in more than one answer. */
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 
 #include "lib/base/protobuf.h"
 
@@ -47,7 +47,7 @@ TEST(all_vms_are_asked_for)
     member_start(&member, world, tell, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     run_new(&run, world, member.address);
     assert_int_equal(cli_session_open(&run.cli, false, &session), EXIT_DONE);
-    assert_int_equal(vms_ask(&run.cli, session, &response), EXIT_DONE);
+    assert_int_equal(vms_ask(session, &response), EXIT_DONE);
     assert_int_equal(response->vms->n_vms, VM_COUNT);
     for (uint8_t i = 0; i < VM_COUNT; i++) {
         assert_int_equal(response->vms->vms[i]->vm.data[0], i + 1);

@@ -1,6 +1,6 @@
 /* Moving a VM: what is asked, what is waited for, and what is never taken for success. */
 #include "cli/commands.h"
-#include "cli/vm/vm.h"
+#include "cli/common/vm_command.h"
 #include "lib/client/session/progress.h"
 
 #include "lib/base/protobuf.h"

@@ -1,0 +1,60 @@
+/*
+ * Lists VMs, and finds the one that a name or an id refers to.
+ *
+ * Invariant: a word that could mean several VMs is refused, and never resolved by chance.
+ */
+#ifndef TCCP_CLIENT_VM_FIND_H
+#define TCCP_CLIENT_VM_FIND_H
+
+#include "lib/base/protobuf.h"
+#include "lib/client/vm/name_scope.h"
+#include "lib/client/vm/vm_state.h"
+#include "lib/protocol/vm/launch_request.h"
+
+#include <string.h>
+
+/* Could it be a name or an id at all? Pure. */
+bool word_may_name(const char *word);
+
+static inline struct listed_owner vm_listed_owner(const Tccp__VmStatus *vm)
+{
+    return (struct listed_owner){protobuf_view(vm->customer), vm->customer_name};
+}
+
+/* The VM that a word means within the scope: by its name, its id in hexadecimal, or the beginning
+ * of that. Live ones go before deleted ones. NULL where there is none, or more than one. Pure. */
+const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
+                              const struct name_scope *scope, size_t *ret_matches);
+
+/* Sends the request for each page of the list, and joins the answers. */
+enum exit_code vms_ask_pages(struct client_session *session, Tccp__VmsList list,
+                             Tccp__AdminResponse **ret_response);
+/* One page of all VMs. `after` is the last id of the previous page, or empty. */
+enum exit_code vms_ask_page(struct client_session *session, ProtobufCBinaryData after,
+                            Tccp__AdminResponse **ret_page);
+/* All that the caller may see. */
+enum exit_code vms_ask(struct client_session *session, Tccp__AdminResponse **ret_response);
+/* At least those that the word may name. whole: with what only their owners get. */
+enum exit_code vms_ask_about(struct client_session *session, const char *word, bool whole,
+                             Tccp__AdminResponse **ret_response);
+/* The one that it names, or why not is reported. *ret_vm points into *ret_response, which the
+ * caller frees in either case. */
+enum exit_code vm_look_up(struct client_session *session, const char *word, bool whole,
+                          Tccp__AdminResponse **ret_response, const Tccp__VmStatus **ret_vm);
+
+/* The same, but if the word means no VM, that is no failure and *ret_vm is NULL. */
+enum exit_code vm_look_up_if_any(struct client_session *session, const char *word, bool whole,
+                                 Tccp__AdminResponse **ret_response, const Tccp__VmStatus **ret_vm);
+
+/* Which VM it is about, for the coordinator and for people. */
+struct vm_subject {
+    struct digest vm;
+    char name[REQUEST_NAME_LENGTH_MAX + 1];
+    bool disk_lasts;
+};
+
+/* Reports a VM without an id. */
+enum exit_code vm_subject_of(const struct client_context *client, const char *what,
+                             const Tccp__VmStatus *vm, struct vm_subject *ret_subject);
+
+#endif

@@ -1,0 +1,38 @@
+/*
+ * What to do next with a VM. The coordinator's refusals cannot say that: one code serves many
+ * states, and their texts are fixed by the audit log. So a hint is chosen here, from the VM's state
+ * and from what was asked, and names only commands that are accepted in that state.
+ */
+#ifndef TCCP_CLIENT_VM_HINTS_H
+#define TCCP_CLIENT_VM_HINTS_H
+
+#include "lib/client/vm/vm_find.h"
+
+/* Empty where there is nothing useful to say. */
+struct vm_hint {
+    char text[2 * sizeof(struct scoped_name) + 256];
+};
+
+/* All three are pure. `word` names the VM in the suggested commands: see scoped_name_of(). */
+struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word);
+struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word);
+/* For a wait that ends before its operation does. */
+struct vm_hint vm_hint_to_follow(const char *word);
+struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
+                                  Tccp__AdminRequest__KindCase asked,
+                                  const struct refusal *refusal);
+
+/* session_ask() about the VM that `word` names. It retries a transient refusal for a
+ * few seconds; any other gets the hint above. */
+enum exit_code vm_ask(struct client_session *session, enum session_kind kind, const char *what,
+                      const char *word, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
+                      Tccp__AdminResponse **ret_response);
+
+/* Changes a VM that has been looked up. `request` is whole but for the VM's id, which goes
+ * to `id`, a field of it. The response is Done. */
+enum exit_code vm_change_listed(struct client_session *session, const char *what, const char *word,
+                                const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
+                                ProtobufCBinaryData *id, struct vm_subject *ret_subject,
+                                Tccp__AdminResponse **ret_response);
+
+#endif

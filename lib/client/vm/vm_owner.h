@@ -1,0 +1,43 @@
+/* A VM as its owners have it: the coordinator keeps its launch request, and in it K_VM, sealed to
+ * each of them. So a name and an identity are all that an owner needs, on any machine. */
+#ifndef TCCP_CLIENT_VM_OWNER_H
+#define TCCP_CLIENT_VM_OWNER_H
+
+#include "lib/client/vm/vm_find.h"
+#include "lib/protocol/vm/policy_change.h"
+
+struct owned_vm {
+    struct digest id;
+    const char *name;              /* as its customer signed it */
+    struct launch_request request; /* authenticated; has a GuestSetup */
+    struct policy_change change;   /* the latest, authenticated; all zeroes if there is none */
+    struct vm_settings settings;   /* Without a change, the policy is the coordinator's word. */
+    bool has_policy;               /* Members of earlier releases do not report it. */
+    bool accepts_outdated;         /* Set beforehand by a caller that replaces a missing change. */
+    struct vm_secret secret;       /* .key is K_VM */
+    struct bytes last_words;       /* opened; empty where there are none */
+    struct scope scope;            /* the current one */
+    uint64_t epoch;                /* of the request; 0: the current one */
+    const struct private_key *owner; /* the caller's, as long as the session lasts */
+    const Tccp__VmStatus *status;
+    Tccp__AdminResponse *response; /* of vm_owner_open(): what `status` points into */
+};
+void owned_vm_free(struct owned_vm *owned);
+DEFINE_OWN_VALUE(owned_vm, owned_vm_free)
+
+/* Of the VM that the word names, or why not is reported. *owned: zeroes, and to be freed in either
+ * case. */
+enum exit_code vm_owner_open(struct client_session *session, const char *word,
+                             struct owned_vm *owned);
+/* The same of a VM that was listed whole. Reports nothing. */
+WARN_UNUSED enum status owned_vm_take(const struct client_session *session,
+                                      const Tccp__VmStatus *vm, struct owned_vm *owned,
+                                      struct refusal *refusal);
+/* Of one that has only its id and its request, not yet authenticated. Reports nothing. */
+WARN_UNUSED enum status owned_vm_unlock(const struct client_session *session,
+                                        struct owned_vm *owned, struct refusal *refusal);
+
+/* The folder that an image's location names; NULL where that is a server. */
+const char *location_folder(const char *location);
+
+#endif
