@@ -83,6 +83,7 @@ include lib/settings/local.mk
 include tcd/local.mk
 include nodeagent/local.mk
 include cli/local.mk
+include web/local.mk
 include appliance/local.mk
 include demo/local.mk
 include tests/local.mk
@@ -125,7 +126,7 @@ check-unit:
 	+@bash -o pipefail -c '"$$@" | grep -v "^PASS: "' $@ $(call unit_make,2) TESTS='$(UNIT_QUICK)' check-TESTS
 
 # Prints our C sources and headers, relative to the top of the source tree.
-find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli appliance demo tests fuzz bench -type f -name '*.[ch]'
+find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli web appliance demo tests fuzz bench -type f -name '*.[ch]'
 
 format:
 	$(find_c_files) | xargs -n 100 -P $(CORES) clang-format -i
@@ -140,5 +141,5 @@ compile_commands.json: $(BUILT_SOURCES)
 coverage:
 	@$(if $(filter --coverage,$(AM_CFLAGS)),,echo 'Configure this directory with --enable-coverage first.' >&2; exit 1)
 	$(MKDIR_P) coverage
-	gcovr -j $(CORES) --root '$(abs_top_srcdir)' --filter '$(realpath $(top_srcdir))/(lib|tcd|nodeagent|appliance|cli)/' \
-		--txt coverage/files.txt --html-details coverage/index.html --print-summary lib tcd nodeagent cli appliance
+	gcovr -j $(CORES) --root '$(abs_top_srcdir)' --filter '$(realpath $(top_srcdir))/(lib|tcd|nodeagent|appliance|cli|web)/' \
+		--txt coverage/files.txt --html-details coverage/index.html --print-summary lib tcd nodeagent cli web appliance

@@ -169,5 +169,3 @@ man1_MANS = cli/tccpctl.1
 CLEANFILES += $(man1_MANS)
 cli/tccpctl.1: cli/tccpctl$(EXEEXT)
 	$(AM_V_GEN)cli/tccpctl$(EXEEXT) help --man >$@.new && mv $@.new $@
-
-include cli/web/local.mk

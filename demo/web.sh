@@ -33,7 +33,7 @@ perimeter_web_admit()
 # In a test, $programs may be a release that has no tccp-web.
 perimeter_web_run()
 {
-    process_start web env "XDG_STATE_HOME=$perimeter/web" "${TOP_BUILDDIR:-$programs}/cli/tccp-web" \
+    process_start web env "XDG_STATE_HOME=$perimeter/web" "${TOP_BUILDDIR:-$programs}/web/tccp-web" \
         --config="$perimeter/web/tccp-web.conf"
 }
 

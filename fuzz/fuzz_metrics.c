@@ -1,6 +1,6 @@
 /* Whatever a member answers, the metrics are lines of printable ASCII that begin as ours do. */
-#include "cli/web/metrics.h"
 #include "lib/base/protobuf.h"
+#include "web/metrics.h"
 
 enum { ANSWER_SIZE_MAX = 65536 };
 

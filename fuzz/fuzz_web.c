@@ -1,7 +1,7 @@
 /* Any text in a request to tccp-web, or in the coordinator's replies to it, stays text. */
-#include "cli/web/html.h"
-#include "cli/web/route.h"
 #include "tests/support/web/sample.h"
+#include "web/html.h"
+#include "web/route.h"
 
 #include <stdlib.h>
 

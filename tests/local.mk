@@ -104,6 +104,7 @@ include tests/unit/tcd/core/local.mk
 include tests/unit/tcd/local.mk
 include tests/unit/nodeagent/local.mk
 include tests/unit/cli/local.mk
+include tests/unit/web/local.mk
 include tests/unit/appliance/local.mk
 check_PROGRAMS += tests/unit/test_released_constants
 TESTS += tests/unit/test_released_constants

@@ -27,7 +27,7 @@ pack_tree() {
     local tar=$perimeter/tree.tar
 
     tar -cf "$tar" -C "$TOP_SRCDIR" quickstart build-aux packaging demo guest
-    (cd "$TOP_BUILDDIR" && find cli tcd nodeagent -type f -executable) |
+    (cd "$TOP_BUILDDIR" && find cli web tcd nodeagent -xtype f -executable) |
         tar -rf "$tar" -C "$TOP_BUILDDIR" --transform 's,^,build/,' -T - guest/demo/{kernel,initrd,disk.raw,modules}
     tar -rhf "$tar" -C /usr/lib/x86_64-linux-gnu --transform 's,^,libraries/,' libraft.so.0 libmicrohttpd.so.12
 }

@@ -22,6 +22,11 @@ setup() {
     [ -f "$TOP_SRCDIR/tests/system/health/test_vm_health_covert.c" ]
 }
 
+@test "tccp-web is beside tccpctl in the build directory" {
+    [ -e "$TOP_BUILDDIR/web/tccp-web" ] || skip "tccp-web is not built"
+    [ "$TOP_BUILDDIR/cli/tccp-web" -ef "$TOP_BUILDDIR/web/tccp-web" ]
+}
+
 @test "the demo, the guest builders and the lab name nothing in tests/" {
     run -1 grep -rE '^[^#]*\btests/' "$TOP_SRCDIR"/{quickstart,demo,guest,lab} -I --exclude-dir=.deps
 }

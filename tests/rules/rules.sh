@@ -10,7 +10,7 @@ nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/
 nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.
 HELPERS=nodeagent/helpers
-PROGRAMS="tcd nodeagent cli appliance"
+PROGRAMS="tcd nodeagent cli web appliance"
 
 # One door per library: header (a prefix), files or folders that may include it.
 DOORS='
@@ -26,14 +26,14 @@ lz4.h         lib/profile/ tests/
 lzma.h        lib/profile/ tests/
 zlib.h        lib/profile/ cli/vm/user_data.c tests/
 zstd.h        lib/profile/ tests/
-microhttpd.h  cli/web/server.c
+microhttpd.h  web/server.c
 libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
 curl/         lib/objects/ nodeagent/helpers/fetch/
-uv.h          lib/client/ lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ appliance/host/ tests/ bench/
+uv.h          lib/client/ lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ web/ appliance/host/ tests/ bench/
 openssl/ssl.h lib/transport/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/transport/ tests/ fuzz/ bench/
-argp.h        tcd/main.c nodeagent/ cli/ appliance/ bench/ tests/
+argp.h        tcd/main.c nodeagent/ cli/ web/ appliance/ bench/ tests/
 '
 
 # Pure libraries may import nothing but what is named here, or defined by themselves, those before them, the schemas
@@ -103,7 +103,7 @@ GLOBAL_EXCEPTIONS='libbase.a:log.o libcrypto.a:p256.o'
 sources()
 {
     find "$top" \( -path "$top/build*" -o -path '*/.*' -o -path "$top/tccp-dev" \) -prune -o \
-        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|appliance|cli|demo|tests|fuzz|bench)/" |
+        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|appliance|cli|web|demo|tests|fuzz|bench)/" |
         LC_ALL=C sort
 }
 
@@ -279,8 +279,8 @@ rule_sans_io_libraries_have_no_io()
 symbols()
 {
     {
-        sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/' | sed 's/^/SOURCE /'
-        (cd "$built" && find lib tcd nodeagent cli appliance -name '*.o' -exec nm -A -g {} + 2>/dev/null)
+        sources | grep -E '^(lib|tcd|nodeagent|appliance|cli|web)/' | sed 's/^/SOURCE /'
+        (cd "$built" && find lib tcd nodeagent cli web appliance -name '*.o' -exec nm -A -g {} + 2>/dev/null)
     } | awk '
         $1 == "SOURCE" { exists[$2] = 1; next }
         { source = $1; sub(/\.o:.*/, ".c", source); sub(/[^\/]*-/, "", source) }
@@ -349,7 +349,7 @@ rule_no_function_is_defined_twice()
 # Types that a header defines, or declares for a source of its folder to define.
 rule_no_type_is_defined_twice()
 {
-    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/' | xargs -r -d '\n' awk '
+    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli|web)/' | xargs -r -d '\n' awk '
         FNR == 1 { folder = FILENAME; sub(/[^\/]*$/, "", folder); is_header = FILENAME ~ /\.h$/ }
         /^(struct|union|enum) [a-z0-9_]+ \{/ { if (is_header) print $2, FILENAME; else hidden[$2 " " FILENAME] = folder $2 ";" }
         is_header && /^(struct|union) [a-z0-9_]+;/ { declared[folder $2] = 1 }
@@ -451,7 +451,7 @@ rule_every_parser_is_fuzzed()
 # function, and makers and enders of a type need no words.
 rule_headers_document_their_functions()
 {
-    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/.*\.h$' | while read -r header; do
+    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli|web)/.*\.h$' | while read -r header; do
         awk '
             FNR == 1 && !/^\/[*\/]/ { print FILENAME ":1: does not say first what it is for" }
             FILENAME !~ /^lib\// { next }
@@ -474,7 +474,7 @@ rule_headers_document_their_functions()
 # The build has already shown this for each header that some source includes first.
 rule_headers_compile_alone()
 {
-    (cd "$built" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli)/.*\.h$' |
+    (cd "$built" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli|web)/.*\.h$' |
         grep -vxFf <(includes | awk '$1 ~ /\.c$/ && !seen[$1]++ { print $4 }') | while read -r header; do
         # shellcheck disable=SC2086  # a list of flags
         ${TCCP_CC:-gcc} -std=gnu11 $TCCP_CPPFLAGS -fsyntax-only -x c "$top/$header" >/dev/null 2>&1 ||

@@ -18,8 +18,8 @@ declare -A daemons=(
     [tccp-launcher]=nodeagent/launcher/tccp-launcher
 )
 left_out='^$'
-if [ -e "$built/cli/tccp-web" ]; then
-    daemons[tccp-web]=cli/tccp-web
+if [ -e "$built/web/tccp-web" ]; then
+    daemons[tccp-web]=web/tccp-web
 else
     left_out='^[a-z]* tccp-web '
 fi

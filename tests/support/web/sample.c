@@ -1,6 +1,6 @@
 #include "tests/support/web/sample.h"
 
-#include "cli/web/page_lists.h"
+#include "web/page_lists.h"
 
 #include <stdio.h>
 #include <stdlib.h>

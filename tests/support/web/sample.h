@@ -2,7 +2,7 @@
 #ifndef TCCP_TESTS_SUPPORT_WEB_SAMPLE_H
 #define TCCP_TESTS_SUPPORT_WEB_SAMPLE_H
 
-#include "cli/web/page.h"
+#include "web/page.h"
 
 struct web_sample {
     struct web_snapshot snapshot;

@@ -42,7 +42,7 @@ teardown_file() {
 setup() {
     load_support
     cd "$perimeter" || return 1
-    web=$programs/cli/tccp-web
+    web=$programs/web/tccp-web
 }
 
 # check_with SED-SCRIPT

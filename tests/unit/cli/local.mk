@@ -9,7 +9,6 @@ UNIT_CLI = \
 	tests/unit/cli/test_node_explain \
 	tests/unit/cli/test_policy_ends \
 	tests/unit/cli/test_upgrade_review \
-	tests/unit/cli/test_web_metrics \
 	tests/unit/cli/test_policy_make \
 	tests/unit/cli/test_request \
 	tests/unit/cli/test_session \
@@ -48,7 +47,6 @@ tests_unit_cli_test_node_drain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_node_explain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_upgrade_review_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
-tests_unit_cli_test_web_metrics_LDADD = $(LINK_WEB) $(LINK_TEST)
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_disk_key_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_user_data_LDADD = $(LINK_CLI) $(LINK_TEST)
@@ -64,8 +62,3 @@ tests_unit_cli_test_apply_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_hints_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)
-
-WEB_SAMPLE = tests/support/web/sample.c tests/support/web/sample.h
-UNIT_CLI += tests/unit/cli/test_web
-tests_unit_cli_test_web_SOURCES = %D%/test_web.c $(WEB_SAMPLE)
-tests_unit_cli_test_web_LDADD = $(LINK_WEB) $(LINK_TEST)

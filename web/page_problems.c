@@ -1,0 +1,153 @@
+#include "web/page_problems.h"
+
+#include "web/html.h"
+
+#include "lib/protocol/cluster/member_status.h"
+#include "lib/protocol/cluster/problems.h"
+
+#include <stdio.h>
+
+enum { SHOWN_COUNT_MAX = 20 };
+
+/* One pass over the problems, which counts those of one tone and may write them. */
+struct problem_pass {
+    const struct web_snapshot *snapshot;
+    enum tone tone;
+    struct writer *out; /* NULL: it only counts */
+    size_t count;
+};
+
+static void problem_add(struct problem_pass *pass, enum tone tone, const char *text,
+                        const char *hint)
+{
+    if (tone == pass->tone && pass->count++ < SHOWN_COUNT_MAX && pass->out) {
+        html(pass->out, "\n<li class=%s><span class=state>%s</span><b>%s</b><p>", tone_class(tone),
+             tone == TONE_BAD ? "urgent" : "warning", text);
+        html_hint(pass->out, hint);
+    }
+}
+
+static bool concerns_customers(enum problem_kind kind)
+{
+    static const enum problem_kind kinds[] = {
+        PROBLEM_MANIFEST_EXPIRED, PROBLEM_SNAPSHOTS_FAILED,
+        PROBLEM_VMS_DISK_REFUSED, PROBLEM_VMS_DISK_WAITING,
+        PROBLEM_VMS_HELD,         PROBLEM_VMS_LOST,
+        PROBLEM_VMS_PANICKED,     PROBLEM_VMS_NETWORK_PROBLEM,
+        PROBLEM_VMS_UNHEALTHY,    PROBLEM_VMS_WAITING_FOR_NODE,
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        if (kinds[i] == kind) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_problem(void *argument, const struct problem *problem)
+{
+    struct problem_pass *pass = argument;
+    const bool is_staff = pass->snapshot->is_staff;
+
+    /* Development mode is intended, and has a banner of its own. */
+    if (is_staff ? problem->kind != PROBLEM_DEVELOPMENT : concerns_customers(problem->kind)) {
+        problem_add(pass, problem->severity == SEVERITY_PAGE ? TONE_BAD : TONE_WARN, problem->text,
+                    !is_staff && problem->kind == PROBLEM_MANIFEST_EXPIRED ? "tell the operator"
+                                                                           : problem->next);
+    }
+}
+
+/* The coordinator reports members that the leader misses, but not those that only we miss. */
+static void members_visit(struct problem_pass *pass)
+{
+    for (size_t i = 0; i < pass->snapshot->member_count; i++) {
+        const struct web_member *member = &pass->snapshot->members[i];
+        const Tccp__MemberStatus *listed = web_member_listed(pass->snapshot, member);
+        char text[PROBLEM_TEXT_SIZE];
+
+        if (!member->status && listed && wire_contact_of(listed->contact) == WIRE_CONTACT_ANSWERS) {
+            (void)snprintf(text, sizeof text, "member %s answers the leader, but not tccp-web (%s)",
+                           member->name, member->failure);
+            problem_add(pass, TONE_WARN, text,
+                        "run `tccpctl cluster status --addr ADDRESS` on the machine of tccp-web");
+        }
+    }
+}
+
+static void problems_visit(struct problem_pass *pass)
+{
+    const struct web_snapshot *snapshot = pass->snapshot;
+    const Tccp__StatusReply *status = snapshot->status;
+
+    /* For staff, problems_find() explains a missing leader better than the failure does. */
+    if (snapshot->failure && !(snapshot->is_staff && status && !*status->leader)) {
+        problem_add(pass, TONE_BAD, snapshot->failure,
+                    *snapshot->hint ? snapshot->hint : "try `tccpctl status --verbose`");
+    }
+    if (status) {
+        problems_find(status, snapshot->membership, on_problem, pass);
+    }
+    if (snapshot->references) {
+        problems_find_in_references(snapshot->references, on_problem, pass);
+    }
+    /* Staff see the cause instead, which is a node's lease or a VM's health. */
+    if (status && status->vms_paused > status->vms_held && !snapshot->is_staff) {
+        problem_add(pass, TONE_WARN, "VMs are paused", "`tccpctl vm list` says why");
+    }
+    members_visit(pass);
+    for (size_t i = 0; i < snapshot->report_count; i++) {
+        if (*snapshot->reports[i].failure) {
+            problem_add(pass, TONE_BAD, "health reports could not be verified",
+                        "see Health below, or run `tccpctl vm health NAME`");
+            break;
+        }
+    }
+}
+
+/* Returns the number of urgent problems. */
+static size_t problems_visit_in_order(struct problem_pass *pass)
+{
+    size_t urgent_count;
+
+    pass->tone = TONE_BAD;
+    problems_visit(pass);
+    urgent_count = pass->count;
+    pass->tone = TONE_WARN;
+    problems_visit(pass);
+    return urgent_count;
+}
+
+struct page_verdict page_verdict_of(const struct web_snapshot *snapshot)
+{
+    struct problem_pass pass = {.snapshot = snapshot};
+    struct page_verdict verdict = {.tone = problems_visit_in_order(&pass) ? TONE_BAD : TONE_WARN};
+
+    if (snapshot->polled_at_s == 0) {
+        return (struct page_verdict){TONE_BUSY, "Connecting to the coordinator"};
+    }
+    if (!snapshot->status) {
+        return (struct page_verdict){TONE_BAD, "No status from the coordinator"};
+    }
+    if (pass.count == 0) {
+        return (struct page_verdict){TONE_GOOD, "No problems reported"};
+    }
+    (void)snprintf(verdict.text, sizeof verdict.text, "%zu %s attention", pass.count,
+                   pass.count == 1 ? "problem needs" : "problems need");
+    return verdict;
+}
+
+void page_problems_write(struct writer *out, const struct web_snapshot *snapshot)
+{
+    const struct page_verdict verdict = page_verdict_of(snapshot);
+    struct problem_pass pass = {.snapshot = snapshot, .out = out};
+
+    html(out, "<section id=problems class=%s><h2>%s</h2><ul>", tone_class(verdict.tone),
+         verdict.text);
+    (void)problems_visit_in_order(&pass);
+    html(out, "\n</ul>");
+    if (pass.count > SHOWN_COUNT_MAX) {
+        html(out, "<p><code>tccpctl status</code> shows %zu more.", pass.count - SHOWN_COUNT_MAX);
+    }
+    html(out, "</section>\n");
+}
