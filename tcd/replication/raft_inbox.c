@@ -51,12 +51,15 @@ void vote_requested(struct raft *raft, const struct raft_request_vote *request, 
 /*
  * Raft has a follower refuse votes for the shortest election timeout after it heard its leader.
  * libraft has it refuse until its own, random timeout: the last of a majority would decide when
- * there is an election, instead of the first.
+ * there is an election, instead of the first. A standby restarts that timer without forgetting its
+ * leader, and would refuse for ever.
  */
 static bool leader_is_overdue(const struct raft *raft)
 {
+    const struct raft_inbox *inbox = raft->data;
+
     return raft->state == RAFT_FOLLOWER &&
-           raft->io->time(raft->io) - raft->election_timer_start >= raft->election_timeout;
+           raft->io->time(raft->io) - inbox->leader_heard_at >= raft->election_timeout;
 }
 
 void raft_inbox_deliver(struct raft *raft, struct raft_message *message, bool is_awake)
@@ -65,6 +68,12 @@ void raft_inbox_deliver(struct raft *raft, struct raft_message *message, bool is
 
     if (message->type == RAFT_REQUEST_VOTE && is_awake && leader_is_overdue(raft)) {
         message->request_vote.disrupt_leader = true;
+    }
+    if ((message->type == RAFT_APPEND_ENTRIES &&
+         message->append_entries.term >= raft->current_term) ||
+        (message->type == RAFT_INSTALL_SNAPSHOT &&
+         message->install_snapshot.term >= raft->current_term)) {
+        inbox->leader_heard_at = raft->io->time(raft->io);
     }
     inbox->delivered = message;
     inbox->on_message(raft->io, message);

@@ -10,6 +10,7 @@ struct raft_inbox {
     void *owner;
     raft_io_recv_cb on_message;           /* The callback that libraft gave to raft_io.start(). */
     const struct raft_message *delivered; /* NULL unless on_message is running. */
+    raft_time leader_heard_at;
 };
 
 /* `is_awake` is false if this member has just stalled, and so may have missed its leader. */

@@ -129,7 +129,7 @@ static bool run_suspensions(unsigned replicas, uint64_t first, uint64_t last, bo
 }
 
 /* With three replicas, the leader falls before a standby has received its promotion. */
-enum { SEED_MISSED_PROMOTION = 24 };
+enum { SEED_MISSED_PROMOTION = 22 };
 
 static bool run_memberships(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
 {
