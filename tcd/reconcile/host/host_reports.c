@@ -192,14 +192,15 @@ static void handle_capabilities(const Tccp__HostReport *message, struct host_res
     host->health_version = message->health_version;
     host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
     if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
-        strcpy(host->storage, message->storage);
+        text_copy(message->storage, host->storage, sizeof host->storage);
     }
     host->networks = calloc(most + 1, sizeof *host->networks);
     ASSERT(host->networks);
     for (size_t i = 0; i < most; i++) {
         if (typed_is_valid(TYPED_NAME, message->networks[i], NULL) &&
             !placement_has_network(host, message->networks[i])) {
-            strcpy(host->networks[host->network_count++].text, message->networks[i]);
+            text_copy(message->networks[i], host->networks[host->network_count++].text,
+                      sizeof host->networks->text);
         }
     }
 }

@@ -185,7 +185,7 @@ static bool disk_is_stalled(const struct migrations *migrations, const struct vm
 static bool takes_too_long(const struct migrations *migrations, struct migration_record *record,
                            const struct vm *vm)
 {
-    uint64_t memory_mib = vm->memory_size / (1024 * 1024), since_ms;
+    uint64_t memory_mib = vm->memory_size >> 20, since_ms;
     const struct copy_status *copy = snapshot_jobs_copy(migrations->snapshots, &vm->disk);
 
     if (record->migration != vm->migration) {

@@ -232,7 +232,8 @@ static void problem_copy(const char *source, char problem[GUEST_PROBLEM_LENGTH_M
     size_t length = 0;
 
     for (; source[length] && length < GUEST_PROBLEM_LENGTH_MAX; length++) {
-        problem[length] = source[length] >= ' ' && source[length] <= '~' ? source[length] : '?';
+        problem[length] =
+            (char)(source[length] >= ' ' && source[length] <= '~' ? source[length] : '?');
     }
     problem[length] = '\0';
 }
