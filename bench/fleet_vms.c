@@ -7,7 +7,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "lib/protocol/health/health_message.h"
-#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/order/launch_proof.h"
 #include "lib/protocol/vm/run_grant.h"
 #include "lib/protocol/vm/vm_box.h"
 

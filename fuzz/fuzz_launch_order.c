@@ -1,6 +1,6 @@
 /* Launch orders, signed by the coordinator. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/vm/launch_order.h"
+#include "lib/protocol/order/launch_order.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

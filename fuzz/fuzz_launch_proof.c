@@ -1,6 +1,6 @@
 /* Launch proofs: as they come, and the report in them alone, signed by the coordinator. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/order/launch_proof.h"
 
 static void check(const struct vm_fuzz *fuzz, struct view proof)
 {

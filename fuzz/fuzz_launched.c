@@ -1,6 +1,6 @@
 /* A node's report of a launch, signed by its TK. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/vm/launched.h"
+#include "lib/protocol/order/launched.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

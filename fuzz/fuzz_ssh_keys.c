@@ -1,6 +1,6 @@
 /* Files of public keys: whatever is taken can go into boot data. */
-#include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
+#include "lib/protocol/vm/boot_data.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

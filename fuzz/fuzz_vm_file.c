@@ -1,7 +1,7 @@
 /* A VM's file yields valid names and resolved paths, or is refused in one line that names it. */
 #include "cli/apply/vm_file.h"
 
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

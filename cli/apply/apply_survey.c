@@ -9,7 +9,7 @@
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/image/image_folder.h"
 #include "lib/client/vm/vm_state.h"
-#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/guest_machine.h"
 
 DEFINE_OWN_VALUE(guest_options, guest_options_free)

@@ -3,7 +3,7 @@
 #include "cli/commands.h"
 
 #include "lib/client/base/size_text.h"
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>

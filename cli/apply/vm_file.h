@@ -9,8 +9,8 @@
 #include "cli/common/cli.h"
 
 #include "lib/daemon/config_file.h"
-#include "lib/protocol/disk/second_disk_name.h"
 #include "lib/protocol/image/image_manifest.h"
+#include "lib/protocol/types/second_disk_name.h"
 
 enum { VM_FILE_SIZE_MAX = 64 * 1024 };
 

@@ -7,7 +7,7 @@
 
 #include "lib/client/disk/disk_find.h"
 #include "lib/protocol/disk/disk_export.h"
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 /* How the names of the snapshots begin that exports take for themselves. */
 #define EXPORT_SNAPSHOT_PREFIX "tccpctl-export-"

@@ -1,7 +1,7 @@
 #include "cli/disk/disk_options.h"
 
 #include "lib/client/base/size_text.h"
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 
 #include "cli/common/cli.h"
 
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 
 /* --vcpu and --memory, in bytes. What is not given stays. */
 enum exit_code machine_size_read(const struct cli *cli, uint32_t *vcpu_count,

@@ -5,7 +5,7 @@
 #include "cli/common/vm_command.h"
 
 #include "lib/client/vm/vm_owner.h"
-#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/vm/boot_data.h"
 
 enum { SSH_SETTING_COUNT = 10 };
 

@@ -4,8 +4,8 @@
 #include "cli/vm/user_data.h"
 
 #include "lib/client/base/files.h"
-#include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
+#include "lib/protocol/vm/boot_data.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -12,8 +12,8 @@
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_proof.h"
 #include "lib/client/vm/vm_state.h"
-#include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/token/token_claims.h"
+#include "lib/protocol/vm/boot_data.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -12,7 +12,7 @@
 #define TCCP_DISK_STORE_H
 
 #include "lib/base/refusal.h"
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 enum {
     STORE_BLOCK_SIZE = 4096, /* bytes; also what offsets, sizes and buffers of files align to */

@@ -15,7 +15,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
 	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \
 	%D%/disk/disk_retention.h \
-	%D%/cloudinit/boot_data.c %D%/cloudinit/boot_data.h \
+	%D%/vm/boot_data.c %D%/vm/boot_data.h \
 	%D%/cloudinit/boot_volume.c %D%/cloudinit/boot_volume.h \
 	%D%/console/console_frame.c %D%/console/console_frame.h \
 	%D%/console/console_log.c %D%/console/console_log.h \
@@ -26,7 +26,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/disk_layout.h \
 	%D%/disk/disk_message.c %D%/disk/disk_message.h \
 	%D%/disk/disk_origin.c %D%/disk/disk_origin.h \
-	%D%/disk/disk_state.h \
+	%D%/types/disk_state.h \
 	%D%/registration/evidence_transfer.c %D%/registration/evidence_transfer.h \
 	%D%/registration/volume_keys.c %D%/registration/volume_keys.h \
 	%D%/token/token_claims.c %D%/token/token_claims.h \
@@ -34,8 +34,9 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/guest_machine.c %D%/vm/guest_machine.h \
 	%D%/vm/guest_machine_addresses.c %D%/vm/guest_machine_digest.c %D%/vm/guest_machine_manifest.c \
 	%D%/net/guest_card.c %D%/net/guest_card.h \
-	%D%/vm/guest_format.h \
-	%D%/vm/guest_platform.h \
+	%D%/types/guest_format.h \
+	%D%/types/guest_platform.h \
+	%D%/types/protocol_text.h \
 	%D%/vm/guest_setup.c %D%/vm/guest_setup.h \
 	%D%/vm/guest_setup_message.h \
 	%D%/health/health_details.c %D%/health/health_details.h \
@@ -51,16 +52,16 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/wire/sealing.c %D%/wire/sealing.h \
 	%D%/disk/second_disk.c %D%/disk/second_disk.h \
 	%D%/disk/second_disk_message.c %D%/disk/second_disk_message.h \
-	%D%/disk/second_disk_name.h \
+	%D%/types/second_disk_name.h \
 	%D%/disk/storage_role.h \
 	%D%/disk/second_disk_order.h \
 	%D%/image/image_manifest.c %D%/image/image_manifest.h \
 	%D%/image/image_store.c %D%/image/image_store.h \
-	%D%/vm/launch_order.c %D%/vm/launch_order.h \
+	%D%/order/launch_order.c %D%/order/launch_order.h \
 	%D%/vm/launch_policy.c %D%/vm/launch_policy.h \
-	%D%/vm/launch_proof.c %D%/vm/launch_proof.h \
+	%D%/order/launch_proof.c %D%/order/launch_proof.h \
 	%D%/vm/launch_request.c %D%/vm/launch_request.h \
-	%D%/vm/launched.c %D%/vm/launched.h \
+	%D%/order/launched.c %D%/order/launched.h \
 	%D%/vm/policy_change.c %D%/vm/policy_change.h \
 	%D%/wire/message.h \
 	%D%/migration/migration_failure.h \

@@ -19,7 +19,7 @@
 #define TCCP_NODEAGENT_VM_RECORD_H
 
 #include "lib/base/sha256.h"
-#include "lib/protocol/vm/launch_order.h"
+#include "lib/protocol/order/launch_order.h"
 
 enum record_state {
     RECORD_FETCHING,  /* its image is copied, its overlay and its cards are made */

@@ -5,7 +5,7 @@
 #include "nodeagent/launcher/agent_config.h"
 
 #include "lib/base/typed.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 
 struct resources {
     uint64_t memory_size; /* bytes that all VMs together may take */

@@ -2,7 +2,7 @@
 
 #include "lib/image/qcow2.h"
 #include "lib/protocol/disk/disk_layout.h"
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 #include <stdio.h>
 

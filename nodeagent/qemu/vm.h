@@ -10,7 +10,7 @@
 
 #include "nodeagent/qmp/qmp_script.h"
 
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 #include "lib/protocol/vm/guest_machine.h"
 
 struct vm_handle;

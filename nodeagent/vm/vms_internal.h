@@ -13,7 +13,7 @@
 
 #include "lib/base/table.h"
 #include "lib/daemon/worker.h"
-#include "lib/protocol/vm/launched.h"
+#include "lib/protocol/order/launched.h"
 #include "nodeagent/common/vm_record.h"
 #include "nodeagent/console/console.h"
 #include "nodeagent/disk/disk_set.h"

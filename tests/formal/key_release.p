@@ -67,7 +67,7 @@ fof(release, axiom, ![Hosts, Zone, Image, Nonce, Key, To, Kind, Place, Standing,
     & (same(Standing, good) | without(good_standing)) )
     => has(seal(To, order(Vm, Image, Nonce), Key)))).
 
-% --- A closed node (lib/protocol/vm/launch_order.c) ---
+% --- A closed node (lib/protocol/order/launch_order.c) ---
 
 % This is an order with a guest setup. One without it names no owners, and the node then makes no such check.
 %
@@ -82,7 +82,7 @@ fof(start, axiom, ![Node, Vm, Ordered, Image, Nonce, Key, First, Second]: (
     & ((same(Vm, vm(pk(First), Nonce, Image)) & has(sign(First, request(Image, Second)))) | without(signed_owners)) )
     => (runs(Vm, Image, Second, Key) & has(sign(Key, proof(Vm, Node)))))).
 
-% --- The customer verifies the proof (lib/protocol/vm/launch_proof.c) ---
+% --- The customer verifies the proof (lib/protocol/order/launch_proof.c) ---
 
 % The coordinator's report is left out, so this shows what the node's MAC proves by itself.
 %

@@ -88,7 +88,7 @@ system popen
 LAUNCHER_OWN_FORBIDDEN='secret_.* EVP_.*'
 
 # The files (prefixes) that encode, decode or negotiate a VM format.
-FORMAT_EDGES='lib/protocol/vm/guest_format.h lib/protocol/vm/guest_machine.c lib/protocol/vm/launch_order.
+FORMAT_EDGES='lib/protocol/types/guest_format.h lib/protocol/vm/guest_machine.c lib/protocol/order/launch_order.
 tcd/core/codec/ tcd/admin/launch_version.c nodeagent/launcher/firmware.c nodeagent/launcher/message.c
 lib/protocol/vm/guest_setup.c lib/protocol/vm/vm_spec_forms.c lib/protocol/disk/backup_settings.c
 nodeagent/qemu/launcher_ cli/vm/vm_launch.c lib/protocol/vm/guest_machine_manifest.c'

@@ -18,7 +18,7 @@
 #include "lib/protocol/console/console_frame.h"
 #include "lib/protocol/console/console_message.h"
 #include "lib/protocol/disk/storage_role.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 #include "nodeagent/disk/disk_control.h"
 #include "nodeagent/health/monitor_message.h"
 #include "nodeagent/helpers/disk/disk_frame.h"

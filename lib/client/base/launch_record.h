@@ -8,7 +8,7 @@
 
 #include "lib/client/base/context.h"
 #include "lib/perimeter/bundle.h"
-#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/order/launch_proof.h"
 
 enum { LAUNCH_RECORD_SIZE_MAX = 2 * BUNDLE_SIZE_MAX + 64 * 1024 };
 #define LAUNCH_RECORD_SUFFIX ".launch"

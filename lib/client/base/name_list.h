@@ -2,7 +2,7 @@
 #ifndef TCCP_CLIENT_NAME_LIST_H
 #define TCCP_CLIENT_NAME_LIST_H
 
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "lib/client/base/wire.h"
 
 #include "lib/protocol/cluster/member_status.h"
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/words.h"
-#include "lib/protocol/disk/second_disk_name.h"
+#include "lib/protocol/types/second_disk_name.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 
 #include "lib/base/refusal.h"
 #include "lib/client/vm/listed_disk.h"
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 struct disk_text {
     char text[640];

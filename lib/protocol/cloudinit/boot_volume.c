@@ -3,7 +3,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/cloudinit/iso9660.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

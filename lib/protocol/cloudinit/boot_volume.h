@@ -13,8 +13,8 @@
 #define TCCP_PROTOCOL_BOOT_VOLUME_H
 
 #include "lib/base/sha256.h"
-#include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/net/guest_card.h"
+#include "lib/protocol/vm/boot_data.h"
 
 enum { BOOT_VOLUME_SIZE = 128 * 1024 };
 

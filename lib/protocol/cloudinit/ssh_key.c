@@ -2,7 +2,7 @@
 
 #include "lib/base/text.h"
 #include "lib/crypto/curve25519.h"
-#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/vm_keys.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef TCCP_PROTOCOL_DISK_MESSAGE_H
 #define TCCP_PROTOCOL_DISK_MESSAGE_H
 
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 #include "proto/vm.pb-c.h"
 

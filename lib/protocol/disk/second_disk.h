@@ -16,7 +16,7 @@
 #ifndef TCCP_PROTOCOL_SECOND_DISK_H
 #define TCCP_PROTOCOL_SECOND_DISK_H
 
-#include "lib/protocol/disk/second_disk_name.h"
+#include "lib/protocol/types/second_disk_name.h"
 #include "lib/protocol/vm/guest_setup.h"
 #include "lib/protocol/wire/signed_message.h"
 

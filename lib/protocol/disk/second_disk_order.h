@@ -3,8 +3,8 @@
 #define TCCP_PROTOCOL_SECOND_DISK_ORDER_H
 
 #include "lib/protocol/disk/disk_origin.h"
-#include "lib/protocol/disk/disk_state.h"
 #include "lib/protocol/disk/second_disk.h"
+#include "lib/protocol/types/disk_state.h"
 
 struct second_disk_order {
     struct digest id; /* not zeroes */

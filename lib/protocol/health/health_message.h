@@ -5,7 +5,7 @@
 
 #include "lib/health/verdict.h"
 #include "lib/protocol/health/health_details.h"
-#include "lib/protocol/vm/launched.h"
+#include "lib/protocol/order/launched.h"
 
 struct health_order {
     struct digest vm;

@@ -5,7 +5,7 @@
 
 #include "lib/health/verdict.h"
 #include "lib/protocol/health/health_details.h"
-#include "lib/protocol/vm/launch_order.h"
+#include "lib/protocol/order/launch_order.h"
 
 enum {
     HEALTH_FILE_ITEM_COUNT_MAX = 16,

@@ -1,6 +1,6 @@
 #include "lib/protocol/image/image_manifest.h"
 
-#include "lib/protocol/vm/launch_policy.h"
+#include "lib/protocol/types/protocol_text.h"
 #include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"

@@ -3,9 +3,9 @@
 #ifndef TCCP_PROTOCOL_IMAGE_MANIFEST_H
 #define TCCP_PROTOCOL_IMAGE_MANIFEST_H
 
-#include "lib/protocol/disk/disk_state.h"
-#include "lib/protocol/disk/second_disk_name.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/disk_state.h"
+#include "lib/protocol/types/guest_platform.h"
+#include "lib/protocol/types/second_disk_name.h"
 #include "lib/protocol/wire/signed_message.h"
 
 enum {

@@ -3,8 +3,8 @@
 #ifndef TCCP_PROTOCOL_MIGRATION_REPORT_H
 #define TCCP_PROTOCOL_MIGRATION_REPORT_H
 
-#include "lib/protocol/disk/disk_state.h"
 #include "lib/protocol/migration/migration_ticket.h"
+#include "lib/protocol/types/disk_state.h"
 
 /* Completed and frozen (source), loaded and frozen (destination). */
 struct migration_report {

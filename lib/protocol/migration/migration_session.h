@@ -13,8 +13,8 @@
 
 #include "lib/base/canonical.h"
 #include "lib/base/secret.h"
-#include "lib/protocol/disk/disk_state.h"
 #include "lib/protocol/migration/migration_side.h"
+#include "lib/protocol/types/disk_state.h"
 
 /* The session's application protocol decides what K_S depends on. */
 #define MIGRATION_ALPN "tccp-migration/2"

@@ -5,7 +5,7 @@
 #define TCCP_PROTOCOL_MIGRATION_TICKET_H
 
 #include "lib/protocol/migration/migration_side.h"
-#include "lib/protocol/vm/launch_order.h"
+#include "lib/protocol/order/launch_order.h"
 
 enum { MIGRATION_NONCE_SIZE = 32 };
 

@@ -9,7 +9,7 @@
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
 #include "lib/protocol/net/guest_card.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 
 struct image_manifest; /* The launcher includes this file, and knows no images. */
 

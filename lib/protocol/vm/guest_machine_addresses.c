@@ -1,7 +1,7 @@
 /* Where data disks and memory fit into a machine. The launcher does not link this. */
 #include "lib/protocol/vm/guest_machine.h"
 
-#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/types/disk_state.h"
 
 #include <stdio.h>
 

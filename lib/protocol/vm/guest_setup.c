@@ -1,8 +1,8 @@
 #include "lib/protocol/vm/guest_setup.h"
 
-#include "lib/protocol/cloudinit/boot_data.h"
-#include "lib/protocol/disk/disk_state.h"
 #include "lib/protocol/image/image_manifest.h"
+#include "lib/protocol/types/disk_state.h"
+#include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/guest_setup_message.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/protocol/wire/message.h"

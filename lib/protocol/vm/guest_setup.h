@@ -12,7 +12,7 @@
 #include "lib/base/firewall.h"
 #include "lib/crypto/hpke.h"
 #include "lib/protocol/net/guest_card.h"
-#include "lib/protocol/vm/guest_format.h"
+#include "lib/protocol/types/guest_format.h"
 #include "lib/protocol/vm/vm_box.h"
 #include "lib/protocol/vm/vm_secret.h"
 

@@ -9,13 +9,6 @@
 
 enum { FORMAT = 1 };
 
-bool protocol_text_good(const char *text, size_t length_max)
-{
-    size_t length = strlen(text);
-
-    return length > 0 && length <= length_max && typed_is_valid(TYPED_ASCII, text, NULL);
-}
-
 static const Tccp__OnQuarantine quarantine_wire[] = {
     [ON_QUARANTINE_FENCE] = TCCP__ON_QUARANTINE__ON_QUARANTINE_UNSPECIFIED,
     [ON_QUARANTINE_PAUSE] = TCCP__ON_QUARANTINE__ON_QUARANTINE_PAUSE,

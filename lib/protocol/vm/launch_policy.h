@@ -8,7 +8,8 @@
 #include "lib/base/sha256.h"
 #include "lib/base/typed.h"
 #include "lib/health/health_policy.h"
-#include "lib/protocol/vm/guest_format.h"
+#include "lib/protocol/types/guest_format.h"
+#include "lib/protocol/types/protocol_text.h"
 #include "lib/protocol/vm/lost_lease.h"
 
 enum {
@@ -89,9 +90,6 @@ WARN_UNUSED enum status launch_policy_build(const struct launch_policy *policy,
 /* REFUSAL_MALFORMED, REFUSAL_TOO_LARGE. */
 WARN_UNUSED enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_policy,
                                             struct refusal *refusal);
-
-/* 1 to size_max bytes of printable ASCII: what names and values in these messages consist of. */
-bool protocol_text_good(const char *text, size_t length_max);
 
 /* The longest pause that a migration may plan for the guest. */
 static inline uint32_t launch_policy_max_pause_ms(const struct launch_policy *policy)

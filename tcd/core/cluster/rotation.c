@@ -1,6 +1,6 @@
 #include "tcd/core/cluster/rotation.h"
 
-#include "lib/protocol/vm/guest_format.h"
+#include "lib/protocol/types/guest_format.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
 

@@ -15,11 +15,11 @@
 #include "lib/base/ip_range.h"
 #include "lib/base/refusal.h"
 #include "lib/health/verdict.h"
-#include "lib/protocol/disk/disk_state.h"
 #include "lib/protocol/disk/storage_role.h"
 #include "lib/protocol/migration/migration_side.h"
 #include "lib/protocol/net/guest_card.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/disk_state.h"
+#include "lib/protocol/types/guest_platform.h"
 #include "lib/protocol/vm/launch_policy.h"
 #include "tcd/core/limits.h"
 

@@ -3,7 +3,7 @@
 
 #include "lib/base/cpu_description.h"
 #include "lib/base/envelope.h"
-#include "lib/protocol/disk/second_disk_name.h"
+#include "lib/protocol/types/second_disk_name.h"
 #include "tcd/core/cluster/documents.h"
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/codec/level.h"

@@ -3,7 +3,7 @@
 #include "lib/base/envelope.h"
 #include "lib/health/host_trait.h"
 #include "lib/health/property.h"
-#include "lib/protocol/vm/guest_format.h"
+#include "lib/protocol/types/guest_format.h"
 #include "proto/command.pb-c.h"
 
 #include <stdbool.h>

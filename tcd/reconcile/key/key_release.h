@@ -13,8 +13,8 @@
 #ifndef TCCP_TCD_KEY_RELEASE_H
 #define TCCP_TCD_KEY_RELEASE_H
 
-#include "lib/protocol/vm/launch_order.h"
-#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/order/launch_order.h"
+#include "lib/protocol/order/launch_proof.h"
 #include "tcd/reconcile/base/throttle.h"
 
 /* The last launch order that this leader has sent for a VM. */

@@ -3,8 +3,8 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/closed_members.h"
+#include "lib/protocol/order/launched.h"
 #include "lib/protocol/vm/launch_request.h"
-#include "lib/protocol/vm/launched.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/base/record_map.h"
 

@@ -4,7 +4,7 @@
  * of which any may be empty or left off.
  */
 #include "lib/protocol/cloudinit/boot_volume.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -14,7 +14,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/order/launch_proof.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
-#include "lib/protocol/cloudinit/boot_data.h"
 #include "lib/protocol/disk/second_disk_message.h"
+#include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/transport/timer.h"
 

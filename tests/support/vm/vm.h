@@ -6,7 +6,7 @@
 
 #include "lib/crypto/x509.h"
 #include "lib/protocol/migration/migration_report.h"
-#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/order/launch_proof.h"
 #include "lib/protocol/vm/run_grant.h"
 
 #include <string.h>

@@ -3,7 +3,7 @@
 
 #include "lib/protocol/cloudinit/boot_volume.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 
 #include <archive.h>
 #include <archive_entry.h>

@@ -1,7 +1,7 @@
 /* A VM of guest version 2: its keys, its request, its order. */
 #include "tests/support/vm/vm.h"
 
-#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/vm_keys.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Who gets which console, by records that are edited by hand. */
 #include "tcd/nodes/console_routes.h"
 
-#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/types/guest_platform.h"
 
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/leader_fixture.h"

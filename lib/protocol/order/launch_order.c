@@ -1,4 +1,4 @@
-#include "lib/protocol/vm/launch_order.h"
+#include "lib/protocol/order/launch_order.h"
 
 #include "lib/base/cpu_description.h"
 #include "lib/protocol/disk/second_disk_message.h"

@@ -1,4 +1,4 @@
-#include "lib/protocol/vm/launched.h"
+#include "lib/protocol/order/launched.h"
 
 #include "lib/protocol/wire/message.h"
 

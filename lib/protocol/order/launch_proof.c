@@ -1,4 +1,4 @@
-#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/order/launch_proof.h"
 
 #include "lib/crypto/kdf.h"
 #include "lib/protocol/wire/message.h"

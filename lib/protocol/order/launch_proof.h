@@ -9,8 +9,8 @@
 #define TCCP_PROTOCOL_LAUNCH_PROOF_H
 
 #include "lib/base/merkle.h"
-#include "lib/protocol/vm/launch_order.h"
-#include "lib/protocol/vm/launched.h"
+#include "lib/protocol/order/launch_order.h"
+#include "lib/protocol/order/launched.h"
 
 enum {
     LAUNCH_PROOF_SIZE_MAX = 16 * 1024,

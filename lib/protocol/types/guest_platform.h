@@ -3,7 +3,7 @@
 #ifndef TCCP_PROTOCOL_GUEST_PLATFORM_H
 #define TCCP_PROTOCOL_GUEST_PLATFORM_H
 
-#include "lib/protocol/vm/guest_format.h"
+#include "lib/protocol/types/guest_format.h"
 
 #define IMAGE_MEMORY_UNIT (UINT64_C(1) << 20) /* bytes */
 

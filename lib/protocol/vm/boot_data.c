@@ -1,4 +1,4 @@
-#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/vm/boot_data.h"
 
 #include <stdlib.h>
 #include <string.h>
