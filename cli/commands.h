@@ -113,13 +113,14 @@ enum exit_code vm_resize(struct cli *cli);
 enum exit_code vm_reboot(struct cli *cli);
 enum exit_code vm_stop(struct cli *cli);
 enum exit_code vm_start(struct cli *cli);
+enum exit_code vm_suspend(struct cli *cli);
+enum exit_code vm_resume_run(struct cli *cli);
 enum exit_code vm_delete_run(struct cli *cli);
 enum exit_code vm_disk_list(struct cli *cli);
 enum exit_code vm_disk_add(struct cli *cli);
 enum exit_code vm_disk_attach(struct cli *cli);
 enum exit_code vm_disk_detach(struct cli *cli);
 enum exit_code vm_disk_remove(struct cli *cli);
-enum exit_code vm_snapshot_restore(struct cli *cli);
 
 /* The host that tccpctl runs on. */
 enum exit_code doctor_run(struct cli *cli);

@@ -58,11 +58,10 @@ cli_libcli_a_SOURCES = \
 	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
 	%D%/disk/disk_options.c %D%/disk/disk_options.h \
 	%D%/disk/launch_disks.c %D%/disk/launch_disks.h \
+	%D%/disk/vm_data_disk.c \
 	%D%/disk/vm_disk.c \
 	%D%/disk/vm_disk_list.c \
-	%D%/disk/vm_second_disk.c \
-	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
-	%D%/disk/vm_snapshot_restore.c \
+	%D%/disk/vm_snapshot.c \
 	%D%/doctor/capture.c %D%/doctor/capture.h \
 	%D%/doctor/doctor.c \
 	%D%/doctor/redact.c %D%/doctor/redact.h \
@@ -153,12 +152,10 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm.c \
 	%D%/vm/vm_change.c \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
-	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
-	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \
 	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c

@@ -1,7 +1,6 @@
 #include "cli/backup/backup_source.h"
 
 #include "cli/disk/disk_options.h"
-#include "cli/disk/vm_snapshot.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -9,6 +8,7 @@
 #include "lib/client/base/meter.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/disk/disk_key.h"
+#include "lib/client/disk/snapshot.h"
 #include "lib/client/image/backup_gap.h"
 #include "lib/client/image/image_profile.h"
 #include "lib/image/image_copy.h"

@@ -2,11 +2,11 @@
 
 #include "cli/common/vm_command.h"
 #include "cli/disk/disk_options.h"
-#include "cli/disk/vm_snapshot.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/wire.h"
+#include "lib/client/disk/snapshot.h"
 #include "lib/client/image/backup_gap.h"
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/vm_state.h"

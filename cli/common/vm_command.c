@@ -53,3 +53,40 @@ struct value *second_disks_value(const Tccp__VmStatus *vm)
     }
     return list;
 }
+
+struct vm_target vm_target_of(const struct cli *cli)
+{
+    return (struct vm_target){argument_at(cli, 0), option_is_set(cli, "if-needed"),
+                              option_is_set(cli, "wait")};
+}
+
+struct client_context question_context(const struct cli *cli)
+{
+    struct client_context client = cli->client;
+
+    client.quiet &= cli->assume_yes;
+    return client;
+}
+
+/* The wait must outlast a guest that ignores its power button. */
+static uint64_t grace_default_s(const struct cli *cli, bool waits)
+{
+    enum { GRACE_DEFAULT_S = 60 };
+    const bool is_bounded = waits && option_is_set(cli, "timeout");
+
+    return is_bounded && cli->client.timeout_s / 2 < GRACE_DEFAULT_S ? cli->client.timeout_s / 2
+                                                                     : GRACE_DEFAULT_S;
+}
+
+enum exit_code grace_read(const struct cli *cli, bool waits, uint64_t *ret_grace_ms)
+{
+    uint64_t grace_s = option_is_set(cli, "force") ? 0 : grace_default_s(cli, waits);
+    enum exit_code exit_code;
+
+    if (option_is_set(cli, "force") && option_is_set(cli, "grace")) {
+        return report_usage(cli, "--force and --grace exclude each other");
+    }
+    exit_code = option_duration(cli, "grace", VM_GRACE_MAX_S, &grace_s);
+    *ret_grace_ms = grace_s * 1000;
+    return exit_code;
+}

@@ -5,7 +5,7 @@
 #include "cli/common/connect.h"
 #include "cli/common/value.h"
 
-#include "lib/client/vm/vm_wait.h"
+#include "lib/client/vm/vm_goal.h"
 
 enum { VM_GRACE_MAX_S = 3600 }; /* for a guest to shut down */
 
@@ -38,5 +38,12 @@ struct value *second_disks_value(const Tccp__VmStatus *vm);
 /* clang-format off */
 #define DISK_OPTION {"disk", 0, "DISK", "use this data disk (default: the boot disk)"}
 /* clang-format on */
+
+/* The first argument, --if-needed and --wait. */
+struct vm_target vm_target_of(const struct cli *cli);
+/* Reads --grace and --force. */
+enum exit_code grace_read(const struct cli *cli, bool waits, uint64_t *ret_grace_ms);
+/* For the notes that explain a question: -q drops them only together with --yes. */
+struct client_context question_context(const struct cli *cli);
 
 #endif

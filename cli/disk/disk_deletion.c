@@ -2,11 +2,12 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/vm/listed_disk.h"
 #include "lib/protocol/disk/disk_retention.h"
 
 bool disk_deletion_keeps(const struct cli *cli, const Tccp__LastingDisk *disk)
 {
-    return disk && disk->can_be_kept && !option_is_set(cli, "erase-now");
+    return disk_is_kept(disk, option_is_set(cli, "erase-now"));
 }
 
 void disk_deletion_announce(const struct cli *cli, const Tccp__LastingDisk *disk)

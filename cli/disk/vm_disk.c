@@ -4,130 +4,59 @@
 #include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/disk_options.h"
-#include "cli/vm/vm_tpm.h"
 
 #include "lib/client/base/size_text.h"
-#include "lib/client/disk/disk_find.h"
+#include "lib/client/disk/disk_change.h"
 #include "lib/client/vm/vm_disk_text.h"
-#include "lib/client/vm/vm_hints.h"
-#include "lib/protocol/disk/disk_message.h"
+#include "lib/client/vm/vm_tpm.h"
 
 #include <stdio.h>
 
 /* --- resize --- */
 
-struct growth {
-    const struct cli *cli;
-    struct listed_disk disk;
-    uint64_t size;
-};
-
-static enum exit_code look_for_size(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
-{
-    const struct growth *growth = argument;
-    struct listed_disk disk;
-
-    CLI_TRY(vm_disk_again(&growth->cli->client, &growth->disk, vm, &disk));
-    *ret_is_over = vm_has_ended(vm) || disk.status->guest_size >= growth->size;
-    return EXIT_DONE;
-}
-
 static enum exit_code vm_disk_resize(struct cli *cli)
 {
-    static const char what[] = "resize the disk";
     OWN(client_session) struct client_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmDiskResize resize = TCCP__VM_DISK_RESIZE__INIT;
-    struct vm_subject subject;
-    struct listed_disk disk;
-    const Tccp__VmStatus *vm;
+    OWN(vm_result) struct vm_result result = {0};
+    const struct vm_target target = vm_target_of(cli);
+    const char *name = option_value(cli, "disk");
+    uint64_t size;
 
-    CLI_TRY(disk_size_read(cli, "SIZE", argument_at(cli, 1), &resize.size));
+    CLI_TRY(disk_size_read(cli, "SIZE", argument_at(cli, 1), &size));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
-    CLI_TRY(vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &disk));
-    if (resize.size < disk.size) {
-        return report(cli, EXIT_FAILED, "SIZE is the new total size, not the amount to add",
-                      "cannot %s: it has %s, and a disk cannot shrink", what,
-                      size_show(disk.size).text);
-    }
-    resize.disk = disk.status->id;
-    CLI_TRY(vm_change_listed(session, what, argument_at(cli, 0), vm,
-                             ADMIN_REQUEST(vm_disk_resize, &resize), &resize.vm, &subject,
-                             &response));
-    if (option_is_set(cli, "wait") && !vm_has_ended(vm)) {
-        vm_wait_patiently(session);
-        CLI_TRY(vm_wait(
-            session,
-            &(struct vm_wait){
-                .subject = &subject,
-                .until = "sees the new size",
-                .hint = "the operation continues: `tccpctl vm disk list` shows its progress",
-                .look = look_for_size,
-                .argument = &(struct growth){cli, disk, resize.size},
-                .takes_end = true,
-            }));
-    }
+    CLI_TRY(client_disk_resize(session, &target, name, size, &result));
     note(cli, "%s grows to %s%s; the guest must enlarge its partition and file system%s",
-         listed_disk_title(&disk).text, size_show(resize.size).text,
-         vm_has_ended(vm) ? " at its next start" : "",
-         *disk.name ? "" : ", as cloud-init does at each boot");
-    return done_show(cli, response->done);
+         listed_disk_title(&(struct listed_disk){.vm = result.vm, .name = name ?: ""}).text,
+         size_show(size).text, vm_has_ended(result.vm) ? " at its next start" : "",
+         name ? "" : ", as cloud-init does at each boot");
+    return done_show(cli, result.response->done);
 }
 
 /* --- accept --- */
 
-static enum exit_code report_nothing_found(const struct cli *cli, const char *what,
-                                           const struct listed_disk *disk)
-{
-    const struct listed_disk other = listed_disk_remarked(disk->vm);
-    char hint[3 * sizeof(struct disk_phrase) + sizeof(struct scoped_name)];
-    struct refusal refusal;
-
-    if (disk_refusal(disk, &refusal)) {
-        return report_refusal_with(cli, what, &refusal, disk_refusal_hint(disk, refusal.code).text);
-    }
-    refusal = refusal_make(REFUSAL_WRONG_STATE, "no start of %s has found another state%s",
-                           disk->vm->name, disk->vm->n_second_disks ? " of this disk" : "");
-    if (!other.status->found) {
-        return report_refusal_with(
-            cli, what, &refusal,
-            vm_has_ended(disk->vm) ? "`tccpctl vm start` makes the node check the files" : "");
-    }
-    (void)snprintf(hint, sizeof hint, "%s was refused: `tccpctl vm disk accept %s%s`",
-                   listed_disk_title(&other).text, vm_argument(cli).text,
-                   listed_disk_option(&other).text);
-    return report_refusal_with(cli, what, &refusal, hint);
-}
-
-static enum exit_code accept_confirm(const struct cli *cli, const char *what,
-                                     const struct listed_disk *disk)
+static enum exit_code accept_confirm(const struct cli *cli, const struct listed_disk *disk)
 {
     static const char left_behind[] =
         "This is the copy that the last migration left behind. If the guest ran on the new node "
         "without the coordinator's knowledge, everything that it wrote there is lost.";
     struct disk_state remembered, found;
     char question[sizeof(struct disk_phrase) + 64];
-    struct cli telling = *cli;
+    const struct client_context telling = question_context(cli);
 
-    if (!disk_state_of_message(disk->status->state, &remembered) ||
-        !disk_state_of_message(disk->status->found, &found)) {
-        return report_nothing_found(cli, what, disk);
-    }
-    /* Nobody is asked without being told what about. */
-    telling.client.quiet &= cli->assume_yes;
-    note(&telling, "remembered: %s\nfound:      %s\n%s", disk_state_show(&remembered).text,
-         disk_state_show(&found).text,
-         disk->status->found_left_behind
-             ? left_behind
-             : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
+    CLI_TRY(disk_accept_review(&cli->client, argument_at(cli, 0), disk, &remembered, &found));
+    client_note(
+        &telling, "remembered: %s\nfound:      %s\n%s", disk_state_show(&remembered).text,
+        disk_state_show(&found).text,
+        disk->status->found_left_behind
+            ? left_behind
+            : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
     /* Even a state with more writes can be on another branch, such as one from before a restore. */
     if (disk->vm->vtpm && !*disk->name) {
         vm_tpm_warn(&cli->client, VTPM_ACCEPTED);
     }
     if (disk->status->found_left_behind && disk->vm->n_second_disks) {
-        note(&telling, "Its data disks revert with it: %s.", second_disk_names_of(disk->vm).text);
+        client_note(&telling, "Its data disks revert with it: %s.",
+                    second_disk_names_of(disk->vm).text);
     }
     (void)snprintf(question, sizeof question, "Continue %s from the state that was found",
                    listed_disk_holder(disk).text);
@@ -136,21 +65,17 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
 
 static enum exit_code vm_disk_accept(struct cli *cli)
 {
-    static const char what[] = "accept the disk";
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmDiskAccept accept = TCCP__VM_DISK_ACCEPT__INIT;
     struct listed_disk disk;
     const Tccp__VmStatus *vm;
 
     CLI_TRY(vm_look_up_once(cli, &vms, &vm));
-    CLI_TRY(vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &disk));
-    CLI_TRY(accept_confirm(cli, what, &disk));
-    /* This VM and this state, whatever has happened while its owner thought about it. */
-    accept.vm = vm->vm;
-    accept.disk = disk.status->id;
-    accept.found = disk.status->found;
-    CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_disk_accept, &accept), &response));
+    CLI_TRY(vm_disk_choose(&cli->client, "accept the disk", vm, option_value(cli, "disk"), &disk));
+    CLI_TRY(accept_confirm(cli, &disk));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(client_disk_accept(session, &disk, &response));
     note(cli, "accepted: `tccpctl vm start %s` continues from this state", vm_argument(cli).text);
     return done_show(cli, response->done);
 }

@@ -4,7 +4,7 @@
 #include "cli/common/vm_command.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/client/disk/disk_find.h"
+#include "lib/client/disk/data_disk.h"
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/protocol/disk/disk_message.h"
 
@@ -113,6 +113,21 @@ static enum exit_code list_of_vm(const struct cli *cli)
     return output_list(cli, list, columns);
 }
 
+struct disk_table {
+    const struct cli *cli;
+    struct value *rows;
+};
+
+static void row_add(void *argument, const struct name_scope *scope, const Tccp__LastingDisk *status)
+{
+    const struct disk_table *table = argument;
+    const struct listed_disk disk = listed_disk_alone(status);
+    struct value *row = disk_value(&disk);
+
+    name_scope_mark(table->cli, scope, status->name, disk_listed_owner(status), row);
+    value_add(table->rows, row);
+}
+
 static enum exit_code list_of_all(const struct cli *cli)
 {
     static const struct column columns[] = {
@@ -124,24 +139,11 @@ static enum exit_code list_of_all(const struct cli *cli)
         {NULL, NULL, 0},
     };
     OWN(client_session) struct client_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    struct name_scope scope;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(disks_ask(session, "", &response));
-    CLI_TRY(name_scope_read(session, &scope));
-    for (size_t i = 0; i < response->disks->n_disks; i++) {
-        const struct listed_disk disk = listed_disk_alone(response->disks->disks[i]);
-
-        if ((!disk.status->removed || option_is_set(cli, "all")) &&
-            name_scope_lists(&scope, disk_listed_owner(disk.status))) {
-            struct value *row = disk_value(&disk);
-
-            name_scope_mark(cli, &scope, disk.status->name, disk_listed_owner(disk.status), row);
-            value_add(list, row);
-        }
-    }
+    CLI_TRY(client_disk_list(session, option_is_set(cli, "all"), row_add,
+                             &(struct disk_table){cli, list}));
     return output_list(cli, list, columns);
 }
 

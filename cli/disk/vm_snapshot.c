@@ -1,63 +1,21 @@
-/* `vm snapshot`: its verbs, and all of them but `restore`. */
-#include "cli/disk/vm_snapshot.h"
-
+/* `vm snapshot`. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
+#include "lib/client/disk/snapshot_restore.h"
 #include "lib/client/vm/vm_disk_text.h"
-#include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_tpm.h"
 
 #include <stdio.h>
 
-/* --- which one is meant --- */
-
-static enum exit_code name_check(const struct cli *cli)
+static enum exit_code request_read(const struct cli *cli, struct snapshot_request *ret_request)
 {
-    return typed_check(cli, "SNAPSHOT", TYPED_NAME, argument_at(cli, 1));
-}
-
-static enum exit_code disks_choose(const struct cli *cli, const char *what,
-                                   const Tccp__VmStatus *vm, struct snapshot_set *ret_set)
-{
-    const bool is_all = option_is_set(cli, "all-disks");
-
-    ret_set->count = 0;
-    if (is_all && option_is_set(cli, "disk")) {
-        return report_usage(cli, "--disk and --all-disks exclude each other");
-    }
-    ret_set->count = 1;
-    for (size_t i = 1; is_all && i < listed_disk_count(vm) && i < ARRAY_SIZE(ret_set->disks); i++) {
-        ret_set->disks[ret_set->count++] = listed_disk_at(vm, i);
-    }
-    return vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &ret_set->disks[0]);
-}
-
-enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool needs_all,
-                                Tccp__AdminResponse **ret_response, struct snapshot_set *ret_set)
-{
-    const char *name = argument_at(cli, 1);
-    const Tccp__VmStatus *vm;
-    struct snapshot_set chosen;
-
-    CLI_TRY(name_check(cli));
-    CLI_TRY(vm_look_up_once(cli, ret_response, &vm));
-    CLI_TRY(disks_choose(cli, what, vm, &chosen));
-    ASSERT(chosen.count > 0);
-    ret_set->count = 0;
-    for (size_t i = 0; i < chosen.count; i++) {
-        const Tccp__SnapshotStatus *snapshot = snapshot_find(chosen.disks[i].status, name);
-
-        if (snapshot) {
-            ret_set->disks[ret_set->count] = chosen.disks[i];
-            ret_set->snapshots[ret_set->count++] = snapshot;
-        } else if (needs_all) {
-            return report_no_snapshot(&cli->client, &chosen.disks[i], name);
-        }
-    }
-    return ret_set->count > 0 ? EXIT_DONE
-                              : report_no_snapshot(&cli->client, &chosen.disks[0], name);
+    *ret_request =
+        (struct snapshot_request){argument_at(cli, 0), argument_at(cli, 1),
+                                  option_value(cli, "disk"), option_is_set(cli, "all-disks")};
+    return typed_check(cli, "SNAPSHOT", TYPED_NAME, ret_request->name);
 }
 
 /* --- list --- */
@@ -85,8 +43,7 @@ static struct value *detail_value(const struct listed_disk *disk,
     return *snapshot->detail ? value_string(snapshot->detail) : value_null();
 }
 
-static struct value *snapshot_value(const struct listed_disk *disk,
-                                    const Tccp__SnapshotStatus *snapshot)
+static struct value *snapshot_value(const Tccp__SnapshotStatus *snapshot, struct value *detail)
 {
     struct value *object = value_object();
 
@@ -97,7 +54,7 @@ static struct value *snapshot_value(const struct listed_disk *disk,
     value_set(object, "sequence",
               snapshot_is_in(snapshot, WIRE_SNAPSHOT_READY) ? value_number(snapshot->sequence)
                                                             : value_null());
-    value_set(object, "detail", detail_value(disk, snapshot));
+    value_set(object, "detail", detail);
     value_set_number(object, "number", snapshot->number);
     return object;
 }
@@ -120,139 +77,48 @@ static enum exit_code vm_snapshot_list(struct cli *cli)
              second_disk_names_of(vm).text);
     }
     for (size_t i = 0; i < disk.status->n_snapshots; i++) {
-        value_add(list, snapshot_value(&disk, disk.status->snapshots[i]));
+        const Tccp__SnapshotStatus *snapshot = disk.status->snapshots[i];
+
+        value_add(list, snapshot_value(snapshot, detail_value(&disk, snapshot)));
     }
     return output_list(cli, list, columns);
 }
 
 /* --- create --- */
 
-struct taking {
-    const struct cli *cli;
-    const struct listed_disk *disk;
-    const char *name;
-    struct value *taken; /* once it is ready */
-    uint64_t generation; /* of the VM, then */
-};
-
-static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
-{
-    struct taking *taking = argument;
-    const Tccp__SnapshotStatus *snapshot;
-    struct listed_disk disk;
-
-    if (vm_disk_again(&taking->cli->client, taking->disk, vm, &disk) != EXIT_DONE) {
-        return EXIT_FAILED;
-    }
-    snapshot = snapshot_find(disk.status, taking->name);
-    if (!snapshot) {
-        return report(taking->cli, EXIT_FAILED, "",
-                      "the snapshot %s of %s was deleted before it was ready", taking->name,
-                      listed_disk_holder(&disk).text);
-    }
-    if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
-        return report(taking->cli, EXIT_FAILED,
-                      "the disk is not damaged; repeat the command to try again, or remove the "
-                      "failed snapshot with `tccpctl vm snapshot delete`",
-                      "the snapshot %s of %s has failed: %s", taking->name,
-                      listed_disk_holder(&disk).text, snapshot->detail);
-    }
-    *ret_is_over = snapshot_is_in(snapshot, WIRE_SNAPSHOT_READY);
-    if (*ret_is_over) {
-        taking->taken = snapshot_value(&disk, snapshot);
-        taking->generation = vm->generation;
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_code taking_await(struct cli *cli, struct client_session *session,
-                                   const struct vm_subject *subject, struct taking *taking)
-{
-    char until[NAME_LENGTH_MAX + 32],
-        hint[sizeof(struct scoped_name) + sizeof(struct disk_phrase) + 128];
-
-    (void)snprintf(until, sizeof until, "has the snapshot %s", taking->name);
-    (void)snprintf(
-        hint, sizeof hint,
-        "the node is still taking the snapshot: `tccpctl vm snapshot list %s%s` shows its progress",
-        vm_argument(cli).text, listed_disk_option(taking->disk).text);
-    vm_wait_patiently(session);
-    return vm_wait(session, &(struct vm_wait){
-                                .subject = subject,
-                                .until = until,
-                                .hint = hint,
-                                .look = look_for_snapshot,
-                                .argument = taking,
-                                .takes_end = true,
-                                .takes_suspension = true,
-                            });
-}
-
-/* The result is that of the first disk; with --all-disks it also names the others. */
-static enum exit_code takings_await(struct cli *cli, struct client_session *session,
-                                    const struct vm_subject *subject,
-                                    const struct snapshot_set *set)
-{
-    const Tccp__VmStatus *vm = set->disks[0].vm;
-    OWN(value) struct value *result = NULL;
-
-    for (size_t i = 0; i < set->count; i++) {
-        struct taking taking = {.cli = cli, .disk = &set->disks[i], .name = argument_at(cli, 1)};
-        const enum exit_code exit_code = taking_await(cli, session, subject, &taking);
-        OWN(value) struct value *taken = taking.taken;
-
-        CLI_TRY(exit_code);
-        if (set->count > 1 && taking.generation != vm->generation) {
-            return report(cli, EXIT_FAILED,
-                          "`tccpctl vm snapshot delete --all-disks` removes them; then try again",
-                          "%s was stopped, started or moved meanwhile, so the snapshots may not be "
-                          "from the same instant",
-                          vm->name);
-        }
-        result = result ?: TAKE(taken);
-    }
-    if (option_is_set(cli, "all-disks")) {
-        value_set(result, "second_disks", second_disks_value(vm));
-    }
-    return output_object(cli, result, columns);
-}
-
 static enum exit_code vm_snapshot_create(struct cli *cli)
 {
-    static const char what[] = "take the snapshot";
     OWN(client_session) struct client_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    struct vm_subject subject;
-    struct snapshot_set set;
-    const Tccp__VmStatus *vm;
+    OWN(vm_result) struct vm_result result = {0};
+    OWN(value) struct value *object = NULL;
+    struct snapshot_request request;
+    Tccp__SnapshotStatus snapshot;
 
-    CLI_TRY(name_check(cli));
+    CLI_TRY(request_read(cli, &request));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
-    CLI_TRY(disks_choose(cli, what, vm, &set));
-    CLI_TRY(vm_subject_of(&cli->client, what, vm, &subject));
-    CLI_TRY(snapshots_create(session, what, argument_at(cli, 0), &set, argument_at(cli, 1)));
-    if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
-        note(cli,
-             "the snapshot covers the boot disk only; use --all-disks for all disks, or --disk for "
-             "one of: %s",
-             second_disk_names_of(vm).text);
+    CLI_TRY(client_snapshot_create(session, &request, &result, &snapshot));
+    object = snapshot_value(&snapshot, value_null());
+    if (request.all_disks) {
+        value_set(object, "second_disks", second_disks_value(result.vm));
     }
-    return takings_await(cli, session, &subject, &set);
+    return output_object(cli, object, columns);
 }
 
 /* --- delete --- */
 
 static enum exit_code vm_snapshot_delete(struct cli *cli)
 {
-    static const char what[] = "delete the snapshot";
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
+    struct snapshot_request request;
     char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 128];
     struct snapshot_set set;
 
-    CLI_TRY(snapshot_look_up(cli, what, false, &vms, &set));
+    CLI_TRY(request_read(cli, &request));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(snapshot_look_up(session, "delete the snapshot", &request, false, &vms, &set));
+    client_session_close(TAKE(session)); /* The question may outlast a connection. */
     ASSERT(set.count > 0);
     (void)snprintf(question, sizeof question,
                    "Delete the snapshot %s of %s%s? The disk is unchanged, but can never be "
@@ -260,37 +126,75 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
                    set.snapshots[0]->name, set.count > 1 ? "each disk of " : "",
                    set.count > 1 ? set.disks[0].vm->name : listed_disk_holder(&set.disks[0]).text);
     CLI_TRY(confirm(cli, question));
-    for (size_t i = 0; i < set.count; i++) {
-        /* This VM and this snapshot, whatever happens while its owner thinks about it. */
-        message.vm = set.disks[i].vm->vm;
-        message.disk = set.disks[i].status->id;
-        message.name = set.snapshots[i]->name;
-        message.number =
-            snapshot_is_in(set.snapshots[i], WIRE_SNAPSHOT_TAKING) ? 0 : set.snapshots[i]->number;
-        tccp__admin_response__free_unpacked(TAKE(response), NULL);
-        CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_snapshot_delete, &message),
-                         &response));
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(client_snapshot_delete(session, &set, &response));
     return done_show(cli, response->done);
 }
 
-/* --- cancel-restore --- */
+/* --- restore --- */
+
+static enum exit_code restore_confirm(const struct cli *cli, const struct snapshot_restore *restore)
+{
+    const char *name = restore->disk.vm->name;
+    char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 64];
+    const struct client_context telling = question_context(cli);
+
+    client_note(&telling, "All that %s wrote%s%s since %s is lost.", name,
+                *restore->disk.name ? " to " : "", restore->disk.name,
+                time_show(restore->snapshot->created_at_s).text);
+    if (restore->disk.vm->vtpm && !*restore->disk.name) {
+        vm_tpm_warn(&telling, VTPM_RESTORED);
+    }
+    if (!cli->assume_yes) {
+        client_note(&telling, "To keep it, first run `tccpctl vm snapshot create %s NAME%s`.",
+                    vm_argument(cli).text,
+                    restore->set.count > 1 ? " --all-disks"
+                                           : listed_disk_option(&restore->disk).text);
+    }
+    if (restore->set.count > 1) {
+        client_note(&telling, "Its data disks are restored too: %s.",
+                    second_disk_names_of(restore->disk.vm).text);
+    } else if (restore->disk.vm->n_second_disks) {
+        client_note(&telling, "Its other disks stay as they are.");
+    }
+    if (restore->stops) {
+        client_note(&telling, "It is stopped by force%s.",
+                    restore->starts ? ", and started again" : "");
+    }
+    (void)snprintf(question, sizeof question, "Restore %s to %s",
+                   listed_disk_title(&restore->disk).text, restore->snapshot->name);
+    return confirm(cli, question);
+}
+
+static enum exit_code vm_snapshot_restore(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(snapshot_restore) struct snapshot_restore restore = {0};
+    struct snapshot_request request;
+
+    CLI_TRY(request_read(cli, &request));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(client_restore_prepare(session, &request, &restore));
+    client_session_close(TAKE(session)); /* The question may outlast a connection. */
+    CLI_TRY(restore_confirm(cli, &restore));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(client_restore_run(session, &restore, !cli->assume_yes));
+    note(cli,
+         restore.starts ? "%s runs from the snapshot %s"
+                        : "%s will be restored to the snapshot %s at its next start",
+         restore.starts ? restore.disk.vm->name : listed_disk_holder(&restore.disk).text,
+         restore.snapshot->name);
+    return done_show(cli, restore.response->done);
+}
 
 static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
 {
-    static const char what[] = "cancel the restore";
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
-    struct listed_disk disk;
-    const Tccp__VmStatus *vm;
 
-    CLI_TRY(vm_look_up_once(cli, &vms, &vm));
-    CLI_TRY(vm_disk_choose(&cli->client, what, vm, option_value(cli, "disk"), &disk));
-    cancel.vm = vm->vm;
-    cancel.disk = disk.status->id;
+    CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(
-        ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_restore_cancel, &cancel), &response));
+        client_restore_cancel(session, argument_at(cli, 0), option_value(cli, "disk"), &response));
     note(cli,
          "`tccpctl vm start %s` continues from the disk as it was, unless a start has already "
          "replaced its files",

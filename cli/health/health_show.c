@@ -42,42 +42,6 @@ static const struct column history_columns[] = {
 
 /* --- values --- */
 
-static const Tccp__PropertyStatus *status_of(const Tccp__VmHealth *answer, const char *property)
-{
-    for (size_t i = 0; answer && i < answer->n_properties; i++) {
-        if (strcmp(answer->properties[i]->property, property) == 0) {
-            return answer->properties[i];
-        }
-    }
-    return NULL;
-}
-
-enum health_verdict health_verdict_in(const struct health_reports *reports,
-                                      const Tccp__VmHealth *answer)
-{
-    enum health_verdict worst = VERDICT_NONE;
-
-    for (unsigned i = 0; i < reports->file.count; i++) {
-        const struct health_report *report = &reports->reports[i];
-        const Tccp__PropertyStatus *status = status_of(answer, report->property);
-
-        if (report->verdict > worst && !(status && status->before_start)) {
-            worst = report->verdict;
-        }
-    }
-    return worst;
-}
-
-bool health_has_stale(const Tccp__VmHealth *answer)
-{
-    for (size_t i = 0; i < answer->n_properties; i++) {
-        if (answer->properties[i]->stale && !answer->properties[i]->before_start) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static const char *or_null(const char *text)
 {
     return *text ? text : NULL;
@@ -181,7 +145,7 @@ struct value *health_value(const char *name, const struct health_reports *report
         const struct health_report *report = &reports->reports[i];
 
         value_add(list, property_value(report->property, report, &reports->details[i],
-                                       status_of(answer, report->property)));
+                                       health_status_of(answer, report->property)));
     }
     for (size_t i = 0; answer && i < answer->n_properties; i++) {
         const Tccp__PropertyStatus *status = answer->properties[i];

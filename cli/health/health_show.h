@@ -6,13 +6,6 @@
 
 #include "lib/client/vm/health_reports.h"
 
-/* The worst one. answer: may be NULL; reports from before the VM's last start do not count. */
-enum health_verdict health_verdict_in(const struct health_reports *reports,
-                                      const Tccp__VmHealth *answer);
-
-/* Is any verdict since the VM's last start too old to describe it now? */
-bool health_has_stale(const Tccp__VmHealth *answer);
-
 /* {name, vm, verdict, properties}. name and answer: NULL for the reports of a file. */
 struct value *health_value(const char *name, const struct health_reports *reports,
                            const Tccp__VmHealth *answer);

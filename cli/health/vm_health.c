@@ -1,42 +1,19 @@
-/* `vm attest`, `vm health` and `vm resume`. */
+/* `vm attest` and `vm health`. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/vm_command.h"
 #include "cli/health/health_options.h"
 #include "cli/health/health_show.h"
-#include "cli/vm/vm_suspend.h"
 
-#include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/base/time_text.h"
 #include "lib/client/vm/health_text.h"
+#include "lib/client/vm/vm_health.h"
 #include "lib/client/vm/vm_hints.h"
-#include "lib/crypto/entropy.h"
-
-/* What the command line asks for. */
-struct question {
-    unsigned property_count; /* 0: the usual ones; with --stop, all */
-    char *properties[PROPERTY_COUNT];
-    uint64_t period_s;
-    struct digest nonce;
-};
 
 /* --- the command line --- */
 
-static void property_add(struct question *question, enum health_property property)
-{
-    char *name = protobuf_string(health_property_name(property));
-
-    for (unsigned i = 0; i < question->property_count; i++) {
-        if (strcmp(question->properties[i], name) == 0) {
-            return;
-        }
-    }
-    question->properties[question->property_count++] = name;
-}
-
-static enum exit_code properties_read(const struct cli *cli, struct question *question)
+static enum exit_code properties_read(const struct cli *cli, struct attest_request *request)
 {
     const char *text;
 
@@ -49,7 +26,7 @@ static enum exit_code properties_read(const struct cli *cli, struct question *qu
             if (health_property_read(word, &property, &refusal) != STATUS_OK) {
                 return report_usage(cli, "--property %s", refusal.detail);
             }
-            property_add(question, property);
+            attest_request_add(request, property);
             text += word.size;
         } while (*text++ == ',');
     }
@@ -68,70 +45,17 @@ static enum exit_code nonce_read(const struct cli *cli, struct digest *nonce)
                                    "`openssl rand -hex 32`");
 }
 
-static enum exit_code question_read(const struct cli *cli, struct question *question)
+static enum exit_code request_read(const struct cli *cli, struct attest_request *request)
 {
-    CLI_TRY(properties_read(cli, question));
-    entropy_fill(question->nonce.bytes, sizeof question->nonce.bytes);
-    CLI_TRY(nonce_read(cli, &question->nonce));
-    CLI_TRY(option_duration(cli, "every", HEALTH_PERIOD_MAX_S, &question->period_s));
+    CLI_TRY(properties_read(cli, request));
+    request->stops = option_is_set(cli, "stop");
+    request->waits = !request->stops && (option_is_set(cli, "wait") || option_is_set(cli, "out"));
+    CLI_TRY(nonce_read(cli, &request->nonce));
+    CLI_TRY(option_duration(cli, "every", HEALTH_PERIOD_MAX_S, &request->period_s));
     if (option_is_set(cli, "stop") && (option_is_set(cli, "every") || option_is_set(cli, "out"))) {
         return report_usage(cli, "--stop cannot be combined with --every or --out");
     }
     return EXIT_DONE;
-}
-
-/* --- asking --- */
-
-static enum exit_code subscribe(const struct cli *cli, struct client_session *session,
-                                const struct owned_vm *owned, struct question *question,
-                                Tccp__AdminResponse **ret_response)
-{
-    Tccp__VmHealthWatch watch = TCCP__VM_HEALTH_WATCH__INIT;
-
-    watch.vm = protobuf_data(digest_view(&owned->id));
-    watch.properties = question->properties;
-    watch.n_properties = question->property_count;
-    watch.nonce = protobuf_data(digest_view(&question->nonce));
-    watch.period_s = (uint32_t)question->period_s;
-    CLI_TRY(vm_ask(session, SESSION_CHANGE, "change the VM's periodic health checks",
-                   argument_at(cli, 0), owned->status, ADMIN_REQUEST(vm_health_watch, &watch),
-                   ret_response));
-    if (question->period_s > 0) {
-        note(cli, "%s is checked every %s while it runs: `tccpctl vm health %s` shows the verdicts",
-             owned->name, duration_show(question->period_s).text, vm_argument(cli).text);
-    } else {
-        note(cli,
-             "the periodic checks have ended; the properties that the policy of %s responds to are "
-             "still checked",
-             owned->name);
-    }
-    return EXIT_DONE;
-}
-
-/* A kernel's integrity says little without that of its start. */
-static void add_what_goes_along(struct question *question)
-{
-    for (unsigned i = 0; i < question->property_count; i++) {
-        if (wire_property_of(question->properties[i]) == PROPERTY_RUNTIME) {
-            property_add(question, PROPERTY_STARTUP);
-        }
-    }
-}
-
-static enum exit_code look(const struct cli *cli, struct client_session *session,
-                           const struct owned_vm *owned, struct question *question, bool waits,
-                           Tccp__AdminResponse **ret_response)
-{
-    Tccp__VmAttest attest = TCCP__VM_ATTEST__INIT;
-
-    add_what_goes_along(question);
-    attest.vm = protobuf_data(digest_view(&owned->id));
-    attest.properties = question->properties;
-    attest.n_properties = question->property_count;
-    attest.nonce = protobuf_data(digest_view(&question->nonce));
-    attest.wait = waits;
-    return vm_ask(session, SESSION_READ, "check the VM's health", argument_at(cli, 0),
-                  owned->status, ADMIN_REQUEST(vm_attest, &attest), ret_response);
 }
 
 /* --- answering --- */
@@ -145,13 +69,6 @@ static enum exit_code verdict_demand(const struct cli *cli, const char *name,
     note(cli, verdict == VERDICT_UNHEALTHY ? "%s is UNHEALTHY" : "%s is not known to be healthy",
          name);
     return verdict == VERDICT_UNHEALTHY ? EXIT_UNTRUSTED : EXIT_NOT_READY;
-}
-
-static void warn(const struct cli *cli, const struct health_reports *reports)
-{
-    if (reports->reports[0].development) {
-        note(cli, "warning: this is a DEVELOPMENT perimeter: its PCRs protect nothing");
-    }
 }
 
 static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
@@ -169,46 +86,25 @@ static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
     return path ? health_reports_store(&cli->client, path, reports) : EXIT_DONE;
 }
 
-/* The answer to a question has a report for all that was asked for. */
-static enum exit_code check_whole(const struct cli *cli, const struct question *question,
-                                  const struct health_reports *reports)
+/* Verdicts that are not from a fresh check come with their history. */
+static enum exit_code answer_show(const struct cli *cli, const struct health_result *result,
+                                  bool is_fresh)
 {
-    bool is_whole = reports->file.count > 0;
+    const struct owned_vm *owned = &result->vm;
+    const Tccp__VmHealth *answer = result->response->vm_health;
+    OWN(value) struct value *object = health_value(owned->name, &result->reports, answer);
 
-    for (unsigned i = 0; i < question->property_count; i++) {
-        is_whole &= health_reports_find(reports, question->properties[i]) < reports->file.count;
-    }
-    return is_whole ? EXIT_DONE
-                    : report(cli, EXIT_UNTRUSTED, "",
-                             "cannot trust the answer: it lacks a report that was asked for");
-}
-
-/* question: NULL for the last verdicts, which come with their past. */
-static enum exit_code answer_show(const struct cli *cli, struct client_session *session,
-                                  const struct owned_vm *owned, const struct question *question,
-                                  const Tccp__VmHealth *answer)
-{
-    OWN(health_reports) struct health_reports reports = {0};
-    OWN(value) struct value *object = NULL;
-
-    CLI_TRY(
-        health_reports_take(session, owned, answer, question ? &question->nonce : NULL, &reports));
-    if (question) {
-        CLI_TRY(check_whole(cli, question, &reports));
-    }
-    CLI_TRY(keep(cli, owned->status, &reports));
-    warn(cli, &reports);
-    object = health_value(owned->name, &reports, answer);
+    CLI_TRY(keep(cli, owned->status, &result->reports));
     value_set_hex(object, "vm", digest_view(&owned->id));
-    if (!question) {
+    if (!is_fresh) {
         value_set_string(object, "state", vm_state_word(owned->status));
         value_set_bool(object, "stale", health_has_stale(answer));
         value_set_time(object, "grace_ends_at", owned->status->health_grace_ends_at_s);
         health_value_add_past(object, answer);
     }
     CLI_TRY(health_print(cli, object));
-    return (question || option_is_set(cli, "healthy"))
-               ? verdict_demand(cli, owned->name, health_verdict_in(&reports, answer))
+    return (is_fresh || option_is_set(cli, "healthy"))
+               ? verdict_demand(cli, owned->name, health_verdict_in(&result->reports, answer))
                : EXIT_DONE;
 }
 
@@ -217,38 +113,27 @@ static enum exit_code answer_show(const struct cli *cli, struct client_session *
 static enum exit_code vm_attest(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    OWN(owned_vm) struct owned_vm owned = {0};
-    OWN(admin_response) Tccp__AdminResponse *subscribed = NULL;
-    OWN(admin_response) Tccp__AdminResponse *looked = NULL;
-    const bool stops = option_is_set(cli, "stop");
-    const bool waits = !stops && (option_is_set(cli, "wait") || option_is_set(cli, "out"));
-    struct question question = {0};
+    OWN(health_result) struct health_result result = {0};
+    struct attest_request request = {0};
 
-    CLI_TRY(question_read(cli, &question));
+    CLI_TRY(request_read(cli, &request));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &owned));
-    if (stops || question.period_s > 0) {
-        CLI_TRY(subscribe(cli, session, &owned, &question, &subscribed));
+    CLI_TRY(client_health_attest(session, argument_at(cli, 0), request, &result));
+    if (!request.waits && result.change) {
+        return done_show(cli, result.change->done);
     }
-    if (subscribed && !waits) {
-        return done_show(cli, subscribed->done);
-    }
-    if (waits) {
-        vm_wait_patiently(session);
-    }
-    CLI_TRY(look(cli, session, &owned, &question, waits, &looked));
-    if (!waits) {
+    if (!request.waits) {
         static const struct column columns[] = {
             {"NAME", "name", 0}, {"VM", "vm", 0}, {NULL, NULL, 0}};
         OWN(value) struct value *object = value_object();
 
-        value_set_string(object, "name", owned.name);
-        value_set_hex(object, "vm", digest_view(&owned.id));
-        note(cli, "%s is being checked: `tccpctl vm health %s` shows the verdicts", owned.name,
+        value_set_string(object, "name", result.vm.name);
+        value_set_hex(object, "vm", digest_view(&result.vm.id));
+        note(cli, "%s is being checked: `tccpctl vm health %s` shows the verdicts", result.vm.name,
              vm_argument(cli).text);
         return output_object(cli, object, columns);
     }
-    return answer_show(cli, session, &owned, &question, looked->vm_health);
+    return answer_show(cli, &result, true);
 }
 
 static enum exit_code health_verify(const struct cli *cli, const char *path)
@@ -266,7 +151,6 @@ static enum exit_code health_verify(const struct cli *cli, const char *path)
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
     CLI_TRY(health_reports_load(&cli->client, path, &perimeter_id,
                                 digest_is_zero(&nonce) ? NULL : &nonce, &reports));
-    warn(cli, &reports);
     note(cli, "the coordinator has signed these reports about the VM %s",
          hex_digest(&reports.reports[0].vm).text);
     object = health_value(NULL, &reports, NULL);
@@ -290,9 +174,7 @@ static enum exit_code stale_tell(const struct cli *cli, const Tccp__VmStatus *vm
 static enum exit_code vm_health(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    OWN(owned_vm) struct owned_vm owned = {0};
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
+    OWN(health_result) struct health_result result = {0};
 
     if (cli->argument_count == 2 && strcmp(argument_at(cli, 0), "verify") == 0) {
         return health_verify(cli, argument_at(cli, 1));
@@ -302,87 +184,16 @@ static enum exit_code vm_health(struct cli *cli)
                                  "expected");
     }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &owned));
-    get.vm = protobuf_data(digest_view(&owned.id));
-    CLI_TRY(vm_ask(session, SESSION_READ, "get the VM's health", argument_at(cli, 0), owned.status,
-                   ADMIN_REQUEST(vm_health_get, &get), &response));
-    if (!vm_is_in(owned.status, WIRE_VM_RUNNING)) {
-        note(cli, "%s is %s%s%s", owned.name, vm_state_word(owned.status),
-             *owned.status->detail ? ": " : "", owned.status->detail);
+    CLI_TRY(client_health_get(session, argument_at(cli, 0), &result));
+    if (!vm_is_in(result.vm.status, WIRE_VM_RUNNING)) {
+        note(cli, "%s is %s%s%s", result.vm.name, vm_state_word(result.vm.status),
+             *result.vm.status->detail ? ": " : "", result.vm.status->detail);
     }
-    if (owned.status->health_grace_ends_at_s) {
-        note(cli, "%s is %s", owned.name, health_remark(owned.status).text);
+    if (result.vm.status->health_grace_ends_at_s) {
+        note(cli, "%s is %s", result.vm.name, health_remark(result.vm.status).text);
     }
-    CLI_TRY(answer_show(cli, session, &owned, NULL, response->vm_health));
-    return stale_tell(cli, owned.status, response->vm_health);
-}
-
-/* Its policy may suspend it again before it is seen to run. */
-static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
-{
-    const struct cli *cli = argument;
-
-    *ret_is_over = vm_is_in(vm, WIRE_VM_RUNNING) || vm_is_in(vm, WIRE_VM_MIGRATING);
-    return wire_health_response_of(vm->health_response) == HEALTH_SUSPEND
-               ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, vm_argument(cli).text).text,
-                        "%s was resumed, and then suspended again for its %s", vm->name,
-                        vm->health_property)
-               : EXIT_DONE;
-}
-
-/* A leader of an earlier release would ignore the grace period, and resume the VM without it. */
-static enum exit_code grace_check_level(struct client_session *session)
-{
-    enum { GRACE_LEVEL = 7 };
-
-    return session_require_level(session, "resume the VM", GRACE_LEVEL, "--for needs",
-                                 "`tccpctl vm resume` works without it");
-}
-
-static enum exit_code vm_resume(struct cli *cli)
-{
-    OWN(client_session) struct client_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    const Tccp__VmStatus *vm;
-    Tccp__VmResume resume = TCCP__VM_RESUME__INIT;
-    struct vm_subject subject;
-    uint64_t grace_s = 0;
-
-    CLI_TRY(option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s));
-    resume.grace_s = (uint32_t)grace_s;
-    CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
-    if (*vm->suspension && grace_s > 0) {
-        return report_usage(cli, "--for is only for a VM that its health policy has paused");
-    }
-    if (*vm->suspension || (option_is_set(cli, "if-needed") && vm_is_in(vm, WIRE_VM_RUNNING) &&
-                            !vm_is_suspended(vm) && grace_s == 0)) {
-        return vm_start_listed(cli, session, vm);
-    }
-    if (option_is_set(cli, "node") || option_is_set(cli, "accept-replay")) {
-        return report_usage(
-            cli, "--node and --accept-replay are only for a VM that is suspended to disk");
-    }
-    if (grace_s > 0) {
-        CLI_TRY(grace_check_level(session));
-    }
-    CLI_TRY(vm_change_listed(session, "resume the VM", argument_at(cli, 0), vm,
-                             ADMIN_REQUEST(vm_resume, &resume), &resume.vm, &subject, &response));
-    if (grace_s > 0) {
-        note(cli,
-             "the health policy of %s does not respond for %s; `tccpctl vm resume %s` ends "
-             "that early",
-             subject.name, duration_show(grace_s).text, vm_argument(cli).text);
-    }
-    if (option_is_set(cli, "wait")) {
-        vm_wait_patiently(session);
-        CLI_TRY(vm_wait(session, &(struct vm_wait){.subject = &subject,
-                                                   .until = "runs",
-                                                   .look = look_for_run,
-                                                   .argument = cli}));
-    }
-    return done_show(cli, response->done);
+    CLI_TRY(answer_show(cli, &result, false));
+    return stale_tell(cli, result.vm.status, result.response->vm_health);
 }
 
 /* --- the commands --- */
@@ -402,17 +213,6 @@ OPTIONS(vm_health_options) = {
     {"current", 0, NULL, "exit with status 2 if a verdict is stale"},
     {"out", 0, "FILE", "save the signed reports to this file"},
     {"nonce", 0, "HEX", "with verify: require this nonce in the reports"},
-    OPTIONS_END,
-};
-OPTIONS(vm_resume_options) = {
-    {"for", 0, "DURATION",
-     "a grace period of up to 24h, in which the VM's policy does not respond"},
-    {"node", 0, "NODE",
-     "resume a VM from its disk on this node (default: the coordinator chooses)"},
-    {"accept-replay", 0, NULL,
-     "after a recovery or a suspected rollback of the coordinator, resume from memory that was "
-     "saved before it; if the VM has run since, the guest and its disks are rolled back"},
-    IF_NEEDED_OPTION,
     OPTIONS_END,
 };
 
@@ -440,18 +240,5 @@ const struct cli_command vm_health_commands[] = {
      "  tccpctl vm health web --out web.health\n"
      "  tccpctl vm health verify web.health --healthy",
      vm_health_options, vm_health},
-    {"vm", "resume", "NAME|ID", 1, 1, "resume a suspended VM",
-     "A VM that was suspended to disk continues from its saved memory, on any node that reaches "
-     "its disks and has the same kind of CPU. With --wait, the command exits with status 3 if the "
-     "files are refused as older, newer or changed.\n"
-     "A VM that its health policy has suspended continues on its node. "
-     "The policy stays in effect, so a VM that is still unhealthy is suspended again "
-     "immediately. Use --for to get a grace period in which you can log in and remove the "
-     "cause. During a grace period, this command sets a new end for it, or ends it if you omit "
-     "--for.\n"
-     "Only its owners can resume such a VM. With --wait, the command waits until the VM runs.\n"
-     "Example:\n"
-     "  tccpctl vm resume web --for 10m --wait",
-     vm_resume_options, vm_resume},
     {0},
 };

@@ -9,11 +9,11 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/node/node.h"
-#include "cli/vm/vm_cpu.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/migration_text.h"
+#include "lib/client/vm/vm_migrate.h"
 #include "lib/client/vm/vm_state.h"
 #include "lib/transport/timer.h"
 
@@ -136,7 +136,7 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
                             ADMIN_REQUEST(vm_migrate, &message), &response);
     session_keep_refusals(drain->session, false);
     if (exit_code == EXIT_DONE) {
-        vm_cpu_warn_if_unchecked(drain->cli, vm->subject.name, response->done);
+        vm_cpu_warn_if_unchecked(&drain->cli->client, vm->subject.name, response->done);
         vm->migration = response->done->id;
         vm->state = DRAIN_MOVES;
         return EXIT_DONE;

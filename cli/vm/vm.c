@@ -10,7 +10,6 @@
 #include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_migrate.h"
-#include "cli/vm/vm_suspend.h"
 
 #include "lib/client/base/wire.h"
 #include "lib/client/vm/health_text.h"
@@ -205,59 +204,34 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     return object;
 }
 
-struct vm_page {
-    struct output_rows *rows;
-    const struct name_scope *scope;
-    const Tccp__VmsReply *vms;
+struct vm_table {
+    struct output_rows rows;
+    struct answer_plan plan;
 };
 
-static void rows_add(void *argument)
+static void row_add(void *argument, const struct name_scope *scope, const Tccp__VmStatus *vm)
 {
-    const struct vm_page *page = argument;
-    struct output_rows *rows = page->rows;
-    const struct name_scope *scope = page->scope;
-    const Tccp__VmsReply *vms = page->vms;
-    const bool has_deleted = option_is_set(rows->cli, "all");
-    struct answer_plan plan;
+    struct vm_table *table = argument;
+    OWN(value) struct value *object = vm_shown(table->rows.cli, &table->plan, vm);
 
-    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
-    output_rows_narrow(rows, &plan);
-    for (size_t i = 0; i < vms->n_vms; i++) {
-        const Tccp__VmStatus *vm = vms->vms[i];
-
-        if ((has_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
-            name_scope_lists(scope, vm_listed_owner(vm))) {
-            OWN(value) struct value *object = vm_shown(rows->cli, &plan, vm);
-
-            name_scope_mark(rows->cli, scope, vm->name, vm_listed_owner(vm), object);
-            output_rows_add(rows, object);
-        }
-    }
+    name_scope_mark(table->rows.cli, scope, vm->name, vm_listed_owner(vm), object);
+    output_rows_add(&table->rows, object);
 }
 
 enum exit_code vm_list(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *page = NULL;
-    struct output_rows rows = output_rows_begin(cli, columns);
-    OWN(table_view) struct table_view *unprinted = rows.table;
-    struct name_scope scope;
+    struct vm_table table = {.rows = output_rows_begin(cli, columns)};
+    OWN(table_view) struct table_view *unprinted = table.rows.table;
+    /* A failure must not leave half a list, and only a table is held back until its end. */
+    const struct vm_list_request request = {option_is_set(cli, "all"), !unprinted, row_add, &table};
 
+    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &table.plan);
+    output_rows_narrow(&table.rows, &table.plan);
     CLI_TRY(cli_session_open(cli, false, &session));
-    /* A failure must not leave half a list. Only a table is printed at its end, so the other
-     * formats need all pages first. */
-    CLI_TRY(rows.table ? vms_ask_page(session, (ProtobufCBinaryData){0}, &page)
-                       : vms_ask(session, &page));
-    CLI_TRY(name_scope_read(session, &scope));
-    while (page->vms->has_more && page->vms->n_vms > 0) {
-        OWN(admin_response) Tccp__AdminResponse *last = TAKE(page);
-
-        session_overlap(session, rows_add, &(struct vm_page){&rows, &scope, last->vms});
-        CLI_TRY(vms_ask_page(session, last->vms->vms[last->vms->n_vms - 1]->vm, &page));
-    }
-    rows_add(&(struct vm_page){&rows, &scope, page->vms});
-    rows.table = TAKE(unprinted);
-    return output_rows_end(&rows);
+    CLI_TRY(client_vm_list(session, &request));
+    table.rows.table = TAKE(unprinted);
+    return output_rows_end(&table.rows);
 }
 
 /* For its owners; an empty list for everybody else. */
@@ -390,6 +364,17 @@ OPTIONS(vm_start_options) = {
 /* clang-format on */
 OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
 OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_resume_options) = {
+    {"for", 0, "DURATION",
+     "a grace period of up to 24h, in which the VM's policy does not respond"},
+    {"node", 0, "NODE",
+     "resume a VM from its disk on this node (default: the coordinator chooses)"},
+    {"accept-replay", 0, NULL,
+     "after a recovery or a suspected rollback of the coordinator, resume from memory that was "
+     "saved before it; if the VM has run since, the guest and its disks are rolled back"},
+    IF_NEEDED_OPTION,
+    OPTIONS_END,
+};
 OPTIONS(vm_suspend_options) = {IF_NEEDED_OPTION, OPTIONS_END};
 
 OPTIONS(vm_delete_options) = {ERASE_NOW_OPTION, IF_NEEDED_OPTION, OPTIONS_END};
@@ -493,6 +478,19 @@ const struct cli_command vm_commands[] = {
      "Example:\n"
      "  tccpctl vm suspend web --wait",
      vm_suspend_options, vm_suspend},
+    {"vm", "resume", "NAME|ID", 1, 1, "resume a suspended VM",
+     "A VM that was suspended to disk continues from its saved memory, on any node that reaches "
+     "its disks and has the same kind of CPU. With --wait, the command exits with status 3 if the "
+     "files are refused as older, newer or changed.\n"
+     "A VM that its health policy has suspended continues on its node. "
+     "The policy stays in effect, so a VM that is still unhealthy is suspended again "
+     "immediately. Use --for to get a grace period in which you can log in and remove the "
+     "cause. During a grace period, this command sets a new end for it, or ends it if you omit "
+     "--for.\n"
+     "Only its owners can resume such a VM. With --wait, the command waits until the VM runs.\n"
+     "Example:\n"
+     "  tccpctl vm resume web --for 10m --wait",
+     vm_resume_options, vm_resume_run},
     {"vm", "stop", "NAME|ID", 1, 1, "stop a VM",
      "The node presses the VM's power button, and powers the VM off when the grace period is "
      "over. With --wait, the command waits until the VM has stopped.\n"

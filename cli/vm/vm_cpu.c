@@ -28,17 +28,3 @@ void cpu_values_set(struct value *object, ProtobufCBinaryData description)
     }
     value_set(object, "cpu_features", features);
 }
-
-void vm_cpu_warn_if_unchecked(const struct cli *cli, const char *name, const Tccp__Done *done)
-{
-    struct cli loud = *cli;
-
-    if (!done->cpu_checked) {
-        loud.client.quiet = false;
-        note(&loud,
-             "warning: the CPU features of %s are not checked, because there is no record of them "
-             "or its new node is older than release 0.4; if its programs fail with illegal "
-             "instructions, stop and start it",
-             name);
-    }
-}

@@ -101,41 +101,6 @@ enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
     return EXIT_DONE;
 }
 
-/* Leaves *owned zeroed if the caller knows of no change. */
-static enum exit_code changed_vm_open(const struct cli *cli, struct client_session *session,
-                                      const Tccp__VmStatus *vm, struct owned_vm *owned)
-{
-    OWN(policy_change) struct policy_change known = {0};
-    struct vm_subject subject;
-    struct refusal refusal;
-
-    CLI_TRY(vm_subject_of(&cli->client, "start the VM", vm, &subject));
-    if (policy_memory_load(session, &subject.vm, &known, &refusal) != STATUS_OK) {
-        return report_refusal(cli, "start the VM", &refusal);
-    }
-    return known.version.number == 0 ? EXIT_DONE
-                                     : vm_owner_open(session, hex_digest(&subject.vm).text, owned);
-}
-
-enum exit_code vm_policy_before_start(const struct cli *cli, struct client_session *session,
-                                      const Tccp__VmStatus *vm)
-{
-    OWN(owned_vm) struct owned_vm owned = {0};
-
-    return changed_vm_open(cli, session, vm, &owned);
-}
-
-enum exit_code vm_policy_after_start(const struct cli *cli, struct client_session *session,
-                                     const Tccp__VmStatus *vm)
-{
-    OWN(owned_vm) struct owned_vm owned = {0};
-    OWN(launch_record) struct launch_record record = {.name = ""};
-    struct launch_verdict verdict;
-
-    CLI_TRY(changed_vm_open(cli, session, vm, &owned));
-    return owned.status ? owned_vm_prove(session, &owned, false, &record, &verdict) : EXIT_DONE;
-}
-
 /* --- the change --- */
 
 /* The default hint of this code is about launches. */

@@ -18,11 +18,4 @@ enum exit_code vm_policy_change(const struct cli *cli, struct client_session *se
 void vm_settings_note_changes(const struct cli *cli, const struct vm_settings *from,
                               const struct vm_settings *to);
 
-/* If the caller knows of a change, the first checks that the coordinator still has it, and the
- * second waits for the node's proof that the VM runs under it. */
-enum exit_code vm_policy_before_start(const struct cli *cli, struct client_session *session,
-                                      const Tccp__VmStatus *vm);
-enum exit_code vm_policy_after_start(const struct cli *cli, struct client_session *session,
-                                     const Tccp__VmStatus *vm);
-
 #endif

@@ -10,6 +10,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/remember.h"
+#include "lib/client/vm/vm_tpm.h"
 #include "lib/crypto/x509.h"
 #include "lib/perimeter/cluster_trust.h"
 #include "lib/protocol/vm/vtpm.h"
@@ -39,60 +40,18 @@ enum exit_code vm_tpm_launch_check(const struct cli *cli, struct client_session 
                                  "ask the operator to upgrade the perimeter");
 }
 
-/* Whatever the reason is, a script has to see that the certificate is not trusted. */
-static enum exit_code report_untrusted(const struct cli *cli, const char *what, enum status status,
-                                       const struct refusal *refusal)
-{
-    if (status != STATUS_REFUSED) {
-        return report_status(cli, what, status);
-    }
-    return report(cli, EXIT_UNTRUSTED,
-                  "an owner gets a VM's current CA certificate with `tccpctl vm tpm ca NAME`",
-                  "cannot %s: %s: %s", what, refusal_name(refusal->code), refusal->detail);
-}
-
-static enum exit_code ca_verify(const struct cli *cli, struct view der, struct vtpm_ca *ret_ca,
-                                struct cluster_trust *ret_trust)
-{
-    struct bundle_expectation expectation = {.now_s = now_s()};
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    enum status status;
-
-    CLI_TRY(setting_expectation(cli, &expectation));
-    status = vtpm_ca_check(der, &expectation, ret_ca, ret_trust, &refusal);
-    return status == STATUS_OK ? remember(&cli->client, &ret_trust->root, &ret_trust->seen)
-                               : report_untrusted(cli, "trust the vTPM's CA", status, &refusal);
-}
-
 static enum exit_code vm_tpm_ca(struct cli *cli)
 {
-    static const char what[] = "get the vTPM's CA";
     OWN(client_session) struct client_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(writer) struct writer pem = writer_new((size_t)2 * CERTIFICATE_SIZE_MAX);
-    Tccp__VmTpmCaGet get = TCCP__VM_TPM_CA_GET__INIT;
-    const Tccp__VmStatus *vm;
-    struct cluster_trust trust;
-    struct vtpm_ca ca;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(vm_look_up(session, argument_at(cli, 0), false, &vms, &vm));
-    if (!vm->vtpm) {
-        return report(cli, EXIT_NOT_FOUND, "a VM gets one at its launch, with --vtpm",
-                      "cannot %s: %s has no vTPM", what, vm->name);
-    }
-    get.vm = vm->vm;
-    CLI_TRY(
-        session_ask(session, SESSION_READ, what, ADMIN_REQUEST(vm_tpm_ca_get, &get), &response));
-    CLI_TRY(ca_verify(cli, protobuf_view(response->vm_tpm_ca->certificate), &ca, &trust));
-    if (!view_equal(digest_view(&ca.vm), protobuf_view(vm->vm))) {
-        return report(cli, EXIT_UNTRUSTED, "", "cannot %s: the answer is about another VM", what);
-    }
+    CLI_TRY(client_vtpm_ca_get(session, argument_at(cli, 0), &response));
     certificate_write_pem(protobuf_view(response->vm_tpm_ca->certificate), &pem);
     return pem.status == STATUS_OK
                ? output_text(cli, "certificate", (struct view){pem.data, pem.size})
-               : report_status(cli, what, pem.status);
+               : report_status(cli, "get the vTPM's CA", pem.status);
 }
 
 static enum exit_code certificate_load(const struct cli *cli, const char *path,
@@ -119,24 +78,16 @@ static enum exit_code vm_tpm_verify(struct cli *cli)
     OWN(certificate_list) struct certificate_list cas = {0};
     OWN(certificate_list) struct certificate_list eks = {0};
     OWN(value) struct value *object = value_object();
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    struct cluster_trust trust;
-    struct vtpm_ca ca;
-    struct digest ek;
-    struct view spki;
-    enum status status;
+    struct trust_anchor anchor;
+    struct verified_ek ek;
 
     CLI_TRY(certificate_load(cli, argument_at(cli, 0), &cas));
     CLI_TRY(certificate_load(cli, argument_at(cli, 1), &eks));
-    CLI_TRY(ca_verify(cli, cas.items[0], &ca, &trust));
-    status = vtpm_ek_check(&ca, eks.items[0], &spki, &refusal);
-    if (status != STATUS_OK) {
-        return report_untrusted(cli, "trust the EK certificate", status, &refusal);
-    }
-    ek = sha256(spki);
-    value_set_hex(object, "vm", digest_view(&ca.vm));
-    value_set_hex(object, "ek", digest_view(&ek));
-    value_set_number(object, "epoch", trust.endorsement.epoch);
+    CLI_TRY(setting_anchor(cli, &anchor));
+    CLI_TRY(client_vtpm_verify(&cli->client, &anchor, cas.items[0], eks.items[0], &ek));
+    value_set_hex(object, "vm", digest_view(&ek.vm));
+    value_set_hex(object, "ek", digest_view(&ek.key_id));
+    value_set_number(object, "epoch", ek.epoch);
     return output_object(cli, object, columns);
 }
 

@@ -16,9 +16,12 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/size_text.c %D%/base/size_text.h \
 	%D%/base/wire.c %D%/base/wire.h \
 	%D%/base/words.c %D%/base/words.h \
+	%D%/disk/data_disk.c %D%/disk/data_disk.h \
+	%D%/disk/disk_change.c %D%/disk/disk_change.h \
 	%D%/disk/disk_find.c %D%/disk/disk_find.h \
 	%D%/disk/disk_key.c %D%/disk/disk_key.h \
 	%D%/disk/snapshot.c %D%/disk/snapshot.h \
+	%D%/disk/snapshot_restore.c %D%/disk/snapshot_restore.h \
 	%D%/image/backup_gap.c %D%/image/backup_gap.h \
 	%D%/image/image_delivery.c %D%/image/image_delivery.h \
 	%D%/image/image_disk.c %D%/image/image_disk.h \
@@ -40,9 +43,13 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/migration_text.c %D%/vm/migration_text.h \
 	%D%/vm/name_scope.c %D%/vm/name_scope.h \
 	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
+	%D%/vm/vm_change.c %D%/vm/vm_change.h \
 	%D%/vm/vm_disk_text.c %D%/vm/vm_disk_text.h \
 	%D%/vm/vm_find.c %D%/vm/vm_find.h \
+	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
+	%D%/vm/vm_health.c %D%/vm/vm_health.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
+	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_state.c %D%/vm/vm_state.h \

@@ -1,5 +1,6 @@
 #include "lib/client/disk/snapshot.h"
 
+#include "lib/client/base/words.h"
 #include "lib/client/vm/vm_hints.h"
 
 #include <stdio.h>
@@ -56,4 +57,177 @@ enum exit_code snapshots_create(struct client_session *session, const char *what
                   set->count == 1 ? ADMIN_REQUEST(vm_snapshot_create, &one)
                                   : ADMIN_REQUEST(vm_snapshots_create, &all),
                   &response);
+}
+
+static enum exit_code disks_choose(struct client_session *session, const char *what,
+                                   const struct snapshot_request *request,
+                                   Tccp__AdminResponse **ret_listing, struct snapshot_set *ret_set)
+{
+    const struct client_context *client = session_context(session);
+    const Tccp__VmStatus *vm;
+
+    ret_set->count = 0;
+    CLIENT_TRY(client_check_typed(client, "SNAPSHOT", TYPED_NAME, request->name));
+    CLIENT_TRY(vm_look_up(session, request->word, false, ret_listing, &vm));
+    if (request->all_disks && request->disk) {
+        return client_fail_usage(client, "--disk and --all-disks exclude each other");
+    }
+    ret_set->count = 1;
+    for (size_t i = 1;
+         request->all_disks && i < listed_disk_count(vm) && i < ARRAY_SIZE(ret_set->disks); i++) {
+        ret_set->disks[ret_set->count++] = listed_disk_at(vm, i);
+    }
+    return vm_disk_choose(client, what, vm, request->disk, &ret_set->disks[0]);
+}
+
+enum exit_code snapshot_look_up(struct client_session *session, const char *what,
+                                const struct snapshot_request *request, bool needs_all,
+                                Tccp__AdminResponse **ret_listing, struct snapshot_set *ret_set)
+{
+    const struct client_context *client = session_context(session);
+    const char *name = request->name;
+    struct snapshot_set chosen;
+
+    CLIENT_TRY(disks_choose(session, what, request, ret_listing, &chosen));
+    ASSERT(chosen.count > 0);
+    ret_set->count = 0;
+    for (size_t i = 0; i < chosen.count; i++) {
+        const Tccp__SnapshotStatus *snapshot = snapshot_find(chosen.disks[i].status, name);
+
+        if (snapshot) {
+            ret_set->disks[ret_set->count] = chosen.disks[i];
+            ret_set->snapshots[ret_set->count++] = snapshot;
+        } else if (needs_all) {
+            return report_no_snapshot(client, &chosen.disks[i], name);
+        }
+    }
+    return ret_set->count > 0 ? EXIT_DONE : report_no_snapshot(client, &chosen.disks[0], name);
+}
+
+struct taking {
+    const struct client_context *client;
+    const struct listed_disk *disk;
+    const char *word, *name;
+    Tccp__SnapshotStatus taken; /* once it is ready */
+    uint64_t generation;        /* of the VM at that time */
+};
+
+static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    struct taking *taking = argument;
+    const Tccp__SnapshotStatus *snapshot;
+    struct listed_disk disk;
+
+    if (vm_disk_again(taking->client, taking->disk, vm, &disk) != EXIT_DONE) {
+        return EXIT_FAILED;
+    }
+    snapshot = snapshot_find(disk.status, taking->name);
+    if (!snapshot) {
+        return client_fail(taking->client, EXIT_FAILED, "",
+                           "the snapshot %s of %s was deleted before it was ready", taking->name,
+                           listed_disk_holder(&disk).text);
+    }
+    if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
+        return client_fail(
+            taking->client, EXIT_FAILED,
+            "the disk is not damaged; repeat the command to try again, or remove the "
+            "failed snapshot with `tccpctl vm snapshot delete`",
+            "the snapshot %s of %s has failed: %s", taking->name, listed_disk_holder(&disk).text,
+            snapshot->detail);
+    }
+    *ret_is_over = snapshot_is_in(snapshot, WIRE_SNAPSHOT_READY);
+    if (*ret_is_over) {
+        taking->taken = *snapshot;
+        /* What it points to does not outlive this call. */
+        taking->taken.base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(snapshot->base.descriptor);
+        taking->taken.name = protobuf_string(taking->name);
+        taking->taken.state = protobuf_string("ready");
+        taking->taken.detail = protobuf_string("");
+        taking->generation = vm->generation;
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code taking_await(struct client_session *session, const struct vm_subject *subject,
+                                   struct taking *taking)
+{
+    char until[NAME_LENGTH_MAX + 32],
+        hint[sizeof(struct scoped_name) + sizeof(struct disk_phrase) + 128];
+
+    (void)snprintf(until, sizeof until, "has the snapshot %s", taking->name);
+    (void)snprintf(
+        hint, sizeof hint,
+        "the node is still taking the snapshot: `tccpctl vm snapshot list %s%s` shows its progress",
+        scoped_name_of(taking->client, taking->word).text, listed_disk_option(taking->disk).text);
+    vm_wait_patiently(session);
+    return vm_wait(session, &(struct vm_wait){
+                                .subject = subject,
+                                .until = until,
+                                .hint = hint,
+                                .look = look_for_snapshot,
+                                .argument = taking,
+                                .takes_end = true,
+                                .takes_suspension = true,
+                            });
+}
+
+enum exit_code client_snapshot_create(struct client_session *session,
+                                      const struct snapshot_request *request,
+                                      struct vm_result *result, Tccp__SnapshotStatus *ret_snapshot)
+{
+    const struct client_context *client = session_context(session);
+    static const char what[] = "take the snapshot";
+    struct snapshot_set set;
+    const Tccp__VmStatus *vm;
+
+    CLIENT_TRY(disks_choose(session, what, request, &result->listing, &set));
+    ASSERT(set.count > 0);
+    vm = result->vm = set.disks[0].vm;
+    CLIENT_TRY(vm_subject_of(client, what, vm, &result->subject));
+    CLIENT_TRY(snapshots_create(session, what, request->word, &set, request->name));
+    if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
+        client_note(
+            client,
+            "the snapshot covers the boot disk only; use --all-disks for all disks, or --disk for "
+            "one of: %s",
+            second_disk_names_of(vm).text);
+    }
+    for (size_t i = 0; i < set.count; i++) {
+        struct taking taking = {
+            .client = client, .disk = &set.disks[i], .word = request->word, .name = request->name};
+
+        CLIENT_TRY(taking_await(session, &result->subject, &taking));
+        if (set.count > 1 && taking.generation != vm->generation) {
+            return client_fail(
+                client, EXIT_FAILED,
+                "`tccpctl vm snapshot delete --all-disks` removes them; then try again",
+                "%s was stopped, started or moved meanwhile, so the snapshots may not be "
+                "from the same instant",
+                vm->name);
+        }
+        if (i == 0) {
+            *ret_snapshot = taking.taken;
+        }
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code client_snapshot_delete(struct client_session *session,
+                                      const struct snapshot_set *set,
+                                      Tccp__AdminResponse **ret_response)
+{
+    *ret_response = NULL;
+    for (size_t i = 0; i < set->count; i++) {
+        Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
+
+        message.vm = set->disks[i].vm->vm;
+        message.disk = set->disks[i].status->id;
+        message.name = set->snapshots[i]->name;
+        message.number =
+            snapshot_is_in(set->snapshots[i], WIRE_SNAPSHOT_TAKING) ? 0 : set->snapshots[i]->number;
+        tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
+        CLIENT_TRY(session_ask(session, SESSION_CHANGE, "delete the snapshot",
+                               ADMIN_REQUEST(vm_snapshot_delete, &message), ret_response));
+    }
+    return EXIT_DONE;
 }

@@ -9,6 +9,7 @@
 #define TCCP_CLIENT_SNAPSHOT_H
 
 #include "lib/client/disk/disk_find.h"
+#include "lib/client/vm/vm_goal.h"
 
 static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot,
                                   enum wire_snapshot_state state)
@@ -36,5 +37,28 @@ struct snapshot_set {
  * If there are several disks, the first is the boot disk. */
 enum exit_code snapshots_create(struct client_session *session, const char *what, const char *word,
                                 const struct snapshot_set *set, const char *name);
+
+struct snapshot_request {
+    const char *word; /* the name or id of the VM */
+    const char *name;
+    const char *disk; /* NULL: the boot disk */
+    bool all_disks;
+};
+
+/* Waits until all are ready. *ret_snapshot is that of the first disk, and borrows the request's
+ * name. The result has no response. */
+enum exit_code client_snapshot_create(struct client_session *session,
+                                      const struct snapshot_request *request,
+                                      struct vm_result *result, Tccp__SnapshotStatus *ret_snapshot);
+
+/* A disk that lacks the snapshot is left out, or with `needs_all` reported. *ret_set points into
+ * the listing, which the caller frees even after a failure. */
+enum exit_code snapshot_look_up(struct client_session *session, const char *what,
+                                const struct snapshot_request *request, bool needs_all,
+                                Tccp__AdminResponse **ret_listing, struct snapshot_set *ret_set);
+/* Deletes what was looked up. The response holds the Done of the last disk. */
+enum exit_code client_snapshot_delete(struct client_session *session,
+                                      const struct snapshot_set *set,
+                                      Tccp__AdminResponse **ret_response);
 
 #endif

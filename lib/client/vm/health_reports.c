@@ -58,6 +58,16 @@ static enum exit_code distrust(const struct client_context *client, const char *
     return EXIT_UNTRUSTED;
 }
 
+static enum exit_code reports_accept(const struct client_context *client,
+                                     const struct health_reports *reports)
+{
+    if (reports->reports[0].development) {
+        client_warn(client, "development-perimeter",
+                    "this is a DEVELOPMENT perimeter: its PCRs protect nothing");
+    }
+    return EXIT_DONE;
+}
+
 /* --- from the coordinator --- */
 
 static enum status take_one(const struct owned_vm *owned, const Tccp__PropertyStatus *status,
@@ -104,7 +114,7 @@ enum exit_code health_reports_take(struct client_session *session, const struct 
             return distrust(session_context(session), trust, status, &refusal);
         }
     }
-    return EXIT_DONE;
+    return reports_accept(session_context(session), reports);
 }
 
 /* --- files --- */
@@ -143,7 +153,8 @@ enum exit_code health_reports_load(const struct client_context *client, const ch
     CLIENT_TRY(file_load(client, path, HEALTH_FILE_SIZE_MAX, &bytes));
     (void)snprintf(what, sizeof what, "trust %s", path);
     status = check_file(bytes_view(&bytes), perimeter_id, nonce, reports, &refusal);
-    return status == STATUS_OK ? EXIT_DONE : distrust(client, what, status, &refusal);
+    return status == STATUS_OK ? reports_accept(client, reports)
+                               : distrust(client, what, status, &refusal);
 }
 
 enum exit_code health_reports_store(const struct client_context *client, const char *path,
@@ -155,4 +166,40 @@ enum exit_code health_reports_store(const struct client_context *client, const c
     return status == STATUS_OK ? file_store_message(client, path, &tccp__health_file__descriptor,
                                                     bytes_view(&bytes))
                                : client_fail_status(client, "save the reports", status);
+}
+
+const Tccp__PropertyStatus *health_status_of(const Tccp__VmHealth *answer, const char *property)
+{
+    for (size_t i = 0; answer && i < answer->n_properties; i++) {
+        if (strcmp(answer->properties[i]->property, property) == 0) {
+            return answer->properties[i];
+        }
+    }
+    return NULL;
+}
+
+enum health_verdict health_verdict_in(const struct health_reports *reports,
+                                      const Tccp__VmHealth *answer)
+{
+    enum health_verdict worst = VERDICT_NONE;
+
+    for (unsigned i = 0; i < reports->file.count; i++) {
+        const struct health_report *report = &reports->reports[i];
+        const Tccp__PropertyStatus *status = health_status_of(answer, report->property);
+
+        if (report->verdict > worst && !(status && status->before_start)) {
+            worst = report->verdict;
+        }
+    }
+    return worst;
+}
+
+bool health_has_stale(const Tccp__VmHealth *answer)
+{
+    for (size_t i = 0; i < answer->n_properties; i++) {
+        if (answer->properties[i]->stale && !answer->properties[i]->before_start) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -31,4 +31,13 @@ enum exit_code health_reports_store(const struct client_context *client, const c
 /* Of the property; the count where there is none. */
 unsigned health_reports_find(const struct health_reports *reports, const char *property);
 
+/* NULL if the answer is NULL, or lacks the property. */
+const Tccp__PropertyStatus *health_status_of(const Tccp__VmHealth *answer, const char *property);
+/* The worst one. answer: may be NULL; reports from before the VM's last start do not count. */
+enum health_verdict health_verdict_in(const struct health_reports *reports,
+                                      const Tccp__VmHealth *answer);
+
+/* Is any verdict since the VM's last start too old to describe it now? */
+bool health_has_stale(const Tccp__VmHealth *answer);
+
 #endif

@@ -45,4 +45,10 @@ struct disk_phrase listed_disk_option(const struct listed_disk *disk);
 /* "data, logs"; "" where the VM has no data disk. */
 struct name_list second_disk_names_of(const Tccp__VmStatus *vm);
 
+/* Whether a deletion keeps its files for a rescue. The disk may be NULL. */
+static inline bool disk_is_kept(const Tccp__LastingDisk *disk, bool erases_now)
+{
+    return disk && disk->can_be_kept && !erases_now;
+}
+
 #endif

@@ -18,15 +18,6 @@ static enum exit_code vms_ask_after(struct client_session *session, Tccp__VmsLis
                        ret_response);
 }
 
-enum exit_code vms_ask_page(struct client_session *session, ProtobufCBinaryData after,
-                            Tccp__AdminResponse **ret_page)
-{
-    Tccp__VmsList list = TCCP__VMS_LIST__INIT;
-
-    list.knows_owners = true;
-    return vms_ask_after(session, list, after, ret_page);
-}
-
 /* Moves the VMs of `more` to the end of `vms`. */
 static enum exit_code vms_append(const struct client_context *client, Tccp__VmsReply *vms,
                                  Tccp__VmsReply *more)
@@ -76,6 +67,46 @@ enum exit_code vms_ask_about(struct client_session *session, const char *word, b
 enum exit_code vms_ask(struct client_session *session, Tccp__AdminResponse **ret_response)
 {
     return vms_ask_about(session, "", false, ret_response);
+}
+
+struct vm_page {
+    const struct vm_list_request *request;
+    const struct name_scope *scope;
+    const Tccp__VmsReply *vms;
+};
+
+static void page_visit(void *argument)
+{
+    const struct vm_page *page = argument;
+
+    for (size_t i = 0; i < page->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = page->vms->vms[i];
+
+        if ((page->request->includes_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
+            name_scope_lists(page->scope, vm_listed_owner(vm))) {
+            page->request->visit(page->request->argument, page->scope, vm);
+        }
+    }
+}
+
+enum exit_code client_vm_list(struct client_session *session, const struct vm_list_request *request)
+{
+    OWN(admin_response) Tccp__AdminResponse *page = NULL;
+    Tccp__VmsList list = TCCP__VMS_LIST__INIT;
+    struct name_scope scope;
+
+    list.knows_owners = true;
+    CLIENT_TRY(request->is_atomic ? vms_ask_pages(session, list, &page)
+                                  : vms_ask_after(session, list, (ProtobufCBinaryData){0}, &page));
+    CLIENT_TRY(name_scope_read(session, &scope));
+    while (page->vms->has_more && page->vms->n_vms > 0) {
+        OWN(admin_response) Tccp__AdminResponse *last = TAKE(page);
+
+        session_overlap(session, page_visit, &(struct vm_page){request, &scope, last->vms});
+        CLIENT_TRY(vms_ask_after(session, list, last->vms->vms[last->vms->n_vms - 1]->vm, &page));
+    }
+    page_visit(&(struct vm_page){request, &scope, page->vms});
+    return EXIT_DONE;
 }
 
 /* --- which one is meant --- */

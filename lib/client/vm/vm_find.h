@@ -29,9 +29,18 @@ const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
 /* Sends the request for each page of the list, and joins the answers. */
 enum exit_code vms_ask_pages(struct client_session *session, Tccp__VmsList list,
                              Tccp__AdminResponse **ret_response);
-/* One page of all VMs. `after` is the last id of the previous page, or empty. */
-enum exit_code vms_ask_page(struct client_session *session, ProtobufCBinaryData after,
-                            Tccp__AdminResponse **ret_page);
+
+struct vm_list_request {
+    bool includes_deleted;
+    bool is_atomic; /* Nothing is visited until all pages have arrived. That takes more memory. */
+    /* The VM is valid during the call, which must not use the session. */
+    void (*visit)(void *argument, const struct name_scope *scope, const Tccp__VmStatus *vm);
+    void *argument;
+};
+/* Visits the VMs within the caller's name scope. */
+enum exit_code client_vm_list(struct client_session *session,
+                              const struct vm_list_request *request);
+
 /* All that the caller may see. */
 enum exit_code vms_ask(struct client_session *session, Tccp__AdminResponse **ret_response);
 /* At least those that the word may name. whole: with what only their owners get. */

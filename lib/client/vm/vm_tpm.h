@@ -19,4 +19,17 @@ enum vtpm_loss {
 /* A quiet context gets this warning too. */
 void vm_tpm_warn(const struct client_context *client, enum vtpm_loss loss);
 
+/* The response holds the verified certificate. The caller frees it even after a failure. */
+enum exit_code client_vtpm_ca_get(struct client_session *session, const char *word,
+                                  Tccp__AdminResponse **ret_response);
+
+struct verified_ek {
+    struct digest vm, key_id;
+    uint64_t epoch;
+};
+/* Finds out offline which VM an EK certificate belongs to. */
+enum exit_code client_vtpm_verify(const struct client_context *client,
+                                  const struct trust_anchor *anchor, struct view ca_der,
+                                  struct view ek_der, struct verified_ek *ret_ek);
+
 #endif

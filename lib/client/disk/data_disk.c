@@ -1,0 +1,246 @@
+#include "lib/client/disk/data_disk.h"
+
+#include "lib/client/disk/disk_key.h"
+
+#include <stdio.h>
+
+enum exit_code client_disk_list(struct client_session *session, bool includes_removed,
+                                void (*visit)(void *argument, const struct name_scope *scope,
+                                              const Tccp__LastingDisk *disk),
+                                void *argument)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct name_scope scope;
+
+    CLIENT_TRY(disks_ask(session, "", &response));
+    CLIENT_TRY(name_scope_read(session, &scope));
+    for (size_t i = 0; i < response->disks->n_disks; i++) {
+        const Tccp__LastingDisk *disk = response->disks->disks[i];
+
+        if ((includes_removed || !disk->removed) &&
+            name_scope_lists(&scope, disk_listed_owner(disk))) {
+            visit(argument, &scope, disk);
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* --- add and attach --- */
+
+void disk_attachment_free(struct disk_attachment *attachment)
+{
+    vm_result_free(&attachment->change);
+}
+
+struct attach_job {
+    struct client_session *session;
+    const struct vm_target *target;
+    struct disk_attachment *attachment;
+    struct owned_vm vm;
+    struct disk_key key;
+};
+
+static void attach_job_free(struct attach_job *job)
+{
+    disk_key_free(&job->key);
+    owned_vm_free(&job->vm);
+}
+DEFINE_OWN_VALUE(attach_job, attach_job_free)
+
+static enum exit_code job_begin(struct attach_job *job, const char *what)
+{
+    CLIENT_TRY(vm_owner_open(job->session, job->target->word, &job->vm));
+    job->attachment->change.listing = TAKE(job->vm.response);
+    job->attachment->change.vm = job->vm.status;
+    return vm_lasting_check(session_context(job->session), what, job->vm.status);
+}
+
+/* A disk that its node could not give to the guest is detached again, and says why. */
+static enum exit_code report_detached(const struct attach_job *job)
+{
+    const struct client_context *client = session_context(job->session);
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__LastingDisk *disk;
+
+    CLIENT_TRY(disk_look_up(job->session, hex_digest(&job->key.id).text, job->vm.status, &response,
+                            &disk));
+    return client_fail(
+        client, EXIT_FAILED,
+        "the disk is not damaged: `tccpctl vm disk attach` tries again. If its files "
+        "were refused, attach it while the VM is stopped, and then start the VM",
+        "%s did not get the disk %s: %s", job->vm.name, disk->name,
+        *disk->detail ? disk->detail : "it was detached meanwhile");
+}
+
+static enum exit_code look_for_disk(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    struct attach_job *job = argument;
+    struct listed_disk disk;
+
+    if (!listed_disk_named(vm, job->key.name, &disk) ||
+        !view_equal(protobuf_view(disk.status->id), digest_view(&job->key.id))) {
+        return report_detached(job);
+    }
+    job->attachment->vm_has_ended = vm_has_ended(vm);
+    job->attachment->guest_has_it = disk.status->guest_size != 0;
+    *ret_is_over = job->attachment->vm_has_ended || job->attachment->guest_has_it;
+    return EXIT_DONE;
+}
+
+static bool is_attached(const Tccp__VmStatus *vm, const void *id)
+{
+    for (size_t i = LISTED_BOOT_DISK + 1; vm && i < listed_disk_count(vm); i++) {
+        if (view_equal(protobuf_view(listed_disk_at(vm, i).status->id), digest_view(id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `box` is the field of the goal's request that gets the sealed key. */
+static enum exit_code job_finish(struct attach_job *job, const struct vm_goal *goal,
+                                 ProtobufCBinaryData *box)
+{
+    const struct vm_wait wait = {
+        .until = "has the disk",
+        .hint = "the operation continues: `tccpctl vm disk list` shows its progress",
+        .look = look_for_disk,
+        .argument = job,
+        .takes_end = true,
+    };
+    struct disk_attachment *attachment = job->attachment;
+    OWN(bytes) struct bytes sealed = {0};
+    const enum status status = disk_key_box(&job->key, &job->vm, &sealed);
+
+    if (status != STATUS_OK) {
+        return client_fail_status(session_context(job->session), "seal the disk's key", status);
+    }
+    *box = protobuf_data(bytes_view(&sealed));
+    attachment->id = job->key.id;
+    CLIENT_TRY(
+        vm_wait_for_rest(job->session, goal->what, job->vm.status, &attachment->vm_has_ended));
+    CLIENT_TRY(vm_goal_reach(job->session, job->target, goal, &attachment->change));
+    return attachment->vm_has_ended
+               ? EXIT_DONE
+               : vm_target_await(job->session, job->target, &attachment->change, wait);
+}
+
+enum exit_code client_disk_add(struct client_session *session, const struct vm_target *target,
+                               const char *name, uint64_t size, struct disk_attachment *attachment)
+{
+    const struct client_context *client = session_context(session);
+    OWN(attach_job)
+    struct attach_job job = {.session = session, .target = target, .attachment = attachment};
+    Tccp__VmDiskAdd add = TCCP__VM_DISK_ADD__INIT;
+    const struct vm_goal goal = {"add the disk", ADMIN_REQUEST(vm_disk_add, &add), &add.vm, NULL,
+                                 NULL};
+    enum status status;
+
+    CLIENT_TRY(disk_name_check(client, "DISK", name));
+    CLIENT_TRY(job_begin(&job, goal.what));
+    status = disk_key_make(&job.vm, name, &job.key);
+    if (status != STATUS_OK) {
+        return client_fail_status(client, "create the disk's key", status);
+    }
+    (void)snprintf(attachment->name, sizeof attachment->name, "%s", name);
+    add.deed = protobuf_data(bytes_view(&job.key.deed));
+    add.size = attachment->size = size;
+    return job_finish(&job, &goal, &add.key_box);
+}
+
+enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
+                                  const char *word, struct disk_attachment *attachment)
+{
+    const struct client_context *client = session_context(session);
+    OWN(attach_job)
+    struct attach_job job = {.session = session, .target = target, .attachment = attachment};
+    OWN(admin_response) Tccp__AdminResponse *disks = NULL;
+    Tccp__VmDiskAttach attach = TCCP__VM_DISK_ATTACH__INIT;
+    const struct vm_goal goal = {"attach the disk", ADMIN_REQUEST(vm_disk_attach, &attach),
+                                 &attach.vm, is_attached, &job.key.id};
+    const Tccp__LastingDisk *disk;
+    struct refusal refusal = {0};
+    enum status status;
+
+    CLIENT_TRY(job_begin(&job, goal.what));
+    CLIENT_TRY(disk_look_up(session, word, job.vm.status, &disks, &disk));
+    (void)snprintf(attachment->name, sizeof attachment->name, "%s", disk->name);
+    if (target->if_needed && view_equal(protobuf_view(disk->vm), digest_view(&job.vm.id))) {
+        return EXIT_DONE;
+    }
+    status = disk_key_open(&job.vm, disk, &job.key, &refusal);
+    if (status != STATUS_OK) {
+        return client_fail_either(client, goal.what, status, &refusal);
+    }
+    if (!digest_is_zero(&job.key.stranger)) {
+        client_warn(client, "disk-key-shared",
+                    "the key %s, which is not an owner of %s, also has access to the disk's key",
+                    hex_short(digest_view(&job.key.stranger)).text, job.vm.name);
+    }
+    attachment->size = disk->size;
+    attach.disk = disk->id;
+    attach.knows_origins = true;
+    return job_finish(&job, &goal, &attach.key_box);
+}
+
+/* --- detach and remove --- */
+
+static bool is_detached(const Tccp__VmStatus *vm, const void *name)
+{
+    struct listed_disk disk;
+
+    return vm && !listed_disk_named(vm, name, &disk);
+}
+
+enum exit_code client_disk_detach(struct client_session *session, const struct vm_target *target,
+                                  const char *name, struct vm_result *result)
+{
+    Tccp__VmDiskDetach detach = TCCP__VM_DISK_DETACH__INIT;
+    const struct vm_goal goal = {"detach the disk", ADMIN_REQUEST(vm_disk_detach, &detach),
+                                 &detach.vm, is_detached, name};
+    struct listed_disk disk;
+    bool has_ended;
+
+    CLIENT_TRY(vm_target_find(session, target, result));
+    if (target->if_needed && is_detached(result->vm, name)) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(vm_disk_named(session_context(session), result->vm, name, &disk));
+    detach.disk = disk.status->id;
+    CLIENT_TRY(vm_wait_for_rest(session, goal.what, result->vm, &has_ended));
+    return vm_goal_reach(session, target, &goal, result);
+}
+
+enum exit_code disk_look_up_detached(struct client_session *session, const char *word,
+                                     Tccp__AdminResponse **ret_listing,
+                                     const Tccp__LastingDisk **ret_disk)
+{
+    const struct client_context *client = session_context(session);
+    char hint[CLIENT_TEXT_SIZE];
+    const Tccp__LastingDisk *disk;
+    struct refusal refusal;
+
+    CLIENT_TRY(disk_look_up(session, word, NULL, ret_listing, &disk));
+    if (disk->vm.len > 0) {
+        refusal =
+            refusal_make(REFUSAL_WRONG_STATE, "%s is attached to %s", disk->name, disk->vm_name);
+        (void)snprintf(hint, sizeof hint,
+                       "only its owners can detach it: they stop that VM, then run `tccpctl vm "
+                       "disk detach %s %s`",
+                       disk->vm_name, scoped_name_of(client, disk->name).text);
+        return client_refuse_with(client, "remove the disk", &refusal, hint);
+    }
+    *ret_disk = disk;
+    return EXIT_DONE;
+}
+
+enum exit_code client_disk_remove(struct client_session *session, const Tccp__LastingDisk *disk,
+                                  bool erases_now, Tccp__AdminResponse **ret_response)
+{
+    Tccp__DiskRemove message = TCCP__DISK_REMOVE__INIT;
+
+    message.disk = disk->id;
+    message.keep_files = disk_is_kept(disk, erases_now);
+    return session_ask(session, SESSION_CHANGE, "remove the disk",
+                       ADMIN_REQUEST(disk_remove, &message), ret_response);
+}

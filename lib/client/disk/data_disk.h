@@ -1,0 +1,48 @@
+/*
+ * Lists, creates, attaches, detaches and deletes data disks.
+ *
+ * Invariants:
+ * - The key of a disk leaves this process only sealed, to its owners or to one of their VMs.
+ * - A disk is deleted by its id, so another disk that has got its name is safe.
+ */
+#ifndef TCCP_CLIENT_DATA_DISK_H
+#define TCCP_CLIENT_DATA_DISK_H
+
+#include "lib/client/disk/disk_find.h"
+#include "lib/client/vm/vm_goal.h"
+
+/* Visits the data disks within the caller's name scope, once all of them have arrived. */
+enum exit_code client_disk_list(struct client_session *session, bool includes_removed,
+                                void (*visit)(void *argument, const struct name_scope *scope,
+                                              const Tccp__LastingDisk *disk),
+                                void *argument);
+
+/* Pass it zeroed, and free it even after a failure. */
+struct disk_attachment {
+    struct vm_result change;
+    char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
+    /* These are meaningful only if the change has a response. */
+    struct digest id;
+    uint64_t size; /* bytes */
+    bool vm_has_ended, guest_has_it;
+};
+void disk_attachment_free(struct disk_attachment *attachment);
+DEFINE_OWN_VALUE(disk_attachment, disk_attachment_free)
+
+/* These first wait for a start or a stop that is in progress. `word` is the disk's name or id. */
+enum exit_code client_disk_add(struct client_session *session, const struct vm_target *target,
+                               const char *name, uint64_t size, struct disk_attachment *attachment);
+enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
+                                  const char *word, struct disk_attachment *attachment);
+enum exit_code client_disk_detach(struct client_session *session, const struct vm_target *target,
+                                  const char *name, struct vm_result *result);
+
+/* disk_look_up() for a deletion: it refuses a disk that is attached. */
+enum exit_code disk_look_up_detached(struct client_session *session, const char *word,
+                                     Tccp__AdminResponse **ret_listing,
+                                     const Tccp__LastingDisk **ret_disk);
+/* Deletes it with its snapshots; see disk_is_kept(). The response holds Done. */
+enum exit_code client_disk_remove(struct client_session *session, const Tccp__LastingDisk *disk,
+                                  bool erases_now, Tccp__AdminResponse **ret_response);
+
+#endif

@@ -1,0 +1,185 @@
+#include "lib/client/disk/snapshot_restore.h"
+
+#include "lib/client/vm/vm_hints.h"
+
+static const char what[] = "restore the snapshot";
+
+void snapshot_restore_free(struct snapshot_restore *restore)
+{
+    admin_response_cleanup(&restore->listing);
+    admin_response_cleanup(&restore->response);
+}
+
+/* One that is being stopped anyway stays so. */
+static void plan(struct snapshot_restore *restore, const Tccp__VmStatus *vm)
+{
+    restore->stops = !vm_has_ended(vm);
+    restore->starts = restore->stops && !vm->stop_pending;
+}
+
+static Tccp__VmSnapshotRestore message_of(const struct snapshot_restore *restore, size_t index)
+{
+    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+
+    message.vm = restore->disk.vm->vm;
+    message.disk = restore->set.disks[index].status->id;
+    message.name = restore->set.snapshots[index]->name;
+    message.number = restore->set.snapshots[index]->number;
+    return message;
+}
+
+static enum exit_code restore_ask(struct snapshot_restore *restore, struct client_session *session)
+{
+    enum exit_code exit_code = EXIT_DONE;
+
+    ASSERT(restore->set.count > 0);
+    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
+        Tccp__VmSnapshotRestore message = message_of(restore, i);
+
+        tccp__admin_response__free_unpacked(TAKE(restore->response), NULL);
+        exit_code = vm_change_listed(session, what, restore->word, restore->disk.vm,
+                                     ADMIN_REQUEST(vm_snapshot_restore, &message), &message.vm,
+                                     &restore->subject, &restore->response);
+        if (exit_code != EXIT_DONE && i > 0) {
+            client_note(
+                session_context(session),
+                "only %zu of its disks would be restored at the next start: repeat this command, "
+                "or cancel each restore with `tccpctl vm snapshot cancel-restore`",
+                i);
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code restore_check(const struct snapshot_restore *restore,
+                                    struct client_session *session)
+{
+    const struct client_context *client = session_context(session);
+
+    if (vm_is_saved(restore->disk.vm)) {
+        const struct refusal refusal = refusal_make(REFUSAL_WRONG_STATE, "it is suspended to disk");
+
+        return client_refuse_with(
+            client, what, &refusal,
+            vm_hint_to_run(restore->disk.vm, scoped_name_of(client, restore->word).text).text);
+    }
+    for (size_t i = 0; i < restore->set.count; i++) {
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+        Tccp__VmSnapshotRestore message = message_of(restore, i);
+
+        message.only_check = true;
+        CLIENT_TRY(session_ask(session, SESSION_READ, what,
+                               ADMIN_REQUEST(vm_snapshot_restore, &message), &response));
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code client_restore_prepare(struct client_session *session,
+                                      const struct snapshot_request *request,
+                                      struct snapshot_restore *restore)
+{
+    CLIENT_TRY(snapshot_look_up(session, what, request, true, &restore->listing, &restore->set));
+    restore->word = request->word;
+    restore->disk = restore->set.disks[0];
+    restore->snapshot = restore->set.snapshots[0];
+    CLIENT_TRY(vm_subject_of(session_context(session), what, restore->disk.vm, &restore->subject));
+    plan(restore, restore->disk.vm);
+    return restore_check(restore, session);
+}
+
+/* The question may have stood for long. Nothing is stopped or started that it did not name. */
+static enum exit_code plan_again(struct snapshot_restore *restore, struct client_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const bool was_to_start = restore->starts;
+    const Tccp__VmStatus *vm;
+
+    CLIENT_TRY(restore_check(restore, session));
+    CLIENT_TRY(vm_look_up(session, hex_digest(&restore->subject.vm).text, false, &response, &vm));
+    plan(restore, vm);
+    restore->starts &= was_to_start;
+    return EXIT_DONE;
+}
+
+static enum exit_code stop_by_force(struct snapshot_restore *restore,
+                                    struct client_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__VmStop stop = TCCP__VM_STOP__INIT;
+    enum exit_code exit_code;
+
+    session_keep_refusals(session, true);
+    exit_code =
+        vm_change_listed(session, "stop the VM", restore->word, restore->disk.vm,
+                         ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &restore->subject, &response);
+    session_keep_refusals(session, false);
+    /* It has ended since the last look; if not, the restore is refused. */
+    if (session_refusal(session) == REFUSAL_WRONG_STATE) {
+        return EXIT_DONE;
+    }
+    if (session_refusal(session) != REFUSAL_NONE) {
+        return client_refuse(session_context(session), "stop the VM",
+                             session_refusal_said(session));
+    }
+    return exit_code == EXIT_DONE
+               ? vm_wait_for_stop(session, &restore->subject,
+                                  "the VM is still stopping, and nothing was restored: repeat the "
+                                  "command, then run `tccpctl vm start`")
+               : exit_code;
+}
+
+static enum exit_code start_again(struct snapshot_restore *restore, struct client_session *session)
+{
+    const struct client_context *client = session_context(session);
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__VmStart start = TCCP__VM_START__INIT;
+    enum exit_code exit_code;
+
+    exit_code =
+        vm_change_listed(session, "start the VM", restore->word, restore->disk.vm,
+                         ADMIN_REQUEST(vm_start, &start), &start.vm, &restore->subject, &response);
+    if (exit_code != EXIT_DONE) {
+        client_note(client, "%s is stopped, and will be restored to %s by `tccpctl vm start %s`",
+                    restore->disk.vm->name, restore->snapshot->name,
+                    scoped_name_of(client, restore->word).text);
+        return exit_code;
+    }
+    return vm_wait_for_start(session, &restore->subject, NULL);
+}
+
+enum exit_code client_restore_run(struct client_session *session, struct snapshot_restore *restore,
+                                  bool was_delayed)
+{
+    const struct client_context *client = session_context(session);
+    enum exit_code exit_code;
+
+    if (restore->stops && was_delayed) {
+        CLIENT_TRY(plan_again(restore, session));
+    }
+    if (restore->stops) {
+        CLIENT_TRY(stop_by_force(restore, session));
+    }
+    exit_code = restore_ask(restore, session);
+    if (exit_code != EXIT_DONE && restore->stops) {
+        client_note(client, "%s was stopped: `tccpctl vm start %s` starts it",
+                    restore->disk.vm->name, scoped_name_of(client, restore->word).text);
+    }
+    return exit_code == EXIT_DONE && restore->starts ? start_again(restore, session) : exit_code;
+}
+
+enum exit_code client_restore_cancel(struct client_session *session, const char *word,
+                                     const char *disk_name, Tccp__AdminResponse **ret_response)
+{
+    static const char action[] = "cancel the restore";
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
+    struct listed_disk disk;
+    const Tccp__VmStatus *vm;
+
+    CLIENT_TRY(vm_look_up(session, word, false, &vms, &vm));
+    CLIENT_TRY(vm_disk_choose(session_context(session), action, vm, disk_name, &disk));
+    cancel.vm = vm->vm;
+    cancel.disk = disk.status->id;
+    return session_ask(session, SESSION_CHANGE, action, ADMIN_REQUEST(vm_restore_cancel, &cancel),
+                       ret_response);
+}
