@@ -57,7 +57,6 @@ cli_libcli_a_SOURCES = \
 	%D%/console/vm_console_text.c %D%/console/vm_console_text.h \
 	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
 	%D%/disk/disk_options.c %D%/disk/disk_options.h \
-	%D%/disk/launch_disks.c %D%/disk/launch_disks.h \
 	%D%/disk/vm_data_disk.c \
 	%D%/disk/vm_disk.c \
 	%D%/disk/vm_disk_list.c \
@@ -142,12 +141,10 @@ cli_libcli_a_SOURCES = \
 	%D%/tenant/quota.c \
 	%D%/tenant/user.c \
 	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
-	%D%/vm/guest_options.c %D%/vm/guest_options.h \
-	%D%/vm/host_choice.c %D%/vm/host_choice.h \
-	%D%/vm/launch_checks.c %D%/vm/launch_checks.h \
-	%D%/vm/launch_hosts.c %D%/vm/launch_hosts.h \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \
 	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
+	%D%/vm/spec_reader.c %D%/vm/spec_reader.h \
+	%D%/vm/spec_text.c %D%/vm/spec_text.h \
 	%D%/vm/user_data.c %D%/vm/user_data.h \
 	%D%/vm/vm.c \
 	%D%/vm/vm_change.c \
@@ -156,7 +153,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
-	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h
+	%D%/vm/vm_tpm.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c
 cli_tccpctl_LDADD = $(VERSION_STAMP) $(LINK_CLI)

@@ -1,75 +1,13 @@
 #include "cli/apply/apply_step.h"
 
-#include "cli/commands.h"
-#include "cli/vm/vm_policy.h"
+#include "cli/common/vm_command.h"
 
-#include "lib/base/text.h"
 #include "lib/client/base/files.h"
-#include "lib/client/base/size_text.h"
-#include "lib/client/image/image_folder.h"
-#include "lib/client/vm/vm_proof.h"
-
-/* A command of the noun `vm`. Unused arguments and options are NULL. */
-struct apply_command {
-    const char *verb;
-    const char *arguments[3];
-    struct {
-        const char *name, *value;
-    } options[2];
-};
-
-static enum exit_code line_add(struct cli *line, const char *name, const char *value)
-{
-    if (line->option_count == OPTION_COUNT_MAX) {
-        return report_usage(line, "the file and the command line have more than %d values",
-                            OPTION_COUNT_MAX);
-    }
-    line->options[line->option_count].spec = option_find(line->command, name, strlen(name));
-    ASSERT(line->options[line->option_count].spec);
-    line->options[line->option_count++].value = value;
-    return EXIT_DONE;
-}
-
-/* The line inherits the options of `vm apply`, such as --addr, --timeout and --grace. */
-static enum exit_code line_make(const struct cli *cli, const struct apply_command *command,
-                                struct cli *ret_line)
-{
-    *ret_line = *cli;
-    ret_line->command = command_find("vm", command->verb);
-    ASSERT(ret_line->command);
-    /* The commands' notes advise on next steps, which the plan already contains. */
-    ret_line->client.quiet = true;
-    ret_line->assume_yes = true;
-    ret_line->argument_count = 0;
-    for (size_t i = 0; i < ARRAY_SIZE(command->arguments) && command->arguments[i]; i++) {
-        ret_line->arguments[ret_line->argument_count++] = command->arguments[i];
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(command->options); i++) {
-        if (command->options[i].value) {
-            CLI_TRY(line_add(ret_line, command->options[i].name, command->options[i].value));
-        }
-    }
-    return line_add(ret_line, "wait", NULL);
-}
-
-static enum exit_code step(const struct cli *cli, struct apply_command command)
-{
-    struct cli line;
-
-    CLI_TRY(line_make(cli, &command, &line));
-    return line.command->run(&line);
-}
-
-enum exit_code apply_launch_line(const struct cli *cli, const struct vm_file *file,
-                                 struct cli *ret_launch)
-{
-    CLI_TRY(
-        line_make(cli, &(struct apply_command){"launch", .arguments = {file->image}}, ret_launch));
-    for (size_t i = 0; i < file->option_count; i++) {
-        CLI_TRY(line_add(ret_launch, file->options[i].spec->name, file->options[i].value));
-    }
-    return command_line_check(ret_launch);
-}
+#include "lib/client/disk/data_disk.h"
+#include "lib/client/disk/disk_change.h"
+#include "lib/client/launch/launch.h"
+#include "lib/client/launch/policy_update.h"
+#include "lib/client/vm/vm_change.h"
 
 /* Without this check, a misspelled network would be refused only after the VM was stopped. */
 static enum exit_code networks_check(const struct cli *cli, struct client_session *session,
@@ -95,87 +33,117 @@ static enum exit_code networks_check(const struct cli *cli, struct client_sessio
     return EXIT_DONE;
 }
 
+static enum exit_code launch_step(const struct cli *cli, struct client_session *session,
+                                  const struct vm_file *file, bool is_check)
+{
+    OWN(launch_source) struct launch_source source = {.key_file = file->source.key_file};
+    OWN(launch_job)
+    struct launch_job launch = {
+        .client = &cli->client, .source = &source, .request = &file->input.request};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__LaunchPlaces *places;
+    struct verified_proof proof;
+
+    CLI_TRY(launch_source_open(&cli->client, file->image, &source));
+    CLI_TRY(launch_job_prepare(&launch));
+    if (!is_check) {
+        CLI_TRY(launch_perform(session, &launch));
+        return launch_prove(&launch, &proof);
+    }
+    CLI_TRY(launch_try(session, &launch, &response));
+    places = response->launch_places;
+    return places->node_count > 0
+               ? EXIT_DONE
+               : report(cli, EXIT_FAILED, "`tccpctl vm launch --dry-run` lists all reasons",
+                        "no node could run the VM%s%s", places->n_objections ? ": " : "",
+                        places->n_objections ? places->objections[0]->reason : "");
+}
+
+static enum exit_code policy_step(const struct cli *cli, struct client_session *session,
+                                  const struct apply_survey *survey, bool is_check)
+{
+    /* The file has all settings, so none of a lost change is needed. */
+    struct policy_update update = {.may_rerun_user_data = cli->assume_yes,
+                                   .accepts_lost_change = true};
+    OWN(policy_change) struct policy_change change = {0};
+
+    if (is_check && survey->difference.networks) {
+        CLI_TRY(networks_check(cli, session, &survey->wanted.settings));
+    }
+    CLI_TRY(policy_update_begin(session, &survey->vm, &update));
+    update.settings = survey->wanted.settings;
+    return is_check ? policy_update_check(&cli->client, &survey->vm, &update)
+                    : policy_update_send(session, &survey->vm, &update, &change);
+}
+
 enum exit_code apply_step_check(const struct cli *cli, struct client_session *session,
                                 const struct apply_survey *survey, struct apply_action action)
 {
-    struct cli launch;
-
     if (action.verb == APPLY_LAUNCH) {
-        CLI_TRY(apply_launch_line(cli, survey->file, &launch));
-        CLI_TRY(line_add(&launch, "dry-run", NULL));
-        return vm_launch_run(&launch);
+        return launch_step(cli, session, survey->file, true);
     }
-    if (action.verb != APPLY_SET_POLICY) {
-        return EXIT_DONE;
-    }
-    if (survey->difference.networks) {
-        CLI_TRY(networks_check(cli, session, &survey->settings));
-    }
-    return vm_policy_check(cli, &survey->vm, &survey->settings);
+    return action.verb == APPLY_SET_POLICY ? policy_step(cli, session, survey, true) : EXIT_DONE;
 }
 
 enum exit_code apply_step_run(const struct cli *cli, struct client_session *session,
                               const struct apply_survey *survey, struct apply_action action)
 {
     const struct hex_digest id = hex_digest(&survey->vm.id);
+    const struct vm_target target = {.word = id.text, .waits = true};
     const struct apply_disk *disk = &survey->difference.disks[action.disk];
-    const struct size_shown size = size_show(disk->wanted_size);
-    const struct size_shown memory = size_show(survey->memory_size);
-    char vcpu[sizeof "4294967295"];
-    struct cli launch;
+    const struct vm_spec *wanted = &survey->wanted;
+    OWN(vm_result) struct vm_result result = {0};
+    OWN(disk_attachment) struct disk_attachment attachment = {0};
+    uint64_t grace_ms;
 
+    session_restart_timeout(session);
     switch (action.verb) {
     case APPLY_LAUNCH:
-        CLI_TRY(apply_launch_line(cli, survey->file, &launch));
-        launch.client.quiet =
-            cli->client.quiet; /* It has warnings, and shows the progress of an upload. */
-        launch.assume_yes = cli->assume_yes;
-        return vm_launch_run(&launch);
+        return launch_step(cli, session, survey->file, false);
     case APPLY_STOP:
-        return step(cli, (struct apply_command){"stop", .arguments = {id.text}});
+        CLI_TRY(grace_read(cli, true, &grace_ms));
+        return client_vm_stop(session, &target, grace_ms, &result);
     case APPLY_SET_POLICY:
-        return vm_policy_change(cli, session, &survey->vm, &survey->settings);
+        return policy_step(cli, session, survey, false);
     case APPLY_RESIZE:
-        (void)snprintf(vcpu, sizeof vcpu, "%u", survey->vcpu_count);
-        return step(cli, (struct apply_command){
-                             "resize", {id.text}, {{"memory", memory.text}, {"vcpu", vcpu}}});
+        return client_vm_resize(session, &target, wanted->machine.vcpu_count,
+                                wanted->machine.memory_size, &result);
     case APPLY_ALLOW:
-        return step(cli,
-                    (struct apply_command){"allow", .arguments = {id.text, survey->allow.text}});
+        return client_vm_allow(session, &target, &wanted->firewall, &result);
     case APPLY_ADD_DISK:
-        return step(
-            cli, (struct apply_command){"disk add", .arguments = {id.text, disk->name, size.text}});
+        return client_disk_add(session, &target, disk->name, disk->wanted_size, &attachment);
     case APPLY_ATTACH_DISK:
-        return step(cli, (struct apply_command){"disk attach", .arguments = {id.text, disk->name}});
+        return client_disk_attach(session, &target, disk->name, &attachment);
     case APPLY_GROW_DISK:
-        return step(cli, (struct apply_command){
-                             "disk resize", {id.text, size.text}, {{"disk", disk->name}}});
+        return client_disk_resize(session, &target, disk->name, disk->wanted_size, &result);
     case APPLY_START:
         break;
     }
-    return step(cli, (struct apply_command){"start", .arguments = {id.text}});
+    return client_vm_start(session, &target, &(struct start_options){0}, &result);
 }
 
-enum exit_code apply_step_prove(const struct cli *cli, const struct apply_survey *survey)
+enum exit_code apply_step_prove(const struct cli *cli, struct client_session *session,
+                                const struct apply_survey *survey)
 {
+    const struct vm_launch_request *request = &survey->file->input.request;
+    const enum profile_demand demand =
+        request->context_needs_host_profile && !request->allows_ordinary_hosts ? PROFILE_BY_CONTEXT
+                                                                               : PROFILE_OPTIONAL;
     OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(recorded_vm) struct recorded_vm recorded = {.path = ""};
     char name[NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
-    char path[IMAGE_PATH_SIZE], proof[IMAGE_PATH_SIZE];
-    const struct hex_digest id = hex_digest(&survey->vm.id);
-    const char *subject, *allowance;
-    struct cli launch;
+    char path[IMAGE_PATH_SIZE], proof_file[IMAGE_PATH_SIZE];
+    struct verified_proof proof;
 
     (void)snprintf(name, sizeof name, "%s%s", survey->file->name, LAUNCH_RECORD_SUFFIX);
     CLI_TRY(path_in(&cli->client, survey->file->image, name, path));
-    CLI_TRY(proof_path(&cli->client, path, LAUNCH_PROOF_SUFFIX, sizeof proof, proof));
-    if (file_exists(path) && !file_exists(proof)) {
+    CLI_TRY(proof_path(&cli->client, path, LAUNCH_PROOF_SUFFIX, sizeof proof_file, proof_file));
+    if (file_exists(path) && !file_exists(proof_file)) {
         CLI_TRY(launch_record_load(&cli->client, path, &record));
     }
-    subject = digest_equal(&record.vm, &survey->vm.id) ? path : id.text;
-    CLI_TRY(apply_launch_line(cli, survey->file, &launch));
-    allowance = option_is_set(&launch, "allow-ordinary-hosts") ? "" : NULL;
-    return step(cli, (struct apply_command){"proof",
-                                            {"get", subject},
-                                            {{"key-file", option_value(&launch, "key-file")},
-                                             {"allow-ordinary-hosts", allowance}}});
+    if (!digest_equal(&record.vm, &survey->vm.id)) {
+        return client_proof_get(session, hex_digest(&survey->vm.id).text, true, demand, &proof);
+    }
+    CLI_TRY(recorded_vm_load(&cli->client, path, survey->file->source.key_file, &recorded));
+    return client_proof_save(session, &recorded, true, demand, &proof);
 }

@@ -1,27 +1,9 @@
 #include "cli/apply/apply_survey.h"
 
-#include "cli/apply/apply_step.h"
-#include "cli/disk/disk_options.h"
-#include "cli/image/image_platform.h"
-#include "cli/vm/guest_options.h"
-#include "cli/vm/policy_options.h"
-
+#include "lib/client/base/files.h"
 #include "lib/client/disk/disk_find.h"
-#include "lib/client/image/image_folder.h"
-#include "lib/client/vm/vm_state.h"
-#include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/guest_machine.h"
-
-DEFINE_OWN_VALUE(guest_options, guest_options_free)
-
-/* User data may hold secrets, but is too large for a struct secret. */
-static void opened_boot_data_cleanup(struct bytes *data)
-{
-    if (data->size > 0) {
-        secret_wipe(data->data, data->size);
-    }
-    bytes_free(data);
-}
+#include "lib/protocol/vm/vm_spec_forms.h"
 
 void apply_survey_free(struct apply_survey *survey)
 {
@@ -94,103 +76,84 @@ static enum exit_code own_vm_open(const struct cli *cli, struct client_session *
     return EXIT_DONE;
 }
 
-static enum exit_code wanted_read(const struct cli *launch, const struct image_folder *image,
-                                  const struct guest_options *guest, struct apply_survey *survey)
+static void wanted_resolve(struct apply_survey *survey)
 {
-    struct vm_settings *settings = &survey->settings;
-    bool names_restart;
+    const struct vm_launch_request *request = &survey->file->input.request;
+    const struct image_manifest *image = &survey->file->source.image.manifest;
+    struct vm_spec *wanted = &survey->wanted;
 
-    survey->difference.wants_stopped = survey->file->is_stopped;
-    survey->difference.is_ephemeral = option_is_set(launch, "ephemeral");
-    survey->difference.plugs_disks = guest_platform_plugs_disks(&image->manifest.platform);
-    CLI_TRY(policy_read(launch, NULL, &settings->policy, &names_restart));
-    if (!names_restart) {
-        settings->policy.may_restart = !survey->difference.is_ephemeral;
+    *wanted = request->spec;
+    if (!request->names_restart) {
+        wanted->settings.policy.may_restart = !wanted->is_ephemeral;
     }
-    (void)snprintf(settings->name, sizeof settings->name, "%s", survey->file->name);
-    settings->network_count = guest->network_count;
-    memcpy(settings->networks, guest->networks, sizeof settings->networks);
-    survey->allow = firewall_show(&guest->firewall);
-    survey->vcpu_count = image->manifest.vcpu_count;
-    survey->memory_size = image->manifest.memory_size;
-    return machine_size_read(launch, &survey->vcpu_count, &survey->memory_size);
+    wanted->machine.vcpu_count = wanted->machine.vcpu_count ?: image->vcpu_count;
+    wanted->machine.memory_size = wanted->machine.memory_size ?: image->memory_size;
+    survey->difference.wants_stopped = survey->file->is_stopped;
+    survey->difference.is_ephemeral = wanted->is_ephemeral;
+    survey->difference.plugs_disks = guest_platform_plugs_disks(&image->platform);
 }
 
-static bool has_second_key(const struct guest_setup *setup, const struct public_key *key)
+/* A row that no action can change counts as fixed, so that no difference goes unnoticed. */
+static void difference_add(struct apply_survey *survey, const struct vm_field *field)
 {
-    return setup->owner_count > 1
-               ? key && view_equal(public_key_spki(key), bytes_view(&setup->owners[1].key))
-               : !key;
+    struct apply_difference *difference = &survey->difference;
+
+    if (field->type == VM_FIELD_NAME) {
+        difference->name = true;
+    } else if (field->type == VM_FIELD_NETWORKS) {
+        difference->networks = true;
+    } else if (field->type == VM_FIELD_POLICY) {
+        difference->policy = true;
+    } else if (field->type == VM_FIELD_FIREWALL) {
+        difference->allow = survey->wanted.settings.network_count > 0;
+    } else if (field->offset == offsetof(struct vm_spec, machine.memory_size) ||
+               field->offset == offsetof(struct vm_spec, machine.vcpu_count)) {
+        difference->size = true;
+    } else if (field->offset == offsetof(struct vm_spec, disk_size)) {
+        difference->disks[difference->disk_count++] = (struct apply_disk){
+            .size = survey->vm.status->disk_size, .wanted_size = survey->wanted.disk_size};
+    } else if (!difference->fixed_key) {
+        difference->fixed_key = field->key;
+    }
 }
 
-static enum status fixed_keys_compare(const struct cli *launch, const struct image_folder *image,
-                                      const struct guest_options *guest,
-                                      struct apply_survey *survey)
+static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_refusal)
 {
     const struct owned_vm *vm = &survey->vm;
-    const struct guest_setup *setup = vm->request.guest;
-    const char **key = &survey->difference.fixed_key;
-    OWN(opened_boot_data) struct bytes opened = {0};
-    struct boot_data actual, wanted;
+    struct vm_spec actual, *wanted = &survey->wanted;
+    OWN(wiped_bytes) struct bytes boot_data = {0};
 
-    TRY(vm_box_open(vm->secret.key, BOX_BOOT_DATA, &vm->id, bytes_view(&setup->boot_data),
-                    &opened));
-    TRY(boot_data_parse(bytes_view(&opened), &actual));
-    TRY(boot_data_parse(bytes_view(&guest->boot_data), &wanted));
-    if (!digest_equal(&image->image, &vm->request.image)) {
-        *key = "image";
-    } else if (survey->difference.is_ephemeral == setup->disk_lasts) {
-        *key = "ephemeral";
-    } else if (option_is_set(launch, "vtpm") != (bool)vm->status->vtpm) {
-        *key = "vtpm";
-    } else if (!has_second_key(setup, guest->second_key)) {
-        *key = "second-key";
-    } else if (!view_equal(actual.ssh_keys, wanted.ssh_keys)) {
-        *key = "ssh-key";
-    } else if (!view_equal(actual.user_data, wanted.user_data)) {
-        *key = "user-data";
-    } else if (option_is_set(launch, "hostname") &&
-               !view_equal(actual.host_name, wanted.host_name)) {
-        /* The default is not compared, because a renamed VM keeps its host name. */
-        *key = "hostname";
+    TRY(vm_spec_of_status(&vm->request, &vm->settings, vm->status, &actual, ret_refusal));
+    TRY(vm_spec_open_boot_data(&actual, vm->request.guest, vm->secret.key, &vm->id, &boot_data));
+    /* No key stands for this flag of earlier releases (ADR 73), so it stays as it is. */
+    wanted->settings.policy.needs_host_profile = actual.settings.policy.needs_host_profile;
+    /* The launch may have required the profile without a key in the file. */
+    if (launch_policy_needs_closed_hosts(&actual.settings.policy)) {
+        wanted->settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
+    }
+    /* These defaults are not compared: a disk may have grown, and a renamed VM keeps its host name.
+     */
+    wanted->disk_size = wanted->disk_size ?: actual.disk_size;
+    if (wanted->boot.host_name.size == 0) {
+        actual.boot.host_name = wanted->boot.host_name;
+    }
+    survey->difference.power = apply_power_of(vm->status, &actual.settings.policy);
+    if (!digest_equal(&survey->file->source.image.image, &vm->request.image)) {
+        survey->difference.fixed_key = "image";
+    }
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (field->help && !vm_field_equal(field, &actual, wanted)) {
+            difference_add(survey, field);
+        }
     }
     return STATUS_OK;
 }
 
-static enum exit_code vm_compare(const struct cli *launch, struct apply_survey *survey)
+static enum exit_code data_disk_find(struct client_session *session,
+                                     const struct apply_survey *survey, struct apply_disk *disk)
 {
-    const struct vm_settings *actual = &survey->vm.settings, *wanted = &survey->settings;
     const Tccp__VmStatus *vm = survey->vm.status;
-    struct apply_difference *difference = &survey->difference;
-    const char *disk_size = option_value(launch, "disk-size");
-
-    /* No key stands for this flag of earlier releases (ADR 73), so it stays as it is. */
-    survey->settings.policy.needs_host_profile = actual->policy.needs_host_profile;
-    /* The launch may have required the profile without a key in the file. */
-    if (launch_policy_needs_closed_hosts(&actual->policy)) {
-        survey->settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
-    }
-    difference->power = apply_power_of(vm, &actual->policy);
-    difference->name = strcmp(actual->name, wanted->name) != 0;
-    difference->networks = !vm_settings_same_networks(actual, wanted);
-    difference->policy = !launch_policy_equal(&actual->policy, &wanted->policy);
-    difference->size =
-        vm->vcpu_count != survey->vcpu_count || vm->memory_size != survey->memory_size;
-    difference->allow = wanted->network_count > 0 && strcmp(vm->allow, survey->allow.text) != 0;
-    if (disk_size) {
-        struct apply_disk *disk = &difference->disks[difference->disk_count++];
-
-        disk->size = vm->disk_size;
-        return disk_size_read(launch, "disk-size", disk_size, &disk->wanted_size);
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_code data_disk_find(const struct cli *launch, struct client_session *session,
-                                     const struct image_folder *image, const Tccp__VmStatus *vm,
-                                     struct apply_disk *disk)
-{
-    const struct image_disk *of_image = image_manifest_disk(&image->manifest, disk->name);
+    const struct vm_spec_disk *of_image = vm_spec_find_disk(&survey->wanted, disk->name);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct listed_disk attached;
 
@@ -198,7 +161,7 @@ static enum exit_code data_disk_find(const struct cli *launch, struct client_ses
         disk->size = attached.size;
         return EXIT_DONE;
     }
-    if (!vm && of_image && !disk_is_left_out(launch, disk->name)) {
+    if (!vm && of_image) {
         disk->size = of_image->size;
         return EXIT_DONE;
     }
@@ -219,28 +182,22 @@ static enum exit_code data_disk_find(const struct cli *launch, struct client_ses
 enum exit_code apply_survey_make(const struct cli *cli, struct client_session *session,
                                  const struct vm_file *file, struct apply_survey *survey)
 {
-    OWN(image_folder) struct image_folder image = {.path = ""};
-    OWN(guest_options) struct guest_options guest = {0};
     struct apply_difference *difference = &survey->difference;
-    struct cli launch;
+    struct refusal refusal = {0};
 
     survey->file = file;
-    CLI_TRY(apply_launch_line(cli, file, &launch));
-    CLI_TRY(image_folder_load(&launch.client, file->image, &image));
-    CLI_TRY(guest_options_read(&launch, NULL, &guest));
-    CLI_TRY(wanted_read(&launch, &image, &guest, survey));
+    wanted_resolve(survey);
     CLI_TRY(own_vm_open(cli, session, file->name, &survey->vm));
     if (!survey->vm.status && *file->former_name) {
         CLI_TRY(own_vm_open(cli, session, file->former_name, &survey->vm));
     }
     if (survey->vm.status) {
-        const enum status status = fixed_keys_compare(&launch, &image, &guest, survey);
+        const enum status status = vm_compare(survey, &refusal);
 
         if (status != STATUS_OK) {
-            return report_status(cli, "read the VM's boot data", status);
+            return report_either(cli, "read the VM's settings", status, &refusal);
         }
-        CLI_TRY(vm_compare(&launch, survey));
-    } else if (!difference->is_ephemeral && image_folder_disk_size(&image) == 0) {
+    } else if (!difference->is_ephemeral && image_folder_disk_size(&file->source.image) == 0) {
         return report(cli, EXIT_FAILED, "use a directory that has all of the image's files",
                       "cannot create a persistent disk: the image's disk is not in %s",
                       file->image);
@@ -250,7 +207,7 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
 
         *disk =
             (struct apply_disk){.name = file->disks[i].name, .wanted_size = file->disks[i].size};
-        CLI_TRY(data_disk_find(&launch, session, &image, survey->vm.status, disk));
+        CLI_TRY(data_disk_find(session, survey, disk));
     }
     return EXIT_DONE;
 }

@@ -18,10 +18,7 @@ struct apply_survey {
     struct apply_difference difference;
 
     /* What the file asks for, with the defaults of `vm launch` filled in. */
-    struct vm_settings settings;
-    struct firewall_text allow;
-    uint32_t vcpu_count;
-    uint64_t memory_size;
+    struct vm_spec wanted;
 };
 void apply_survey_free(struct apply_survey *survey);
 DEFINE_OWN_VALUE(apply_survey, apply_survey_free)

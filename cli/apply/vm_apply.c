@@ -9,8 +9,8 @@
  */
 #include "cli/apply/apply_step.h"
 #include "cli/commands.h"
-#include "cli/common/connect.h"
 #include "cli/common/output.h"
+#include "cli/common/vm_command.h"
 #include "cli/vm/vm_policy.h"
 
 #include "lib/client/base/files.h"
@@ -171,7 +171,7 @@ static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(apply_survey_make(cli, session, &item->file, &survey));
     if (survey.vm.status) {
-        vm_settings_note_changes(cli, &survey.vm.settings, &survey.settings);
+        vm_settings_note_changes(cli, &survey.vm.settings, &survey.wanted.settings);
     }
     CLI_TRY(plan_make(cli, &survey, &plan));
     for (unsigned i = 0; i < plan.count; i++) {
@@ -227,43 +227,47 @@ static enum exit_code operation_await(struct cli *cli, struct client_session *se
                             });
 }
 
-/* Waits, does one action, or finishes the item. `cli` is a copy, because a wait changes it. */
-static enum exit_code item_advance(struct cli cli, struct apply_job *job, struct apply_item *item,
+/* Waits, does one action, or finishes the item. It may turn the messages off. */
+static enum exit_code item_advance(struct cli *cli, struct apply_job *job, struct apply_item *item,
                                    bool *ret_is_done)
 {
     OWN(client_session) struct client_session *session = NULL;
     OWN(apply_survey) struct apply_survey survey = {0};
     struct apply_plan plan;
 
-    CLI_TRY(cli_session_open(&cli, false, &session));
-    CLI_TRY(apply_survey_make(&cli, session, &item->file, &survey));
-    CLI_TRY(plan_make(&cli, &survey, &plan));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(apply_survey_make(cli, session, &item->file, &survey));
+    CLI_TRY(plan_make(cli, &survey, &plan));
     if (survey.vm.status && survey.difference.power != APPLY_HELD &&
         must_wait(survey.vm.status, &plan)) {
-        return operation_await(&cli, session, survey.vm.status, &plan);
+        return operation_await(cli, session, survey.vm.status, &plan);
     }
     if (plan.count > 0) {
         const struct apply_action_text action = action_show(&survey, plan.actions[0]);
 
-        note(&cli, "%s: %s ...", item->file.name, action.text);
+        note(cli, "%s: %s ...", item->file.name, action.text);
         value_add(item->actions, value_string(action.text));
-        return apply_step_run(&cli, session, &survey, plan.actions[0]);
+        /* Only a launch has more to say than that line. */
+        cli->client.quiet |= plan.actions[0].verb != APPLY_LAUNCH;
+        return apply_step_run(cli, session, &survey, plan.actions[0]);
     }
     if (survey.difference.power == APPLY_RUNNING) {
-        CLI_TRY(apply_step_prove(&cli, &survey));
+        cli->client.quiet = true;
+        CLI_TRY(apply_step_prove(cli, session, &survey));
     }
-    item_finish(&cli, job, item, &survey);
+    item_finish(cli, job, item, &survey);
     *ret_is_done = true;
     return EXIT_DONE;
 }
 
-static enum exit_code item_apply(const struct cli *cli, struct apply_job *job,
-                                 struct apply_item *item)
+static enum exit_code item_apply(struct cli *cli, struct apply_job *job, struct apply_item *item)
 {
+    const bool is_quiet = cli->client.quiet;
     bool is_done = false;
 
     for (unsigned round = 0; round < ROUND_COUNT_MAX && !is_done; round++) {
-        CLI_TRY(item_advance(*cli, job, item, &is_done));
+        CLI_TRY(item_advance(cli, job, item, &is_done));
+        cli->client.quiet = is_quiet;
     }
     return is_done ? EXIT_DONE
                    : report(cli, EXIT_FAILED, "`tccpctl events` shows who or what changes it",
@@ -310,6 +314,7 @@ static enum exit_code vm_apply(struct cli *cli)
     CLI_TRY(level_check(&inner));
     for (size_t i = 0; i < job.count; i++) {
         inner.client.subject = argument_at(cli, i);
+        CLI_TRY(vm_file_resolve(&inner, &job.items[i].file));
         CLI_TRY(item_plan(&inner, &job, &job.items[i]));
     }
     for (size_t i = 0; i < job.count && !option_is_set(cli, "dry-run"); i++) {

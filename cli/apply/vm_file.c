@@ -1,9 +1,11 @@
 #include "cli/apply/vm_file.h"
 
-#include "cli/commands.h"
+#include "cli/vm/policy_options.h"
+#include "cli/vm/vm_launch.h"
 
 #include "lib/client/base/size_text.h"
 #include "lib/protocol/types/disk_state.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,9 +21,6 @@ enum { FILE_KEY_COUNT_MAX = ARRAY_SIZE(own_keys) + OPTION_COUNT_MAX };
 
 /* These options describe one run of `vm launch`, and not the VM. */
 static const char *const run_options[] = {"again", "dry-run", NULL};
-static const char *const list_options[] = {
-    "network", "allow", "ssh-key", "leave-out", "require", "on-unhealthy", "tokens", NULL,
-};
 
 struct vm_file_reader {
     const char *path;
@@ -33,8 +32,10 @@ struct vm_file_reader {
 void vm_file_free(struct vm_file *file)
 {
     for (size_t i = 0; i < file->option_count; i++) {
-        free(file->options[i].value);
+        free(file->values[i]);
     }
+    launch_input_free(&file->input);
+    launch_source_free(&file->source);
     free(file->image);
 }
 
@@ -46,14 +47,23 @@ static bool is_among(const char *name, const char *const *names)
     return *names != NULL;
 }
 
+static bool key_is_list(const char *key)
+{
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (strcmp(field->key, key) == 0) {
+            return field->is_repeatable;
+        }
+    }
+    return policy_key_is_list(key) || strcmp(key, "leave-out") == 0;
+}
+
 static size_t keys_make(struct config_key ret_keys[FILE_KEY_COUNT_MAX])
 {
     size_t count = ARRAY_SIZE(own_keys);
 
     memcpy(ret_keys, own_keys, sizeof own_keys);
-    for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
-         spec++) {
-        const bool is_list = is_among(spec->name, list_options);
+    for (const struct option_spec *spec = vm_launch_options; spec->name; spec++) {
+        const bool is_list = key_is_list(spec->name);
 
         if (!is_among(spec->name, run_options)) {
             ASSERT(count < FILE_KEY_COUNT_MAX);
@@ -94,18 +104,23 @@ static enum status value_copy(const struct vm_file_reader *reader, const char *k
 static enum status option_append(const struct vm_file_reader *reader, const char *key,
                                  const char *value)
 {
-    const struct option_spec *spec = option_find(command_find("vm", "launch"), key, strlen(key));
+    const struct option_spec *spec = vm_launch_options;
     struct vm_file *file = reader->file;
 
+    while (strcmp(spec->name, key) != 0) {
+        spec++;
+    }
     if (file->option_count == ARRAY_SIZE(file->options)) {
         return config_error(reader->config, key, reader->error, "the file has more than %d values",
                             OPTION_COUNT_MAX);
     }
     if (value) {
         TRY(value_copy(reader, key, value, strcmp(spec->argument, "FILE") == 0,
-                       &file->options[file->option_count].value));
+                       &file->values[file->option_count]));
     }
-    file->options[file->option_count++].spec = spec;
+    file->options[file->option_count] =
+        (struct given_option){spec, file->values[file->option_count]};
+    file->option_count++;
     return STATUS_OK;
 }
 
@@ -182,7 +197,7 @@ static enum status disk_append(const struct vm_file_reader *reader, const char *
 {
     const size_t length = strcspn(text, "=");
     struct vm_file *file = reader->file;
-    struct vm_file_disk disk = {.name = ""};
+    struct vm_spec_disk disk = {.name = ""};
 
     if (!text[length] || size_parse(text + length + 1, &disk.size) != STATUS_OK ||
         !disk_size_is_good(disk.size)) {
@@ -252,6 +267,19 @@ enum status vm_file_parse(const char *path, struct view text, struct vm_file *re
     }
     *ret_file = TAKE(file);
     return STATUS_OK;
+}
+
+enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file)
+{
+    const struct spec_text given = {cli, file->option_count, file->options};
+
+    CLI_TRY(image_folder_load(&cli->client, file->image, &file->source.image));
+    file->source.key_file = spec_text_value(&given, "key-file");
+    file->source.spec = vm_spec_of_image(&file->source.image.manifest);
+    CLI_TRY(launch_input_read(&given, &file->source, &file->input));
+    file->input.request.is_declared = true;
+    file->input.request.allows_ordinary_hosts |= option_is_set(cli, "allow-ordinary-hosts");
+    return EXIT_DONE;
 }
 
 const char *vm_file_conflict(const struct vm_file *one, const struct vm_file *other)

@@ -1,12 +1,13 @@
 /*
  * The file that describes one VM to `vm apply` (docs/guide/apply.md). Its keys are the options of
- * `vm launch`, and image, disk, state and former-name. The values of the options are checked later,
- * by the code of that command. Pure.
+ * `vm launch`, and image, disk, state and former-name. vm_file_parse() is pure, and checks the
+ * syntax. vm_file_resolve() then reads the values, and the files that they name, into a
+ * specification.
  */
 #ifndef TCCP_CLI_VM_FILE_H
 #define TCCP_CLI_VM_FILE_H
 
-#include "cli/common/cli.h"
+#include "cli/vm/spec_reader.h"
 
 #include "lib/daemon/config_file.h"
 #include "lib/protocol/image/image_manifest.h"
@@ -14,23 +15,20 @@
 
 enum { VM_FILE_SIZE_MAX = 64 * 1024 };
 
-struct vm_file_disk {
-    char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
-    uint64_t size; /* bytes */
-};
-
 struct vm_file {
     char name[NAME_LENGTH_MAX + 1];
     char former_name[NAME_LENGTH_MAX + 1]; /* "" if there is none */
     char *image;
     bool is_stopped;
     unsigned disk_count;
-    struct vm_file_disk disks[SECOND_DISK_COUNT_MAX];
+    struct vm_spec_disk disks[SECOND_DISK_COUNT_MAX];
     size_t option_count;
-    struct {
-        const struct option_spec *spec;
-        char *value; /* NULL for a switch */
-    } options[OPTION_COUNT_MAX];
+    struct given_option options[OPTION_COUNT_MAX];
+    char *values[OPTION_COUNT_MAX]; /* what the options point to */
+
+    /* Set by vm_file_resolve(). The source lacks its key, which only a launch needs. */
+    struct launch_source source;
+    struct launch_input input;
 };
 void vm_file_free(struct vm_file *file);
 DEFINE_OWN_VALUE(vm_file, vm_file_free)
@@ -39,6 +37,8 @@ DEFINE_OWN_VALUE(vm_file, vm_file_free)
  * ret_error (CONFIG_ERROR_SIZE) holds one line that starts with `path`. */
 WARN_UNUSED enum status vm_file_parse(const char *path, struct view text, struct vm_file *ret_file,
                                       char *ret_error);
+
+enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file);
 
 /* The name of a VM or data disk that both files claim, or NULL. */
 const char *vm_file_conflict(const struct vm_file *one, const struct vm_file *other);

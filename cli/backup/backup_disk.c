@@ -1,11 +1,10 @@
 #include "cli/backup/backup_disk.h"
 
-#include "cli/vm/vm_tpm.h"
-
 #include "lib/base/arithmetic.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
+#include "lib/client/vm/vm_tpm.h"
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store_archive.h"
 #include "lib/image/qcow2_flatten.h"

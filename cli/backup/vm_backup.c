@@ -196,33 +196,7 @@ static enum exit_code vm_export(struct cli *cli)
 
 static enum exit_code vm_import(struct cli *cli)
 {
-    return vm_launch_backup(cli, NULL);
-}
-
-/* A launch has its name from an option. */
-static enum exit_code name_give(struct cli *cli, const char *name)
-{
-    static const struct option_spec spec = NAME_OPTION;
-
-    if (cli->option_count == OPTION_COUNT_MAX) {
-        return report_usage(cli, "more than %d options", OPTION_COUNT_MAX - 1);
-    }
-    cli->options[cli->option_count].spec = &spec;
-    cli->options[cli->option_count++].value = name;
-    return typed_check(cli, "NEW-NAME", TYPED_NAME, name);
-}
-
-/* What the export has left out, the backup does not have. */
-static void leave_out_forget(struct cli *cli)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < cli->option_count; i++) {
-        if (strcmp(cli->options[i].spec->name, "leave-out") != 0) {
-            cli->options[kept++] = cli->options[i];
-        }
-    }
-    cli->option_count = kept;
+    return vm_launch_backup(cli, NULL, argument_at(cli, 0), NULL);
 }
 
 static enum exit_code vm_copy(struct cli *cli)
@@ -232,10 +206,15 @@ static enum exit_code vm_copy(struct cli *cli)
     OWN(vm_backup) struct vm_backup backup = {.settings.policy = lenient};
     const char *name = argument_at(cli, 1), *folder = option_value(cli, "out") ?: name;
 
-    CLI_TRY(name_give(cli, name));
+    struct vm_spec former = {0};
+
+    CLI_TRY(typed_check(cli, "NEW-NAME", TYPED_NAME, name));
     CLI_TRY(backup_open(cli, &backup));
+    former.settings = backup.vm.settings;
+    former.settings.policy = backup.settings.policy;
+    former.machine.options = backup.settings.had_vtpm ? MACHINE_VTPM : 0;
     /* A snapshot may be smaller than the disk is now, and never than its image. */
-    CLI_TRY(vm_launch_foresee(cli, backup.session, &backup.settings,
+    CLI_TRY(vm_launch_foresee(cli, backup.session, name, &former,
                               option_is_set(cli, "snapshot") ? DISK_SECTOR_SIZE
                                                              : backup.vm.status->disk_size));
     CLI_TRY(backup_make(cli, &backup, folder));
@@ -243,10 +222,9 @@ static enum exit_code vm_copy(struct cli *cli)
          "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can continue "
          "from it",
          folder, name);
-    cli->arguments[0] = folder;
-    leave_out_forget(cli);
+
     session_restart_timeout(backup.session);
-    return vm_launch_backup(cli, backup.session);
+    return vm_launch_backup(cli, backup.session, folder, name);
 }
 
 OPTIONS(vm_export_options) = {

@@ -151,10 +151,9 @@ static enum exit_code backup_write(const struct cli *cli, struct rescue *rescue)
     struct image_work work = {.key_file = option_value(cli, "key-file"),
                               .manifest = rescue->vm->request.manifest};
     struct backup_settings settings = {.network_count = 0};
-    bool names_restart;
 
     /* The VM's own policy is in its ticket, which only the lost coordinator could open. */
-    CLI_TRY(policy_read(cli, NULL, &settings.policy, &names_restart));
+    settings.policy.after_ms = POLICY_AFTER_MS_DEFAULT;
     settings.policy.may_restart = true; /* This is the default for a persistent disk. */
     CLI_TRY(image_work_begin(&cli->client, "rescue the VM", option_value(cli, "out"), &work));
     if (rescue_is_protected(cli, rescue)) {

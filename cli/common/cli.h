@@ -29,6 +29,11 @@ struct option_spec {
     const char *help;
 };
 
+struct given_option {
+    const struct option_spec *spec;
+    const char *value; /* NULL for a switch */
+};
+
 struct cli_command {
     const char *noun, *verb; /* verb NULL: the noun alone; "disk list": one of a group */
     const char *arguments;   /* for help, "" where it takes none */
@@ -46,10 +51,7 @@ struct cli {
     const struct cli_command *command;
     size_t argument_count;
     const char *arguments[ARGUMENT_COUNT_MAX];
-    struct {
-        const struct option_spec *spec;
-        const char *value; /* NULL for a switch */
-    } options[OPTION_COUNT_MAX];
+    struct given_option options[OPTION_COUNT_MAX];
     size_t option_count;
 
     /* Settings: option, then environment, then the context's file, then the default. */

@@ -186,9 +186,6 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
 {
     size_t width = 0;
 
-    if (cli->client.subject) {
-        return EXIT_DONE;
-    }
     if (print_structured(cli, object)) {
         return output_end(cli);
     }

@@ -26,8 +26,7 @@ static enum exit_code sets_check(const struct update_job *job, const struct mani
             continue;
         }
         session_restart_timeout(job->session);
-        CLI_TRY(policy_store_download(job->cli, job->session, policy->name, &reference->digest,
-                                      &content));
+        CLI_TRY(policy_store_download(job->session, &reference->digest, NULL, &content));
         *ret_status = reference_set_open(bytes_view(&content), &set, ret_refusal);
         if (*ret_status == STATUS_OK) {
             *ret_status = next_boot_check_set(boot, set, ret_refusal);

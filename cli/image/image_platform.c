@@ -5,13 +5,8 @@
 
 #include <strings.h>
 
-enum exit_code machine_size_read(const struct cli *cli, uint32_t *vcpu_count, uint64_t *memory_size)
+enum exit_code memory_size_read(const struct cli *cli, const char *memory, uint64_t *memory_size)
 {
-    const char *memory = option_value(cli, "memory");
-
-    if (option_count(cli, "vcpu", GUEST_VCPUS_MAX, vcpu_count) != EXIT_DONE) {
-        return EXIT_USAGE;
-    }
     if (memory &&
         (size_parse(memory, memory_size) != STATUS_OK || !guest_size_is_served(1, *memory_size))) {
         return report_usage(cli,
@@ -21,6 +16,12 @@ enum exit_code machine_size_read(const struct cli *cli, uint32_t *vcpu_count, ui
                             size_show(GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT).text);
     }
     return EXIT_DONE;
+}
+
+enum exit_code machine_size_read(const struct cli *cli, uint32_t *vcpu_count, uint64_t *memory_size)
+{
+    CLI_TRY(option_count(cli, "vcpu", GUEST_VCPUS_MAX, vcpu_count));
+    return memory_size_read(cli, option_value(cli, "memory"), memory_size);
 }
 
 static bool firmware_of_word(const char *word, enum guest_firmware *ret_firmware)

@@ -12,4 +12,7 @@ enum exit_code machine_size_read(const struct cli *cli, uint32_t *vcpu_count,
 /* --firmware, --cpu and --machine. */
 enum exit_code platform_options_read(const struct cli *cli, struct guest_platform *ret_platform);
 
+/* Reads the text of --memory. NULL leaves the size as it is. */
+enum exit_code memory_size_read(const struct cli *cli, const char *memory, uint64_t *memory_size);
+
 #endif

@@ -11,6 +11,7 @@
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/base/meter.h"
 #include "lib/perimeter/manifest.h"
 
 #include "proto/policy.pb-c.h"
@@ -21,14 +22,6 @@
 #include <unistd.h>
 
 enum { PIECE_SIZE = 256 * 1024 };
-
-enum exit_code policy_store_list(struct client_session *session, Tccp__AdminResponse **ret_response)
-{
-    Tccp__ReferencesList list = TCCP__REFERENCES_LIST__INIT;
-
-    return session_ask(session, SESSION_READ, "list the reference sets",
-                       ADMIN_REQUEST(references_list, &list), ret_response);
-}
 
 /* How far something has come, for people who look at a terminal. */
 static void progress(const struct cli *cli, const char *path, uint64_t done, uint64_t size)
@@ -213,56 +206,6 @@ static const struct column download_columns[] = {
     {NULL, NULL, 0},
 };
 
-/* The next piece, behind what is there. */
-static enum exit_code piece_get(const struct cli *cli, struct client_session *session,
-                                const struct digest *digest, struct writer *content,
-                                uint64_t *ret_size)
-{
-    Tccp__ReferenceGet get = TCCP__REFERENCE_GET__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-
-    get.digest = protobuf_data(digest_view(digest));
-    get.offset = content->size;
-    CLI_TRY(session_ask(session, SESSION_READ, "read the reference set",
-                        ADMIN_REQUEST(reference_get, &get), &response));
-    if (response->reference_piece->data.len == 0 ||
-        response->reference_piece->size > MANIFEST_REFERENCE_SIZE_MAX) {
-        return report(cli, EXIT_FAILED, "", "the coordinator sent no reference set");
-    }
-    writer_view(content, protobuf_view(response->reference_piece->data));
-    *ret_size = response->reference_piece->size;
-    return EXIT_DONE;
-}
-
-enum exit_code policy_store_download(const struct cli *cli, struct client_session *session,
-                                     const char *name, const struct digest *digest,
-                                     struct bytes *ret_content)
-{
-    OWN(writer) struct writer content = writer_new(MANIFEST_REFERENCE_SIZE_MAX);
-    enum exit_code exit_code = EXIT_DONE;
-    uint64_t size = 1;
-    struct digest seen;
-
-    while (exit_code == EXIT_DONE && content.size < size) {
-        exit_code = piece_get(cli, session, digest, &content, &size);
-        if (content.status != STATUS_OK) {
-            return report_status(cli, "read the reference set", content.status);
-        }
-        if (exit_code == EXIT_DONE && content.size <= size) {
-            progress(cli, name, content.size, size);
-        }
-    }
-    CLI_TRY(exit_code);
-    seen = sha256((struct view){content.data, content.size});
-    if (!digest_equal(&seen, digest)) {
-        return report(cli, EXIT_UNTRUSTED, "",
-                      "the coordinator sent data that does not match this digest");
-    }
-    return writer_take(&content, ret_content) == STATUS_OK
-               ? EXIT_DONE
-               : report_status(cli, "read the reference set", STATUS_NO_MEMORY);
-}
-
 enum exit_code policy_download(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -270,6 +213,7 @@ enum exit_code policy_download(struct cli *cli)
     OWN(bytes) struct bytes content = {0};
     const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
     struct digest digest;
+    struct meter meter;
 
     if (!out) {
         return report_usage(cli, "--out is missing: the file to write the set to");
@@ -278,7 +222,8 @@ enum exit_code policy_download(struct cli *cli)
         return report_usage(cli, "not a digest: 64 hexadecimal digits");
     }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(policy_store_download(cli, session, name, &digest, &content));
+    CLI_TRY(policy_store_download(session, &digest, meter_begin(&cli->client, &meter), &content));
+    meter_end(&meter);
     CLI_TRY(file_store_message(&cli->client, out, &tccp__reference_set__descriptor,
                                bytes_view(&content)));
     value_set_hex(object, "digest", digest_view(&digest));

@@ -173,11 +173,11 @@ static const struct setter {
 };
 
 /* Of the file, or of the options where that is NULL. NULL: there are no more. */
-static const char *text_at(const struct cli *cli, const struct config_file *file,
+static const char *text_at(const struct spec_text *given, const struct config_file *file,
                            const struct setter *setter, size_t index)
 {
     if (!file) {
-        return option_value_at(cli, setter->name, index);
+        return spec_text_at(given, setter->name, index);
     }
     if (setter->is_list) {
         return index < config_list_size(file, setter->name)
@@ -187,7 +187,7 @@ static const char *text_at(const struct cli *cli, const struct config_file *file
     return index == 0 && config_has(file, setter->name) ? config_string(file, setter->name) : NULL;
 }
 
-static enum exit_code values_set(const struct cli *cli, const struct config_file *file,
+static enum exit_code values_set(const struct spec_text *given, const struct config_file *file,
                                  struct launch_policy *policy)
 {
     char error[CONFIG_ERROR_SIZE];
@@ -195,21 +195,21 @@ static enum exit_code values_set(const struct cli *cli, const struct config_file
     const char *text;
 
     for (const struct setter *setter = setters; setter < setters + ARRAY_SIZE(setters); setter++) {
-        for (size_t i = 0; (text = text_at(cli, file, setter, i)); i++) {
+        for (size_t i = 0; (text = text_at(given, file, setter, i)); i++) {
             if (setter->set(policy, text, &refusal) == STATUS_OK) {
                 continue;
             }
             if (!file) {
-                return report_usage(cli, "%s %s", setter->subject, refusal.detail);
+                return report_usage(given->cli, "%s %s", setter->subject, refusal.detail);
             }
             (void)!config_error(file, setter->name, error, "%s", refusal.detail);
-            return report_usage(cli, "%s", error);
+            return report_usage(given->cli, "%s", error);
         }
     }
     return EXIT_DONE;
 }
 
-static enum exit_code file_read(const struct cli *cli, const char *path,
+static enum exit_code file_read(const struct spec_text *given, const char *path,
                                 struct launch_policy *policy, bool *ret_names_restart)
 {
     OWN(config_file) struct config_file *file = NULL;
@@ -218,14 +218,14 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     enum status status = config_file_read(path, keys, ARRAY_SIZE(keys), &file, error);
 
     if (status != STATUS_OK) {
-        return report(cli, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED, "",
+        return report(given->cli, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED, "",
                       "cannot read the policy: %s", error);
     }
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         says_something |= config_has(file, keys[i].name);
     }
     if (!says_something) {
-        note(cli, "warning: the policy %s has no settings", path);
+        client_warn(&given->cli->client, "policy-empty", "the policy %s has no settings", path);
     }
     policy->may_migrate = config_flag(file, "may-migrate");
     policy->may_restart = config_flag(file, "may-restart");
@@ -237,83 +237,95 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     }
     policy->health.forbids_tracing = config_flag(file, "forbid-tracing");
     policy->health.counts_unknown = config_flag(file, "unknown-is-bad");
-    return values_set(cli, file, policy);
+    return values_set(given, file, policy);
 }
 
 /* These settings qualify rules and tokens, so inherited ones end together with those. */
-static void unused_settings_reset(const struct cli *cli, struct health_policy *health)
+static void unused_settings_reset(const struct spec_text *given, struct health_policy *health)
 {
     if (health->rule_count > 0) {
         return;
     }
-    if (!health->token_needs && !option_is_set(cli, "attest-every")) {
+    if (!health->token_needs && !spec_text_has(given, "attest-every")) {
         health->period_s = 0;
     }
-    health->counts_unknown = option_is_set(cli, "unknown-is-bad");
+    health->counts_unknown = spec_text_has(given, "unknown-is-bad");
 }
 
-static enum exit_code combination_check(const struct cli *cli, const struct launch_policy *policy)
+static enum exit_code combination_check(const struct spec_text *given,
+                                        const struct launch_policy *policy)
 {
     const struct health_policy *health = &policy->health;
 
     if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
-        return report_usage(cli, "on-quarantine migrate needs may-migrate");
+        return report_usage(given->cli, "on-quarantine migrate needs may-migrate");
     }
     if (launch_policy_contradiction(policy)) {
-        return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(policy));
+        return report_usage(given->cli, "on-unhealthy: %s", launch_policy_contradiction(policy));
     }
     if (health->rule_count == 0 && health->period_s && !health->token_needs) {
-        return report_usage(cli, "attest-every needs tokens or a rule of on-unhealthy; "
-                                 "`tccpctl vm attest --every` watches a VM without them");
+        return report_usage(given->cli, "attest-every needs tokens or a rule of on-unhealthy; "
+                                        "`tccpctl vm attest --every` watches a VM without them");
     }
     if (health->rule_count == 0 && health->counts_unknown) {
-        return report_usage(cli, "unknown-is-bad needs a rule of on-unhealthy");
+        return report_usage(given->cli, "unknown-is-bad needs a rule of on-unhealthy");
     }
     if (health->token_needs && health->period_s > HEALTH_TOKEN_PERIOD_MAX_S) {
-        note(cli, "warning: despite attest-every, the properties of tokens are checked every %dm",
-             HEALTH_TOKEN_PERIOD_MAX_S / 60);
+        client_warn(&given->cli->client, "period-shortened",
+                    "despite attest-every, the properties of tokens are checked every %dm",
+                    HEALTH_TOKEN_PERIOD_MAX_S / 60);
     }
     return EXIT_DONE;
 }
 
-enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,
+enum exit_code policy_read(const struct spec_text *given, const struct launch_policy *former,
                            struct launch_policy *ret_policy, bool *ret_names_restart)
 {
     struct launch_policy policy = {.after_ms = POLICY_AFTER_MS_DEFAULT};
-    const char *path = option_value(cli, "policy");
-    const bool restarts = option_is_set(cli, "may-restart");
-    const bool stays_down = option_is_set(cli, "no-restart");
+    const char *path = spec_text_value(given, "policy");
+    const bool restarts = spec_text_has(given, "may-restart");
+    const bool stays_down = spec_text_has(given, "no-restart");
     bool file_names_restart = false;
 
     /* A copy keeps this protection under a new policy, unless that says otherwise. */
     policy.needs_host_profile = former && launch_policy_needs_closed_hosts(former);
     if (path) {
-        CLI_TRY(file_read(cli, path, &policy, &file_names_restart));
+        CLI_TRY(file_read(given, path, &policy, &file_names_restart));
     }
     if (former && !path) {
         policy = *former;
         /* It was said of a disk that lasts. */
-        file_names_restart = !option_is_set(cli, "ephemeral");
+        file_names_restart = !spec_text_has(given, "ephemeral");
     }
     if (restarts && stays_down) {
-        return report_usage(cli, "--may-restart and --no-restart exclude each other");
+        return report_usage(given->cli, "--may-restart and --no-restart exclude each other");
     }
-    CLI_TRY(values_set(cli, NULL, &policy));
-    policy.may_migrate |= option_is_set(cli, "may-migrate");
+    CLI_TRY(values_set(given, NULL, &policy));
+    policy.may_migrate |= spec_text_has(given, "may-migrate");
     policy.may_restart = restarts || (policy.may_restart && !stays_down);
-    policy.may_revert |= option_is_set(cli, "may-revert");
-    policy.may_suspend |= option_is_set(cli, "may-suspend");
-    if (policy.needs_host_profile || option_is_set(cli, "needs-host-profile")) {
+    policy.may_revert |= spec_text_has(given, "may-revert");
+    policy.may_suspend |= spec_text_has(given, "may-suspend");
+    if (policy.needs_host_profile || spec_text_has(given, "needs-host-profile")) {
         policy.needs_host_profile = false; /* The ticket carries the trait instead (ADR 73). */
         policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
     }
-    policy.health.forbids_tracing |= option_is_set(cli, "forbid-tracing");
-    policy.health.counts_unknown |= option_is_set(cli, "unknown-is-bad");
+    policy.health.forbids_tracing |= spec_text_has(given, "forbid-tracing");
+    policy.health.counts_unknown |= spec_text_has(given, "unknown-is-bad");
     if (former && !path) {
-        unused_settings_reset(cli, &policy.health);
+        unused_settings_reset(given, &policy.health);
     }
-    CLI_TRY(combination_check(cli, &policy));
+    CLI_TRY(combination_check(given, &policy));
     *ret_policy = policy;
     *ret_names_restart = restarts || stays_down || file_names_restart;
     return EXIT_DONE;
+}
+
+bool policy_key_is_list(const char *key)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        if (strcmp(keys[i].name, key) == 0) {
+            return keys[i].type == CONFIG_STRINGS;
+        }
+    }
+    return false;
 }

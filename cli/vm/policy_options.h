@@ -23,7 +23,7 @@
 #ifndef TCCP_CLI_POLICY_OPTIONS_H
 #define TCCP_CLI_POLICY_OPTIONS_H
 
-#include "cli/common/cli.h"
+#include "cli/vm/spec_text.h"
 
 #include "lib/protocol/vm/launch_policy.h"
 
@@ -35,11 +35,56 @@ const char *on_quarantine_name(enum on_quarantine response);
 
 /* former: stands for the file where none is given; may be NULL. *ret_names_restart: may_restart was
  * asked for or switched off, and is not left to the default. */
-enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,
+enum exit_code policy_read(const struct spec_text *given, const struct launch_policy *former,
                            struct launch_policy *ret_policy, bool *ret_names_restart);
 
 /* Adds "key=value,value", or the name of a host's trait. Pure. REFUSAL_MALFORMED, REFUSAL_LIMIT. */
 WARN_UNUSED enum status policy_require(struct launch_policy *policy, const char *text,
                                        struct refusal *ret_refusal);
+
+bool policy_key_is_list(const char *key);
+
+/* clang-format off */
+#define VM_POLICY_OPTIONS                                                                          \
+    {"policy", 0, "FILE",                                                                          \
+     "read the VM's policy from this file, whose keys are the options from --require to "          \
+     "--unknown-is-bad"},                                                                          \
+    {"require", 0, "KEY=VALUE,...",                                                                \
+     "use only nodes whose attribute KEY has one of these values, or that have the trait "         \
+     "secure-boot, hardware-tpm, memory-isolation or host-profile; repeatable"},                   \
+    {"on-lost-lease", 0, "ACTION",                                                                 \
+     "pause or stop the VM when its node loses its lease (default: pause)"},                       \
+    {"on-quarantine", 0, "ACTION",                                                                 \
+     "fence, pause, stop or migrate the VM when its node is quarantined (default: fence, "         \
+     "which acts as for a lost lease)"},                                                           \
+    {"after", 0, "DURATION",                                                                       \
+     "how long after the loss of the lease to act, up to 7d (default: 5m)"},                       \
+    {"may-migrate", 0, NULL, "allow migration to another node"},                                   \
+    {"max-pause", 0, "DURATION",                                                                   \
+     "the longest pause that a migration may plan for a busy guest, from 50ms to 1m "              \
+     "(default: 2s)"},                                                                             \
+    {"may-restart", 0, NULL,                                                                       \
+     "restart the VM when QEMU crashes or its node is lost (default with a persistent disk)"},     \
+    {"no-restart", 0, NULL, "leave a lost VM down until an owner starts it"},                      \
+    {"may-suspend", 0, NULL, "let a drain, a host shutdown or an operator suspend the VM"},        \
+    {"may-revert", 0, NULL,                                                                        \
+     "if a migration loses the new copy of the VM, allow the old copy to resume, although the "    \
+     "disk may have changed since"},                                                               \
+    {"needs-host-profile", 0, NULL,                                                                \
+     "use only closed nodes, and send nothing unless the members are closed too"},                 \
+    {"on-unhealthy", 0, "RULE",                                                                    \
+     "respond to an unhealthy verdict: PROPERTY=notify, migrate, suspend or terminate; append "    \
+     ":N to respond after N such verdicts in a row; repeatable"},                                  \
+    {"tokens", 0, "PROPERTY,...",                                                                  \
+     "let the guest get signed tokens while these properties and startup-integrity are "           \
+     "healthy; none turns tokens off"},                                                            \
+    {"attest-every", 0, "DURATION",                                                                \
+     "how often to check the properties of --on-unhealthy and --tokens (default: 1m)"},                 \
+    {"cpu-share", 0, "PERCENT",                                                                    \
+     "the share below which cpu-availability is unhealthy (default: 50)"},                         \
+    {"forbid-tracing", 0, NULL,                                                                    \
+     "treat tracers in the guest's kernel as a failure of runtime-integrity"},                     \
+    {"unknown-is-bad", 0, NULL, "let --on-unhealthy treat the verdict unknown as unhealthy"}
+/* clang-format on */
 
 #endif

@@ -168,6 +168,7 @@ static enum exit_code unset_apply(const struct cli *cli, struct launch_policy *p
 enum exit_code policy_settings_edit(const struct cli *cli, bool is_persistent,
                                     struct launch_policy *policy)
 {
+    const struct spec_text given = spec_text_of_options(cli);
     struct launch_policy base = *policy;
     bool has_old_flag, names_restart;
 
@@ -177,7 +178,7 @@ enum exit_code policy_settings_edit(const struct cli *cli, bool is_persistent,
     }
     /* policy_read() would turn this flag of earlier releases into the trait (ADR 73). */
     has_old_flag = TAKE(base.needs_host_profile);
-    CLI_TRY(policy_read(cli, &base, policy, &names_restart));
+    CLI_TRY(policy_read(&given, &base, policy, &names_restart));
     policy->needs_host_profile = has_old_flag;
     if (!names_restart) {
         policy->may_restart = is_persistent;

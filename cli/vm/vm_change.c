@@ -5,7 +5,7 @@
 #include "cli/disk/disk_deletion.h"
 #include "cli/image/image_platform.h"
 #include "cli/ssh/vm_ssh.h"
-#include "cli/vm/guest_options.h"
+#include "cli/vm/spec_reader.h"
 
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/snapshot.h"

@@ -3,167 +3,15 @@
 
 #include "cli/commands.h"
 #include "cli/common/vm_command.h"
-#include "cli/vm/guest_options.h"
 #include "cli/vm/policy_settings.h"
-#include "cli/vm/vm_launch.h"
+#include "cli/vm/spec_reader.h"
 
-#include "lib/base/arithmetic.h"
-#include "lib/client/vm/policy_memory.h"
+#include "lib/client/base/launch_record.h"
+#include "lib/client/launch/policy_update.h"
 #include "lib/client/vm/vm_hints.h"
-#include "lib/client/vm/vm_proof.h"
-#include "lib/client/vm/vm_state.h"
-#include "lib/protocol/token/token_claims.h"
-#include "lib/protocol/vm/boot_data.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-static const char what[] = "change the VM";
-
-/* --- checks --- */
-
-static bool is_second_owner(const struct owned_vm *vm)
-{
-    return !view_equal(bytes_view(&vm->request.guest->owners[0].key), private_key_spki(vm->owner));
-}
-
-static bool has_user_data(const struct owned_vm *vm)
-{
-    OWN(bytes) struct bytes plaintext = {0};
-    struct boot_data data;
-    bool has_some;
-
-    if (vm_box_open(vm->secret.key, BOX_BOOT_DATA, &vm->id,
-                    bytes_view(&vm->request.guest->boot_data), &plaintext) != STATUS_OK) {
-        return false;
-    }
-    has_some =
-        boot_data_parse(bytes_view(&plaintext), &data) == STATUS_OK && data.user_data.size > 0;
-    secret_wipe(plaintext.data, plaintext.size);
-    return has_some;
-}
-
-static enum exit_code coordinator_check(const struct cli *cli, const struct owned_vm *vm)
-{
-    const struct refusal refusal =
-        refusal_make(REFUSAL_LEVEL, "the member that answered runs an earlier release");
-
-    return vm->has_policy ? EXIT_DONE : report_refusal(cli, "read the VM's policy", &refusal);
-}
-
-static enum exit_code settings_check(const struct cli *cli, const struct owned_vm *vm,
-                                     const struct vm_settings *wanted)
-{
-    const char *lacking = launch_policy_beyond_format(&wanted->policy, vm->status->guest_version);
-    struct refusal refusal;
-
-    CLI_TRY(coordinator_check(cli, vm));
-    if (vm_settings_check_step(&vm->settings, wanted, is_second_owner(vm), &refusal) != STATUS_OK) {
-        return report_refusal_with(cli, what, &refusal,
-                                   refusal.code == REFUSAL_NOT_AUTHORIZED
-                                       ? "ask the owner who launched it"
-                                       : refusal_hint(refusal.code));
-    }
-    if (lacking) {
-        refusal = refusal_make(REFUSAL_POLICY_CHANGE, "the VM's format is too old for %s", lacking);
-        return report_refusal(cli, what, &refusal);
-    }
-    if (wanted->policy.health.token_needs && !token_name_is_valid(wanted->name)) {
-        return report_usage(
-            cli, "a VM with tokens needs a name without '@', which a SPIFFE id cannot hold");
-    }
-    if (!vm_settings_same_networks(&vm->settings, wanted) && vm->request.guest->disk_lasts &&
-        has_user_data(vm) && !cli->assume_yes) {
-        return report(cli, EXIT_FAILED, "pass --yes if the user data is safe to run twice",
-                      "new networks make cloud-init run the user data of %s again", vm->name);
-    }
-    return EXIT_DONE;
-}
-
-/* Unlike at a launch this is no error, because an owner may have added a profile since. */
-static void profile_warn(const struct cli *cli, const struct owned_vm *vm,
-                         const struct vm_settings *wanted)
-{
-    if (health_policy_period_s(&wanted->policy.health, PROPERTY_RUNTIME) > 0 &&
-        health_policy_period_s(&vm->settings.policy.health, PROPERTY_RUNTIME) == 0 &&
-        digest_is_zero(&vm->request.manifest.kernel_profile)) {
-        note(cli, "warning: the image has no kernel profile, so runtime-integrity is unknown "
-                  "unless `tccpctl vm profile` adds one");
-    }
-}
-
-enum exit_code vm_policy_check(const struct cli *cli, const struct owned_vm *vm,
-                               const struct vm_settings *wanted)
-{
-    CLI_TRY(settings_check(cli, vm, wanted));
-    profile_warn(cli, vm, wanted);
-    return EXIT_DONE;
-}
-
-/* --- the change --- */
-
-/* The default hint of this code is about launches. */
-static enum exit_code refusal_show(const struct cli *cli, const struct refusal *refusal)
-{
-    return refusal->code == REFUSAL_NO_PLACEMENT
-               ? report_refusal_with(cli, what, refusal,
-                                     "ask the operator to upgrade the node while the VM is "
-                                     "stopped, and repeat the command")
-               : report_refusal(cli, what, refusal);
-}
-
-static enum exit_code change_send(const struct cli *cli, struct client_session *session,
-                                  const struct owned_vm *vm, const struct vm_settings *wanted,
-                                  uint64_t number, struct policy_change *ret_change)
-{
-    const struct signer signer = signer_of_key(vm->owner);
-    const struct policy_step step = {.perimeter_id = vm->scope.perimeter_id,
-                                     .vm = vm->id,
-                                     .previous = &vm->change,
-                                     .from = &vm->settings,
-                                     .to = wanted,
-                                     .number = number,
-                                     .by_second_owner = is_second_owner(vm)};
-    const enum status status = policy_change_make(&step, &signer, ret_change);
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmPolicySet request = TCCP__VM_POLICY_SET__INIT;
-    enum exit_code exit_code;
-
-    if (status != STATUS_OK) {
-        return report_status(cli, "sign the policy change", status);
-    }
-    request.vm = protobuf_data(digest_view(&vm->id));
-    request.change = protobuf_data(bytes_view(&ret_change->bytes));
-    session_keep_refusals(session, true);
-    exit_code = session_ask(session, SESSION_CHANGE, what, ADMIN_REQUEST(vm_policy_set, &request),
-                            &response);
-    session_keep_refusals(session, false);
-    if (session_refusal(session) != REFUSAL_NONE) {
-        return refusal_show(cli, session_refusal_said(session));
-    }
-    if (exit_code == EXIT_DONE && !policy_memory_raise(session, ret_change)) {
-        note(cli, "warning: the change could not be stored in tccpctl's state directory, so this "
-                  "machine cannot detect a return to the earlier policy");
-    }
-    return exit_code;
-}
-
-static uint64_t highest_number(const struct owned_vm *vm)
-{
-    return max_u64(vm->change.version.number, vm->status->forgotten_policy_number);
-}
-
-enum exit_code vm_policy_change(const struct cli *cli, struct client_session *session,
-                                const struct owned_vm *vm, const struct vm_settings *wanted)
-{
-    OWN(policy_change) struct policy_change change = {0};
-
-    CLI_TRY(settings_check(cli, vm, wanted));
-    return change_send(cli, session, vm, wanted, highest_number(vm) + 1, &change);
-}
-
-/* --- the commands --- */
 
 static void settings_describe(const struct vm_settings *settings, struct value *object,
                               struct column ret_policy_columns[POLICY_SETTING_COUNT])
@@ -202,8 +50,9 @@ void vm_settings_note_changes(const struct cli *cli, const struct vm_settings *f
     }
     if (from->policy.health.token_needs && to->policy.health.token_needs &&
         strcmp(from->name, to->name) != 0) {
-        note(cli, "warning: a new name changes the subject of the VM's tokens, so update the "
-                  "services that accept them");
+        client_warn(&cli->client, "token-subject-changed",
+                    "a new name changes the subject of the VM's tokens, so update the "
+                    "services that accept them");
     }
 }
 
@@ -236,13 +85,14 @@ static enum exit_code vm_policy_show(struct cli *cli)
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
-    CLI_TRY(coordinator_check(cli, &vm));
+    CLI_TRY(owned_vm_require_policy(&cli->client, &vm));
     return settings_show(cli, &vm.settings, &vm.change, object);
 }
 
 static enum exit_code options_apply(const struct cli *cli, const struct owned_vm *vm,
                                     struct vm_settings *settings)
 {
+    const struct spec_text given = spec_text_of_options(cli);
     const char *name = option_value(cli, "name");
 
     if (name) {
@@ -252,48 +102,8 @@ static enum exit_code options_apply(const struct cli *cli, const struct owned_vm
         }
         (void)snprintf(settings->name, sizeof settings->name, "%s", name);
     }
-    CLI_TRY(network_options_apply(cli, settings->networks, &settings->network_count));
+    CLI_TRY(networks_read(&given, settings));
     return policy_settings_edit(cli, vm->request.guest->disk_lasts, &settings->policy);
-}
-
-/* The settings that the options apply to: those of the latest change that either side has. */
-struct edit_base {
-    struct vm_settings settings;
-    uint64_t number;
-    bool is_forgotten; /* The coordinator needs a new change, even if no setting differs. */
-};
-
-static enum exit_code base_find(const struct cli *cli, const struct client_session *session,
-                                const struct owned_vm *vm, struct edit_base *ret_base)
-{
-    OWN(policy_change) struct policy_change known = {0};
-    struct refusal refusal;
-
-    *ret_base = (struct edit_base){vm->settings, highest_number(vm),
-                                   vm->status->forgotten_policy_number > 0};
-    if (policy_memory_load(session, &vm->id, &known, &refusal) != STATUS_OK) {
-        return report_refusal(cli, what, &refusal);
-    }
-    if (vm->status->forgotten_policy_number > known.version.number && !cli->assume_yes) {
-        return report(cli, EXIT_FAILED,
-                      "repeat the command on the machine that made that change, or pass --yes to "
-                      "start from the earlier settings",
-                      "neither the coordinator nor this machine has policy change %" PRIu64
-                      " of %s",
-                      vm->status->forgotten_policy_number, vm->name);
-    }
-    if (policy_version_check(&vm->change.version, &known.version, NULL) == STATUS_OK) {
-        return EXIT_DONE;
-    }
-    note(cli, "the coordinator lacks policy change %" PRIu64 ", so its settings are signed again",
-         known.version.number);
-    *ret_base =
-        (struct edit_base){known.settings, max_u64(ret_base->number, known.version.number), true};
-    if (is_second_owner(vm)) {
-        memcpy(ret_base->settings.name, vm->settings.name, sizeof vm->settings.name);
-        ret_base->settings.policy.health.token_needs = vm->settings.policy.health.token_needs;
-    }
-    return EXIT_DONE;
 }
 
 static enum exit_code vm_policy_set(struct cli *cli)
@@ -302,29 +112,30 @@ static enum exit_code vm_policy_set(struct cli *cli)
     OWN(owned_vm) struct owned_vm vm = {.accepts_outdated = true};
     OWN(policy_change) struct policy_change change = {0};
     OWN(value) struct value *object = value_object();
-    struct edit_base base;
-    struct vm_settings *wanted = &base.settings;
+    struct policy_update update = {.may_rerun_user_data = cli->assume_yes,
+                                   .accepts_lost_change = cli->assume_yes};
+    struct vm_settings *wanted = &update.settings;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
-    CLI_TRY(coordinator_check(cli, &vm));
-    CLI_TRY(base_find(cli, session, &vm, &base));
+    CLI_TRY(policy_update_begin(session, &vm, &update));
     CLI_TRY(options_apply(cli, &vm, wanted));
-    if (!base.is_forgotten && vm_settings_equal(&vm.settings, wanted)) {
+    if (!update.is_forgotten && vm_settings_equal(&vm.settings, wanted)) {
         return unchanged_show(cli, "%s has these settings already", vm.name);
     }
-    CLI_TRY(vm_policy_check(cli, &vm, wanted));
+    CLI_TRY(policy_update_check(&cli->client, &vm, &update));
     if (!vm_is_in(vm.status, WIRE_VM_STOPPED) || vm_is_saved(vm.status)) {
         return report(cli, exit_code_of(REFUSAL_WRONG_STATE),
-                      vm_hint_to_stop(vm.status, vm_argument(cli).text).text, "cannot %s: it is %s",
-                      what, vm_is_saved(vm.status) ? "suspended" : vm.status->state);
+                      vm_hint_to_stop(vm.status, vm_argument(cli).text).text,
+                      "cannot change the VM: it is %s",
+                      vm_is_saved(vm.status) ? "suspended" : vm.status->state);
     }
-    CLI_TRY(change_send(cli, session, &vm, wanted, base.number + 1, &change));
+    CLI_TRY(policy_update_send(session, &vm, &update, &change));
     value_set_bool(object, "changed", true);
     CLI_TRY(settings_show(cli, wanted, &change, object));
     vm_settings_note_changes(cli, &vm.settings, wanted);
     note(cli, "the policy applies from the next start: `tccpctl vm start %s --wait`",
-         is_second_owner(&vm) ? vm_argument(cli).text : wanted->name);
+         owned_vm_is_shared(&vm) ? vm_argument(cli).text : wanted->name);
     return EXIT_DONE;
 }
 

@@ -1,6 +1,4 @@
 /* `vm tpm`, and what other commands have to say about a vTPM (docs/guide/vtpm.md). */
-#include "cli/vm/vm_tpm.h"
-
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
@@ -14,31 +12,6 @@
 #include "lib/crypto/x509.h"
 #include "lib/perimeter/cluster_trust.h"
 #include "lib/protocol/vm/vtpm.h"
-
-enum { VTPM_LEVEL = 7 };
-
-enum exit_code vm_tpm_option_read(const struct cli *cli, bool had_vtpm, bool *ret_wants_vtpm)
-{
-    if (option_is_set(cli, "vtpm") && option_is_set(cli, "no-vtpm")) {
-        return report_usage(cli, "--vtpm and --no-vtpm exclude each other");
-    }
-    *ret_wants_vtpm = option_is_set(cli, "vtpm") || (had_vtpm && !option_is_set(cli, "no-vtpm"));
-    return EXIT_DONE;
-}
-
-enum exit_code vm_tpm_launch_check(const struct cli *cli, struct client_session *session,
-                                   bool has_persistent_disk)
-{
-    if (!has_persistent_disk) {
-        return report_usage(cli, "a vTPM keeps its state on a persistent disk: %s, or %s",
-                            option_is_set(cli, "ephemeral") ? "leave out --ephemeral"
-                                                            : "pass --disk-size",
-                            option_is_set(cli, "vtpm") ? "leave out --vtpm" : "pass --no-vtpm");
-    }
-    /* Older members would ignore the field, and launch the VM without a TPM. */
-    return session_require_level(session, "launch the VM", VTPM_LEVEL, "a vTPM needs",
-                                 "ask the operator to upgrade the perimeter");
-}
 
 static enum exit_code vm_tpm_ca(struct cli *cli)
 {

@@ -33,6 +33,14 @@ lib_client_libclient_a_SOURCES = \
 	%D%/image/image_unpack.c %D%/image/image_unpack.h \
 	%D%/image/image_work.c %D%/image/image_work.h \
 	%D%/image/store_client.c %D%/image/store_client.h \
+	%D%/launch/host_choice.c %D%/launch/host_choice.h \
+	%D%/launch/launch.c %D%/launch/launch.h \
+	%D%/launch/launch_compat.c %D%/launch/launch_compat.h \
+	%D%/launch/launch_hosts.c %D%/launch/launch_hosts.h \
+	%D%/launch/launch_job.c %D%/launch/launch_job.h \
+	%D%/launch/launch_repeat.c %D%/launch/launch_repeat.h \
+	%D%/launch/launch_seal.c %D%/launch/launch_seal.h \
+	%D%/launch/policy_update.c %D%/launch/policy_update.h \
 	%D%/session/progress.c %D%/session/progress.h \
 	%D%/session/rollback_memory.c %D%/session/rollback_memory.h \
 	%D%/session/session.c %D%/session/session.h \

@@ -13,7 +13,7 @@ fof(nodes, axiom, (
     & node(pk(own_key), closed, home, revoked) )).
 fof(accepts, axiom, ![Value]: (accepts(Value, Value) & accepts(any, Value))).
 
-% --- The customer (cli/vm/vm_launch.c) ---
+% --- The customer (lib/client/launch/launch.c) ---
 
 % The protected VM is vm(pk(customer), nonce, image). A request names the image and the second owner.
 fof(launch, axiom, (

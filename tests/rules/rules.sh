@@ -91,7 +91,7 @@ LAUNCHER_OWN_FORBIDDEN='secret_.* EVP_.*'
 FORMAT_EDGES='lib/protocol/types/guest_format.h lib/protocol/vm/guest_machine.c lib/protocol/order/launch_order.
 tcd/core/codec/ tcd/admin/launch_version.c nodeagent/launcher/firmware.c nodeagent/launcher/message.c
 lib/protocol/vm/guest_setup.c lib/protocol/vm/vm_spec_forms.c lib/protocol/disk/backup_settings.c
-nodeagent/qemu/launcher_ cli/vm/vm_launch.c lib/protocol/vm/guest_machine_manifest.c'
+nodeagent/qemu/launcher_ lib/client/launch/launch_compat.c lib/protocol/vm/guest_machine_manifest.c'
 
 # What each program has to define for the C library.
 DEFINED_BY_EVERY_PROGRAM='main argp_program_version'

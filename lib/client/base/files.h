@@ -47,4 +47,13 @@ void path_beside(const char *path, const char *name, size_t size, char *ret_path
 /* For reading; -1 with errno. A pipe or a device of that name holds nobody up. Reports nothing. */
 int file_open_regular(const char *path);
 
+/* For OWN(wiped_bytes): what may hold secrets, but is too large for a struct secret. */
+static inline void wiped_bytes_cleanup(struct bytes *bytes)
+{
+    if (bytes->size > 0) {
+        secret_wipe(bytes->data, bytes->size);
+    }
+    bytes_free(bytes);
+}
+
 #endif

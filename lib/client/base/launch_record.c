@@ -2,6 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
+#include "lib/crypto/entropy.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vm_keys.h"
@@ -26,6 +27,7 @@ void launch_record_free(struct launch_record *record)
     bytes_free(&record->later_bundle);
     bytes_free(&record->request);
     bytes_free(&record->key_salt);
+    bytes_free(&record->unsigned_settings);
     bytes_free(&record->closed_members);
 }
 
@@ -53,6 +55,7 @@ enum status launch_record_build(const struct launch_record *record, struct bytes
     message.request = protobuf_data(bytes_view(&record->request));
     message.key_salt = protobuf_data(bytes_view(&record->key_salt));
     message.closed_members = protobuf_data(bytes_view(&record->closed_members));
+    message.unsigned_settings = protobuf_data(bytes_view(&record->unsigned_settings));
     return protobuf_pack(&message.base, LAUNCH_RECORD_SIZE_MAX, ret_bytes);
 }
 
@@ -78,6 +81,7 @@ enum status launch_record_parse(struct view bytes, struct launch_record *ret_rec
     TRY(bytes_copy(protobuf_view(message->key_salt), &record.key_salt));
     TRY(bytes_copy(protobuf_view(message->closed_members), &record.closed_members));
     TRY(bytes_copy(protobuf_view(message->later_bundle), &record.later_bundle));
+    TRY(bytes_copy(protobuf_view(message->unsigned_settings), &record.unsigned_settings));
     record.later_at_s = message->later_at_s;
     record.sealed_at_s = message->sealed_at_s;
     record.generation = message->generation;
@@ -145,6 +149,26 @@ bool launch_record_disk_lasts(const struct launch_record *record)
 
     return launch_request_parse(bytes_view(&record->request), &request, &refusal) == STATUS_OK &&
            request.guest && request.guest->disk_lasts;
+}
+
+/* Earlier clients refuse a record with a field that they do not know. So a record with default
+ * settings has no new field, and this beginning of its salt tells it from one of theirs. */
+static const uint8_t complete_mark[] = {'s', 'p', 'e', 'c'};
+
+enum status launch_record_draw_salt(struct launch_record *record)
+{
+    uint8_t salt[VM_KEY_SALT_SIZE];
+
+    entropy_fill(salt, sizeof salt);
+    memcpy(salt, complete_mark, sizeof complete_mark);
+    return bytes_copy(VIEW_OF_ARRAY(salt), &record->key_salt);
+}
+
+bool launch_record_is_complete(const struct launch_record *record)
+{
+    /* A VM of the first format has no salt, and none of these settings. */
+    return record->key_salt.size == 0 ||
+           memcmp(record->key_salt.data, complete_mark, sizeof complete_mark) == 0;
 }
 
 enum exit_code launch_record_load(const struct client_context *client, const char *path,

@@ -19,8 +19,9 @@ struct launch_record {
     struct digest vm;
     uint8_t nonce[VM_NONCE_SIZE];
     struct bytes cust_sign, image_manifest, bundle, request;
-    struct bytes key_salt;       /* see vm_key_derive() */
-    struct bytes closed_members; /* the signed statement, if the VM requires the host profile */
+    struct bytes key_salt;          /* see vm_key_derive() */
+    struct bytes closed_members;    /* the signed statement, if the VM requires the host profile */
+    struct bytes unsigned_settings; /* see vm_spec_to_record() */
     uint64_t sealed_at_s;
     /* After a rotation, proofs are verified under this bundle, which was in force at this time. */
     struct bytes later_bundle;
@@ -51,6 +52,11 @@ uint64_t launch_record_proof_epoch(const struct launch_record *record,
 
 /* What its request asks for. False also where it has none that can be read. Pure. */
 bool launch_record_disk_lasts(const struct launch_record *record);
+
+/* Draws the salt of a record that holds all of its VM's settings. */
+WARN_UNUSED enum status launch_record_draw_salt(struct launch_record *record);
+/* False for a record of release 0.3 or earlier, which lacks what was sent beside the request. */
+bool launch_record_is_complete(const struct launch_record *record);
 
 /* Files. Failures are reported. */
 enum exit_code launch_record_load(const struct client_context *client, const char *path,

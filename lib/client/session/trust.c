@@ -48,3 +48,63 @@ enum exit_code session_verify_bundle(const struct client_session *session, const
     CLIENT_TRY(remember_load(session_context(session), session_anchor(session), &expectation));
     return bundle_accept(session_context(session), what, bytes, &expectation, ret_bundle);
 }
+
+enum exit_code policy_store_list(struct client_session *session, Tccp__AdminResponse **ret_response)
+{
+    Tccp__ReferencesList list = TCCP__REFERENCES_LIST__INIT;
+
+    return session_ask(session, SESSION_READ, "list the reference sets",
+                       ADMIN_REQUEST(references_list, &list), ret_response);
+}
+
+/* The next piece, behind what is there. */
+static enum exit_code piece_get(struct client_session *session, const struct digest *digest,
+                                struct writer *content, uint64_t *ret_size)
+{
+    Tccp__ReferenceGet get = TCCP__REFERENCE_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    get.digest = protobuf_data(digest_view(digest));
+    get.offset = content->size;
+    CLIENT_TRY(session_ask(session, SESSION_READ, "read the reference set",
+                           ADMIN_REQUEST(reference_get, &get), &response));
+    if (response->reference_piece->data.len == 0 ||
+        response->reference_piece->size > MANIFEST_REFERENCE_SIZE_MAX) {
+        return client_fail(session_context(session), EXIT_FAILED, "",
+                           "the coordinator sent no reference set");
+    }
+    writer_view(content, protobuf_view(response->reference_piece->data));
+    *ret_size = response->reference_piece->size;
+    return EXIT_DONE;
+}
+
+enum exit_code policy_store_download(struct client_session *session, const struct digest *digest,
+                                     const struct image_progress *progress,
+                                     struct bytes *ret_content)
+{
+    OWN(writer) struct writer content = writer_new(MANIFEST_REFERENCE_SIZE_MAX);
+    enum exit_code exit_code = EXIT_DONE;
+    uint64_t size = 1;
+    struct digest seen;
+
+    while (exit_code == EXIT_DONE && content.size < size) {
+        exit_code = piece_get(session, digest, &content, &size);
+        if (content.status != STATUS_OK) {
+            return client_fail_status(session_context(session), "read the reference set",
+                                      content.status);
+        }
+        if (exit_code == EXIT_DONE) {
+            image_progress_tell(progress, content.size, size);
+        }
+    }
+    CLIENT_TRY(exit_code);
+    seen = sha256((struct view){content.data, content.size});
+    if (!digest_equal(&seen, digest)) {
+        return client_fail(session_context(session), EXIT_UNTRUSTED, "",
+                           "the coordinator sent data that does not match this digest");
+    }
+    return writer_take(&content, ret_content) == STATUS_OK
+               ? EXIT_DONE
+               : client_fail_status(session_context(session), "read the reference set",
+                                    STATUS_NO_MEMORY);
+}

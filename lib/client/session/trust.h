@@ -7,6 +7,7 @@
 #define TCCP_CLIENT_TRUST_H
 
 #include "lib/client/session/session.h"
+#include "lib/image/image_progress.h"
 
 /* Fetches the bundle in force, without verifying it. */
 enum exit_code bundle_ask(struct client_session *session, struct bytes *ret_bytes);
@@ -20,5 +21,13 @@ enum exit_code bundle_accept(const struct client_context *client, const char *wh
 /* The same with the trust anchor of a session over the network. */
 enum exit_code session_verify_bundle(const struct client_session *session, const char *what,
                                      struct view bytes, struct bundle **ret_bundle);
+
+/* The reference sets that the coordinator has or that the manifest names (ReferencesReply). */
+enum exit_code policy_store_list(struct client_session *session,
+                                 Tccp__AdminResponse **ret_response);
+/* Reads a set and checks its digest. `progress` may be NULL. */
+enum exit_code policy_store_download(struct client_session *session, const struct digest *digest,
+                                     const struct image_progress *progress,
+                                     struct bytes *ret_content);
 
 #endif

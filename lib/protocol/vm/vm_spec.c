@@ -16,6 +16,7 @@ const struct vm_field vm_fields[] = {
      /* There is nothing to tell, because both commands demand a new name. */
      NOT_IN_BACKUPS(NULL)},
     {"network", "NETWORK", "add a NIC on this network; repeatable up to 8 times",
+     .off_key = "no-network", .off_help = "give the VM no NIC, even if the exported VM had one",
      .type = VM_FIELD_NETWORKS, .json_key = "networks", .format = FEATURE_SETUP,
      .is_repeatable = true},
     {"allow", "RULES", "the inbound firewall rules, as for `vm allow` (default: tcp/22)",

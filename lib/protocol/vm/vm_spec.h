@@ -59,7 +59,7 @@ struct vm_field {
     const char *key;      /* the option without its dashes, and the key in a `vm apply` file */
     const char *argument; /* for help; NULL for a switch */
     const char *help;     /* NULL if it is not an option of `vm launch` */
-    /* For VM_FIELD_OPTION: the switch with which an import or a copy leaves it out. */
+    /* The switch with which an import or a copy leaves it out, or NULL. */
     const char *off_key, *off_help;
     const char *json_key; /* in `vm get`; NULL if it is not shown there */
     const char *column;   /* For VM_FIELD_OPTION: its heading there. */

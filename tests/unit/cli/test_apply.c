@@ -1,7 +1,7 @@
 /* The pure parts of `vm apply`: its file reader, and its planner against a model of a VM. */
 #include "cli/apply/apply_survey.h"
 #include "cli/commands.h"
-#include "cli/vm/vm_launch.h"
+#include "cli/vm/policy_options.h"
 
 #include "tests/support/base/test.h"
 
@@ -96,12 +96,19 @@ static bool is_policy_option(const char *name)
     return false;
 }
 
-/* A new option is a key at once, but a change of it goes unnoticed until apply_survey.c knows it.
- */
+static bool is_in_table(const char *name)
+{
+    const struct vm_field *field = vm_fields;
+
+    while (field->key && strcmp(field->key, name) != 0) {
+        field++;
+    }
+    return field->key != NULL;
+}
+
+/* A new option is a key at once, but only the rows of the table are compared. */
 TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 {
-    static const char compared[] = " name network allow ssh-key user-data hostname second-key "
-                                   "memory vcpu disk-size ephemeral vtpm ";
     static const char launch_only[] = " again dry-run key-file leave-out location node validity "
                                       "allow-ordinary-hosts ";
 
@@ -110,7 +117,7 @@ TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
         char word[64];
 
         (void)snprintf(word, sizeof word, " %s ", spec->name);
-        if (!is_policy_option(spec->name) && !strstr(compared, word) &&
+        if (!is_policy_option(spec->name) && !is_in_table(spec->name) &&
             !strstr(launch_only, word)) {
             fail_msg("vm apply does not compare --%s", spec->name);
         }

@@ -1,8 +1,8 @@
 /* What a customer says of a VM, and keeps of its launch. */
 #include "cli/common/vm_command.h"
-#include "cli/vm/host_choice.h"
 #include "cli/vm/policy_options.h"
 #include "lib/client/base/launch_record.h"
+#include "lib/client/launch/host_choice.h"
 
 #include "lib/base/protobuf.h"
 

@@ -302,6 +302,7 @@ static int restart_of(const char *file_text, const char *option)
     struct launch_policy policy;
     struct run run;
     char path[128];
+    struct spec_text given;
     bool is_named;
     FILE *file;
 
@@ -312,7 +313,8 @@ static int restart_of(const char *file_text, const char *option)
     run_new(&run, world, "");
     run_set(&run, "policy", path);
     run_set(&run, option, NULL);
-    assert_int_equal(policy_read(&run.cli, NULL, &policy, &is_named), EXIT_DONE);
+    given = spec_text_of_options(&run.cli);
+    assert_int_equal(policy_read(&given, NULL, &policy, &is_named), EXIT_DONE);
     return is_named ? policy.may_restart : -1;
 }
 

@@ -1,4 +1,4 @@
-#include "cli/vm/host_choice.h"
+#include "lib/client/launch/host_choice.h"
 
 #include <stddef.h>
 

@@ -6,8 +6,8 @@
  * - Nothing that the coordinator sends or withholds lifts the requirement of an image or a context.
  * - Without any sign of closed hosts, a launch is neither changed nor commented on.
  */
-#ifndef TCCP_CLI_HOST_CHOICE_H
-#define TCCP_CLI_HOST_CHOICE_H
+#ifndef TCCP_CLIENT_HOST_CHOICE_H
+#define TCCP_CLIENT_HOST_CHOICE_H
 
 #include "lib/client/image/image_protection.h"
 

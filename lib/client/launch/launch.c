@@ -1,0 +1,187 @@
+#include "lib/client/launch/launch.h"
+
+#include "lib/client/base/files.h"
+#include "lib/client/image/image_delivery.h"
+#include "lib/client/launch/launch_compat.h"
+#include "lib/client/launch/launch_hosts.h"
+#include "lib/client/launch/launch_repeat.h"
+#include "lib/client/launch/launch_seal.h"
+#include "lib/client/vm/vm_wait.h"
+
+#include <unistd.h>
+
+static enum exit_code name_check(struct client_session *session, const char *name)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const struct digest customer = session_caller(session);
+    struct refusal refusal;
+
+    CLIENT_TRY(vms_ask_about(session, name, false, &response));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = response->vms->vms[i];
+
+        /* An operator sees everybody's. */
+        if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, WIRE_VM_DELETED) &&
+            view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
+            refusal = refusal_make(REFUSAL_ALREADY_EXISTS, "a VM %s", name);
+            return client_refuse(session_context(session), "launch the VM", &refusal);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code begin(struct client_session *session, struct launch_job *launch,
+                            bool is_dry_run)
+{
+    const struct private_key *key = session_identity(session)->key;
+    OWN(public_key) struct public_key *cust_sign = NULL;
+
+    launch->session = session;
+    if (!key) {
+        return client_fail_usage(launch->client, "a VM is launched by a customer: give a member's "
+                                                 "address with --addr, not its local socket");
+    }
+    if (private_key_public(key, &cust_sign) != STATUS_OK) {
+        return client_fail_status(launch->client, "use the identity's key", STATUS_CRYPTO);
+    }
+    CLIENT_TRY(launch_compat_check(launch));
+    CLIENT_TRY(launch_hosts_verify(launch));
+    if (view_equal(launch->request->spec.second_key, public_key_spki(cust_sign))) {
+        return client_fail_usage(launch->client, "--second-key is your own key: name another one");
+    }
+    CLIENT_TRY(image_folder_check_signature(launch->client, &launch->source->image,
+                                            &launch->bundle->root.id, cust_sign));
+    return launch_hosts_announce(launch, is_dry_run);
+}
+
+static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
+{
+    if (launch->request->is_repeat) {
+        return EXIT_DONE;
+    }
+    if (!is_dry_run && file_exists(launch->record_path)) {
+        CLIENT_TRY(launch_record_retire(launch));
+    }
+    /* The name comes first, so that nobody waits for an upload in vain. */
+    CLIENT_TRY(name_check(launch->session, launch->spec.settings.name));
+    if (!launch->request->location) {
+        CLIENT_TRY(image_delivery_arrange(launch->session, &launch->source->image, &launch->spec,
+                                          is_dry_run, launch->location));
+    }
+    return launch_seal(launch);
+}
+
+/* A refusal is not reported, but left in *refusal. */
+static enum exit_code request_send(struct launch_job *launch, struct refusal *refusal,
+                                   Tccp__AdminResponse **ret_response)
+{
+    OWN(launch_message) struct launch_message message = {0};
+    enum exit_code exit_code;
+    bool kept_refusals;
+
+    refusal->code = REFUSAL_NONE;
+    CLIENT_TRY(launch_message_make(launch, &message));
+    if (!launch->request->is_repeat) {
+        CLIENT_TRY(launch_record_store(launch->client, launch->record_path, true, &launch->record));
+    }
+    kept_refusals = session_keep_refusals(launch->session, true);
+    exit_code = session_ask(launch->session, SESSION_CHANGE, "launch the VM",
+                            ADMIN_REQUEST(vm_launch, &message.body), ret_response);
+    session_keep_refusals(launch->session, kept_refusals);
+    if (exit_code != EXIT_DONE && session_refusal(launch->session) != REFUSAL_NONE) {
+        *refusal = *session_refusal_said(launch->session);
+        if (!launch->request->is_repeat) {
+            (void)unlink(launch->record_path);
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code request_submit(struct launch_job *launch, Tccp__AdminResponse **ret_response)
+{
+    struct refusal refusal;
+    enum exit_code exit_code = request_send(launch, &refusal, ret_response);
+
+    if (refusal.code != REFUSAL_NONE) {
+        CLIENT_TRY(launch_compat_fall_back(launch, refusal));
+        CLIENT_TRY(launch_seal(launch));
+        exit_code = request_send(launch, &refusal, ret_response);
+    }
+    return refusal.code == REFUSAL_NONE ? exit_code
+                                        : client_refuse(launch->client, "launch the VM", &refusal);
+}
+
+/* Nobody finds out at the first stop that the disk is not what the default promises. */
+static void disk_warn(const struct launch_job *launch)
+{
+    const char *cause = "the image's disk is not in the directory, so its size is not known";
+
+    if (launch->request->spec.is_ephemeral || !launch->spec.is_ephemeral) {
+        return;
+    }
+    if (launch->request->is_repeat) {
+        cause = "the original launch requested it that way";
+    } else if (launch->has_first_format) {
+        cause = "that needs members and nodes of this release";
+    }
+    client_alert(launch->client, "disk-not-persistent",
+                 "the disk of %s is NOT persistent, and what it writes is lost at each stop: %s",
+                 launch->record.name, cause);
+}
+
+enum exit_code launch_perform(struct client_session *session, struct launch_job *launch)
+{
+    const struct launch_source *source = launch->source;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLIENT_TRY(begin(session, launch, false));
+    /* This outlasts a failure, which the operator can cause in the hope of a careless retry. */
+    if (launch_policy_needs_closed_hosts(&launch->spec.settings.policy)) {
+        image_protection_store(launch->client, &source->image, source->key_file,
+                               secret_view(&source->key));
+    }
+    CLIENT_TRY(request_make(launch, false));
+    CLIENT_TRY(request_submit(launch, &response));
+    launch->audit_leaf = response->done->leaf_index;
+    launch->revision = response->done->revision;
+    launch_compat_warn(launch, response->done->guest_version);
+    disk_warn(launch);
+    return EXIT_DONE;
+}
+
+enum exit_code launch_prove(struct launch_job *launch, struct verified_proof *ret_proof)
+{
+    OWN(bytes) struct bytes proof = {0};
+    enum profile_demand demand = PROFILE_OPTIONAL;
+
+    if (launch->host_facts.wish == WISH_CLOSED) {
+        demand = PROFILE_BY_REQUEST;
+    } else if (launch->host_facts.context_demands && launch->host_facts.wish != WISH_ORDINARY) {
+        demand = PROFILE_BY_CONTEXT;
+    }
+    vm_wait_patiently(launch->session);
+    CLIENT_TRY(proof_ask(launch->session, &launch->record, true, &proof));
+    return proof_accept(launch->session, launch->record_path, &launch->record,
+                        secret_view(&launch->key), bytes_view(&proof), demand, ret_proof);
+}
+
+enum exit_code launch_try(struct client_session *session, struct launch_job *launch,
+                          Tccp__AdminResponse **ret_response)
+{
+    OWN(launch_message) struct launch_message message = {0};
+
+    CLIENT_TRY(begin(session, launch, true));
+    CLIENT_TRY(request_make(launch, true));
+    CLIENT_TRY(launch_message_make(launch, &message));
+    return session_ask(session, SESSION_READ, "try the launch",
+                       ADMIN_REQUEST(vm_launch_check, &message.body), ret_response);
+}
+
+enum exit_code launch_foresee(struct client_session *session, struct launch_job *launch)
+{
+    launch->session = session;
+    CLIENT_TRY(launch_job_resolve(launch));
+    CLIENT_TRY(launch_compat_check(launch));
+    CLIENT_TRY(launch_hosts_verify(launch));
+    return name_check(session, launch->spec.settings.name);
+}

@@ -1,0 +1,78 @@
+/*
+ * Prepares a launch without the coordinator. launch.h carries it out.
+ *
+ * Invariants:
+ * - Whatever a launch sends comes from the job's specification.
+ * - A repeated launch has the specification of its record. The caller is warned of each setting
+ *   that it names in vain, and of a record that may lack some.
+ */
+#ifndef TCCP_CLIENT_LAUNCH_JOB_H
+#define TCCP_CLIENT_LAUNCH_JOB_H
+
+#include "lib/client/base/launch_record.h"
+#include "lib/client/image/image_folder.h"
+#include "lib/client/launch/host_choice.h"
+#include "lib/client/session/session.h"
+#include "lib/protocol/vm/vm_spec.h"
+
+/* An image or a backup, with its key. */
+struct launch_source {
+    struct image_folder image;
+    struct secret key;
+    const char *key_file; /* NULL: vm.key in the image's directory */
+    enum image_protection protection;
+    uint64_t disk_size; /* bytes; 0 if the disk is not in the directory */
+    bool is_backup;
+    struct vm_spec spec; /* what a VM inherits from it */
+};
+void launch_source_free(struct launch_source *source);
+DEFINE_OWN_VALUE(launch_source, launch_source_free)
+
+/* *source starts with only key_file and is_backup, and must be freed in either case. */
+enum exit_code launch_source_open(const struct client_context *client, const char *directory,
+                                  struct launch_source *source);
+
+struct vm_launch_request {
+    struct vm_spec spec;   /* that of the source, with the caller's changes */
+    uint32_t named_fields; /* a bit for each row of vm_fields[] that the caller has set */
+    bool names_restart;    /* Otherwise a VM may restart if its disk is persistent. */
+    bool allows_ordinary_hosts;
+    bool context_needs_host_profile;
+    bool is_repeat;       /* Sends the launch that is recorded under the VM's name. */
+    bool is_declared;     /* The caller compares the VM of this name with a file afterwards. */
+    const char *node;     /* NULL: the coordinator chooses */
+    const char *location; /* a URL or an absolute path; NULL: the image store or the directory */
+    uint64_t validity_s;  /* of the ticket; 0: a day */
+};
+_Static_assert(VM_FIELD_COUNT_MAX <= 32, "named_fields has a bit for each row");
+
+struct launch_job {
+    /* The caller sets these three, which must outlive the job. */
+    const struct client_context *client;
+    const struct launch_source *source;
+    const struct vm_launch_request *request;
+
+    /* The result of a launch. */
+    char record_path[IMAGE_PATH_SIZE];
+    struct launch_record record;
+    struct secret key; /* K_VM */
+    uint64_t audit_leaf, revision;
+
+    struct vm_spec spec;
+    struct launch_request recorded; /* of a repeated launch; `spec` points into it */
+    char location[REQUEST_LOCATION_LENGTH_MAX + 1];
+    bool has_first_format;
+    struct launch_facts host_facts;
+    enum host_choice hosts;
+    struct client_session *session;
+    struct bundle *bundle;
+};
+void launch_job_free(struct launch_job *launch);
+DEFINE_OWN_VALUE(launch_job, launch_job_free)
+
+/* Checks the request against the source's files, and loads the record of a repeated launch. */
+enum exit_code launch_job_prepare(struct launch_job *launch);
+/* Only the checks that need no files, for a backup that does not exist yet. */
+enum exit_code launch_job_resolve(struct launch_job *launch);
+
+#endif

@@ -1,0 +1,143 @@
+#include "lib/client/launch/launch_repeat.h"
+
+#include "lib/client/base/files.h"
+#include "lib/client/vm/vm_find.h"
+#include "lib/client/vm/vm_proof.h"
+#include "lib/protocol/vm/vm_keys.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+/* For so long, a request that got no answer may be about to be carried out. */
+enum { IN_FLIGHT_S = 600 };
+
+static void ignored_warn(const struct launch_job *launch, const char *option)
+{
+    client_alert(launch->client, "setting-ignored",
+                 "--again repeats the recorded launch, so --%s is ignored", option);
+}
+
+static void differences_warn(const struct launch_job *launch)
+{
+    const struct vm_launch_request *request = launch->request;
+    OWN(wiped_bytes) struct bytes boot_data = {0};
+    struct vm_spec recorded = launch->spec;
+
+    /* Boot data that does not open counts as different. The coordinator judges the request. */
+    if (launch->recorded.guest) {
+        (void)!vm_spec_open_boot_data(&recorded, launch->recorded.guest, secret_view(&launch->key),
+                                      &launch->record.vm, &boot_data);
+    }
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (!(request->named_fields >> (field - vm_fields) & 1)) {
+            continue;
+        }
+        if (field->type == VM_FIELD_POLICY) {
+            client_alert(launch->client, "setting-ignored",
+                         "--again repeats the recorded policy, so policy options are ignored");
+        } else if (!vm_field_equal(field, &request->spec, &recorded)) {
+            const bool is_off = field->off_key && !vm_field_is_set(field, &request->spec);
+
+            ignored_warn(launch, is_off                          ? field->off_key
+                                 : field->type == VM_FIELD_DISKS ? "leave-out"
+                                                                 : field->key);
+        }
+    }
+    if (request->location && strcmp(launch->location, launch->recorded.image_location) != 0) {
+        ignored_warn(launch, "location");
+    }
+    if (request->validity_s) {
+        ignored_warn(launch, "validity");
+    }
+}
+
+/* As in the release that wrote the record, the caller supplies what is sent beside the request. */
+static void old_record_complete(struct launch_job *launch)
+{
+    const struct vm_spec *given = &launch->request->spec;
+
+    launch->spec.machine = given->machine;
+    launch->spec.machine.options &= MACHINE_VTPM;
+    launch->spec.disk_count = given->disk_count;
+    memcpy(launch->spec.disks, given->disks, sizeof given->disks);
+    client_alert(launch->client, "record-incomplete",
+                 "%s is from an earlier release, which did not record --memory, --vcpu, --vtpm and "
+                 "--leave-out. They apply only if you repeat them",
+                 launch->record_path);
+}
+
+enum exit_code launch_repeat_load(struct launch_job *launch)
+{
+    struct launch_record *record = &launch->record;
+    struct refusal refusal;
+
+    CLIENT_TRY(launch_record_load(launch->client, launch->record_path, record));
+    if (launch_request_parse(bytes_view(&record->request), &launch->recorded, &refusal) !=
+            STATUS_OK ||
+        vm_spec_of_record(&launch->recorded, bytes_view(&record->unsigned_settings),
+                          &launch->spec) != STATUS_OK) {
+        return client_fail(launch->client, EXIT_FAILED, "launch a new VM under another --name",
+                           "the request in %s is damaged", launch->record_path);
+    }
+    if (vm_key_derive(secret_view(&launch->source->key), bytes_view(&record->key_salt),
+                      &launch->key) != STATUS_OK) {
+        return client_fail_status(launch->client, "derive the VM's key", STATUS_NO_MEMORY);
+    }
+    launch->has_first_format = !launch->recorded.guest;
+    if (!launch_record_is_complete(record)) {
+        old_record_complete(launch);
+    }
+    differences_warn(launch);
+    return EXIT_DONE;
+}
+
+/* "DIR/web.launch" becomes "DIR/web.0123456789abcdef.launch". */
+static enum exit_code file_retire(const struct client_context *client, const char *record_path,
+                                  const char *suffix, const struct launch_record *record)
+{
+    char path[IMAGE_PATH_SIZE], retired[IMAGE_PATH_SIZE], tail[64];
+
+    CLIENT_TRY(proof_path(client, record_path, suffix, sizeof path, path));
+    (void)snprintf(tail, sizeof tail, ".%s%s", hex_short(digest_view(&record->vm)).text, suffix);
+    CLIENT_TRY(proof_path(client, record_path, tail, sizeof retired, retired));
+    if (rename(path, retired) == 0) {
+        client_note(client, "the earlier VM %s is gone or renamed; its file is now %s",
+                    record->name, retired);
+    } else if (errno != ENOENT) {
+        return client_fail_errno(client, "rename", path);
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code launch_record_retire(const struct launch_job *launch)
+{
+    const char *path = launch->record_path;
+    OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    bool is_gone;
+
+    CLIENT_TRY(launch_record_load(launch->client, path, &record));
+    CLIENT_TRY(vms_ask_about(launch->session, hex_digest(&record.vm).text, false, &response));
+    /* Another customer's VM is not listed, whether it exists or not. `vm apply` need not wait
+     * for a request in flight: only one can get the name, and it compares that VM with its file. */
+    is_gone = (launch->request->is_declared || record.sealed_at_s + IN_FLIGHT_S < now_s()) &&
+              view_equal(bytes_view(&record.cust_sign),
+                         private_key_spki(session_identity(launch->session)->key));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = response->vms->vms[i];
+
+        if (view_equal(protobuf_view(vm->vm), digest_view(&record.vm))) {
+            is_gone = vm_is_in(vm, WIRE_VM_DELETED) || strcmp(vm->name, record.name) != 0;
+        }
+    }
+    if (!is_gone) {
+        return client_fail(
+            launch->client, EXIT_FAILED,
+            "--again repeats that launch if it got no answer; a new VM needs another "
+            "--name",
+            "%s was launched from here before: %s exists", record.name, path);
+    }
+    CLIENT_TRY(file_retire(launch->client, path, LAUNCH_PROOF_SUFFIX, &record));
+    return file_retire(launch->client, path, LAUNCH_RECORD_SUFFIX, &record);
+}

@@ -1,0 +1,40 @@
+/*
+ * Changes a stopped VM's policy, networks and name (ADR 169).
+ *
+ * Invariants:
+ * - An update starts from the latest change that the coordinator or this machine has, and gets a
+ *   higher number than either has seen.
+ * - A change that the coordinator has accepted is remembered, or the caller is warned.
+ */
+#ifndef TCCP_CLIENT_POLICY_UPDATE_H
+#define TCCP_CLIENT_POLICY_UPDATE_H
+
+#include "lib/client/vm/vm_owner.h"
+
+struct policy_update {
+    bool may_rerun_user_data; /* New networks make cloud-init do that. */
+    bool accepts_lost_change; /* Starts from earlier settings if nobody has the latest. */
+
+    struct vm_settings settings; /* The caller edits them after policy_update_begin(). */
+    uint64_t number;             /* the highest so far */
+    bool is_forgotten; /* The coordinator needs a new change, even if no setting differs. */
+};
+
+/* Whether the caller is the VM's second owner. */
+bool owned_vm_is_shared(const struct owned_vm *vm);
+/* Fails if the member that answered is too old to report the policy. */
+enum exit_code owned_vm_require_policy(const struct client_context *client,
+                                       const struct owned_vm *vm);
+
+/* Fills in the second part of *update. */
+enum exit_code policy_update_begin(const struct client_session *session, const struct owned_vm *vm,
+                                   struct policy_update *update);
+/* Reports why the caller cannot make the change even once the VM is stopped, and warns of settings
+ * that would have no effect. */
+enum exit_code policy_update_check(const struct client_context *client, const struct owned_vm *vm,
+                                   const struct policy_update *update);
+/* Signs and sends the change. *change starts as zeroes, and must be freed in either case. */
+enum exit_code policy_update_send(struct client_session *session, const struct owned_vm *vm,
+                                  const struct policy_update *update, struct policy_change *change);
+
+#endif
