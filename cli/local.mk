@@ -15,12 +15,7 @@ cli_libcli_a_SOURCES = \
 	%D%/audit/audit_show.c %D%/audit/audit_show.h \
 	%D%/audit/audit_source.c %D%/audit/audit_source.h \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
-	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
-	%D%/backup/backup_source.c %D%/backup/backup_source.h \
-	%D%/backup/export_copy.c %D%/backup/export_copy.h \
-	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
 	%D%/backup/vm_backup.c \
-	%D%/backup/vm_rescue.c %D%/backup/vm_rescue.h \
 	%D%/cluster/cluster.c \
 	%D%/cluster/cluster_backup.c %D%/cluster/cluster_backup.h \
 	%D%/cluster/events.c \
@@ -89,7 +84,6 @@ cli_libcli_a_SOURCES = \
 	%D%/image/image.c %D%/image/image.h \
 	%D%/image/image_platform.c %D%/image/image_platform.h \
 	%D%/image/image_store.c \
-	%D%/image/image_users.c %D%/image/image_users.h \
 	%D%/net/network.c \
 	%D%/node/node.c %D%/node/node.h \
 	%D%/node/node_drain.c %D%/node/node_drain.h \

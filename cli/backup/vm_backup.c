@@ -1,172 +1,99 @@
-/* `vm export`, `vm import` and `vm copy` (docs/guide/backups.md). A backup is a sealed image. */
-#include "cli/backup/backup_disk.h"
-#include "cli/backup/vm_rescue.h"
+/* `vm export`, `vm import`, `vm copy` and `vm rescue` (docs/guide/backups.md). */
 #include "cli/commands.h"
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
+#include "cli/common/passphrase.h"
+#include "cli/common/settings.h"
 #include "cli/disk/disk_options.h"
 #include "cli/vm/vm_launch.h"
 
+#include "lib/client/backup/backup.h"
 #include "lib/client/disk/disk_find.h"
-#include "lib/client/image/backup_gap.h"
-#include "lib/client/image/image_protection.h"
 
-#include <string.h>
-
-static const char what[] = "export the VM";
-
-struct vm_backup {
+struct export_command {
     struct client_session *session;
-    struct owned_vm vm;
-    struct backup_sources sources;
-    struct backup_settings settings;
-    struct digest perimeter_id; /* for which it is signed */
-    struct value *made;         /* once it is */
+    struct export_request request;
+    const char *left_out[OPTION_COUNT_MAX];
+    struct digest perimeter_id;
+    struct backup_export *backup;
+    struct backup_result result;
 };
 
-static void vm_backup_free(struct vm_backup *backup)
+static void export_command_cleanup(struct export_command *command)
 {
-    value_free(backup->made);
-    backup_sources_free(&backup->sources);
-    owned_vm_free(&backup->vm);
-    if (backup->session) {
-        client_session_close(backup->session);
-    }
-}
-DEFINE_OWN_VALUE(vm_backup, vm_backup_free)
-
-/* --- making one --- */
-
-/* Members of earlier releases report the policy only later, with the files. */
-static enum exit_code settings_take(const struct cli *cli, struct vm_backup *backup)
-{
-    const struct vm_settings *current = &backup->vm.settings;
-    struct backup_settings *settings = &backup->settings;
-    struct refusal refusal;
-
-    if (backup->vm.has_policy) {
-        settings->policy = current->policy;
-    }
-    settings->had_vtpm = backup->vm.status->vtpm;
-    settings->network_count = current->network_count;
-    memcpy(settings->networks, current->networks, sizeof settings->networks);
-    return current->network_count == 0 || firewall_parse(backup->vm.status->allow,
-                                                         &settings->firewall, &refusal) == STATUS_OK
-               ? EXIT_DONE
-               : report_refusal(cli, "read the VM's firewall", &refusal);
+    backup_export_cleanup(&command->backup);
+    client_session_cleanup(&command->session);
 }
 
-static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backup)
+static enum exit_code export_open(const struct cli *cli, struct export_command *command)
 {
-    const char *snapshot = option_value(cli, "snapshot");
+    struct export_request *request = &command->request;
     const char *other = option_value(cli, "for-perimeter");
 
-    if (other && perimeter_id_parse(other, &backup->perimeter_id) != STATUS_OK) {
+    request->word = argument_at(cli, 0);
+    request->key_file = option_value(cli, "key-file");
+    request->snapshot = option_value(cli, "snapshot");
+    request->from = option_value(cli, "from");
+    request->image = option_value(cli, "image");
+    request->perimeter_id = other ? &command->perimeter_id : NULL;
+    request->left_out = command->left_out;
+    request->left_out_count = option_values(cli, "leave-out", command->left_out);
+    if (other && perimeter_id_parse(other, &command->perimeter_id) != STATUS_OK) {
         return report_usage(cli, "--for-perimeter needs an id: tccp1- and 52 letters and digits");
     }
-    if (snapshot) {
-        CLI_TRY(typed_check(cli, "--snapshot", TYPED_NAME, snapshot));
+    if (request->snapshot) {
+        CLI_TRY(typed_check(cli, "--snapshot", TYPED_NAME, request->snapshot));
     }
-    CLI_TRY(cli_session_open(cli, false, &backup->session));
-    CLI_TRY(vm_owner_open(backup->session, argument_at(cli, 0), &backup->vm));
-    if (!other) {
-        backup->perimeter_id = session_trust(backup->session)->root.id;
-    }
-    CLI_TRY(vm_lasting_check(&cli->client, what, backup->vm.status));
-    CLI_TRY(backup_sources_open(cli, backup->session, &backup->vm, &backup->sources));
-    return settings_take(cli, backup);
+    CLI_TRY(cli_session_open(cli, false, &command->session));
+    return backup_export_open(command->session, request, &command->backup);
 }
 
-static struct value *backup_gap_value(const Tccp__VmStatus *vm, const struct image_work *work)
+static enum exit_code export_write(struct export_command *command)
 {
-    struct value *list = value_list();
+    OWN(interruptions) const sigset_t before = interruptions_hold();
 
-    for (size_t i = 0; i < vm->n_second_disks; i++) {
-        if (!image_manifest_disk(&work->manifest, vm->second_disks[i]->name)) {
-            value_add(list, value_string(vm->second_disks[i]->name));
-        }
-    }
-    return list;
+    return backup_export_write(command->backup, &command->result);
 }
 
-static struct value *backup_value(const struct cli *cli, const struct vm_backup *backup,
-                                  const struct export_copy *copy, const struct image_work *work)
+static struct value *result_value(const struct backup_result *result)
 {
-    struct value *object = value_object(), *second_disks = value_list();
-    uint64_t file_size = work->manifest.disk.size;
+    struct value *object = value_object(), *data_disks = value_list();
 
-    for (unsigned i = 0; i < work->manifest.second_disk_count; i++) {
-        value_add(second_disks, value_string(work->manifest.second_disks[i].name));
-        file_size += work->manifest.second_disks[i].blob.size;
+    for (unsigned i = 0; i < result->manifest.second_disk_count; i++) {
+        value_add(data_disks, value_string(result->manifest.second_disks[i].name));
     }
-    value_set_string(object, "folder", work->out);
-    value_set_hex(object, "image", digest_view(&work->image));
-    value_set_string(object, "name", backup->vm.name);
-    value_set_hex(object, "vm", digest_view(&backup->vm.id));
-    value_set_string(object, "snapshot", option_value(cli, "snapshot"));
-    value_set_time(object, "taken_at", copy->taken_at_s);
-    value_set_number(object, "file_size", file_size);
-    value_set_string(object, "key_file", work->key_path);
-    value_set(object, "second_disks", second_disks);
-    value_set(object, "left_out", backup_gap_value(backup->vm.status, work));
-    value_set_bool(object, "vtpm_left_out", backup->settings.had_vtpm);
+    value_set_string(object, "folder", result->directory);
+    value_set_hex(object, "image", digest_view(&result->image));
+    value_set_string(object, "name", result->name);
+    value_set_hex(object, "vm", digest_view(&result->vm));
+    value_set_string(object, "key_file", result->key_path);
+    value_set(object, "second_disks", data_disks);
     return object;
 }
 
-static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
-                                  struct export_copies *copies, struct image_work *work)
+static struct value *export_value(const struct export_command *command)
 {
-    CLI_TRY(backup_sources_fetch(cli, &backup->vm, &backup->sources, work));
-    CLI_TRY(export_copies_begin(cli, backup->session, copies));
-    for (unsigned i = 0; i < copies->count; i++) {
-        CLI_TRY(export_copy_get(cli, backup->session, copies, &copies->at[i]));
-        CLI_TRY(backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work));
+    const struct backup_result *result = &command->result;
+    const struct vm_spec *spec = backup_export_spec(command->backup);
+    struct value *object = result_value(result), *left_out = value_list();
+    uint64_t file_size = result->manifest.disk.size;
+
+    for (unsigned i = 0; i < spec->disk_count; i++) {
+        const struct image_disk *disk = image_manifest_disk(&result->manifest, spec->disks[i].name);
+
+        if (disk) {
+            file_size += disk->blob.size;
+        } else {
+            value_add(left_out, value_string(spec->disks[i].name));
+        }
     }
-    if (!backup->vm.has_policy) {
-        backup->settings.policy = copies->at[0].policy;
-    }
-    return EXIT_DONE;
+    value_set_string(object, "snapshot", command->request.snapshot);
+    value_set_time(object, "taken_at", result->taken_at_s);
+    value_set_number(object, "file_size", file_size);
+    value_set(object, "left_out", left_out);
+    value_set_bool(object, "vtpm_left_out", result->lacks_vtpm_state);
+    return object;
 }
-
-static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, const char *folder,
-                                   struct export_copies *copies)
-{
-    OWN(image_work)
-    struct image_work work = {.key_file = option_value(cli, "key-file"),
-                              .manifest = backup->vm.request.manifest};
-
-    CLI_TRY(image_work_begin(&cli->client, what, folder, &work));
-    if (launch_policy_needs_closed_hosts(&backup->settings.policy)) {
-        image_key_protect(&work.key);
-    }
-    work.manifest.vcpu_count = backup->vm.status->vcpu_count;
-    work.manifest.memory_size = backup->vm.status->memory_size;
-    work.manifest.second_disk_count = 0;
-    CLI_TRY(disks_write(cli, backup, copies, &work));
-    CLI_TRY(image_work_sign(&cli->client, &work, session_identity(backup->session)->key,
-                            &backup->perimeter_id));
-    CLI_TRY(backup_seal_settings(cli, &backup->settings, &work));
-    CLI_TRY(backup_gap_store(&cli->client, backup->vm.status, &work));
-    CLI_TRY(image_work_end(&cli->client, &work));
-    backup->made = backup_value(cli, backup, &copies->at[0], &work);
-    return EXIT_DONE;
-}
-
-static enum exit_code backup_make(struct cli *cli, struct vm_backup *backup, const char *folder)
-{
-    struct export_copies copies = {.count = backup->sources.count};
-    const sigset_t before = interruptions_hold();
-    enum exit_code exit_code;
-
-    for (unsigned i = 0; i < copies.count; i++) {
-        copies.at[i].disk = &backup->sources.at[i].disk;
-    }
-    exit_code = backup_write(cli, backup, folder, &copies);
-    export_copies_end(cli, backup->session, &copies);
-    (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    return exit_code;
-}
-
-/* --- the commands --- */
 
 static enum exit_code vm_export(struct cli *cli)
 {
@@ -183,15 +110,16 @@ static enum exit_code vm_export(struct cli *cli)
         {"LEFT OUT", "left_out", 0},
         {NULL, NULL, 0},
     };
-    OWN(vm_backup) struct vm_backup backup = {0};
-    const char *folder = argument_at(cli, 1);
+    OWN(export_command) struct export_command command = {.request.out = argument_at(cli, 1)};
+    OWN(value) struct value *object = NULL;
 
-    if (!*folder) {
+    if (!*command.request.out) {
         return report_usage(cli, "DIR is empty: is a shell variable unset?");
     }
-    CLI_TRY(backup_open(cli, &backup));
-    CLI_TRY(backup_make(cli, &backup, folder));
-    return output_object(cli, backup.made, columns);
+    CLI_TRY(export_open(cli, &command));
+    CLI_TRY(export_write(&command));
+    object = export_value(&command);
+    return output_object(cli, object, columns);
 }
 
 static enum exit_code vm_import(struct cli *cli)
@@ -201,30 +129,83 @@ static enum exit_code vm_import(struct cli *cli)
 
 static enum exit_code vm_copy(struct cli *cli)
 {
-    /* The options are tried on this if a member of an earlier release reports no policy. */
-    static const struct launch_policy lenient = {.may_migrate = true};
-    OWN(vm_backup) struct vm_backup backup = {.settings.policy = lenient};
-    const char *name = argument_at(cli, 1), *folder = option_value(cli, "out") ?: name;
-
-    struct vm_spec former = {0};
+    const char *name = argument_at(cli, 1), *out = option_value(cli, "out") ?: name;
+    OWN(export_command) struct export_command command = {.request = {.out = out, .is_copy = true}};
+    const struct vm_spec *spec;
 
     CLI_TRY(typed_check(cli, "NEW-NAME", TYPED_NAME, name));
-    CLI_TRY(backup_open(cli, &backup));
-    former.settings = backup.vm.settings;
-    former.settings.policy = backup.settings.policy;
-    former.machine.options = backup.settings.had_vtpm ? MACHINE_VTPM : 0;
+    command.request.copy_is_ephemeral = option_is_set(cli, "ephemeral");
+    for (size_t i = 0; vm_fields[i].key; i++) {
+        command.request.copy_sets[i] = option_is_set(cli, vm_fields[i].key);
+    }
+    CLI_TRY(export_open(cli, &command));
+    spec = backup_export_spec(command.backup);
     /* A snapshot may be smaller than the disk is now, and never than its image. */
-    CLI_TRY(vm_launch_foresee(cli, backup.session, name, &former,
-                              option_is_set(cli, "snapshot") ? DISK_SECTOR_SIZE
-                                                             : backup.vm.status->disk_size));
-    CLI_TRY(backup_make(cli, &backup, folder));
+    CLI_TRY(vm_launch_foresee(cli, command.session, name, spec,
+                              command.request.snapshot ? DISK_SECTOR_SIZE : spec->disk_size));
+    CLI_TRY(export_write(&command));
     note(cli,
          "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can continue "
          "from it",
-         folder, name);
+         out, name);
+    session_restart_timeout(command.session);
+    return vm_launch_backup(cli, command.session, out, name);
+}
 
-    session_restart_timeout(backup.session);
-    return vm_launch_backup(cli, backup.session, folder, name);
+static enum exit_code rescue_and_show(const struct cli *cli, const struct rescue_request *request)
+{
+    static const struct column columns[] = {
+        {"DIRECTORY", "folder", 0},
+        {"IMAGE", "image", 0},
+        {"NAME", "name", 0},
+        {"VM", "vm", 0},
+        {"KEY", "key_file", 0},
+        {"BOOT DISK", "boot_disk", 0},
+        {"DATA DISKS", "second_disks", 0},
+        {NULL, NULL, 0},
+    };
+    OWN(interruptions) const sigset_t before = interruptions_hold();
+    OWN(value) struct value *object = NULL;
+    struct backup_result result;
+
+    CLI_TRY(backup_rescue(&cli->client, request, &result));
+    object = result_value(&result);
+    value_set_string(object, "boot_disk", result.lacks_boot_disk ? "from-image" : "rescued");
+    return output_object(cli, object, columns);
+}
+
+static enum exit_code vm_rescue(struct cli *cli)
+{
+    OWN(private_key) struct private_key *identity = NULL;
+    OWN(public_key) struct public_key *launched_by = NULL;
+    struct rescue_request request = {
+        .disks = cli->arguments,
+        .disk_count = cli->argument_count,
+        .image = option_value(cli, "image") ?: "",
+        .out = option_value(cli, "out") ?: "",
+        .image_key = option_value(cli, "image-key"),
+        .key_file = option_value(cli, "key-file"),
+        .accepts_older = option_is_set(cli, "accept-older"),
+        .needs_host_profile = option_is_set(cli, "needs-host-profile"),
+    };
+
+    if (!*request.image) {
+        return report_usage(cli, "--image is missing: the directory of the VM's image");
+    }
+    if (!*request.out) {
+        return report_usage(cli, "--out is missing: the directory to create for the backup");
+    }
+    if (!setting_identity(cli)) {
+        return report_usage(cli, "--identity is missing: the key that will import the backup");
+    }
+    CLI_TRY(setting_perimeter_id(cli, &request.perimeter_id));
+    CLI_TRY(key_load(cli, setting_identity(cli), &identity));
+    if (option_is_set(cli, "launched-by")) {
+        CLI_TRY(public_key_load(&cli->client, option_value(cli, "launched-by"), &launched_by));
+    }
+    request.identity = identity;
+    request.launched_by = launched_by;
+    return rescue_and_show(cli, &request);
 }
 
 OPTIONS(vm_export_options) = {
@@ -294,8 +275,8 @@ const struct cli_command vm_backup_commands[] = {
      "NAME.launch in the image's directory. The backup is signed by --identity for --perimeter, so "
      "give the ones with which you will run `vm import`.\n"
      "Every block is verified, but nothing proves that the files are the latest. The command exits "
-     "with status 3 if they were changed. The backup does not have the VM's policy, networks or "
-     "firewall rules.\n"
+     "with status 3 if they were changed. The backup does not have the VM's policy, networks, "
+     "firewall rules or added kernel profiles.\n"
      "Local disks of closed nodes cannot be copied. For those, the operator has to recover the "
      "coordinator first.\n"
      "Example:\n"

@@ -4,7 +4,6 @@
 #include "lib/protocol/types/disk_state.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 enum exit_code disk_size_read(const struct cli *cli, const char *what, const char *text,
                               uint64_t *ret_size)
@@ -28,16 +27,4 @@ enum exit_code disk_size_read(const struct cli *cli, const char *what, const cha
     }
     *ret_size = size;
     return EXIT_DONE;
-}
-
-bool disk_is_left_out(const struct cli *cli, const char *name)
-{
-    const char *word;
-
-    for (size_t i = 0; (word = option_value_at(cli, "leave-out", i)); i++) {
-        if (strcmp(word, name) == 0) {
-            return true;
-        }
-    }
-    return false;
 }

@@ -11,7 +11,5 @@ enum exit_code disk_size_read(const struct cli *cli, const char *what, const cha
 /* clang-format off */
 #define LEAVE_OUT_OPTION {"leave-out", 0, "DISK", "skip this data disk; repeatable"}
 /* clang-format on */
-#define LEAVE_OUT_HINT "use --leave-out DISK to continue without a data disk"
-bool disk_is_left_out(const struct cli *cli, const char *name);
 
 #endif

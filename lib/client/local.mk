@@ -4,6 +4,13 @@ LINK_CLIENT = lib/client/libclient.a lib/disk/libdisk.a lib/image/libimage.a lib
 	lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += lib/client/libclient.a
 lib_client_libclient_a_SOURCES = \
+	%D%/backup/backup.h \
+	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
+	%D%/backup/backup_export.c \
+	%D%/backup/backup_rescue.c \
+	%D%/backup/backup_source.c %D%/backup/backup_source.h \
+	%D%/backup/export_copy.c %D%/backup/export_copy.h \
+	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
 	%D%/base/context.c %D%/base/context.h \
 	%D%/base/files.c %D%/base/files.h \
 	%D%/base/identity.c %D%/base/identity.h \
@@ -45,6 +52,8 @@ lib_client_libclient_a_SOURCES = \
 	%D%/session/rollback_memory.c %D%/session/rollback_memory.h \
 	%D%/session/session.c %D%/session/session.h \
 	%D%/session/trust.c %D%/session/trust.h \
+	%D%/store/image_catalog.c %D%/store/image_catalog.h \
+	%D%/store/image_users.c %D%/store/image_users.h \
 	%D%/vm/health_reports.c %D%/vm/health_reports.h \
 	%D%/vm/health_text.c %D%/vm/health_text.h \
 	%D%/vm/listed_disk.c %D%/vm/listed_disk.h \
@@ -59,6 +68,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/vm/vm_profile.c %D%/vm/vm_profile.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_state.c %D%/vm/vm_state.h \
 	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \

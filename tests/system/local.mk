@@ -163,7 +163,7 @@ TESTS += %D%/disks/disks.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/disks/storage_marks.bats
 # Export, import and copy.
-TESTS += %D%/backups/backups.bats
+TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats
 LONG_TESTS += %D%/disks/discard.bats
 # Suspension to disk.
 TESTS += %D%/suspend/suspend.bats

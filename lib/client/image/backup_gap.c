@@ -82,10 +82,3 @@ enum exit_code backup_gap_tell(const struct client_context *client,
                  names.text);
     return EXIT_DONE;
 }
-
-void backup_gap_warn_of_profile(const struct client_context *client)
-{
-    client_alert(client, "no-kernel-profile",
-                 "the image's kernel profile is missing or damaged, and is left out; "
-                 "run `tccpctl vm profile add` after an import");
-}

@@ -18,7 +18,4 @@ enum exit_code backup_gap_store(const struct client_context *client, const Tccp_
 enum exit_code backup_gap_tell(const struct client_context *client,
                                const struct image_folder *backup, struct view image_key);
 
-/* Warns, even with -q, that the backup lacks the image's kernel profile. */
-void backup_gap_warn_of_profile(const struct client_context *client);
-
 #endif

@@ -1,6 +1,4 @@
-#include "cli/backup/rescue_keys.h"
-
-#include "cli/common/passphrase.h"
+#include "lib/client/backup/rescue_keys.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
@@ -18,24 +16,27 @@ void rescued_disk_free(struct rescued_disk *disk)
     owned_vm_free(&disk->vm);
 }
 
-static enum exit_code disk_refuse(const struct cli *cli, const struct rescued_disk *disk,
-                                  struct refusal refusal, const char *hint)
+static enum exit_code disk_refuse(const struct client_context *client,
+                                  const struct rescued_disk *disk, struct refusal refusal,
+                                  const char *hint)
 {
     char what[IMAGE_PATH_SIZE];
 
     (void)snprintf(what, sizeof what, "rescue %s", disk->directory);
-    return report_refusal_with(cli, what, &refusal, hint);
+    return client_refuse_with(client, what, &refusal, hint);
 }
 
-enum exit_code rescued_disk_report_changed(const struct cli *cli, const struct rescued_disk *disk)
+enum exit_code rescued_disk_report_changed(const struct client_context *client,
+                                           const struct rescued_disk *disk)
 {
     if (disk->file.size == 0 && disk->record.request.size > 0) {
-        return disk_refuse(cli, disk,
+        return disk_refuse(client, disk,
                            refusal_make(REFUSAL_DISK_CHANGED, "its VM's launch record was changed"),
                            "use another copy of the image's directory");
     }
     return disk_refuse(
-        cli, disk, refusal_make(REFUSAL_DISK_CHANGED, "the file `" DISK_KEYS_FILE "` was changed"),
+        client, disk,
+        refusal_make(REFUSAL_DISK_CHANGED, "the file `" DISK_KEYS_FILE "` was changed"),
         "ask the operator for another copy; a boot disk also opens without that file, if --image "
         "holds the VM's NAME.launch");
 }
@@ -57,9 +58,9 @@ static enum status file_read(int directory, const char *name, size_t size_max,
 }
 
 /* A record is renamed when another VM takes its name, so this goes by the id. */
-static bool record_find(const struct cli *cli, struct rescued_disk *disk)
+static bool record_find(struct rescued_disk *disk)
 {
-    DIR *image = opendir(option_value(cli, "image"));
+    DIR *image = opendir(disk->request->image);
     const struct dirent *entry;
     bool is_found = false;
 
@@ -111,14 +112,14 @@ static enum status record_scope(const struct launch_record *record, struct scope
 }
 
 /* Agents of earlier releases write no keys, but they name a boot disk's directory after its VM. */
-static enum exit_code keys_of_record(const struct cli *cli, struct rescued_disk *disk)
+static enum exit_code keys_of_record(const struct client_context *client, struct rescued_disk *disk)
 {
     struct disk_keys *keys = &disk->keys;
     char path[PATH_MAX];
 
     if (!realpath(disk->directory, path) ||
         hex_decode(strrchr(path, '/') + 1, keys->vm.bytes, SHA256_SIZE) != STATUS_OK ||
-        !record_find(cli, disk)) {
+        !record_find(disk)) {
         char hint[PATH_MAX];
 
         (void)snprintf(hint, sizeof hint,
@@ -126,44 +127,44 @@ static enum exit_code keys_of_record(const struct cli *cli, struct rescued_disk 
                        "only a boot disk can be rescued: its directory must have its original "
                        "name, and --image must hold the VM's NAME.launch",
                        disk->directory);
-        return report(cli, EXIT_NOT_FOUND, hint, "%s has no file `" DISK_KEYS_FILE "`",
-                      disk->directory);
+        return client_fail(client, EXIT_NOT_FOUND, hint, "%s has no file `" DISK_KEYS_FILE "`",
+                           disk->directory);
     }
     keys->disk = keys->vm;
     keys->request = bytes_view(&disk->record.request);
     return record_scope(&disk->record, &keys->scope) == STATUS_OK
                ? EXIT_DONE
-               : rescued_disk_report_changed(cli, disk);
+               : rescued_disk_report_changed(client, disk);
 }
 
-static enum exit_code keys_load(const struct cli *cli, struct rescued_disk *disk)
+static enum exit_code keys_load(const struct client_context *client, struct rescued_disk *disk)
 {
     OWN(fd) int directory = open(disk->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum status status;
 
     if (directory < 0) {
-        return report_errno(cli, "open", disk->directory);
+        return client_fail_errno(client, "open", disk->directory);
     }
     status = file_read(directory, DISK_KEYS_FILE, DISK_KEYS_SIZE_MAX, &disk->file);
     if (status == STATUS_NOT_FOUND) {
-        return keys_of_record(cli, disk);
+        return keys_of_record(client, disk);
     }
     if (status == STATUS_IO && errno != EINVAL) {
-        return report_errno(cli, "read the file `" DISK_KEYS_FILE "` in", disk->directory);
+        return client_fail_errno(client, "read the file `" DISK_KEYS_FILE "` in", disk->directory);
     }
     if (status != STATUS_OK || disk_keys_parse(bytes_view(&disk->file), &disk->keys) != STATUS_OK) {
-        return rescued_disk_report_changed(cli, disk);
+        return rescued_disk_report_changed(client, disk);
     }
     /* The record is needed only if the identity is lost. */
-    (void)record_find(cli, disk);
+    (void)record_find(disk);
     return EXIT_DONE;
 }
 
 /* --- unlocking --- */
 
 /* Authenticates the request. Without an owner, the VM already has its secret. */
-static enum exit_code request_open(const struct cli *cli, const struct private_key *owner,
-                                   struct rescued_disk *disk)
+static enum exit_code request_open(const struct client_context *client,
+                                   const struct private_key *owner, struct rescued_disk *disk)
 {
     struct owned_vm *vm = &disk->vm;
     const struct scope *scope = &disk->keys.scope;
@@ -176,7 +177,7 @@ static enum exit_code request_open(const struct cli *cli, const struct private_k
         status =
             launch_request_authenticate(&vm->request, scope, &vm->id, vm->secret.nonce, &refusal);
     }
-    return status == STATUS_OK ? EXIT_DONE : rescued_disk_report_changed(cli, disk);
+    return status == STATUS_OK ? EXIT_DONE : rescued_disk_report_changed(client, disk);
 }
 
 /* The image's passphrase is sealed for the VM's id, so opening it shows that both are right. */
@@ -192,24 +193,25 @@ static enum status secret_derive(struct view image_key, struct rescued_disk *dis
                           &vm->secret);
 }
 
-static enum exit_code unlock_by_image(const struct cli *cli, struct rescued_disk *disk)
+static enum exit_code unlock_by_image(const struct client_context *client,
+                                      struct rescued_disk *disk)
 {
     OWN(secret) struct secret image_key = {0};
 
     if (disk->record.request.size == 0) {
         return disk_refuse(
-            cli, disk, refusal_make(REFUSAL_NOT_AUTHORIZED, "your identity did not launch its VM"),
+            client, disk,
+            refusal_make(REFUSAL_NOT_AUTHORIZED, "your identity did not launch its VM"),
             "use the --identity that did, or the VM's second key with --launched-by, or an --image "
             "that holds vm.key and the VM's NAME.launch");
     }
-    CLI_TRY(vm_key_load(&cli->client, option_value(cli, "image"), option_value(cli, "image-key"),
-                        &image_key));
+    CLIENT_TRY(vm_key_load(client, disk->request->image, disk->request->image_key, &image_key));
     if (secret_derive(secret_view(&image_key), disk) != STATUS_OK) {
-        return disk_refuse(cli, disk,
+        return disk_refuse(client, disk,
                            refusal_make(REFUSAL_NOT_AUTHORIZED, "the image's key does not open it"),
                            "name the key of the VM's image with --image-key");
     }
-    return request_open(cli, NULL, disk);
+    return request_open(client, NULL, disk);
 }
 
 static bool is_owner(const struct guest_setup *setup, unsigned index, struct view key)
@@ -217,28 +219,25 @@ static bool is_owner(const struct guest_setup *setup, unsigned index, struct vie
     return index < setup->owner_count && view_equal(bytes_view(&setup->owners[index].key), key);
 }
 
-enum exit_code rescued_disk_unlock(const struct cli *cli, const struct private_key *identity,
-                                   struct rescued_disk *disk)
+enum exit_code rescued_disk_unlock(const struct client_context *client, struct rescued_disk *disk)
 {
-    OWN(public_key) struct public_key *first = NULL;
+    const struct private_key *identity = disk->request->identity;
+    const struct public_key *first = disk->request->launched_by;
     struct launch_request *request = &disk->vm.request;
     const struct view own = private_key_spki(identity);
     struct refusal refusal;
 
-    if (option_is_set(cli, "launched-by")) {
-        CLI_TRY(public_key_load(&cli->client, option_value(cli, "launched-by"), &first));
-    }
-    CLI_TRY(keys_load(cli, disk));
+    CLIENT_TRY(keys_load(client, disk));
     if (launch_request_parse(disk->keys.request, request, &refusal) != STATUS_OK ||
         !request->guest) {
-        return rescued_disk_report_changed(cli, disk);
+        return rescued_disk_report_changed(client, disk);
     }
     disk->vm.id = disk->keys.vm;
     disk->vm.name = request->name;
     if (is_owner(request->guest, 0, own) ||
         (first && is_owner(request->guest, 0, public_key_spki(first)) &&
          is_owner(request->guest, 1, own))) {
-        return request_open(cli, identity, disk);
+        return request_open(client, identity, disk);
     }
-    return unlock_by_image(cli, disk);
+    return unlock_by_image(client, disk);
 }

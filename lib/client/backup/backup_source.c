@@ -1,6 +1,4 @@
-#include "cli/backup/backup_source.h"
-
-#include "cli/disk/disk_options.h"
+#include "lib/client/backup/backup_source.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -67,10 +65,10 @@ static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingD
                             &source->origin);
 }
 
-static enum exit_code second_open(const struct cli *cli, struct client_session *session,
-                                  const struct owned_vm *vm, struct listed_disk disk,
-                                  struct backup_sources *sources)
+static enum exit_code second_open(struct client_session *session, const struct owned_vm *vm,
+                                  struct listed_disk disk, struct backup_sources *sources)
 {
+    const struct client_context *client = session_context(session);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     char what[sizeof(struct disk_phrase) + sizeof "export "];
     struct refusal refusal = {0};
@@ -78,49 +76,62 @@ static enum exit_code second_open(const struct cli *cli, struct client_session *
     enum status status = digest_of_view(protobuf_view(disk.status->id), &id);
 
     if (status == STATUS_OK) {
-        CLI_TRY(disks_ask(session, hex_digest(&id).text, &response));
+        CLIENT_TRY(disks_ask(session, hex_digest(&id).text, &response));
         if (response->disks->n_disks != 1) {
-            backup_gap_warn(&cli->client, disk.name, "only its owners can read it");
+            backup_gap_warn(client, disk.name, "only its owners can read it");
             return EXIT_DONE;
         }
         status = second_unlock(vm, response->disks->disks[0], source_add(sources, disk), &refusal);
     }
     (void)snprintf(what, sizeof what, "export %s", listed_disk_title(&disk).text);
     if (status == STATUS_REFUSED) {
-        return report_refusal_with(cli, what, &refusal, LEAVE_OUT_HINT);
+        return client_refuse_with(client, what, &refusal,
+                                  "use --leave-out DISK to continue without a data disk");
     }
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
+    return status == STATUS_OK ? EXIT_DONE : client_fail_status(client, what, status);
 }
 
-enum exit_code backup_sources_open(const struct cli *cli, struct client_session *session,
-                                   const struct owned_vm *vm, struct backup_sources *sources)
+static bool is_left_out(const struct export_request *request, const char *name)
 {
+    for (size_t i = 0; i < request->left_out_count; i++) {
+        if (strcmp(request->left_out[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum exit_code backup_sources_open(struct client_session *session, const struct owned_vm *vm,
+                                   const struct export_request *request,
+                                   struct backup_sources *sources)
+{
+    const struct client_context *client = session_context(session);
     const Tccp__VmStatus *listed = vm->status;
     const enum status status =
         listed->n_second_disks <= SECOND_DISK_COUNT_MAX
             ? first_open(vm, source_add(sources, listed_disk_at(listed, LISTED_BOOT_DISK)))
             : STATUS_MALFORMED;
     struct listed_disk disk;
-    const char *name, *snapshot = option_value(cli, "snapshot");
+    const char *snapshot = request->snapshot;
 
     if (status != STATUS_OK) {
-        return report_status(cli, "open the VM's disk", status);
+        return client_fail_status(client, "open the VM's disk", status);
     }
-    CLI_TRY(store_client_open(session, &sources->store));
-    for (size_t i = 0; (name = option_value_at(cli, "leave-out", i)); i++) {
-        CLI_TRY(vm_disk_named(&cli->client, listed, name, &disk));
+    CLIENT_TRY(store_client_open(session, &sources->store));
+    for (size_t i = 0; i < request->left_out_count; i++) {
+        CLIENT_TRY(vm_disk_named(client, listed, request->left_out[i], &disk));
     }
     for (size_t i = LISTED_BOOT_DISK + 1; i < listed_disk_count(listed); i++) {
         disk = listed_disk_at(listed, i);
-        if (disk_is_left_out(cli, disk.name)) {
+        if (is_left_out(request, disk.name)) {
             continue;
         }
-        if (option_is_set(cli, "ephemeral")) {
-            backup_gap_warn(&cli->client, disk.name, "an --ephemeral copy cannot have data disks");
+        if (request->copy_is_ephemeral) {
+            backup_gap_warn(client, disk.name, "an --ephemeral copy cannot have data disks");
         } else if (snapshot && !snapshot_find(disk.status, snapshot)) {
-            backup_gap_warn(&cli->client, disk.name, "it has no snapshot of that name");
+            backup_gap_warn(client, disk.name, "it has no snapshot of that name");
         } else {
-            CLI_TRY(second_open(cli, session, vm, disk, sources));
+            CLIENT_TRY(second_open(session, vm, disk, sources));
         }
     }
     return EXIT_DONE;
@@ -175,7 +186,7 @@ static enum status file_append(void *argument, struct view data)
     return STATUS_OK;
 }
 
-static enum exit_code blob_download(const struct cli *cli, const char *whose,
+static enum exit_code blob_download(const struct client_context *client, const char *whose,
                                     const struct blob_place *place, const struct image_blob *blob,
                                     int target_fd)
 {
@@ -191,21 +202,21 @@ static enum exit_code blob_download(const struct cli *cli, const char *whose,
     if (status == STATUS_OK) {
         struct meter meter;
 
-        status = image_digest_showing(target_fd, meter_begin(&cli->client, &meter), &digest, &size);
+        status = image_digest_showing(target_fd, meter_begin(client, &meter), &digest, &size);
         meter_end(&meter);
     }
     if (status == STATUS_TOO_LARGE ||
         (status == STATUS_OK && !digest_equal(&digest, &blob->digest))) {
         refusal = refusal_make(REFUSAL_IMAGE_DIGEST, "the image store has changed the file");
-        return report_refusal_with(cli, what, &refusal, image_hint);
+        return client_refuse_with(client, what, &refusal, image_hint);
     }
-    return status == STATUS_NOT_FOUND ? report(cli, EXIT_NOT_FOUND, image_hint,
-                                               "cannot %s: the image store lacks it", what)
+    return status == STATUS_NOT_FOUND ? client_fail(client, EXIT_NOT_FOUND, image_hint,
+                                                    "cannot %s: the image store lacks it", what)
                                       : store_client_report(place->store, what, status, &refusal);
 }
 
 /* To the empty file at target_fd. `whose`: "the VM's image". */
-static enum exit_code blob_fetch(const struct cli *cli, const char *whose,
+static enum exit_code blob_fetch(const struct client_context *client, const char *whose,
                                  const struct blob_place *place, const struct image_blob *blob,
                                  int target_fd)
 {
@@ -216,41 +227,42 @@ static enum exit_code blob_fetch(const struct cli *cli, const char *whose,
     int fd;
 
     if (!place->folder) {
-        return blob_download(cli, whose, place, blob, target_fd);
+        return blob_download(client, whose, place, blob, target_fd);
     }
-    if (path_in(&cli->client, place->folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
+    if (path_in(client, place->folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
         return EXIT_USAGE;
     }
     fd = file_open_regular(path);
     if (fd < 0) {
-        return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
-                      "cannot open %s: %s: %s", whose, path, strerror(errno));
+        return client_fail(client, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
+                           "cannot open %s: %s: %s", whose, path, strerror(errno));
     }
-    status = image_copy_to(fd, blob->size, &blob->digest, target_fd,
-                           meter_begin(&cli->client, &meter), &refusal);
+    status = image_copy_to(fd, blob->size, &blob->digest, target_fd, meter_begin(client, &meter),
+                           &refusal);
     meter_end(&meter);
     (void)close(fd);
     if (status == STATUS_CLOSED) {
-        return image_fail_cancelled(&cli->client);
+        return image_fail_cancelled(client);
     }
     if (status == STATUS_REFUSED && refusal.code == REFUSAL_IMAGE_DIGEST) {
         (void)snprintf(what, sizeof what, "trust %s", whose);
-        return report_refusal_with(cli, what, &refusal, image_hint);
+        return client_refuse_with(client, what, &refusal, image_hint);
     }
     if (status == STATUS_REFUSED) {
-        return report(cli, EXIT_FAILED, "an export needs room for the VM's image beside the backup",
-                      "%s", refusal.detail);
+        return client_fail(client, EXIT_FAILED,
+                           "an export needs room for the VM's image beside the backup", "%s",
+                           refusal.detail);
     }
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "copy the VM's image", status);
+    return status == STATUS_OK ? EXIT_DONE
+                               : client_fail_status(client, "copy the VM's image", status);
 }
 
 /* A kernel or initrd, under the name that it has. */
-static enum exit_code blob_keep(const struct cli *cli, const struct blob_place *place,
+static enum exit_code blob_keep(const struct client_context *client, const struct blob_place *place,
                                 const struct image_blob *blob, const struct image_work *work)
 {
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code =
-        path_in(&cli->client, work->folder, hex_digest(&blob->digest).text, path);
+    enum exit_code exit_code = path_in(client, work->folder, hex_digest(&blob->digest).text, path);
     int fd;
 
     if (exit_code != EXIT_DONE || blob->size == 0) {
@@ -258,68 +270,75 @@ static enum exit_code blob_keep(const struct cli *cli, const struct blob_place *
     }
     fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return report_errno(cli, "write", path);
+        return client_fail_errno(client, "write", path);
     }
-    exit_code = blob_fetch(cli, image_words, place, blob, fd);
+    exit_code = blob_fetch(client, image_words, place, blob, fd);
     if (exit_code == EXIT_DONE && (fchmod(fd, IMAGE_BLOB_MODE) != 0 || fsync(fd) != 0)) {
-        exit_code = report_errno(cli, "write", path);
+        exit_code = client_fail_errno(client, "write", path);
     }
     (void)close(fd);
     return exit_code;
 }
 
-static enum exit_code base_fetch(const struct cli *cli, const char *whose,
+static enum exit_code base_fetch(const struct client_context *client, const char *whose,
                                  const struct blob_place *place, const struct image_work *work,
                                  struct backup_source *source)
 {
     return image_work_scratch(work, &source->base_fd) == STATUS_OK
-               ? blob_fetch(cli, whose, place, &source->origin.blob, source->base_fd)
-               : report_errno(cli, "write", work->folder);
+               ? blob_fetch(client, whose, place, &source->origin.blob, source->base_fd)
+               : client_fail_errno(client, "write", work->folder);
 }
 
-/* A backup without the profile is better than none, if the profile is lost anyway. */
-static enum exit_code profile_keep(const struct cli *cli, const struct blob_place *place,
+/* A backup without the profile is better than none, if the profile is lost anyway. If one that was
+ * added is lost, the image's own takes its place. */
+static enum exit_code profile_keep(const struct client_context *client,
+                                   const struct blob_place *place, const struct digest *of_image,
                                    struct image_work *work)
 {
     struct digest *digest = &work->manifest.kernel_profile;
-    OWN(bytes) struct bytes file = {0};
 
-    if (digest_is_zero(digest)) {
-        return EXIT_DONE;
+    while (!digest_is_zero(digest)) {
+        const bool was_added = !digest_equal(digest, of_image);
+        OWN(bytes) struct bytes file = {0};
+
+        CLIENT_TRY(
+            image_profile_load(place->store, place->folder, place->directory, digest, &file));
+        if (file.size > 0) {
+            return image_work_store(client, work, hex_digest(digest).text, bytes_view(&file));
+        }
+        client_alert(client, "no-kernel-profile",
+                     "the %s kernel profile is missing or damaged, and is left out; run `tccpctl "
+                     "vm profile add` after an import",
+                     was_added ? "added" : "image's");
+        *digest = was_added ? *of_image : (struct digest){{0}};
     }
-    CLI_TRY(image_profile_load(place->store, place->folder, place->directory, digest, &file));
-    if (file.size > 0) {
-        return image_work_store(&cli->client, work, hex_digest(digest).text, bytes_view(&file));
-    }
-    backup_gap_warn_of_profile(&cli->client);
-    *digest = (struct digest){{0}};
     return EXIT_DONE;
 }
 
-static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_vm *vm,
-                                     struct backup_source *first, struct image_work *work)
+static enum exit_code vm_image_fetch(const struct client_context *client, const struct owned_vm *vm,
+                                     const char *image, struct backup_source *first,
+                                     struct image_work *work)
 {
     const struct image_manifest *manifest = &vm->request.manifest;
     const struct blob_place place = {
-        option_value(cli, "image") ?: location_folder(vm->request.image_location), first->store,
+        image ?: location_folder(vm->request.image_location), first->store,
         store_client_directory(first->store, vm->request.image_location)};
 
     if (!place.folder && !place.directory) {
-        return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image is stored on a server: %s",
-                      vm->request.image_location);
+        return client_fail(client, EXIT_NOT_FOUND, image_hint,
+                           "the VM's image is stored on a server: %s", vm->request.image_location);
     }
-    note(cli, "verifying the image of %s ...", vm->name);
-    CLI_TRY(blob_keep(cli, &place, &manifest->kernel, work));
-    CLI_TRY(blob_keep(cli, &place, &manifest->initrd, work));
-    CLI_TRY(profile_keep(cli, &place, work));
-    return base_fetch(cli, image_words, &place, work, first);
+    client_note(client, "verifying the image of %s ...", vm->name);
+    CLIENT_TRY(blob_keep(client, &place, &manifest->kernel, work));
+    CLIENT_TRY(blob_keep(client, &place, &manifest->initrd, work));
+    CLIENT_TRY(profile_keep(client, &place, &manifest->kernel_profile, work));
+    return base_fetch(client, image_words, &place, work, first);
 }
 
 /* It may be of another backup than the VM's image: --image counts where that has its file. */
-static enum exit_code origin_fetch(const struct cli *cli, const struct image_work *work,
-                                   struct backup_source *source)
+static enum exit_code origin_fetch(const struct client_context *client, const char *named,
+                                   const struct image_work *work, struct backup_source *source)
 {
-    const char *named = option_value(cli, "image");
     const char *folder = location_folder(source->origin.location);
     const char *directory = store_client_directory(source->store, source->origin.location);
     char whose[WHOSE_SIZE], path[IMAGE_PATH_SIZE];
@@ -327,28 +346,29 @@ static enum exit_code origin_fetch(const struct cli *cli, const struct image_wor
     (void)snprintf(whose, sizeof whose, "the backup that the disk %s was created from",
                    source->disk.name);
     if (named) {
-        if (path_in(&cli->client, named, hex_digest(&source->origin.blob.digest).text, path) !=
+        if (path_in(client, named, hex_digest(&source->origin.blob.digest).text, path) !=
             EXIT_DONE) {
             return EXIT_USAGE;
         }
         folder = (!folder && !directory) || file_exists(path) ? named : folder;
     }
     if (!folder && !directory) {
-        return report(cli, EXIT_NOT_FOUND, image_hint, "%s is stored on a server: %s", whose,
-                      source->origin.location);
+        return client_fail(client, EXIT_NOT_FOUND, image_hint, "%s is stored on a server: %s",
+                           whose, source->origin.location);
     }
-    note(cli, "verifying %s ...", whose);
-    return base_fetch(cli, whose, &(struct blob_place){folder, source->store, directory}, work,
+    client_note(client, "verifying %s ...", whose);
+    return base_fetch(client, whose, &(struct blob_place){folder, source->store, directory}, work,
                       source);
 }
 
-enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,
-                                    struct backup_sources *sources, struct image_work *work)
+enum exit_code backup_sources_fetch(const struct client_context *client, const struct owned_vm *vm,
+                                    const char *image, struct backup_sources *sources,
+                                    struct image_work *work)
 {
-    CLI_TRY(vm_image_fetch(cli, vm, &sources->at[0], work));
+    CLIENT_TRY(vm_image_fetch(client, vm, image, &sources->at[0], work));
     for (unsigned i = 1; i < sources->count; i++) {
         if (sources->at[i].origin.blob.size > 0) {
-            CLI_TRY(origin_fetch(cli, work, &sources->at[i]));
+            CLIENT_TRY(origin_fetch(client, image, work, &sources->at[i]));
         }
     }
     return EXIT_DONE;

@@ -1,30 +1,41 @@
-#include "cli/image/image_users.h"
+#include "lib/client/store/image_users.h"
 
 #include "lib/client/disk/disk_find.h"
 #include "lib/protocol/disk/disk_origin.h"
 #include "lib/protocol/disk/second_disk.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static const char what[] = "find out which images are in use";
 
-static void user_add(struct value *users, const char *kind, const char *name, const char *location)
+void image_users_free(struct image_users *users)
 {
-    struct value *user = value_object();
+    free(users->items);
+}
 
-    value_set_string(user, "kind", kind);
-    value_set_string(user, "name", name);
-    value_set_string(user, "location", location);
-    value_add(users, user);
+static enum exit_code user_add(const struct client_session *session, struct image_users *users,
+                               const char *kind, const char *name, const char *location)
+{
+    struct image_user *user = reallocarray(users->items, users->count + 1, sizeof *user);
+
+    if (!user) {
+        return client_fail_status(session_context(session), what, STATUS_NO_MEMORY);
+    }
+    users->items = user;
+    user += users->count++;
+    (void)snprintf(user->title, sizeof user->title, "%s %s", kind, name);
+    (void)snprintf(user->location, sizeof user->location, "%s", location);
+    return EXIT_DONE;
 }
 
 /* Only a VM that is asked for by its id comes with its request. */
-static enum exit_code vm_add(const struct cli *cli, struct client_session *session,
-                             const struct digest *id, struct value *users)
+static enum exit_code vm_add(struct client_session *session, const struct digest *id,
+                             struct image_users *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(vms_ask_about(session, hex_digest(id).text, true, &response));
+    CLIENT_TRY(vms_ask_about(session, hex_digest(id).text, true, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
         OWN(launch_request) struct launch_request request = {0};
@@ -36,9 +47,9 @@ static enum exit_code vm_add(const struct cli *cli, struct client_session *sessi
                 launch_request_parse(protobuf_view(vm->request), &request, &refusal);
 
             if (status != STATUS_OK) {
-                return report_either(cli, what, status, &refusal);
+                return client_fail_either(session_context(session), what, status, &refusal);
             }
-            user_add(users, "VM", vm->name, request.image_location);
+            CLIENT_TRY(user_add(session, users, "VM", vm->name, request.image_location));
         }
     }
     return EXIT_DONE;
@@ -60,12 +71,12 @@ static enum status origin_open(const struct client_session *session, const Tccp_
     return disk_origin_open(protobuf_view(disk->origin), secret_view(&key), &id, ret_origin);
 }
 
-static enum exit_code disk_add(const struct cli *cli, struct client_session *session,
-                               const struct digest *id, struct value *users)
+static enum exit_code disk_add(struct client_session *session, const struct digest *id,
+                               struct image_users *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(disks_ask(session, hex_digest(id).text, &response));
+    CLIENT_TRY(disks_ask(session, hex_digest(id).text, &response));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = response->disks->disks[i];
         OWN(disk_origin) struct disk_origin origin = {0};
@@ -73,66 +84,50 @@ static enum exit_code disk_add(const struct cli *cli, struct client_session *ses
         const enum status status = origin_open(session, disk, &origin, &refusal);
 
         if (status != STATUS_OK) {
-            return report_either(cli, what, status, &refusal);
+            return client_fail_either(session_context(session), what, status, &refusal);
         }
-        user_add(users, "disk", disk->name, origin.location);
+        CLIENT_TRY(user_add(session, users, "disk", disk->name, origin.location));
     }
     return EXIT_DONE;
 }
 
-static enum exit_code disks_add(const struct cli *cli, struct client_session *session,
-                                struct value *users)
+static enum exit_code disks_add(struct client_session *session, struct image_users *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct digest id;
 
-    CLI_TRY(disks_ask(session, "", &response));
+    CLIENT_TRY(disks_ask(session, "", &response));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = response->disks->disks[i];
 
         if (disk->has_origin && !disk->removed &&
             digest_of_view(protobuf_view(disk->id), &id) == STATUS_OK) {
-            CLI_TRY(disk_add(cli, session, &id, users));
+            CLIENT_TRY(disk_add(session, &id, users));
         }
     }
     return EXIT_DONE;
 }
 
-enum exit_code image_users_find(const struct cli *cli, struct client_session *session,
-                                struct value *users)
+enum exit_code image_users_find(struct client_session *session, struct image_users *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct digest id;
 
-    CLI_TRY(vms_ask(session, &response));
+    CLIENT_TRY(vms_ask(session, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         if (!vm_is_in(vm, WIRE_VM_DELETED) &&
             digest_of_view(protobuf_view(vm->vm), &id) == STATUS_OK) {
             session_restart_timeout(session);
-            CLI_TRY(vm_add(cli, session, &id, users));
+            CLIENT_TRY(vm_add(session, &id, users));
         }
     }
-    return disks_add(cli, session, users);
+    return disks_add(session, users);
 }
 
-struct value *image_users_at(const struct value *users, const char *location)
+bool image_user_needs(const struct image_user *user, const char *location)
 {
-    const size_t length = strlen(location);
-    struct value *names = value_list();
-
-    for (size_t i = 0; i < value_count(users); i++) {
-        const struct value *user = value_at(users, i);
-        const char *own = value_string_at(user, "location");
-        char text[sizeof "disk " + REQUEST_NAME_LENGTH_MAX];
-
-        /* --location may have added a slash or a query. */
-        if (strncmp(own, location, length) == 0) {
-            (void)snprintf(text, sizeof text, "%s %s", value_string_at(user, "kind"),
-                           value_string_at(user, "name"));
-            value_add(names, value_string(text));
-        }
-    }
-    return names;
+    /* A launch may have added a slash or a query. */
+    return view_begins_with(view_string(user->location), location);
 }

@@ -1,7 +1,4 @@
-#include "cli/backup/export_copy.h"
-
-#include "cli/common/vm_command.h"
-#include "cli/disk/disk_options.h"
+#include "lib/client/backup/export_copy.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -10,6 +7,7 @@
 #include "lib/client/image/backup_gap.h"
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/vm_state.h"
+#include "lib/client/vm/vm_wait.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
 
@@ -30,7 +28,7 @@ static enum exit_code files_ask(struct client_session *session, const struct exp
     message.number = copy->number;
     message.release = releases;
     message.knows_second_disks = true;
-    message.through_store = copy->through_store;
+    message.through_store = !copy->from;
     return session_ask(session, SESSION_READ, releases ? "have the exported files removed" : what,
                        ADMIN_REQUEST(vm_export, &message), ret_response);
 }
@@ -61,21 +59,21 @@ static enum exit_code snapshot_drop(struct client_session *session, const struct
     return session_refusal(session) == REFUSAL_NOT_FOUND ? EXIT_DONE : exit_code;
 }
 
-static enum exit_code leftovers_drop(const struct cli *cli, struct client_session *session,
-                                     const struct listed_disk *disk)
+static enum exit_code leftovers_drop(struct client_session *session, const struct listed_disk *disk)
 {
     for (size_t i = 0; i < disk->status->n_snapshots; i++) {
         const char *name = disk->status->snapshots[i]->name;
 
         if (is_of_an_export(name)) {
-            const struct export_copy left = {
-                .disk = disk, .number = disk->status->snapshots[i]->number, .through_store = true};
+            const struct export_copy left = {.disk = disk,
+                                             .number = disk->status->snapshots[i]->number};
             OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-            note(cli, "deleting the snapshot %s, which another export has left behind", name);
+            client_note(session_context(session),
+                        "deleting the snapshot %s, which another export has left behind", name);
             /* A leader that has changed since then does not know of a copy in the image store. */
             (void)files_ask(session, &left, true, &response);
-            CLI_TRY(snapshot_drop(session, disk, name));
+            CLIENT_TRY(snapshot_drop(session, disk, name));
         }
     }
     return EXIT_DONE;
@@ -85,12 +83,12 @@ static enum exit_code snapshots_drop(struct client_session *session,
                                      const struct export_copies *copies)
 {
     for (unsigned i = 0; i < copies->count; i++) {
-        CLI_TRY(snapshot_drop(session, copies->at[i].disk, copies->snapshot));
+        CLIENT_TRY(snapshot_drop(session, copies->at[i].disk, copies->snapshot));
     }
     return EXIT_DONE;
 }
 
-static enum exit_code own_snapshots_create(const struct cli *cli, struct client_session *session,
+static enum exit_code own_snapshots_create(struct client_session *session,
                                            struct export_copies *copies)
 {
     struct snapshot_set set = {.count = copies->count};
@@ -103,17 +101,18 @@ static enum exit_code own_snapshots_create(const struct cli *cli, struct client_
     for (unsigned i = 0; i < copies->count; i++) {
         set.disks[i] = *copies->at[i].disk;
     }
-    exit_code = snapshots_create(session, what, argument_at(cli, 0), &set, copies->snapshot);
+    exit_code = snapshots_create(session, what, copies->word, &set, copies->snapshot);
     copies->owns_snapshots = session_refusal(session) == REFUSAL_NONE;
     return exit_code;
 }
 
 /* Where members or node are of an earlier release, or there is room for no more, a backup of the
  * first disk is better than none. */
-static void seconds_give_up(const struct cli *cli, struct export_copies *copies, const char *why)
+static void seconds_give_up(const struct client_context *client, struct export_copies *copies,
+                            const char *why)
 {
     for (unsigned i = 1; i < copies->count; i++) {
-        backup_gap_warn(&cli->client, copies->at[i].disk->name, why);
+        backup_gap_warn(client, copies->at[i].disk->name, why);
     }
     copies->count = 1;
 }
@@ -124,9 +123,9 @@ static bool may_be_for_seconds(enum refusal_code code)
            code == REFUSAL_QUOTA || code == REFUSAL_LIMIT;
 }
 
-static enum exit_code snapshots_ask(const struct cli *cli, struct client_session *session,
-                                    struct export_copies *copies)
+static enum exit_code snapshots_ask(struct client_session *session, struct export_copies *copies)
 {
+    const struct client_context *client = session_context(session);
     enum exit_code exit_code = EXIT_DONE;
     enum refusal_code code;
 
@@ -135,17 +134,17 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct client_session
         exit_code = snapshots_drop(session, copies);
     } else {
         for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
-            exit_code = leftovers_drop(cli, session, copies->at[i].disk);
+            exit_code = leftovers_drop(session, copies->at[i].disk);
         }
     }
     if (exit_code == EXIT_DONE && copies->why_first_alone[0]) {
-        seconds_give_up(cli, copies, copies->why_first_alone);
+        seconds_give_up(client, copies, copies->why_first_alone);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = own_snapshots_create(cli, session, copies);
+        exit_code = own_snapshots_create(session, copies);
         if (copies->count > 1 && may_be_for_seconds(session_refusal(session))) {
-            seconds_give_up(cli, copies, session_refusal_said(session)->detail);
-            exit_code = own_snapshots_create(cli, session, copies);
+            seconds_give_up(client, copies, session_refusal_said(session)->detail);
+            exit_code = own_snapshots_create(session, copies);
         }
     }
     session_keep_refusals(session, false);
@@ -155,7 +154,7 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct client_session
     }
     /* The snapshots that it has lie beside its disk, so they are out of reach as well. */
     if (code == REFUSAL_DISK_UNREACHABLE) {
-        return report_refusal(cli, what, session_refusal_said(session));
+        return client_refuse(client, what, session_refusal_said(session));
     }
     if (vm_is_saved(copies->at[0].disk->vm)) {
         char hint[512];
@@ -163,26 +162,28 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct client_session
         (void)snprintf(
             hint, sizeof hint,
             "run `tccpctl vm resume %s` first, or export an existing snapshot with --snapshot",
-            vm_argument(cli).text);
-        return report_refusal_with(cli, "take a snapshot for the export",
-                                   session_refusal_said(session), hint);
+            scoped_name_of(client, copies->word).text);
+        return client_refuse_with(client, "take a snapshot for the export",
+                                  session_refusal_said(session), hint);
     }
-    return report_refusal_with(cli, "take a snapshot for the export", session_refusal_said(session),
-                               "use --snapshot to export an existing snapshot instead: `tccpctl vm "
-                               "snapshot list` shows them");
+    return client_refuse_with(client, "take a snapshot for the export",
+                              session_refusal_said(session),
+                              "use --snapshot to export an existing snapshot instead: `tccpctl vm "
+                              "snapshot list` shows them");
 }
 
-static enum exit_code report_deleted(const struct cli *cli, const struct export_copies *copies)
+static enum exit_code report_deleted(const struct client_context *client,
+                                     const struct export_copies *copies)
 {
-    return report(cli, EXIT_FAILED,
-                  "a later export of the same VM deletes the snapshot of an earlier export",
-                  "cannot %s: its snapshot %s was deleted meanwhile", what, copies->snapshot);
+    return client_fail(client, EXIT_FAILED,
+                       "a later export of the same VM deletes the snapshot of an earlier export",
+                       "cannot %s: its snapshot %s was deleted meanwhile", what, copies->snapshot);
 }
 
 /* A node cuts the snapshots of one generation off together, and nothing writes to the disks of a
  * VM that has ended before it gets another. */
 struct awaiting {
-    const struct cli *cli;
+    const struct client_context *client;
     struct export_copies *copies;
     uint64_t generation;       /* the VM's, at the last look */
     uint64_t first_generation; /* at the last one that found none of the snapshots ready */
@@ -195,20 +196,20 @@ static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__
     const Tccp__SnapshotStatus *snapshot;
     struct listed_disk disk;
 
-    if (vm_disk_again(&awaiting->cli->client, copy->disk, vm, &disk) != EXIT_DONE) {
+    if (vm_disk_again(awaiting->client, copy->disk, vm, &disk) != EXIT_DONE) {
         return EXIT_FAILED;
     }
     snapshot = snapshot_find(disk.status, copies->snapshot);
     if (!snapshot) {
-        return report_deleted(awaiting->cli, copies);
+        return report_deleted(awaiting->client, copies);
     }
     if (wire_lacks_joint_snapshots(snapshot) && copies->owns_snapshots && copies->count > 1) {
         (void)snprintf(copies->why_first_alone, sizeof copies->why_first_alone, "%s",
                        snapshot->detail);
     } else if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
-        return report(awaiting->cli, EXIT_FAILED, "the disk is not damaged",
-                      "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
-                      *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
+        return client_fail(awaiting->client, EXIT_FAILED, "the disk is not damaged",
+                           "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
+                           *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
     }
     *ready_count += snapshot_is_in(snapshot, WIRE_SNAPSHOT_READY);
     copy->number = snapshot->number;
@@ -238,8 +239,7 @@ static enum exit_code look_for_snapshots(void *argument, const Tccp__VmStatus *v
     return exit_code;
 }
 
-static enum exit_code snapshots_await(struct cli *cli, struct client_session *session,
-                                      struct awaiting *awaiting)
+static enum exit_code snapshots_await(struct client_session *session, struct awaiting *awaiting)
 {
     struct vm_subject subject;
     const struct vm_wait wait = {
@@ -252,23 +252,23 @@ static enum exit_code snapshots_await(struct cli *cli, struct client_session *se
         .takes_suspension = true,
     };
     const enum exit_code exit_code =
-        vm_subject_of(&cli->client, what, awaiting->copies->at[0].disk->vm, &subject);
+        vm_subject_of(session_context(session), what, awaiting->copies->at[0].disk->vm, &subject);
 
     vm_wait_patiently(session);
     return exit_code == EXIT_DONE ? vm_wait(session, &wait) : exit_code;
 }
 
-static enum exit_code snapshots_take(struct cli *cli, struct client_session *session,
-                                     struct export_copies *copies)
+static enum exit_code snapshots_take(struct client_session *session, struct export_copies *copies)
 {
-    struct awaiting awaiting = {cli, copies, .generation = copies->at[0].disk->vm->generation};
+    const struct client_context *client = session_context(session);
+    struct awaiting awaiting = {client, copies, .generation = copies->at[0].disk->vm->generation};
 
     for (unsigned attempt = 0; attempt < ATTEMPT_COUNT_MAX; attempt++) {
-        enum exit_code exit_code = snapshots_ask(cli, session, copies);
+        enum exit_code exit_code = snapshots_ask(session, copies);
 
         awaiting.first_generation = awaiting.generation;
         if (exit_code == EXIT_DONE) {
-            exit_code = snapshots_await(cli, session, &awaiting);
+            exit_code = snapshots_await(session, &awaiting);
         }
         if (exit_code != EXIT_DONE || copies->count == 1) {
             return exit_code;
@@ -279,35 +279,37 @@ static enum exit_code snapshots_take(struct cli *cli, struct client_session *ses
         if (awaiting.generation == awaiting.first_generation) {
             return EXIT_DONE;
         }
-        note(cli, "the VM or its agent was stopped or started meanwhile, so the snapshots may not "
-                  "be from the same instant");
+        client_note(
+            client,
+            "the VM or its agent was stopped or started meanwhile, so the snapshots may not "
+            "be from the same instant");
     }
-    return report(cli, EXIT_FAILED, "try again when the VM is running or stopped",
-                  "cannot %s: in %d attempts, its snapshots were not taken at the same instant",
-                  what, ATTEMPT_COUNT_MAX);
+    return client_fail(
+        client, EXIT_FAILED, "try again when the VM is running or stopped",
+        "cannot %s: in %d attempts, its snapshots were not taken at the same instant", what,
+        ATTEMPT_COUNT_MAX);
 }
 
-static enum exit_code snapshots_find(struct cli *cli, struct client_session *session,
-                                     const char *name, struct export_copies *copies)
+static enum exit_code snapshots_find(struct client_session *session, const char *name,
+                                     struct export_copies *copies)
 {
     (void)snprintf(copies->snapshot, sizeof copies->snapshot, "%s", name);
     if (!snapshot_find(copies->at[0].disk->status, name)) {
-        return report_no_snapshot(&cli->client, copies->at[0].disk, name);
+        return report_no_snapshot(session_context(session), copies->at[0].disk, name);
     }
-    return snapshots_await(cli, session, &(struct awaiting){.cli = cli, .copies = copies});
+    return snapshots_await(
+        session, &(struct awaiting){.client = session_context(session), .copies = copies});
 }
 
-enum exit_code export_copies_begin(struct cli *cli, struct client_session *session,
+enum exit_code export_copies_begin(struct client_session *session, const char *name,
                                    struct export_copies *copies)
 {
-    const char *name = option_value(cli, "snapshot");
 
     enum exit_code exit_code;
 
     session_restart_timeout(session);
     session_heed_interruptions(session, true);
-    exit_code =
-        name ? snapshots_find(cli, session, name, copies) : snapshots_take(cli, session, copies);
+    exit_code = name ? snapshots_find(session, name, copies) : snapshots_take(session, copies);
     session_heed_interruptions(session, false);
     session_set_timeout(session, 0);
     return exit_code;
@@ -331,44 +333,45 @@ struct copy_sight {
     char waits_for[WAITS_FOR_SIZE];
 };
 
-static enum exit_code look_for_files(const struct cli *cli, struct client_session *session,
+static enum exit_code look_for_files(struct client_session *session,
                                      const struct export_copies *copies, struct export_copy *copy,
                                      struct copy_sight *sight)
 {
+    const struct client_context *client = session_context(session);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const enum exit_code exit_code = files_ask(session, copy, false, &response);
     const Tccp__VmExportStatus *status;
 
     if (session_refusal(session) == REFUSAL_NOT_FOUND) {
-        return report_deleted(cli, copies);
+        return report_deleted(client, copies);
     }
     if (session_refusal(session) != REFUSAL_NONE) {
-        return report_refusal(cli, what, session_refusal_said(session));
+        return client_refuse(client, what, session_refusal_said(session));
     }
-    CLI_TRY(exit_code);
+    CLIENT_TRY(exit_code);
     if (!status_take(response->vm_export, copy)) {
-        return report(cli, EXIT_FAILED, "",
-                      "cannot %s: the coordinator sent an unexpected response", what);
+        return client_fail(client, EXIT_FAILED, "",
+                           "cannot %s: the coordinator sent an unexpected response", what);
     }
     status = response->vm_export;
     if (*status->waits_for &&
         strncmp(status->waits_for, sight->waits_for, WAITS_FOR_SIZE - 1) != 0) {
         progress_hide(&sight->progress);
-        note(cli, "waiting for %s ...", status->waits_for);
+        client_note(client, "waiting for %s ...", status->waits_for);
     }
     (void)snprintf(sight->waits_for, sizeof sight->waits_for, "%s", status->waits_for);
     progress_update(&sight->progress, session, status->copied_size, status->copy_size);
     return EXIT_DONE;
 }
 
-enum exit_code export_copy_get(struct cli *cli, struct client_session *session,
-                               const struct export_copies *copies, struct export_copy *copy)
+enum exit_code export_copy_get(struct client_session *session, const struct export_copies *copies,
+                               struct export_copy *copy)
 {
 
     struct copy_sight sight = {.waits_for = ""};
     enum exit_code exit_code;
 
-    note(cli, "waiting until the node has exported the files ...");
+    client_note(session_context(session), "waiting until the node has exported the files ...");
     session_restart_timeout(session);
     vm_wait_patiently(session);
     session_heed_interruptions(session, true);
@@ -376,8 +379,7 @@ enum exit_code export_copy_get(struct cli *cli, struct client_session *session,
                         "try again, with a longer --timeout");
     session_keep_refusals(session, true);
     copy->is_asked_for = true;
-    copy->through_store = !option_is_set(cli, "from");
-    while ((exit_code = look_for_files(cli, session, copies, copy, &sight)) == EXIT_DONE &&
+    while ((exit_code = look_for_files(session, copies, copy, &sight)) == EXIT_DONE &&
            !copy->folder[0] && copy->stored_size == 0) {
         (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
     }
@@ -398,9 +400,9 @@ static bool files_release(struct client_session *session, const struct export_co
            session_refusal(session) == REFUSAL_NOT_FOUND;
 }
 
-void export_copies_end(const struct cli *cli, struct client_session *session,
-                       const struct export_copies *copies)
+void export_copies_end(struct client_session *session, const struct export_copies *copies)
 {
+    const struct client_context *client = session_context(session);
     bool is_told = true;
 
     session_begin_anew(session);
@@ -409,14 +411,15 @@ void export_copies_end(const struct cli *cli, struct client_session *session,
         is_told = files_release(session, &copies->at[i]);
     }
     if (!is_told) {
-        note(cli, "warning: the exported files may stay in the image store or the export directory "
-                  "for a day");
+        client_warn(client, "export-left-behind",
+                    "the exported files may stay in the image store or the export directory "
+                    "for a day");
     }
     if (copies->owns_snapshots && (!is_told || snapshots_drop(session, copies) != EXIT_DONE)) {
-        note(cli,
-             "warning: the snapshot %s may be left behind; the next export deletes it, or use "
-             "`tccpctl vm snapshot delete`",
-             copies->snapshot);
+        client_warn(client, "export-left-behind",
+                    "the snapshot %s may be left behind; the next export deletes it, or use "
+                    "`tccpctl vm snapshot delete`",
+                    copies->snapshot);
     }
     session_keep_refusals(session, false);
 }

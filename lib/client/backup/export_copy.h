@@ -1,9 +1,7 @@
 /* Has a node put the files of snapshots of a VM's disks into its export directory or the image
  * store, and takes that back. Failures are reported. */
-#ifndef TCCP_CLI_EXPORT_COPY_H
-#define TCCP_CLI_EXPORT_COPY_H
-
-#include "cli/common/vm_command.h"
+#ifndef TCCP_CLIENT_EXPORT_COPY_H
+#define TCCP_CLIENT_EXPORT_COPY_H
 
 #include "lib/client/disk/disk_find.h"
 #include "lib/protocol/disk/disk_export.h"
@@ -14,8 +12,8 @@
 
 struct export_copy {
     const struct listed_disk *disk;
-    bool is_asked_for;  /* the files */
-    bool through_store; /* they may come through the image store */
+    bool is_asked_for; /* the files */
+    const char *from;  /* the export directory here; NULL: the node's path, or the image store */
 
     /* Once the snapshot is ready. */
     uint64_t number, taken_at_s;
@@ -28,8 +26,9 @@ struct export_copy {
     struct launch_policy policy;
 };
 
-/* Begins as zeroes but for the disks, of which the VM's first stands first. */
+/* Begins as zeroes but for the word and the disks, of which the VM's first stands first. */
 struct export_copies {
+    const char *word;                          /* names the VM in hints */
     char snapshot[NAME_LENGTH_MAX + 1];        /* of each of them */
     bool owns_snapshots;                       /* they were asked for here, and may exist */
     char why_first_alone[REFUSAL_DETAIL_SIZE]; /* the node has failed to take them together */
@@ -37,16 +36,15 @@ struct export_copies {
     struct export_copy at[DISK_SLOT_COUNT];
 };
 
-/* Waits for those of --snapshot, or takes some of one instant. Where that is refused for the second
- * disks' sake, it warns and lowers `count` to 1. */
-enum exit_code export_copies_begin(struct cli *cli, struct client_session *session,
+/* Waits for the snapshots called `name` or, if that is NULL, takes some of one instant. Where that
+ * is refused for the second disks' sake, it warns and lowers `count` to 1. */
+enum exit_code export_copies_begin(struct client_session *session, const char *name,
                                    struct export_copies *copies);
 /* Then for the files of one. */
-enum exit_code export_copy_get(struct cli *cli, struct client_session *session,
-                               const struct export_copies *copies, struct export_copy *copy);
+enum exit_code export_copy_get(struct client_session *session, const struct export_copies *copies,
+                               struct export_copy *copy);
 /* After export_copies_begin(), however far they have come: has the files removed, and its own
  * snapshots. Warns where that fails. */
-void export_copies_end(const struct cli *cli, struct client_session *session,
-                       const struct export_copies *copies);
+void export_copies_end(struct client_session *session, const struct export_copies *copies);
 
 #endif

@@ -1,4 +1,4 @@
-#include "cli/backup/backup_disk.h"
+#include "lib/client/backup/backup_disk.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/text.h"
@@ -46,8 +46,7 @@ struct disk_sealing {
     const struct backup_source *source;
     const struct export_copy *copy;     /* NULL in a rescue */
     const struct rescued_disk *rescued; /* NULL in an export, and if there are no files */
-    bool accepts_older;
-    uint64_t size; /* bytes, as the guest sees it */
+    uint64_t size;                      /* bytes, as the guest sees it */
     int store_fds[STORE_FILE_COUNT], target_fd;
     int write_error; /* an errno; 0: none */
     struct store *store;
@@ -143,8 +142,9 @@ static enum status archive_take(void *argument, struct view data)
 }
 
 /* Into files without names, which are verified afterwards like those of an export directory. */
-static enum exit_code copy_download(const struct cli *cli, const struct export_copy *copy,
-                                    const struct image_work *work, struct disk_sealing *sealing)
+static enum exit_code copy_download(const struct client_context *client,
+                                    const struct export_copy *copy, const struct image_work *work,
+                                    struct disk_sealing *sealing)
 {
     static const char what[] = "download the exported files";
     const struct backup_source *source = sealing->source;
@@ -153,51 +153,53 @@ static enum exit_code copy_download(const struct cli *cli, const struct export_c
     enum status status;
 
     if (!source->store->objects) {
-        return report(
-            cli, EXIT_FAILED, "ask the operator to configure the same image store on all members",
+        return client_fail(
+            client, EXIT_FAILED,
+            "ask the operator to configure the same image store on all members",
             "cannot %s: the leader has changed, and the last one named no image store", what);
     }
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         if (image_work_scratch(work, &sealing->store_fds[i]) != STATUS_OK) {
-            return report_errno(cli, "write", work->out);
+            return client_fail_errno(client, "write", work->out);
         }
     }
-    note(cli, "downloading %s ...", listed_disk_title(&source->disk).text);
+    client_note(client, "downloading %s ...", listed_disk_title(&source->disk).text);
     status = store_client_get(
         source->store, NULL, image_store_export_path(&source->id, copy->number).text,
         &(struct object_sink){copy->stored_size, archive_take, &unpacker}, &refusal);
     if (sealing->write_error != 0) {
         errno = sealing->write_error;
-        return report_errno(cli, "write", work->out);
+        return client_fail_errno(client, "write", work->out);
     }
     if (status == STATUS_MALFORMED || status == STATUS_TOO_LARGE ||
         (status == STATUS_OK && !store_archive_is_whole(&unpacker))) {
         refusal = refusal_make(REFUSAL_DISK_CHANGED, "the image store has changed the files");
-        return report_refusal_with(cli, what, &refusal, "try again, then ask the operator");
+        return client_refuse_with(client, what, &refusal, "try again, then ask the operator");
     }
     return store_client_report(source->store, what, status, &refusal);
 }
 
-static enum exit_code copy_open(const struct cli *cli, const struct export_copy *copy,
+static enum exit_code copy_open(const struct client_context *client, const struct export_copy *copy,
                                 struct disk_sealing *sealing)
 {
-    const char *folder = option_value(cli, "from") ?: copy->folder;
+    const char *folder = copy->from ?: copy->folder;
     char name[HEX_SIZE(SHA256_SIZE) + 64], path[IMAGE_PATH_SIZE];
 
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         (void)snprintf(name, sizeof name, "%s" DISK_EXPORT_SUFFIX "/%" PRIu64 ".%s",
                        hex_digest(&sealing->source->id).text, copy->number,
                        store_file_name((enum store_file)i));
-        if (path_in(&cli->client, folder, name, path) != EXIT_DONE) {
+        if (path_in(client, folder, name, path) != EXIT_DONE) {
             return EXIT_USAGE;
         }
         sealing->store_fds[i] = file_open_regular(path);
         if (sealing->store_fds[i] < 0) {
-            return report(cli, errno == EACCES ? EXIT_DENIED : EXIT_NOT_FOUND,
-                          "mount the nodes' export directory on this machine, and pass --from if "
-                          "its path differs here; ask the operator how",
-                          "cannot open the files that the node exported to %s: %s: %s",
-                          copy->folder, path, strerror(errno));
+            return client_fail(
+                client, errno == EACCES ? EXIT_DENIED : EXIT_NOT_FOUND,
+                "mount the nodes' export directory on this machine, and pass --from if "
+                "its path differs here; ask the operator how",
+                "cannot open the files that the node exported to %s: %s: %s", copy->folder, path,
+                strerror(errno));
         }
     }
     return EXIT_DONE;
@@ -219,7 +221,7 @@ static enum status state_find(struct disk_sealing *sealing, struct store_config 
         return refuse(&sealing->refusal, REFUSAL_DISK_CHANGED, "its files hold no valid write");
     }
     if (found.writer <= keys->writer && found.sequence < keys->sequence &&
-        !sealing->accepts_older) {
+        !sealing->rescued->request->accepts_older) {
         return refuse(&sealing->refusal, REFUSAL_DISK_OLDER,
                       "its files are damaged or old: they end at write %" PRIu64 " of %" PRIu64,
                       found.sequence, keys->sequence);
@@ -302,36 +304,37 @@ static enum status flatten(const struct image_work *work, const struct image_pro
     return qcow2_flatten(&job, &sealing->refusal);
 }
 
-static enum exit_code report_failure(const struct cli *cli, const struct image_work *work,
-                                     enum status status, const struct disk_sealing *sealing)
+static enum exit_code report_failure(const struct client_context *client,
+                                     const struct image_work *work, enum status status,
+                                     const struct disk_sealing *sealing)
 {
     const char *name = sealing->source->disk.name;
     char what[sizeof "read the VM's disk " + SECOND_DISK_NAME_LENGTH_MAX];
 
     (void)snprintf(what, sizeof what, "read the VM's disk%s%s", *name ? " " : "", name);
-    if (client_is_cancelled(&cli->client)) {
-        return image_fail_cancelled(&cli->client);
+    if (client_is_cancelled(client)) {
+        return image_fail_cancelled(client);
     }
     if (sealing->write_error != 0) {
         errno = sealing->write_error;
-        return report_errno(cli, "write", work->out);
+        return client_fail_errno(client, "write", work->out);
     }
     if (status != STATUS_REFUSED) {
-        return report_status(cli, what, status);
+        return client_fail_status(client, what, status);
     }
     if (sealing->rescued) {
-        return report_refusal_with(
-            cli, what, &sealing->refusal,
+        return client_refuse_with(
+            client, what, &sealing->refusal,
             sealing->refusal.code == REFUSAL_DISK_OLDER
                 ? "ask the operator for another copy, or pass --accept-older to do without the "
                   "later writes"
                 : "ask the operator for another copy, taken while the VM is not running");
     }
-    return report_refusal_with(cli, what, &sealing->refusal,
-                               exit_code_of(sealing->refusal.code) == EXIT_UNTRUSTED
-                                   ? "this concerns the exported files or the snapshot's files: "
-                                     "try again, then ask the operator"
-                                   : "");
+    return client_refuse_with(client, what, &sealing->refusal,
+                              exit_code_of(sealing->refusal.code) == EXIT_UNTRUSTED
+                                  ? "this concerns the exported files or the snapshot's files: "
+                                    "try again, then ask the operator"
+                                  : "");
 }
 
 /* Where the manifest is to name its file. */
@@ -366,37 +369,39 @@ static bool holds_vtpm(const struct disk_sealing *sealing)
             !view_is_zero(VIEW_OF_ARRAY(block)));
 }
 
-static enum exit_code seal(const struct cli *cli, const char *title, struct disk_sealing *sealing,
-                           struct image_work *work)
+static enum exit_code seal(const struct client_context *client, const char *title,
+                           struct disk_sealing *sealing, struct image_work *work)
 {
     struct meter meter;
     enum status status;
 
     sealing->target_fd = open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (sealing->target_fd < 0) {
-        return report_errno(cli, "write", work->out);
+        return client_fail_errno(client, "write", work->out);
     }
-    note(cli, "verifying %s, and encrypting it under a fresh key ...", title);
-    status = flatten(work, meter_begin(&cli->client, &meter), sealing);
+    client_note(client, "verifying %s, and encrypting it under a fresh key ...", title);
+    status = flatten(work, meter_begin(client, &meter), sealing);
     meter_end(&meter);
     work->had_vtpm |= status == STATUS_OK && holds_vtpm(sealing);
     return status == STATUS_OK
-               ? image_work_take_disk(&cli->client, work, manifest_add(&work->manifest, sealing))
-               : report_failure(cli, work, status, sealing);
+               ? image_work_take_disk(client, work, manifest_add(&work->manifest, sealing))
+               : report_failure(client, work, status, sealing);
 }
 
-enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_source *source,
-                                const struct export_copy *copy, struct image_work *work)
+enum exit_code backup_seal_disk(const struct client_context *client,
+                                const struct backup_source *source, const struct export_copy *copy,
+                                struct image_work *work)
 {
     OWN(disk_sealing) struct disk_sealing sealing = sealing_of(source);
 
     sealing.copy = copy;
-    CLI_TRY(copy->stored_size > 0 ? copy_download(cli, copy, work, &sealing)
-                                  : copy_open(cli, copy, &sealing));
-    return seal(cli, listed_disk_title(&source->disk).text, &sealing, work);
+    CLIENT_TRY(copy->stored_size > 0 ? copy_download(client, copy, work, &sealing)
+                                     : copy_open(client, copy, &sealing));
+    return seal(client, listed_disk_title(&source->disk).text, &sealing, work);
 }
 
-enum exit_code backup_seal_rescued(const struct cli *cli, const struct backup_source *source,
+enum exit_code backup_seal_rescued(const struct client_context *client,
+                                   const struct backup_source *source,
                                    const struct rescued_disk *disk, struct image_work *work)
 {
     OWN(disk_sealing) struct disk_sealing sealing = sealing_of(source);
@@ -404,36 +409,45 @@ enum exit_code backup_seal_rescued(const struct cli *cli, const struct backup_so
     struct disk_phrase title;
 
     if (!disk) {
-        return seal(cli, "the image's disk, in place of a boot disk", &sealing, work);
+        return seal(client, "the image's disk, in place of a boot disk", &sealing, work);
     }
     sealing.rescued = disk;
-    sealing.accepts_older = option_is_set(cli, "accept-older");
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         (void)snprintf(name, sizeof name, "0.%s", store_file_name((enum store_file)i));
-        CLI_TRY(path_in(&cli->client, disk->directory, name, path));
+        CLIENT_TRY(path_in(client, disk->directory, name, path));
         sealing.store_fds[i] = file_open_regular(path);
         if (sealing.store_fds[i] < 0) {
-            return report_errno(cli, "open", path);
+            return client_fail_errno(client, "open", path);
         }
     }
     (void)snprintf(title.text, sizeof title.text, "the %s%s of %s",
                    disk->keys.name[0] ? "disk " : "boot disk", disk->keys.name, disk->vm.name);
-    return seal(cli, title.text, &sealing, work);
+    return seal(client, title.text, &sealing, work);
 }
 
-enum exit_code backup_seal_settings(const struct cli *cli, const struct backup_settings *settings,
-                                    const struct image_work *work)
+enum exit_code backup_finish(const struct client_context *client, const struct owned_vm *vm,
+                             const struct vm_spec *spec, struct image_work *work,
+                             struct backup_result *ret_result)
 {
     OWN(bytes) struct bytes box = {0};
     uint8_t nonce[AEAD_NONCE_SIZE];
     enum status status;
 
-    if (settings->had_vtpm) {
-        vm_tpm_warn(&cli->client, VTPM_NOT_IN_BACKUP);
+    *ret_result = (struct backup_result){.vm = vm->id,
+                                         .image = work->image,
+                                         .manifest = work->manifest,
+                                         .lacks_vtpm_state = spec->machine.options & MACHINE_VTPM};
+    memcpy(ret_result->directory, work->out, sizeof work->out);
+    memcpy(ret_result->key_path, work->key_path, sizeof work->key_path);
+    (void)snprintf(ret_result->name, sizeof ret_result->name, "%s", vm->name);
+    if (ret_result->lacks_vtpm_state) {
+        vm_tpm_warn(client, VTPM_NOT_IN_BACKUP);
     }
     entropy_fill(nonce, sizeof nonce);
-    status = backup_settings_seal(settings, secret_view(&work->key), &work->image, nonce, &box);
-    return status == STATUS_OK
-               ? image_work_store(&cli->client, work, IMAGE_SETTINGS_FILE, bytes_view(&box))
-               : report_status(cli, "seal the VM's settings", status);
+    status = backup_spec_seal(spec, secret_view(&work->key), &work->image, nonce, &box);
+    if (status != STATUS_OK) {
+        return client_fail_status(client, "seal the VM's settings", status);
+    }
+    CLIENT_TRY(image_work_store(client, work, IMAGE_SETTINGS_FILE, bytes_view(&box)));
+    return image_work_end(client, work);
 }

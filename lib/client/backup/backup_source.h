@@ -2,11 +2,10 @@
  * A disk that goes into a backup, first or second: its key, and the sealed disk that it began as.
  * That lies where others may write, and is taken by its digest. Failures are reported.
  */
-#ifndef TCCP_CLI_BACKUP_SOURCE_H
-#define TCCP_CLI_BACKUP_SOURCE_H
+#ifndef TCCP_CLIENT_BACKUP_SOURCE_H
+#define TCCP_CLIENT_BACKUP_SOURCE_H
 
-#include "cli/common/vm_command.h"
-
+#include "lib/client/backup/backup.h"
 #include "lib/client/image/image_work.h"
 #include "lib/client/image/store_client.h"
 #include "lib/client/vm/listed_disk.h"
@@ -29,10 +28,11 @@ struct backup_sources {
 };
 void backup_sources_free(struct backup_sources *sources);
 
-/* All disks of the VM but those of --leave-out and, with a warning, those that cannot come
+/* All disks of the VM but those left out and, with a warning, those that cannot come
  * along. *sources: zeroes, and to be freed in either case. */
-enum exit_code backup_sources_open(const struct cli *cli, struct client_session *session,
-                                   const struct owned_vm *vm, struct backup_sources *sources);
+enum exit_code backup_sources_open(struct client_session *session, const struct owned_vm *vm,
+                                   const struct export_request *request,
+                                   struct backup_sources *sources);
 /* A rescue adds them one by one instead, the boot disk first. Their `disk` has only a name. These
  * two report nothing. */
 WARN_UNUSED enum status backup_sources_add_boot(struct backup_sources *sources,
@@ -40,9 +40,10 @@ WARN_UNUSED enum status backup_sources_add_boot(struct backup_sources *sources,
 WARN_UNUSED enum status backup_sources_add_data(struct backup_sources *sources,
                                                 const struct owned_vm *vm,
                                                 const struct disk_keys *keys);
-/* Verifies and copies what they began as, from --image or its location. The kernel and initrd of
- * the VM's image become the work's. */
-enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,
-                                    struct backup_sources *sources, struct image_work *work);
+/* Verifies and copies what they began as, from `image` or, if that is NULL, its location. The
+ * kernel and initrd of the VM's image become the work's. */
+enum exit_code backup_sources_fetch(const struct client_context *client, const struct owned_vm *vm,
+                                    const char *image, struct backup_sources *sources,
+                                    struct image_work *work);
 
 #endif

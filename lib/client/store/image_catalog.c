@@ -1,0 +1,212 @@
+#include "lib/client/store/image_catalog.h"
+
+#include "lib/client/base/name_list.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static enum exit_code store_log_in(struct client_session *session, struct store_client *store)
+{
+    const struct client_context *client = session_context(session);
+
+    CLIENT_TRY(store_client_open(session, store));
+    if (!store->objects) {
+        return client_fail(client, EXIT_NOT_FOUND, "the operator can configure one in tcd.conf",
+                           "this perimeter has no image store");
+    }
+    if (!store_client_has_login(store)) {
+        return client_fail(client, EXIT_DENIED, "ask the operator for one",
+                           "the key %s has no login to the image store",
+                           hex_digest(&store->customer).text);
+    }
+    return EXIT_DONE;
+}
+
+/* An upload is not hashed on its way, so this is the moment to notice a damaged file. */
+static enum exit_code push_check(const struct client_session *session,
+                                 const struct image_folder *image, bool is_thorough)
+{
+    const struct client_context *client = session_context(session);
+    OWN(public_key) struct public_key *key = NULL;
+
+    if (private_key_public(session_identity(session)->key, &key) != STATUS_OK) {
+        return client_fail_status(client, "use the identity's key", STATUS_CRYPTO);
+    }
+    CLIENT_TRY(image_folder_check_signature(client, image, &session_trust(session)->root.id, key));
+    CLIENT_TRY(image_folder_check_blobs(client, image, is_thorough));
+    for (unsigned i = 0; i < image->manifest.second_disk_count; i++) {
+        CLIENT_TRY(image_folder_check_disk(client, image, &image->manifest.second_disks[i], false));
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code image_push(struct client_session *session, const struct image_folder *image,
+                          bool replaces, struct pushed_image *ret_pushed)
+{
+    OWN(store_client) struct store_client store = {.replaces = replaces};
+
+    CLIENT_TRY(store_log_in(session, &store));
+    CLIENT_TRY(push_check(session, image, replaces));
+    image_delivery_location(&store, &image->image, ret_pushed->location);
+    return image_delivery_upload(&store, image, NULL, &ret_pushed->uploaded_size);
+}
+
+static bool entry_is_image(const struct object_entry *entry, struct digest *ret_image)
+{
+    return entry->is_directory &&
+           hex_decode(entry->name, ret_image->bytes, sizeof ret_image->bytes) == STATUS_OK &&
+           strcmp(entry->name, hex_digest(ret_image).text) == 0;
+}
+
+static enum exit_code images_list(struct store_client *store, struct object_list *list)
+{
+    struct refusal refusal;
+
+    return store_client_report(
+        store, "list the images",
+        objects_list(store->objects, hex_digest(&store->customer).text, list, &refusal), &refusal);
+}
+
+static bool files_have(const struct object_list *files, const struct image_blob *blob)
+{
+    const struct hex_digest name = hex_digest(&blob->digest);
+
+    for (size_t i = 0; i < files->count; i++) {
+        if (strcmp(files->entries[i].name, name.text) == 0) {
+            return files->entries[i].size == blob->size;
+        }
+    }
+    return blob->size == 0;
+}
+
+static bool is_complete(struct view document, const struct object_list *files)
+{
+    struct image_manifest manifest;
+    struct refusal refusal;
+
+    if (image_manifest_parse(document, &manifest, &refusal) != STATUS_OK) {
+        return false;
+    }
+    for (unsigned i = 0; i < manifest.second_disk_count; i++) {
+        if (!files_have(files, &manifest.second_disks[i].blob)) {
+            return false;
+        }
+    }
+    return files_have(files, &manifest.disk) && files_have(files, &manifest.kernel) &&
+           files_have(files, &manifest.initrd);
+}
+
+static enum exit_code catalog_add(struct store_client *store, const struct digest *image,
+                                  struct image_catalog *catalog)
+{
+    const struct object_path directory = image_store_image_path(&store->customer, image);
+    OWN(object_list) struct object_list files = {0};
+    struct refusal refusal;
+    OWN(bytes) struct bytes manifest = {0};
+    enum status status = objects_list(store->objects, directory.text, &files, &refusal);
+    struct stored_image item = {.image = *image};
+
+    if (status != STATUS_OK || files.count == 0) {
+        return store_client_report(store, "list the images", status, &refusal);
+    }
+    status = store_client_load(store, directory.text, IMAGE_MANIFEST_FILE, image,
+                               IMAGE_MANIFEST_SIZE_MAX, &manifest, &refusal);
+    if (status != STATUS_NOT_FOUND && status != STATUS_UNTRUSTED && status != STATUS_TOO_LARGE) {
+        CLIENT_TRY(store_client_report(store, "list the images", status, &refusal));
+    }
+    for (size_t i = 0; i < files.count; i++) {
+        item.size += files.entries[i].size;
+    }
+    image_delivery_location(store, image, item.location);
+    item.is_complete = status == STATUS_OK && is_complete(bytes_view(&manifest), &files);
+    catalog->items[catalog->count++] = item;
+    return EXIT_DONE;
+}
+
+void image_catalog_free(struct image_catalog *catalog)
+{
+    free(catalog->items);
+    image_users_free(&catalog->users);
+}
+
+enum exit_code image_list(struct client_session *session, struct image_catalog *catalog)
+{
+    OWN(store_client) struct store_client store = {0};
+    OWN(object_list) struct object_list images = {0};
+    struct digest image;
+
+    CLIENT_TRY(store_log_in(session, &store));
+    CLIENT_TRY(image_users_find(session, &catalog->users));
+    CLIENT_TRY(images_list(&store, &images));
+    catalog->items = calloc(images.count + 1, sizeof *catalog->items);
+    if (!catalog->items) {
+        return client_fail_status(store.client, "list the images", STATUS_NO_MEMORY);
+    }
+    for (size_t i = 0; i < images.count; i++) {
+        if (entry_is_image(&images.entries[i], &image)) {
+            CLIENT_TRY(catalog_add(&store, &image, catalog));
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code image_find(struct store_client *store, const char *prefix,
+                                 struct digest *ret_image)
+{
+    static const char hint[] = "`tccpctl image list` shows your images there";
+    OWN(object_list) struct object_list images = {0};
+    const enum exit_code exit_code = images_list(store, &images);
+    struct digest image;
+    size_t count = 0;
+
+    for (size_t i = 0; i < images.count; i++) {
+        if (view_begins_with(view_string(images.entries[i].name), prefix) &&
+            entry_is_image(&images.entries[i], &image)) {
+            *ret_image = image;
+            count++;
+        }
+    }
+    if (exit_code != EXIT_DONE || count == 1) {
+        return exit_code;
+    }
+    return count == 0 ? client_fail(store->client, EXIT_NOT_FOUND, hint,
+                                    "the store has no image %s", prefix)
+                      : client_fail(store->client, EXIT_USAGE, hint, "%zu images begin with %s",
+                                    count, prefix);
+}
+
+static enum exit_code unused_check(struct client_session *session, const char *location)
+{
+    OWN(image_users) struct image_users users = {0};
+    struct name_list names = {""};
+
+    session_restart_timeout(session);
+    CLIENT_TRY(image_users_find(session, &users));
+    for (size_t i = 0; i < users.count; i++) {
+        if (image_user_needs(&users.items[i], location)) {
+            name_list_add(&names, users.items[i].title);
+        }
+    }
+    return !names.text[0] ? EXIT_DONE
+                          : client_fail(session_context(session), EXIT_FAILED,
+                                        "a disk holds only what differs from its image, so the "
+                                        "image has to stay until those are deleted",
+                                        "cannot remove the image: it is needed by %s", names.text);
+}
+
+enum exit_code image_remove(struct client_session *session, const char *prefix,
+                            struct digest *ret_image)
+{
+    OWN(store_client) struct store_client store = {0};
+    char location[IMAGE_LOCATION_SIZE];
+    struct refusal refusal;
+    enum status status;
+
+    CLIENT_TRY(store_log_in(session, &store));
+    CLIENT_TRY(image_find(&store, prefix, ret_image));
+    image_delivery_location(&store, ret_image, location);
+    CLIENT_TRY(unused_check(session, location));
+    status = objects_remove_directory(
+        store.objects, image_store_image_path(&store.customer, ret_image).text, &refusal);
+    return store_client_report(&store, "remove the image", status, &refusal);
+}
