@@ -2,6 +2,8 @@
 #include "cli/commands.h"
 #include "cli/common/vm_command.h"
 #include "lib/client/session/progress.h"
+#include "lib/client/vm/vm_change.h"
+#include "lib/client/vm/vm_migrate.h"
 
 #include "lib/base/protobuf.h"
 
@@ -589,4 +591,54 @@ TEST(a_wait_asks_often_only_near_its_start_and_near_the_expected_end_of_a_copy)
     /* The copy has stalled, and then its node reports nonsense. */
     assert_int_equal(copy_forecast_distance_ms(&forecast, 9000, 75, 100), 5000);
     assert_int_equal(copy_forecast_distance_ms(&forecast, 9000, UINT64_MAX, 100), 5000);
+}
+
+/* --- the operation, without the command --- */
+
+static void code_record(void *argument, const struct client_event *event)
+{
+    const char **codes = argument;
+
+    codes[event->kind] = event->code;
+}
+
+TEST(a_caller_of_the_library_gets_results_and_codes_on_one_session)
+{
+    struct story story = STORY({.state = "running",
+                                .last_migration = MIGRATION,
+                                .was_moved = true,
+                                .generation = 5,
+                                .node = "n2"});
+    OWN(world) struct world *world = world_new();
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(vm_result) struct vm_result foreign = {0};
+    OWN(vm_result) struct vm_result moved = {0};
+    OWN(vm_result) struct vm_result started = {0};
+    const struct vm_target target = {.word = "web", .if_needed = true, .waits = true};
+    const char *codes[] = {[CLIENT_FAILURE] = "", [CLIENT_WARNING] = "", [CLIENT_NOTE] = ""};
+    struct migration_summary summary;
+    struct member member;
+    struct run run;
+
+    member_start(&member, world, tell, &story, ROLE_MEMBER, world->perimeter->tc_sign);
+    run_new(&run, world, member.address);
+    assert_int_equal(cli_session_open(&run.cli, false, &session), EXIT_DONE);
+    run.cli.client.listener = (struct client_listener){.on_event = code_record, .argument = codes};
+
+    run.cli.client.owner = "carol";
+    assert_int_equal(client_vm_migrate(session, &target, "n2", &foreign, &summary), EXIT_NOT_FOUND);
+    assert_string_equal(codes[CLIENT_FAILURE], "not-found");
+
+    run.cli.client.owner = NULL;
+    assert_int_equal(client_vm_migrate(session, &target, "n2", &moved, &summary), EXIT_DONE);
+    assert_string_equal(codes[CLIENT_WARNING], "cpu-unchecked");
+    assert_int_equal(moved.response->done->revision, 5);
+    assert_int_equal(summary.generation, 5);
+    assert_string_equal(summary.node, "n2");
+
+    assert_int_equal(client_vm_start(session, &target, &(struct start_options){0}, &started),
+                     EXIT_DONE);
+    assert_null(started.response);
+    client_session_close(TAKE(session));
+    member_stop(&member);
 }
