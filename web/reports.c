@@ -1,7 +1,7 @@
 #include "web/reports.h"
 
 #include "lib/base/text.h"
-#include "lib/client/vm/health_reports.h"
+#include "lib/client/vm/vm_health.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,35 +9,25 @@
 
 static bool is_stale(const Tccp__VmHealth *health, const char *property)
 {
-    for (size_t i = 0; i < health->n_properties; i++) {
-        if (strcmp(health->properties[i]->property, property) == 0) {
-            return health->properties[i]->stale || health->properties[i]->before_start;
-        }
-    }
-    return true;
+    const Tccp__PropertyStatus *status = health_status_of(health, property);
+
+    return !status || status->stale || status->before_start;
 }
 
 /* Appends at most HEALTH_FILE_ITEM_COUNT_MAX reports, and none if one of them does not verify. */
 static enum exit_code vm_verify(struct client_session *session, const Tccp__VmStatus *vm,
                                 struct web_report *reports, size_t *count)
 {
-    OWN(health_reports) struct health_reports verified = {0};
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(owned_vm) struct owned_vm owned = {0};
-    Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
+    OWN(verified_health) struct verified_health health = {0};
     struct vm_subject subject;
 
     CLIENT_TRY(vm_subject_of(session_context(session), "get the VM's health", vm, &subject));
-    CLIENT_TRY(vm_owner_open(session, hex_digest(&subject.vm).text, &owned));
-    get.vm = vm->vm;
-    CLIENT_TRY(session_ask(session, SESSION_READ, "get the VM's health",
-                           ADMIN_REQUEST(vm_health_get, &get), &response));
-    CLIENT_TRY(health_reports_take(session, &owned, response->vm_health, NULL, &verified));
-    for (unsigned i = 0; i < verified.file.count; i++) {
+    CLIENT_TRY(client_health_get(session, hex_digest(&subject.vm).text, &health));
+    for (unsigned i = 0; i < health.reports.file.count; i++) {
         reports[(*count)++] = (struct web_report){
             .vm = vm,
-            .content = verified.reports[i],
-            .is_stale = is_stale(response->vm_health, verified.reports[i].property),
+            .content = health.reports.reports[i],
+            .is_stale = is_stale(health.response->vm_health, health.reports.reports[i].property),
         };
     }
     return EXIT_DONE;

@@ -93,7 +93,7 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
     const struct apply_disk *disk = &survey->difference.disks[action.disk];
     const struct vm_spec *wanted = &survey->wanted;
     OWN(vm_result) struct vm_result result = {0};
-    OWN(disk_attachment) struct disk_attachment attachment = {0};
+    OWN(attach_result) struct attach_result attachment = {0};
     uint64_t grace_ms;
 
     session_restart_timeout(session);

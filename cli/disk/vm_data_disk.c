@@ -13,8 +13,7 @@
 
 /* --- add and attach --- */
 
-static enum exit_code attachment_show(const struct cli *cli,
-                                      const struct disk_attachment *attachment)
+static enum exit_code attachment_show(const struct cli *cli, const struct attach_result *attachment)
 {
     static const struct column columns[] = {
         {"DISK", "disk", 0},
@@ -51,7 +50,7 @@ static enum exit_code attachment_show(const struct cli *cli,
 enum exit_code vm_disk_add(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    OWN(disk_attachment) struct disk_attachment attachment = {0};
+    OWN(attach_result) struct attach_result attachment = {0};
     const struct vm_target target = vm_target_of(cli);
     uint64_t size;
 
@@ -65,7 +64,7 @@ enum exit_code vm_disk_add(struct cli *cli)
 enum exit_code vm_disk_attach(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    OWN(disk_attachment) struct disk_attachment attachment = {0};
+    OWN(attach_result) struct attach_result attachment = {0};
     const struct vm_target target = vm_target_of(cli);
 
     CLI_TRY(cli_session_open(cli, false, &session));

@@ -87,7 +87,7 @@ static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
 }
 
 /* Verdicts that are not from a fresh check come with their history. */
-static enum exit_code answer_show(const struct cli *cli, const struct health_result *result,
+static enum exit_code answer_show(const struct cli *cli, const struct verified_health *result,
                                   bool is_fresh)
 {
     const struct owned_vm *owned = &result->vm;
@@ -113,7 +113,7 @@ static enum exit_code answer_show(const struct cli *cli, const struct health_res
 static enum exit_code vm_attest(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    OWN(health_result) struct health_result result = {0};
+    OWN(verified_health) struct verified_health result = {0};
     struct attest_request request = {0};
 
     CLI_TRY(request_read(cli, &request));
@@ -174,7 +174,7 @@ static enum exit_code stale_tell(const struct cli *cli, const Tccp__VmStatus *vm
 static enum exit_code vm_health(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    OWN(health_result) struct health_result result = {0};
+    OWN(verified_health) struct verified_health result = {0};
 
     if (cli->argument_count == 2 && strcmp(argument_at(cli, 0), "verify") == 0) {
         return health_verify(cli, argument_at(cli, 1));

@@ -27,7 +27,7 @@ enum exit_code client_disk_list(struct client_session *session, bool includes_re
 
 /* --- add and attach --- */
 
-void disk_attachment_free(struct disk_attachment *attachment)
+void attach_result_free(struct attach_result *attachment)
 {
     vm_result_free(&attachment->change);
 }
@@ -35,7 +35,7 @@ void disk_attachment_free(struct disk_attachment *attachment)
 struct attach_job {
     struct client_session *session;
     const struct vm_target *target;
-    struct disk_attachment *attachment;
+    struct attach_result *attachment;
     struct owned_vm vm;
     struct disk_key key;
 };
@@ -108,7 +108,7 @@ static enum exit_code job_finish(struct attach_job *job, const struct vm_goal *g
         .argument = job,
         .takes_end = true,
     };
-    struct disk_attachment *attachment = job->attachment;
+    struct attach_result *attachment = job->attachment;
     OWN(bytes) struct bytes sealed = {0};
     const enum status status = disk_key_box(&job->key, &job->vm, &sealed);
 
@@ -126,7 +126,7 @@ static enum exit_code job_finish(struct attach_job *job, const struct vm_goal *g
 }
 
 enum exit_code client_disk_add(struct client_session *session, const struct vm_target *target,
-                               const char *name, uint64_t size, struct disk_attachment *attachment)
+                               const char *name, uint64_t size, struct attach_result *attachment)
 {
     const struct client_context *client = session_context(session);
     OWN(attach_job)
@@ -149,7 +149,7 @@ enum exit_code client_disk_add(struct client_session *session, const struct vm_t
 }
 
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
-                                  const char *word, struct disk_attachment *attachment)
+                                  const char *word, struct attach_result *attachment)
 {
     const struct client_context *client = session_context(session);
     OWN(attach_job)

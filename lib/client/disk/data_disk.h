@@ -18,7 +18,7 @@ enum exit_code client_disk_list(struct client_session *session, bool includes_re
                                 void *argument);
 
 /* Pass it zeroed, and free it even after a failure. */
-struct disk_attachment {
+struct attach_result {
     struct vm_result change;
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
     /* These are meaningful only if the change has a response. */
@@ -26,14 +26,14 @@ struct disk_attachment {
     uint64_t size; /* bytes */
     bool vm_has_ended, guest_has_it;
 };
-void disk_attachment_free(struct disk_attachment *attachment);
-DEFINE_OWN_VALUE(disk_attachment, disk_attachment_free)
+void attach_result_free(struct attach_result *attachment);
+DEFINE_OWN_VALUE(attach_result, attach_result_free)
 
 /* These first wait for a start or a stop that is in progress. `word` is the disk's name or id. */
 enum exit_code client_disk_add(struct client_session *session, const struct vm_target *target,
-                               const char *name, uint64_t size, struct disk_attachment *attachment);
+                               const char *name, uint64_t size, struct attach_result *attachment);
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
-                                  const char *word, struct disk_attachment *attachment);
+                                  const char *word, struct attach_result *attachment);
 enum exit_code client_disk_detach(struct client_session *session, const struct vm_target *target,
                                   const char *name, struct vm_result *result);
 

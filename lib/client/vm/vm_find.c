@@ -225,7 +225,6 @@ enum exit_code vm_subject_of(const struct client_context *client, const char *wh
                              const Tccp__VmStatus *vm, struct vm_subject *ret_subject)
 {
     (void)snprintf(ret_subject->name, sizeof ret_subject->name, "%s", vm->name);
-    ret_subject->disk_lasts = vm->disk_lasts;
     return digest_of_view(protobuf_view(vm->vm), &ret_subject->vm) == STATUS_OK
                ? EXIT_DONE
                : client_fail(client, EXIT_FAILED, "",

@@ -59,7 +59,6 @@ enum exit_code vm_look_up_if_any(struct client_session *session, const char *wor
 struct vm_subject {
     struct digest vm;
     char name[REQUEST_NAME_LENGTH_MAX + 1];
-    bool disk_lasts;
 };
 
 /* Reports a VM without an id. */

@@ -5,7 +5,7 @@
 #include "lib/client/vm/vm_wait.h"
 #include "lib/crypto/entropy.h"
 
-void health_result_free(struct health_result *result)
+void verified_health_free(struct verified_health *result)
 {
     owned_vm_free(&result->vm);
     admin_response_cleanup(&result->change);
@@ -96,7 +96,7 @@ static enum exit_code check_whole(const struct client_context *client,
 }
 
 enum exit_code client_health_attest(struct client_session *session, const char *word,
-                                    struct attest_request request, struct health_result *result)
+                                    struct attest_request request, struct verified_health *result)
 {
     if (digest_is_zero(&request.nonce)) {
         entropy_fill(request.nonce.bytes, sizeof request.nonce.bytes);
@@ -118,7 +118,7 @@ enum exit_code client_health_attest(struct client_session *session, const char *
 }
 
 enum exit_code client_health_get(struct client_session *session, const char *word,
-                                 struct health_result *result)
+                                 struct verified_health *result)
 {
     Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
 

@@ -22,20 +22,20 @@ struct attest_request {
 void attest_request_add(struct attest_request *request, enum health_property property);
 
 /* Pass it zeroed, and free it even after a failure. */
-struct health_result {
+struct verified_health {
     struct owned_vm vm;
     Tccp__AdminResponse *change;   /* It holds Done if the periodic checks were changed. */
     Tccp__AdminResponse *response; /* It holds VmHealth if reports were requested. */
     struct health_reports reports;
 };
-void health_result_free(struct health_result *result);
-DEFINE_OWN_VALUE(health_result, health_result_free)
+void verified_health_free(struct verified_health *result);
+DEFINE_OWN_VALUE(verified_health, verified_health_free)
 
 /* An unhealthy verdict is no failure of either function: see health_verdict_in(). */
 enum exit_code client_health_attest(struct client_session *session, const char *word,
-                                    struct attest_request request, struct health_result *result);
+                                    struct attest_request request, struct verified_health *result);
 /* Gets the latest reports and the history. */
 enum exit_code client_health_get(struct client_session *session, const char *word,
-                                 struct health_result *result);
+                                 struct verified_health *result);
 
 #endif
