@@ -287,6 +287,40 @@ symbols()
         source in exists && $NF !~ /^_/ { print source, $(NF - 1), $NF }' | sort -u
 }
 
+# "FILE FILE_THAT_IT_USES WHAT" for each include and each imported symbol of the product.
+uses()
+{
+    includes | awk '$3 == "quote" && $1 !~ /^(tests|fuzz|bench)\// { print $1, $4, "#include" }'
+    symbols | awk '
+        $2 == "U" { importer[NR] = $1; imported[NR] = $3; next }
+        { definer[$3] = $1 }
+        END { for (i in importer) if (imported[i] in definer) print importer[i], definer[imported[i]], imported[i] }'
+}
+
+# Prints each use that is part of a circle. A subdirectory counts as a directory of its own, except in tcd/core, which
+# is one state machine. Symbols count because a shared header can hide who calls whom. The edges with the fewest uses
+# come first, since one of them is usually the mistake.
+rule_no_directories_form_a_circle()
+{
+    uses | awk '
+        function directory(path) {
+            sub(/\/[^\/]*$/, "", path)
+            return path ~ /^tcd\/core\// ? "tcd/core" : path
+        }
+        function reach(start, at,    targets, i) {
+            for (i = split(edges[at], targets); i > 0; i--) if (!reached[start, targets[i]]++) reach(start, targets[i])
+        }
+        directory($1) != directory($2) {
+            a = from[NR] = directory($1); b = to[NR] = directory($2)
+            use[NR] = $1 ($3 == "#include" ? " includes " : " uses " $3 " of ") $2
+            if (!count[a, b]++) { edges[a] = edges[a] " " b; starts[a] = 1 }
+        }
+        END {
+            for (a in starts) reach(a, a)
+            for (i in use) if (reached[to[i], from[i]]) print count[from[i], to[i]], from[i] " -> " to[i] ": " use[i]
+        }' | LC_ALL=C sort -n | cut -d ' ' -f 2-
+}
+
 # One expression for any of these words.
 any_of()
 {

@@ -104,6 +104,15 @@ bites includes_point_downwards programs_may_not_include_each_other 'nodeagent/ba
 put lib/base/bad.c '#include "good.h"\n'
 bites includes_point_downwards an_include_is_a_path_of_the_tree 'lib/base/bad.c:1: .*not a path'
 
+put lib/base/bad.c '#include "lib/base/a/a.h"\n'
+put lib/base/a/a.h '#include "lib/base/a/b/b.h"\n'
+put lib/base/a/b/b.h '#include "lib/base/good.h"\n'
+bites no_directories_form_a_circle nested_directories_may_not_include_each_other '^lib/base/a/b -> lib/base: .*good.h'
+put lib/base/bad.c 'void back(void);\nvoid bad(void) { back(); }\n'
+archive lib/base/bad.c
+launcher 'void bad(void);\nvoid back(void) {}\nint main(void) { bad(); }\n'
+bites no_directories_form_a_circle a_circle_of_calls_counts_without_includes 'lib/base/bad.c uses back of .*main.c'
+
 put tcd/effects.c '#include <raft.h>\n'
 bites one_door_per_library raft_has_one_door 'tcd/effects.c:1'
 put nodeagent/bad.c '#include <tss2/tss2_esys.h>\n'
