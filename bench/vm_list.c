@@ -10,8 +10,8 @@
  * and of the CPU, both threads together.
  */
 #include "bench/listed_vms.h"
-#include "cli/commands.h"
 
+#include "cli/vm/vm_commands.h"
 #include "tests/support/cluster/member.h"
 
 #include <stdio.h>

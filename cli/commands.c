@@ -1,5 +1,9 @@
 #include "cli/commands.h"
 
+#include "cli/cluster/cluster_commands.h"
+#include "cli/common/settings.h"
+#include "cli/doctor/doctor_commands.h"
+
 #include <string.h>
 
 const struct option_spec common_options[] = {
@@ -131,26 +135,16 @@ const struct cli_command *command_at(size_t index)
     return NULL;
 }
 
-static const struct option_spec *find_in(const struct option_spec *options, const char *name,
-                                         size_t length)
-{
-    for (; options && options->name; options++) {
-        if (strlen(options->name) == length && memcmp(options->name, name, length) == 0) {
-            return options;
-        }
-    }
-    return NULL;
-}
-
 const struct option_spec *option_find(const struct cli_command *command, const char *name,
                                       size_t length)
 {
-    const struct option_spec *found = command ? find_in(command->options, name, length) : NULL;
+    const struct option_spec *found =
+        command ? option_find_in(command->options, name, length) : NULL;
 
     if (!found && command) {
-        found = find_in(command_noun_options(command), name, length);
+        found = option_find_in(command_noun_options(command), name, length);
     }
-    return found ? found : find_in(common_options, name, length);
+    return found ? found : option_find_in(common_options, name, length);
 }
 
 static const struct option_spec *find_letter_in(const struct option_spec *options, char letter)

@@ -17,7 +17,7 @@ cli_libcli_a_SOURCES = \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
 	%D%/backup/vm_backup.c \
 	%D%/cluster/cluster.c \
-	%D%/cluster/cluster_backup.c %D%/cluster/cluster_backup.h \
+	%D%/cluster/cluster_commands.h \
 	%D%/cluster/events.c \
 	%D%/cluster/recover.c \
 	%D%/cluster/rotate.c %D%/cluster/rotate.h \
@@ -28,8 +28,10 @@ cli_libcli_a_SOURCES = \
 	%D%/cluster/watch.c %D%/cluster/watch.h \
 	%D%/commands.c %D%/commands.h \
 	%D%/common/answer.c %D%/common/answer.h \
+	%D%/common/certificate_files.c %D%/common/certificate_files.h \
 	%D%/common/cli.h \
 	%D%/common/connect.c %D%/common/connect.h \
+	%D%/common/documents.c %D%/common/documents.h \
 	%D%/common/host_dial.c %D%/common/host_dial.h \
 	%D%/common/known_hosts.c %D%/common/known_hosts.h \
 	%D%/common/options.c \
@@ -50,6 +52,7 @@ cli_libcli_a_SOURCES = \
 	%D%/console/vm_console_stream.c %D%/console/vm_console_stream.h \
 	%D%/console/vm_console_terminal.c %D%/console/vm_console_terminal.h \
 	%D%/console/vm_console_text.c %D%/console/vm_console_text.h \
+	%D%/disk/disk_commands.h \
 	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
 	%D%/disk/disk_options.c %D%/disk/disk_options.h \
 	%D%/disk/vm_data_disk.c \
@@ -58,9 +61,9 @@ cli_libcli_a_SOURCES = \
 	%D%/disk/vm_snapshot.c \
 	%D%/doctor/capture.c %D%/doctor/capture.h \
 	%D%/doctor/doctor.c \
+	%D%/doctor/doctor_commands.h \
 	%D%/doctor/redact.c %D%/doctor/redact.h \
 	%D%/doctor/service.c %D%/doctor/service.h \
-	%D%/doctor/support.c \
 	%D%/health/health_options.c %D%/health/health_options.h \
 	%D%/health/health_show.c %D%/health/health_show.h \
 	%D%/health/token.c \
@@ -86,24 +89,25 @@ cli_libcli_a_SOURCES = \
 	%D%/image/image_store.c \
 	%D%/net/network.c \
 	%D%/node/node.c %D%/node/node.h \
+	%D%/node/node_commands.h \
 	%D%/node/node_drain.c %D%/node/node_drain.h \
-	%D%/node/node_evidence.c %D%/node/node_evidence.h \
 	%D%/node/node_explain.c \
 	%D%/node/node_replace.c \
-	%D%/perimeter/certificate_files.c %D%/perimeter/certificate_files.h \
 	%D%/perimeter/challenge.c %D%/perimeter/challenge.h \
 	%D%/perimeter/closed_review.c %D%/perimeter/closed_review.h \
+	%D%/perimeter/cluster_backup.c %D%/perimeter/cluster_backup.h \
 	%D%/perimeter/confirmations.c %D%/perimeter/confirmations.h \
-	%D%/perimeter/documents.c %D%/perimeter/documents.h \
 	%D%/perimeter/effect.c %D%/perimeter/effect.h \
 	%D%/perimeter/ete.c \
 	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
 	%D%/perimeter/ete_endorse.c \
+	%D%/perimeter/ete_recover.c \
 	%D%/perimeter/ete_sign.c \
 	%D%/perimeter/ete_succeed.c \
 	%D%/perimeter/ete_verify.c \
 	%D%/perimeter/ledger.c %D%/perimeter/ledger.h \
 	%D%/perimeter/perimeter.c %D%/perimeter/perimeter.h \
+	%D%/perimeter/perimeter_commands.h \
 	%D%/perimeter/perimeter_draft.c \
 	%D%/perimeter/perimeter_online.c \
 	%D%/perimeter/signing.c %D%/perimeter/signing.h \
@@ -117,7 +121,9 @@ cli_libcli_a_SOURCES = \
 	%D%/policy/file_measurements_package.c \
 	%D%/policy/file_measurements_root.c \
 	%D%/policy/library_index.c %D%/policy/library_index.h \
+	%D%/policy/node_evidence.c %D%/policy/node_evidence.h \
 	%D%/policy/policy.c \
+	%D%/policy/policy_commands.h \
 	%D%/policy/policy_diff.c \
 	%D%/policy/policy_ends.c %D%/policy/policy_ends.h \
 	%D%/policy/policy_file.c %D%/policy/policy_file.h \
@@ -132,7 +138,9 @@ cli_libcli_a_SOURCES = \
 	%D%/ssh/ssh_wait.c %D%/ssh/ssh_wait.h \
 	%D%/ssh/vm_inventory.c \
 	%D%/ssh/vm_ssh.c %D%/ssh/vm_ssh.h \
+	%D%/support.c \
 	%D%/tenant/quota.c \
+	%D%/tenant/tenant_commands.h \
 	%D%/tenant/user.c \
 	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \
@@ -142,6 +150,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/user_data.c %D%/vm/user_data.h \
 	%D%/vm/vm.c \
 	%D%/vm/vm_change.c \
+	%D%/vm/vm_commands.h \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \

@@ -8,7 +8,6 @@
  * - A running VM counts as done only when this run has verified its proof.
  */
 #include "cli/apply/apply_step.h"
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
 #include "cli/vm/vm_policy.h"

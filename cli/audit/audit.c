@@ -3,7 +3,6 @@
 #include "cli/audit/audit_show.h"
 #include "cli/audit/audit_source.h"
 #include "cli/audit/audit_vms.h"
-#include "cli/commands.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/meter.h"

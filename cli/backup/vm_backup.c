@@ -1,5 +1,4 @@
 /* `vm export`, `vm import`, `vm copy` and `vm rescue` (docs/guide/backups.md). */
-#include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"

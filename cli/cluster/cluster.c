@@ -1,14 +1,14 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
-#include "cli/cluster/cluster_backup.h"
+#include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/rotate.h"
 #include "cli/cluster/unlock.h"
-#include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/connect.h"
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/challenge.h"
-#include "cli/perimeter/documents.h"
+#include "cli/perimeter/cluster_backup.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"

@@ -1,6 +1,6 @@
 /* `events`: what has happened recently, and with --follow, what happens next. */
+#include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/watch.h"
-#include "cli/commands.h"
 #include "cli/common/output.h"
 
 #include <stdlib.h>

@@ -1,12 +1,12 @@
 #include "cli/cluster/rotate.h"
 
 #include "cli/audit/audit_source.h"
-#include "cli/cluster/cluster_backup.h"
 #include "cli/cluster/unlock.h"
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/closed_review.h"
-#include "cli/perimeter/documents.h"
+#include "cli/perimeter/cluster_backup.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"

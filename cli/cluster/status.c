@@ -1,8 +1,8 @@
 /* `status` and `cluster status`: the cluster at a glance, and its problems. */
+#include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/watch.h"
-#include "cli/commands.h"
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
-#include "cli/perimeter/documents.h"
 #include "cli/policy/policy_store.h"
 
 #include "lib/base/protobuf.h"

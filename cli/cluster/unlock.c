@@ -1,7 +1,7 @@
 #include "cli/cluster/unlock.h"
 
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
-#include "cli/perimeter/documents.h"
 #include "cli/perimeter/tpm_review.h"
 
 #include "lib/base/text.h"

@@ -1,6 +1,5 @@
 /* `upgrade-check`: collects the facts for upgrade_review(), and prints its answer. */
 #include "cli/cluster/upgrade_review.h"
-#include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"

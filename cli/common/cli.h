@@ -34,6 +34,20 @@ struct given_option {
     const char *value; /* NULL for a switch */
 };
 
+#define OPTIONS(name) static const struct option_spec name[]
+#define OPTIONS_END                                                                                \
+    {                                                                                              \
+        NULL, 0, NULL, NULL                                                                        \
+    }
+#define NO_PASSPHRASE_OPTION                                                                       \
+    {                                                                                              \
+        "no-passphrase", 0, NULL, "do not encrypt the key"                                         \
+    }
+
+/* Finds an option by the first `length` characters of `name`, or returns NULL. */
+const struct option_spec *option_find_in(const struct option_spec *options, const char *name,
+                                         size_t length);
+
 struct cli_command {
     const char *noun, *verb; /* verb NULL: the noun alone; "disk list": one of a group */
     const char *arguments;   /* for help, "" where it takes none */

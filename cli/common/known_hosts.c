@@ -2,7 +2,6 @@
 
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
-#include "cli/host/host_commands.h"
 
 #include "lib/appliance/host_access.h"
 #include "lib/base/ip.h"

@@ -41,4 +41,7 @@ void known_host_confirm(const struct cli *cli, struct known_host *host, const ch
 struct value *known_host_describe(const struct known_host *host);
 extern const struct column known_host_columns[];
 
+enum exit_code host_trust_run(struct cli *cli);
+enum exit_code host_list_run(struct cli *cli);
+
 #endif

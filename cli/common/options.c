@@ -112,3 +112,14 @@ enum exit_code command_line_check(const struct cli *cli)
     }
     return EXIT_DONE;
 }
+
+const struct option_spec *option_find_in(const struct option_spec *options, const char *name,
+                                         size_t length)
+{
+    for (; options && options->name; options++) {
+        if (strlen(options->name) == length && memcmp(options->name, name, length) == 0) {
+            return options;
+        }
+    }
+    return NULL;
+}

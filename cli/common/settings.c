@@ -1,6 +1,5 @@
 #include "cli/common/settings.h"
 
-#include "cli/commands.h"
 #include "cli/common/output.h"
 
 #include "lib/daemon/config_file.h"

@@ -28,4 +28,6 @@ enum exit_code setting_expectation(const struct cli *cli, struct bundle_expectat
 /* The directory of the known closed hosts: TCCP_HOSTS, or one for each context. */
 bool setting_hosts_directory(const struct cli *cli, size_t size, char *ret_path);
 
+enum exit_code config_run(struct cli *cli);
+
 #endif

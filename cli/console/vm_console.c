@@ -1,5 +1,4 @@
 /* `vm log` and `vm console`. */
-#include "cli/commands.h"
 #include "cli/common/vm_command.h"
 #include "cli/console/vm_console_keyboard.h"
 #include "cli/console/vm_console_screen.h"

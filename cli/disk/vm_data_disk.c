@@ -1,7 +1,7 @@
 /* `vm disk add`, `attach`, `detach` and `remove`. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
+#include "cli/disk/disk_commands.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/disk_options.h"
 

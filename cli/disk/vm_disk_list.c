@@ -1,7 +1,7 @@
 /* `vm disk list`: the disks of one VM, or all second disks. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
+#include "cli/disk/disk_commands.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/disk/data_disk.h"

@@ -1,5 +1,4 @@
 /* `vm snapshot`. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
 

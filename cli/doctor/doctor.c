@@ -1,7 +1,7 @@
 /* `tccpctl doctor`: collects the daemons' own checks, and adds those of the system around them. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/doctor/capture.h"
+#include "cli/doctor/doctor_commands.h"
 #include "cli/doctor/service.h"
 
 #include "lib/client/base/files.h"

@@ -1,5 +1,4 @@
 /* `tccpctl token`: what a service needs in order to accept the tokens of guests. */
-#include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
@@ -183,8 +182,8 @@ static enum exit_code role_print(const struct cli *cli, const struct owned_vm *v
     value_set_number(role, "token_ttl", TOKEN_LIFETIME_S);
     value_set_number(role, "token_max_ttl", TOKEN_LIFETIME_S);
     if (is_development) {
-        note(cli,
-             "warning: this is a development perimeter, so do not give this role real secrets");
+        client_warn(&cli->client, "development-perimeter",
+                    "this is a development perimeter, so do not give this role real secrets");
     }
     return document_print(cli, role);
 }

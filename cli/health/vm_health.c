@@ -1,5 +1,4 @@
 /* `vm attest` and `vm health`. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/vm_command.h"

@@ -1,5 +1,4 @@
 /* `vm profile add`: a kernel that a guest has got after its image was sealed. */
-#include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/image/image.h"

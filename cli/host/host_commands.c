@@ -1,6 +1,6 @@
 #include "cli/host/host_commands.h"
 
-#include "cli/commands.h"
+#include "cli/common/known_hosts.h"
 
 OPTIONS(image_options) = {
     {"config", 0, "FILE", "the host's configuration; see tccp-host.conf(5)"},

@@ -5,8 +5,6 @@
 #include "cli/common/cli.h"
 
 enum exit_code host_image_run(struct cli *cli);
-enum exit_code host_trust_run(struct cli *cli);
-enum exit_code host_list_run(struct cli *cli);
 enum exit_code host_status_run(struct cli *cli);
 enum exit_code host_log_run(struct cli *cli);
 enum exit_code host_identity_run(struct cli *cli);

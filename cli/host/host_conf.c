@@ -1,7 +1,7 @@
 #include "cli/host/host_conf.h"
 
+#include "cli/common/certificate_files.h"
 #include "cli/common/passphrase.h"
-#include "cli/perimeter/certificate_files.h"
 
 #include "lib/attest/certificate_list.h"
 #include "lib/base/text.h"

@@ -1,7 +1,6 @@
 /* `image`: disk images sealed for a customer's VM, offline. */
 #include "cli/image/image.h"
 
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"

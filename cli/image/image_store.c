@@ -1,5 +1,4 @@
 /* `image push`, `image list` and `image remove`: a customer's images in the image store. */
-#include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 

@@ -1,5 +1,4 @@
 /* `network`: add, list, remove. */
-#include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"

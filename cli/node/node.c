@@ -1,11 +1,11 @@
 /* `node`: compute nodes, as the coordinator sees them. */
 #include "cli/node/node.h"
 
-#include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
-#include "cli/node/node_evidence.h"
+#include "cli/node/node_commands.h"
 #include "cli/perimeter/effect.h"
+#include "cli/policy/node_evidence.h"
 #include "cli/vm/vm_cpu.h"
 
 #include "lib/base/protobuf.h"
@@ -210,14 +210,6 @@ static struct value *detail_value(const Tccp__NodeDetail *detail)
         value_set(object, "staged", staged_value(detail));
     }
     return object;
-}
-
-enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
-{
-    Tccp__NodesList list = TCCP__NODES_LIST__INIT;
-
-    return ask_once(cli, SESSION_READ, "list the nodes", ADMIN_REQUEST(nodes_list, &list),
-                    ret_response);
 }
 
 static enum exit_code node_list(struct cli *cli)

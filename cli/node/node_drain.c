@@ -6,9 +6,9 @@
  */
 #include "cli/node/node_drain.h"
 
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/node/node.h"
+#include "cli/node/node_commands.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/session/progress.h"

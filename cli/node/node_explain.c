@@ -1,7 +1,7 @@
 /* `node explain`: one screen about a node that an operator can act on. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/node/node.h"
+#include "cli/node/node_commands.h"
 
 #include "lib/attest/ek_certificate.h"
 #include "lib/client/base/wire.h"

@@ -1,8 +1,8 @@
 /* `node replace`: new hardware under an old name, written into the manifest's text for the people
  * who sign it. Offline. */
-#include "cli/commands.h"
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
-#include "cli/perimeter/documents.h"
+#include "cli/node/node_commands.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"

@@ -1,10 +1,10 @@
 /* The folder of the external trusted entity: its root, its keys. Offline. */
-#include "cli/commands.h"
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/perimeter/challenge.h"
-#include "cli/perimeter/documents.h"
 #include "cli/perimeter/ete_backup.h"
+#include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/tpm_review.h"
 
 #include "lib/client/base/files.h"

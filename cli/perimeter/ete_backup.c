@@ -1,6 +1,6 @@
 #include "cli/perimeter/ete_backup.h"
 
-#include "cli/cluster/cluster_backup.h"
+#include "cli/perimeter/cluster_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/tpm_review.h"
 

@@ -1,11 +1,11 @@
 /* `ete endorse`: a new seed of the cluster, appraised and endorsed by one key. Offline. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/confirmations.h"
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
+#include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/signing.h"
 #include "cli/perimeter/tpm_review.h"
 #include "cli/perimeter/withdrawal_review.h"

@@ -1,8 +1,8 @@
 /* `ete sign`: a manifest, looked at and signed by one key. Offline. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/ledger.h"
+#include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/signing.h"
 #include "cli/policy/policy_review.h"
 

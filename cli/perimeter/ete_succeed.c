@@ -1,7 +1,7 @@
 /* `ete succeed`: other keys for the same perimeter, signed by one of those in force. Offline. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
+#include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/signing.h"
 
 #include "lib/base/protobuf.h"

@@ -1,9 +1,9 @@
 /* `perimeter`, offline: bundles and manifests verified, shown, compared. */
 #include "cli/perimeter/perimeter.h"
 
-#include "cli/commands.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/effect.h"
+#include "cli/perimeter/perimeter_commands.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"

@@ -2,8 +2,8 @@
 #ifndef TCCP_CLI_PERIMETER_H
 #define TCCP_CLI_PERIMETER_H
 
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
-#include "cli/perimeter/documents.h"
 
 #include "proto/admin.pb-c.h"
 

@@ -2,12 +2,12 @@
  * `perimeter draft`: the first manifest's text, of what machines printed about themselves. What it
  * puts together compiles; people read and change it before they sign.
  */
-#include "cli/commands.h"
+#include "cli/common/certificate_files.h"
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
-#include "cli/perimeter/certificate_files.h"
-#include "cli/perimeter/documents.h"
+#include "cli/perimeter/perimeter_commands.h"
 
 #include "lib/attest/ek_certificate.h"
 #include "lib/base/text.h"

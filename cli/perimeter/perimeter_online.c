@@ -1,11 +1,11 @@
 /* `perimeter show` and `perimeter apply`: what is in force in a running cluster. */
-#include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/connect.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/effect.h"
 #include "cli/perimeter/perimeter.h"
+#include "cli/perimeter/perimeter_commands.h"
 #include "cli/policy/policy_store.h"
 
 #include "lib/base/protobuf.h"

@@ -3,7 +3,7 @@
 #ifndef TCCP_CLI_SIGNING_H
 #define TCCP_CLI_SIGNING_H
 
-#include "cli/perimeter/documents.h"
+#include "cli/common/documents.h"
 
 #include "lib/perimeter/tpm_lock.h"
 

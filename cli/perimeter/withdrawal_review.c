@@ -1,6 +1,6 @@
 #include "cli/perimeter/withdrawal_review.h"
 
-#include "cli/cluster/cluster_backup.h"
+#include "cli/perimeter/cluster_backup.h"
 #include "cli/perimeter/ledger.h"
 
 #include "lib/base/time_text.h"

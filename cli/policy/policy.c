@@ -1,6 +1,6 @@
 /* `policy compile` and `policy lint`: texts of policies, offline. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_file.h"
 
 #include "lib/attest/host_profile.h"

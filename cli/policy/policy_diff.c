@@ -1,8 +1,7 @@
 /* `policy diff`: how two policies differ, and which hosts would notice. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
-#include "cli/node/node.h"
-#include "cli/node/node_evidence.h"
+#include "cli/policy/node_evidence.h"
+#include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_file.h"
 
 #include "lib/client/base/wire.h"

@@ -1,5 +1,5 @@
 /* `policy learn`: what good boots showed, as a policy. */
-#include "cli/commands.h"
+#include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_file.h"
 #include "cli/policy/policy_make.h"
 

@@ -1,7 +1,7 @@
 #include "cli/policy/policy_make.h"
 
 #include "cli/common/output.h"
-#include "cli/node/node_evidence.h"
+#include "cli/policy/node_evidence.h"
 
 #include "lib/base/format.h"
 #include "lib/client/base/files.h"

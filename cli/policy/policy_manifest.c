@@ -1,8 +1,8 @@
 /* `policy stage`, `enable` and `rollback`: which reference sets a manifest's policy names, written
  * into the manifest's text for the people who sign it. Offline. */
-#include "cli/commands.h"
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
-#include "cli/perimeter/documents.h"
+#include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_file.h"
 #include "cli/policy/policy_review.h"
 

@@ -1,8 +1,8 @@
 /* `policy predict`: what a host will measure, from the image that it is going to boot, offline. */
-#include "cli/commands.h"
 #include "cli/policy/closed_image.h"
 #include "cli/policy/file_measurements.h"
 #include "cli/policy/library_index.h"
+#include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_file.h"
 #include "cli/policy/policy_make.h"
 

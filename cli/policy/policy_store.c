@@ -1,9 +1,9 @@
 /* `policy upload`, `list` and `download`: the reference sets that the coordinator has. */
 #include "cli/policy/policy_store.h"
 
-#include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
+#include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_ends.h"
 #include "cli/policy/policy_file.h"
 

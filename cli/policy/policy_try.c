@@ -1,8 +1,8 @@
 /* `policy try`: evidence that was kept, appraised offline. */
-#include "cli/commands.h"
+#include "cli/common/certificate_files.h"
 #include "cli/common/output.h"
-#include "cli/perimeter/certificate_files.h"
 #include "cli/policy/evidence_folder.h"
+#include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_file.h"
 
 #include "lib/attest/objections.h"

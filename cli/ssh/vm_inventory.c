@@ -7,7 +7,6 @@
  * - Only checked names, addresses and fixed words are printed. ssh runs commands from its
  *   configuration, and Ansible evaluates templates in variables.
  */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/ssh/ssh_host.h"
 

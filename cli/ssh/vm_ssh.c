@@ -1,6 +1,5 @@
 #include "cli/ssh/vm_ssh.h"
 
-#include "cli/commands.h"
 #include "cli/ssh/ssh_host.h"
 #include "cli/ssh/ssh_wait.h"
 
@@ -93,7 +92,8 @@ static void words_make(const struct cli *cli, const struct target *target, struc
     for (size_t i = 0; i < cli->option_count; i++) {
         const struct option_spec *spec = cli->options[i].spec;
 
-        if (!spec->letter || spec == option_find(NULL, spec->name, strlen(spec->name))) {
+        if (!spec->letter ||
+            spec != option_find_in(cli->command->options, spec->name, strlen(spec->name))) {
             continue; /* tccpctl's own */
         }
         (void)snprintf(words->letters[i], sizeof words->letters[i], "-%c", spec->letter);

@@ -1,5 +1,4 @@
 /* `quota`: set, list, remove. */
-#include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 

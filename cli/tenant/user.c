@@ -1,10 +1,10 @@
 /* `user`: keys of people, and who they are to the coordinator. */
-#include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
+#include "cli/tenant/tenant_commands.h"
 #include "cli/tenant/user_remove.h"
 
 #include "lib/base/protobuf.h"

@@ -1,5 +1,4 @@
 /* `vm`: its verbs, and the two that show VMs. */
-#include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
@@ -7,6 +6,7 @@
 #include "cli/console/last_lines.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/ssh/vm_ssh.h"
+#include "cli/vm/vm_commands.h"
 #include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_migrate.h"

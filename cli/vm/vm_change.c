@@ -1,11 +1,11 @@
 /* `vm stop`, `start`, `reboot`, `suspend`, `resume`, `allow`, `resize` and `delete`. */
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/image/image_platform.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/spec_reader.h"
+#include "cli/vm/vm_commands.h"
 
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/snapshot.h"

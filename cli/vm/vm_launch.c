@@ -1,9 +1,9 @@
 #include "cli/vm/vm_launch.h"
 
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/vm/policy_options.h"
 #include "cli/vm/spec_reader.h"
+#include "cli/vm/vm_commands.h"
 #include "cli/vm/vm_proof.h"
 
 #include "lib/client/launch/launch.h"

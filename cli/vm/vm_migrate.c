@@ -1,9 +1,9 @@
 /* `vm migrate`. */
 #include "cli/vm/vm_migrate.h"
 
-#include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
+#include "cli/vm/vm_commands.h"
 
 #include "lib/client/vm/vm_migrate.h"
 

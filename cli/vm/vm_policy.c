@@ -1,7 +1,6 @@
 /* `vm policy show` and `vm policy set`. */
 #include "cli/vm/vm_policy.h"
 
-#include "cli/commands.h"
 #include "cli/common/vm_command.h"
 #include "cli/vm/policy_settings.h"
 #include "cli/vm/spec_reader.h"

@@ -1,10 +1,10 @@
 /* `vm proof`: proofs of launches, fetched, verified offline, shown. */
 #include "cli/vm/vm_proof.h"
 
-#include "cli/commands.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/vm/vm_commands.h"
 
 #include "lib/client/base/files.h"
 

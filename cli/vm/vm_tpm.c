@@ -1,9 +1,8 @@
 /* `vm tpm`, and what other commands have to say about a vTPM (docs/guide/vtpm.md). */
-#include "cli/commands.h"
+#include "cli/common/certificate_files.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/vm_command.h"
-#include "cli/perimeter/certificate_files.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"

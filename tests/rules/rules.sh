@@ -7,7 +7,11 @@
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/backup tcd/audit tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
 nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/host
-nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm"
+nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm
+lib/client/base lib/client/session lib/client/image lib/client/vm lib/client/disk lib/client/store lib/client/launch
+lib/client/backup
+cli/common cli/policy cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm cli/backup cli/apply
+cli/audit cli/tenant cli/node cli/cluster cli/host cli/doctor"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.
 HELPERS=nodeagent/helpers
 PROGRAMS="tcd nodeagent cli web appliance"
@@ -72,6 +76,12 @@ __printf_chk putchar
 # The door to randomness is for the shells that hand entropy in.
 SANS_IO_EXCEPTIONS='
 libcrypto.a:entropy.o RAND_.*
+'
+
+# The client library leaves options, the terminal and signals to its caller.
+CLIENT_FORBIDDEN='
+stdin stdout stderr printf __printf_chk puts putchar perror isatty getenv secure_getenv getopt.* argp_.* exit
+signal sigaction sigprocmask pthread_sigmask sigpending raise uv_signal_.*
 '
 
 # The launcher is privileged: it stays small, and holds no key and no connection.
@@ -325,6 +335,11 @@ rule_no_directories_form_a_circle()
 any_of()
 {
     printf '(%s)' "$(xargs <<<"$1" | tr ' ' '|')"
+}
+
+rule_the_client_library_is_no_command_line()
+{
+    symbols | grep -xE "lib/client/.* U $(any_of "$CLIENT_FORBIDDEN")" | sed 's/ U /: imports /'
 }
 
 # launcher_symbols [OPTION OF NM]

@@ -144,6 +144,10 @@ bites sans_io_libraries_have_no_io a_sans_io_library_may_not_open_a_socket 'libb
 put lib/base/bad.c '#include <stdlib.h>\nint bad(void) { return rand(); }\n'
 archive lib/base/bad.c
 bites sans_io_libraries_have_no_io a_sans_io_library_may_not_draw_randomness 'libbase.a:bad.o: imports rand'
+put lib/client/bad.c '#include <stdio.h>\nint bad(void) { return fputc(1, stderr); }\n'
+mkdir -p "$built/lib/client"
+gcc -c "$top/lib/client/bad.c" -o "$built/lib/client/bad.o"
+bites the_client_library_is_no_command_line the_client_library_may_not_print 'lib/client/bad.c: imports stderr'
 put lib/base/bad.c '#include <sys/socket.h>\nint bad(int s) { return connect(s, 0, 0); }\n'
 archive lib/base/bad.c
 launcher 'int bad(int);\nint main(void) { return bad(0); }\n'

@@ -8,7 +8,7 @@
  * name to claim. The exit status is 0 only if a sealed seed came back.
  */
 #include "cli/common/connect.h"
-#include "cli/perimeter/documents.h"
+#include "cli/common/documents.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/wire/message.h"

@@ -1,10 +1,9 @@
 /* The client's side of asking: whom it trusts, and what it does when answers are lost. */
 #include "cli/common/connect.h"
 
-#include "cli/commands.h"
-
 #include "lib/base/protobuf.h"
 
+#include "cli/tenant/tenant_commands.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/member.h"
 

@@ -1,5 +1,4 @@
 /* Moving a VM: what is asked, what is waited for, and what is never taken for success. */
-#include "cli/commands.h"
 #include "cli/common/vm_command.h"
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/vm_change.h"
@@ -7,6 +6,7 @@
 
 #include "lib/base/protobuf.h"
 
+#include "cli/vm/vm_commands.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/member.h"
 

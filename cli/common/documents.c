@@ -1,4 +1,4 @@
-#include "cli/perimeter/documents.h"
+#include "cli/common/documents.h"
 
 #include "lib/base/format.h"
 #include "lib/base/protobuf.h"

@@ -1,4 +1,4 @@
-#include "cli/node/node_evidence.h"
+#include "cli/policy/node_evidence.h"
 
 #include "cli/common/settings.h"
 
@@ -275,4 +275,12 @@ enum exit_code evidence_named_load(const struct cli *cli, const char *name,
     }
     *ret_folder = TAKE(evidence.folder);
     return EXIT_DONE;
+}
+
+enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
+{
+    Tccp__NodesList list = TCCP__NODES_LIST__INIT;
+
+    return ask_once(cli, SESSION_READ, "list the nodes", ADMIN_REQUEST(nodes_list, &list),
+                    ret_response);
 }

@@ -1,7 +1,7 @@
-#include "cli/cluster/cluster_backup.h"
+#include "cli/perimeter/cluster_backup.h"
 
+#include "cli/common/documents.h"
 #include "cli/common/output.h"
-#include "cli/perimeter/documents.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/client/base/files.h"

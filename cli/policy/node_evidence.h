@@ -47,4 +47,7 @@ enum exit_code nodes_evidence_fetch(const struct cli *cli, struct client_session
 enum exit_code evidence_named_load(const struct cli *cli, const char *name,
                                    struct evidence_folder *ret_folder);
 
+/* Asks for all nodes. */
+enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_response);
+
 #endif

@@ -1,4 +1,4 @@
-#include "cli/perimeter/certificate_files.h"
+#include "cli/common/certificate_files.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"

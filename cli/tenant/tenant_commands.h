@@ -1,0 +1,9 @@
+/* The commands of this directory. Their rows in the tables say what each does. */
+#ifndef TCCP_CLI_TENANT_COMMANDS_H
+#define TCCP_CLI_TENANT_COMMANDS_H
+
+#include "cli/common/cli.h"
+
+enum exit_code user_enroll(struct cli *cli);
+
+#endif
