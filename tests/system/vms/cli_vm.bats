@@ -545,6 +545,7 @@ at_terminal() {
         [ "$code" != 0 ]
     }
     # Two clients find that there is something to do, and wait for a stop. One of them then comes too late.
+    # Without -v, JSON output holds their notes back until they end.
     racing() {
         local agent first second
 
@@ -552,9 +553,9 @@ at_terminal() {
         kill -STOP "$agent"
         ctl carol vm stop real --force
         rm -f first.log second.log
-        ctl carol vm "$@" --if-needed -o json >first.json 2>first.log 3>&- &
+        ctl carol vm "$@" --if-needed -v -o json >first.json 2>first.log 3>&- &
         first=$!
-        ctl carol vm "$@" --if-needed -o json >second.json 2>second.log 3>&- &
+        ctl carol vm "$@" --if-needed -v -o json >second.json 2>second.log 3>&- &
         second=$!
         run wait_until 10 grep -qs waiting first.log
         run wait_until 10 grep -qs waiting second.log
