@@ -20,7 +20,7 @@ enum { PASSPHRASE_SIZE_MAX = 1024 };
 /* The first line, without its end. */
 static struct view line_of(const struct secret *text)
 {
-    const uint8_t *end = memchr(text->data, '\n', text->size);
+    const uint8_t *end = text->data ? memchr(text->data, '\n', text->size) : NULL;
 
     return (struct view){text->data, end ? (size_t)(end - text->data) : text->size};
 }
