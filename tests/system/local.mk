@@ -120,7 +120,7 @@ tests_system_health_test_vm_health_covert_LDADD = $(LINK_HEALTH_WORLD) $(SECCOMP
 # The manuals of earlier releases print this path for a benchmark.
 check_DATA += %D%/test_vm_health_covert
 CLEANFILES += %D%/test_vm_health_covert
-tests/system/test_vm_health_covert:
+tests/system/test_vm_health_covert: Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && ln -sf health/$(@F) $@
 
 # lib/scan on a real kernel, which modules of our own change.
