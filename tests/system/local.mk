@@ -148,6 +148,7 @@ tests_support_tools_seed_relay_LDADD = $(LINK_CLI)
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/tools/vm_customer
 tests_support_tools_vm_customer_LDADD = $(LINK_CLI)
+TESTS += %D%/vms/watchdog.bats
 TESTS += %D%/vms/launch.bats %D%/migration/migration.bats %D%/disks/ephemeral.bats %D%/images/require_verity.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/vms/console.bats %D%/vms/vm_format.bats %D%/migration/cpu_features.bats

@@ -45,12 +45,13 @@ static inline bool guest_format_has(unsigned version, enum guest_feature feature
 }
 
 /* Optional parts of a machine. A set of these bits is signed, stored and sent as one number. */
-enum machine_option { MACHINE_VTPM = 1 };
+enum machine_option { MACHINE_VTPM = 1, MACHINE_WATCHDOG = 2 };
 
 /* The set that a format can have. That of a released format never grows. */
 static inline uint32_t guest_format_options(unsigned version)
 {
-    return guest_format_has(version, FEATURE_VTPM) ? MACHINE_VTPM : 0;
+    return (guest_format_has(version, FEATURE_VTPM) ? MACHINE_VTPM : 0) |
+           (guest_format_has(version, FEATURE_OPTIONS) ? MACHINE_WATCHDOG : 0);
 }
 
 /* Orders and the state name the version only from 3 on, so that older programs can read them for

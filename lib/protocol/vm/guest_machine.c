@@ -47,6 +47,8 @@ static const struct {
     const char *device;
 } option_devices[] = {
     {MACHINE_VTPM, "tpm-tis,tpmdev=tpm"}, /* A migration of tpm-crb can lose a response. */
+    /* It counts the guest's time, which stops during a pause. QEMU's default action is a reset. */
+    {MACHINE_WATCHDOG, "i6300esb,addr=0x18"},
 };
 
 /* Boot loaders that are set up for a graphical terminal do not boot without one. QEMU has no

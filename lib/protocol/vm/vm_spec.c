@@ -57,6 +57,10 @@ const struct vm_field vm_fields[] = {
      .help = "give the VM a TPM 2.0, whose state is kept with its boot disk",
      .off_help = "give the VM no vTPM (default: a new one, if the exported VM had one)",
      .json_key = "vtpm", .column = "VTPM"},
+    {MACHINE_OPTION("watchdog", MACHINE_WATCHDOG), .format = FEATURE_OPTIONS,
+     .help = "give the VM a watchdog (i6300esb), which resets a guest that arms it and then hangs",
+     .off_help = "give the VM no watchdog, even if the exported VM had one",
+     .json_key = "watchdog", .column = "WATCHDOG"},
     {"policy", "FILE",
      "read the VM's policy from this file, whose keys are the options from --require to "
      "--unknown-is-bad",
