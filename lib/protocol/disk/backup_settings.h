@@ -27,22 +27,4 @@ WARN_UNUSED enum status backup_spec_open(struct view box, struct view image_key,
 /* The same for the plaintext. */
 WARN_UNUSED enum status backup_spec_parse(struct view bytes, struct vm_spec *spec);
 
-struct backup_settings {
-    struct launch_policy policy;
-    struct firewall firewall;
-    bool had_vtpm;
-    unsigned network_count;
-    char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1];
-};
-
-/* nonce: fresh. */
-WARN_UNUSED enum status backup_settings_seal(const struct backup_settings *settings,
-                                             struct view image_key, const struct digest *image,
-                                             const uint8_t nonce[AEAD_NONCE_SIZE],
-                                             struct bytes *ret_box);
-/* STATUS_UNTRUSTED: it was changed, or is of another image or key. STATUS_MALFORMED. */
-WARN_UNUSED enum status backup_settings_open(struct view box, struct view image_key,
-                                             const struct digest *image,
-                                             struct backup_settings *ret_settings);
-
 #endif

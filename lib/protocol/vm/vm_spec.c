@@ -11,7 +11,8 @@
 
 /* clang-format off */
 const struct vm_field vm_fields[] = {
-    {"name", "NAME", "the VM's name, unique among your VMs; it can have letters, digits and - _ . @",
+    {"name", "NAME",
+     "the VM's name, unique among your VMs; it can have letters, digits and - _ . @",
      .type = VM_FIELD_NAME, .json_key = "name",
      /* There is nothing to tell, because both commands demand a new name. */
      NOT_IN_BACKUPS(NULL)},
