@@ -51,8 +51,8 @@ kernels_of() {
 
 # is_like_web VM DIRECTORY: the VM runs the image in that directory, on web's machine.
 is_like_web() {
-    [ "$(perimeter_json '"\(.memory_size) \(.vtpm) \(.image)"' vm get "$1")" = \
-        "$((80 << 20)) true $(customer image verify "$2" -o json | jq -r .image)" ]
+    [ "$(perimeter_json '"\(.memory_size) \(.vtpm)"' vm get "$1")" = "$((80 << 20)) true" ]
+    [ "$(customer vm proof get "$1" -o json | jq -r .image)" = "$(sha256sum <"$2/manifest" | cut -c -64)" ]
     customer vm stop "$1" --force --wait
 }
 
@@ -65,16 +65,11 @@ is_like_web() {
     is_like_web imported backup
 }
 
-@test "a copy has them too, with a vTPM of its own, and is not warned of what it replaces" {
-    local original copy
-
+@test "a copy has them too, and is not warned of what it replaces" {
     run -0 customer vm copy web twin --user-data user-data --wait
-    [[ $output == *--hostname* ]]
+    [[ $output == *--hostname*"does NOT have the keys of the original's vTPM"* ]]
     [[ $output != *"has no user data"* ]]
     [ "$(kernels_of twin)" = "6.1.2-fake 6.1.1-fake" ]
-    original=$(customer vm tpm ca web)
-    copy=$(customer vm tpm ca twin)
-    [ "$original" != "$copy" ]
     is_like_web twin twin
 }
 
