@@ -47,9 +47,9 @@ static enum exit_code export_open(const struct cli *cli, struct export_command *
     return backup_export_open(command->session, request, &command->backup);
 }
 
-static enum exit_code export_write(struct export_command *command)
+static enum exit_code export_write(const struct cli *cli, struct export_command *command)
 {
-    OWN(interruptions) const sigset_t before = interruptions_hold();
+    OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
 
     return backup_export_write(command->backup, &command->result);
 }
@@ -116,7 +116,7 @@ static enum exit_code vm_export(struct cli *cli)
         return report_usage(cli, "DIR is empty: is a shell variable unset?");
     }
     CLI_TRY(export_open(cli, &command));
-    CLI_TRY(export_write(&command));
+    CLI_TRY(export_write(cli, &command));
     object = export_value(&command);
     return output_object(cli, object, columns);
 }
@@ -142,7 +142,7 @@ static enum exit_code vm_copy(struct cli *cli)
     /* A snapshot may be smaller than the disk is now, and never than its image. */
     CLI_TRY(vm_launch_foresee(cli, command.session, name, spec,
                               command.request.snapshot ? DISK_SECTOR_SIZE : spec->disk_size));
-    CLI_TRY(export_write(&command));
+    CLI_TRY(export_write(cli, &command));
     note(cli,
          "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can continue "
          "from it",
@@ -163,7 +163,7 @@ static enum exit_code rescue_and_show(const struct cli *cli, const struct rescue
         {"DATA DISKS", "second_disks", 0},
         {NULL, NULL, 0},
     };
-    OWN(interruptions) const sigset_t before = interruptions_hold();
+    OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
     OWN(value) struct value *object = NULL;
     struct backup_result result;
 

@@ -87,11 +87,14 @@ void cli_connect_terminal(struct cli *cli);
 void cli_hold_events(struct cli *cli);
 void cli_release_events(const struct cli *cli);
 
-/* In the scope of `OWN(interruptions) const sigset_t before = interruptions_hold();`, SIGINT,
- * SIGTERM and SIGHUP cancel the library's work, which cleans up. They end the program when the
- * scope ends. A signal that was ignored (nohup) stays ignored. */
-sigset_t interruptions_hold(void);
-void interruptions_cleanup(const sigset_t *before);
+/* While an OWN(interruptions) variable lives, SIGINT, SIGTERM and SIGHUP cancel the library's work,
+ * which cleans up. They end the program afterwards. An ignored signal (nohup) stays ignored. */
+struct interruptions {
+    const struct cli *cli;
+    sigset_t before;
+};
+struct interruptions interruptions_hold(const struct cli *cli);
+void interruptions_cleanup(const struct interruptions *held);
 
 /* An argument; NULL where fewer were given. */
 const char *argument_at(const struct cli *cli, size_t index);

@@ -212,7 +212,7 @@ static enum exit_code on_question(void *argument, const char *question)
     return confirm(argument, question);
 }
 
-sigset_t interruptions_hold(void)
+struct interruptions interruptions_hold(const struct cli *cli)
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
     struct sigaction action;
@@ -225,12 +225,15 @@ sigset_t interruptions_hold(void)
         }
     }
     (void)sigprocmask(SIG_BLOCK, &ends, &before);
-    return before;
+    return (struct interruptions){cli, before};
 }
 
-void interruptions_cleanup(const sigset_t *before)
+void interruptions_cleanup(const struct interruptions *held)
 {
-    (void)sigprocmask(SIG_SETMASK, before, NULL);
+    if (client_is_cancelled(&held->cli->client)) {
+        cli_release_events(held->cli);
+    }
+    (void)sigprocmask(SIG_SETMASK, &held->before, NULL);
 }
 
 static bool is_cancelled(UNUSED void *argument)

@@ -147,7 +147,7 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
 
 static enum exit_code seal_and_show(const struct cli *cli, const struct seal_request *request)
 {
-    OWN(interruptions) const sigset_t before = interruptions_hold();
+    OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
     OWN(image_summary) struct image_summary summary = {0};
     OWN(value) struct value *object = NULL;
 

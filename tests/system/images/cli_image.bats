@@ -175,14 +175,14 @@ seal() {
     chmod +x tools/qemu-img
     # A shell without job control has what it starts in the background ignore the signal.
     PATH=$folder/tools:$PATH env --default-signal=INT "$tccpctl" image seal raw --out image --vcpu 1 --memory 64M \
-        2>errors &
+        -o json 2>errors &
     pid=$!
     until [ -e runs ]; do sleep 0.05; done
     kill -INT "$pid"
     code=0
     wait "$pid" || code=$?
     [ "$code" = 130 ]
-    grep -q interrupted errors
+    [[ $(jq -r .error.message errors) == interrupted* ]]
     [ ! -e image ]
     [ "$(find . -name '*.new' | wc -l)" = 0 ]
 }
