@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# `vm apply` with real VMs. The tests of this file build on each other: they change the same VMs.
+# `vm apply` and `--again` with real VMs. The tests of this file build on each other: they change the same VMs.
 # network: its own
 
 load apply
@@ -112,4 +112,49 @@ web() {
     web 'state = "stopped"'
     run -3 --separate-stderr tccpctl vm apply site/{sick,web}.vm --restart --yes --grace 1s -o json
     jq -e '[.vms[] | [.held, .state, .actions]] == [[true, "stopped", []], [false, "stopped", ["stop"]]]' <<<"$output"
+}
+
+# records VERB DIR NAME OPTION...: leaves the record of a launch that was never carried out. The coordinator refuses the
+# node, and the client is killed before it can remove the record.
+records() {
+    run strace -o /dev/null -P "$(realpath "$2")/$3.launch" -e inject=/^unlink:signal=KILL \
+        tccpctl vm "$1" "$2" --name "$3" --node nowhere "${@:4}"
+    echo "$output"
+    [ -e "$2/$3.launch" ]
+}
+
+@test "--again repeats every setting, and names the options that it ignores" {
+    local setting name options lines_of_file
+    local settings=(network=lan allow=tcp/443 "ssh-key=$PWD/site/key.pub" "user-data=$PWD/site/user-data" hostname=other
+        "second-key=$PWD/mallory.key.pub" memory=80M vcpu=2 disk-size=3M after=7m may-migrate vtpm)
+
+    # The first VM's size and vTPM travel beside its request. The second has every machine option that the help lists.
+    for name in full fuller; do
+        options=("${settings[@]/#/--}") lines_of_file=()
+        for setting in "${settings[@]}"; do
+            [[ $setting == *=* ]] || setting+='=true'
+            lines_of_file+=("${setting%%=*} = '${setting#*=}'")
+        done
+        describe "$name" "${lines_of_file[@]}"
+        records launch site/image "$name" "${options[@]}"
+        run -0 tccpctl vm launch site/image --name "$name" --again --wait -q
+        [[ $output != *warning* ]]
+        vm_has "$name" '.vtpm and .memory_size == 83886080 and .vcpu_count == 2'
+        applies "" "site/$name.vm"
+        tccpctl vm stop "$name" --force --wait
+        mapfile -t -O "${#settings[@]}" settings < <(tccpctl help vm import | grep -oP '^ {1,6}--no-\K[a-z-]+' |
+            grep -vxE 'network|restart|color|vtpm')
+    done
+    run -1 tccpctl vm launch site/image --name full --again "${options[@]:0:9}" --vcpu 1 --hostname else --no-restart -o json
+    jq -e '.error.code == "already-exists" and all(.warnings[]; .code == "setting-ignored") and
+        [.warnings[].message | capture("so (?<it>[a-z-]+)").it] == ["--hostname", "--vcpu", "policy"]' <<<"$output"
+}
+
+@test "--again warns of a record of an earlier release, and takes the missing settings from its options" {
+    records launch site/image old
+    # Such a record differs only in that its salt lacks this mark.
+    LC_ALL=C sed -i 's/ spec/ salt/' site/image/old.launch
+    run -0 tccpctl vm launch site/image --name old --again --memory 72M -q
+    [[ $output == *"from an earlier release"* && $output != *ignored* ]]
+    vm_has old '.memory_size == 75497472'
 }

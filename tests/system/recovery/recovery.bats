@@ -48,6 +48,10 @@ signs() {
     perimeter_tool ete recover "$1" --manifest manifest.signed --key "ete/key-$2.pem" --yes "${@:3}"
 }
 
+settings_of() {
+    customer vm get "$1" -o json | jq -e '{vm, memory_size, vcpu_count, vtpm, disk_size}' && customer vm policy show "$1"
+}
+
 has_problem() {
     [ "$(perimeter_json "any(.problems[]; .code == \"$1\")" status)" = true ]
 }
@@ -79,7 +83,8 @@ has_problem() {
     eventually 60 n1 -- counts_above n1 1
     eventually 30 tc1 tc2 -- perimeter_ctl vm migrate web --node n2 --wait --timeout 60s
     eventually 20 n1 -- qemu_count n1 0
-    customer vm launch image --name late --node n1 --wait --timeout 60s
+    customer vm launch image --name late --node n1 --memory 80M --vcpu 2 --vtpm --after 7m --wait --timeout 60s
+    settings_of late >late.settings
     vm_id late >late.id
     perimeter_manifest 2
     cp bundle bundle-1
@@ -178,4 +183,9 @@ has_problem() {
     eventually 60 n2 tc3 -- vm_is web running
     eventually 30 n1 n2 tc3 -- perimeter_ctl vm migrate web --node n1 --wait --timeout 60s
     eventually 20 n1 -- counts_above n1 "$(perimeter_guest_count n1)"
+}
+
+@test "the launch that the recovery forgot is repeated with all of its settings" {
+    customer vm launch image --name late --node n1 --again
+    diff late.settings <(settings_of late)
 }
