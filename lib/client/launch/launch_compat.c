@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-enum { RELEASE_0_1_LEVEL = 1, RELEASE_0_3_LEVEL = 7, SIGNED_MACHINE_LEVEL = 8 };
+enum { RELEASE_0_2_LEVEL = 6, RELEASE_0_3_LEVEL = 7, SIGNED_MACHINE_LEVEL = 8 };
 
 static const char what[] = "launch the VM";
 
@@ -85,7 +85,7 @@ enum exit_code launch_compat_fall_back(struct launch_job *launch, struct refusal
     if (refusal.code != REFUSAL_NODES_TOO_OLD) {
         CLIENT_TRY(session_ask(launch->session, SESSION_READ, what, ADMIN_REQUEST(status, &status),
                                &response));
-        if (response->status->level > RELEASE_0_1_LEVEL) {
+        if (response->status->level >= RELEASE_0_2_LEVEL) {
             return client_refuse(launch->client, what, &refusal);
         }
     }
