@@ -84,16 +84,17 @@ hangs_and_is_reset() {
 }
 
 @test "an imported VM keeps the watchdog, unless the import leaves it out" {
-    customer vm launch image --name "$vm" --watchdog --memory 48M --wait
+    customer image seal raw --out q35 --machine q35 --memory 32M --vcpu 1 --no-kernel-profile
+    customer vm launch q35 --name "$vm" --watchdog --vtpm --memory 48M --wait
     boots_armed
     customer vm export "$vm" backup
     vm=imported
     customer vm import backup --name "$vm" --wait
     boots_armed
-    vm_has '.memory_size == 48 * 1024 * 1024'
+    vm_has '.vtpm and .memory_size == 48 * 1024 * 1024'
     hangs_and_is_reset
     vm=without
     customer vm import backup --name "$vm" --no-watchdog --wait
     eventually 120 n1 n2 -- has_printed none 1
-    vm_has '.watchdog == false'
+    vm_has '.vtpm and .watchdog == false'
 }
