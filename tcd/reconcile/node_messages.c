@@ -304,9 +304,11 @@ static void handle_inventory(struct reconciler *reconciler, const struct node *n
     tccp__vm_inventory__free_unpacked(inventory, NULL);
 }
 
-bool node_messages_dispatch(struct reconciler *reconciler, const struct node *node,
-                            Tccp__NodeMessageKind kind, struct view message)
+bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeMessageKind kind,
+                            struct view message)
 {
+    struct reconciler *reconciler = argument;
+
     if (kind == TCCP__NODE_MESSAGE_KIND__LAUNCHED) {
         launch_proofs_receive(reconciler->proofs, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_REPORT) {

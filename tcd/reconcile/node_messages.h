@@ -9,8 +9,8 @@
 #include "tcd/reconcile/reconciler.h"
 
 /* The message came over the connection of the node's live registration. Returns false if its kind
- * is not for the reconciler. */
-bool node_messages_dispatch(struct reconciler *reconciler, const struct node *node,
-                            Tccp__NodeMessageKind kind, struct view message);
+ * is not for the reconciler, which is the argument. */
+bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeMessageKind kind,
+                            struct view message);
 
 #endif

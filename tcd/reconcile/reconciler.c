@@ -61,10 +61,10 @@ static void on_decided(void *argument, const struct digest *id, enum command_kin
         return;
     }
     /* Whatever is to be decided now has not been proposed yet, and nobody was told of it. */
-    throttle_set(reconciler->throttle, vm, THROTTLE_PROPOSAL, 0);
+    throttle_set(reconciler->context, vm, THROTTLE_PROPOSAL, 0);
     if (kind != COMMAND_MIGRATION_REPORTED) {
-        throttle_set(reconciler->throttle, vm, THROTTLE_MESSAGE, 0);
-        throttle_set(reconciler->throttle, vm, THROTTLE_DESTINATION, 0);
+        throttle_set(reconciler->context, vm, THROTTLE_MESSAGE, 0);
+        throttle_set(reconciler->context, vm, THROTTLE_DESTINATION, 0);
     }
     if (kind == COMMAND_KEY_REISSUED) {
         key_release_begin(reconciler->keys, id, reissue_purpose(vm));
@@ -284,12 +284,6 @@ static bool needs_connection(void *argument, uint64_t registration)
     return false;
 }
 
-static bool on_message(void *reconciler, const struct node *node, Tccp__NodeMessageKind kind,
-                       struct view payload)
-{
-    return node_messages_dispatch(reconciler, node, kind, payload);
-}
-
 static void on_resumed(void *reconciler, const struct node *node)
 {
     grants_node_reconnected(((struct reconciler *)reconciler)->grants, node);
@@ -303,7 +297,7 @@ static void resend_grant(void *reconciler, const struct vm *vm)
 struct node_vm_callbacks reconciler_callbacks(struct reconciler *reconciler)
 {
     return (struct node_vm_callbacks){
-        .on_message = on_message,
+        .on_message = node_messages_dispatch,
         .on_resumed = on_resumed,
         .needs_connection = needs_connection,
         .argument = reconciler,
@@ -328,13 +322,13 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     schedule_init(&context->schedule, &(struct schedule_callbacks){visit_scheduled, resend_grant,
                                                                    config->now_ms, self});
     *self = (struct reconciler){.context = context, .tokens = config->tokens};
-    self->throttle = throttle_new(context);
-    self->keys = key_release_new(context, self->throttle);
+    throttle_init(context);
+    self->keys = key_release_new(context);
     self->proofs = launch_proofs_new(context, self->keys);
-    self->fencing = fencing_new(context, self->throttle, self->keys);
+    self->fencing = fencing_new(context, self->keys);
     self->unknown = unknown_vms_new(context);
     self->copies = listed_copies_new(context, self->unknown);
-    self->search = vm_search_new(context, self->throttle, self->copies);
+    self->search = vm_search_new(context, self->copies);
     self->images = image_searches_new(context);
     self->labels = found_labels_new(context, self->search);
     self->exports = export_jobs_new(context, config->store_logins);
@@ -342,9 +336,8 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->cleanup = disk_cleanup_new(context, self->exports);
     self->checkpoints = checkpoints_new(context);
     self->hosts = host_reports_new(context);
-    self->migrations =
-        migrations_new(context, self->throttle, self->keys, self->snapshots, config->leases);
-    self->grants = grants_new(context, self->throttle, self->keys);
+    self->migrations = migrations_new(context, self->keys, self->snapshots, config->leases);
+    self->grants = grants_new(context, self->keys);
     self->guests = guest_control_new(context);
     self->health = health_checks_new(context, self->migrations);
     return self;
@@ -376,24 +369,9 @@ void reconciler_free(struct reconciler *reconciler)
     }
     parts_clear(reconciler, STATUS_BUSY);
     record_maps_free(reconciler->context);
-    free(reconciler->throttle);
-    free(reconciler->keys);
-    free(reconciler->proofs);
-    free(reconciler->fencing);
-    free(reconciler->unknown);
-    free(reconciler->copies);
-    free(reconciler->search);
-    free(reconciler->images);
-    free(reconciler->labels);
-    free(reconciler->exports);
-    free(reconciler->snapshots);
-    free(reconciler->cleanup);
-    free(reconciler->checkpoints);
-    free(reconciler->hosts);
-    free(reconciler->migrations);
-    free(reconciler->grants);
-    free(reconciler->guests);
-    free(reconciler->health);
+    for (size_t i = 0; i < reconciler->context->part_count; i++) {
+        free(reconciler->context->parts[i]);
+    }
     free(reconciler->context);
     free(reconciler);
 }

@@ -31,7 +31,6 @@ struct reconciler_config {
 /* Request handlers call the parts directly. Each part depends only on earlier ones. */
 struct reconciler {
     struct reconcile_context *context;
-    struct throttle *throttle;
     struct key_release *keys;
     struct launch_proofs *proofs;
     struct fencing *fencing;

@@ -12,6 +12,15 @@ enum {
         DISK_SLOT_COUNT * (1024 + DISK_ORIGIN_SIZE_MAX) + FIREWALL_TEXT_LENGTH_MAX, /* bytes */
 };
 
+void *context_allocate(struct reconcile_context *context, size_t size)
+{
+    void *part = malloc(size);
+
+    ASSERT(part && context->part_count < ARRAY_SIZE(context->parts));
+    context->parts[context->part_count++] = part;
+    return part;
+}
+
 void log_vm_failure(const char *event, const struct digest *vm, enum status status,
                     const struct refusal *refusal)
 {

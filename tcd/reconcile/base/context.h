@@ -17,6 +17,8 @@
 
 #include "proto/node.pb-c.h"
 
+enum { RECONCILER_PART_COUNT_MAX = 32 };
+
 struct reconcile_context {
     const struct consensus *consensus;
     const struct keyring *keyring;
@@ -24,13 +26,19 @@ struct reconcile_context {
     uint64_t (*clock_ms)(void);
     uint64_t now_ms; /* when the last tick or immediate visit began */
     struct schedule schedule;
-    struct record_map *maps; /* a list (record_map.h) */
+    struct record_map *maps;      /* a list (record_map.h) */
+    struct record_map *throttles; /* private to throttle.c */
+    void *parts[RECONCILER_PART_COUNT_MAX];
+    size_t part_count;
 
     void (*visit)(void *argument, const struct digest *vm);
     void (*on_decided)(void *argument, const struct digest *vm, enum command_kind kind,
                        enum status status, const struct outcome *outcome);
     void *argument;
 };
+
+/* Returns memory for a part's struct, which is freed together with the context. */
+void *context_allocate(struct reconcile_context *context, size_t size);
 
 static inline const struct registry *context_registry(const struct reconcile_context *context)
 {

@@ -9,34 +9,24 @@ struct throttle_record {
     uint64_t last_ms[THROTTLE_COUNT];
 };
 
-struct throttle {
-    struct reconcile_context *context;
-    struct record_map *records;
-};
-
-struct throttle *throttle_new(struct reconcile_context *context)
+void throttle_init(struct reconcile_context *context)
 {
-    struct throttle *throttle = malloc(sizeof *throttle);
-
-    ASSERT(throttle);
-    *throttle = (struct throttle){.context = context};
-    throttle->records =
+    context->throttles =
         record_map_new(context, RECORD_PER_VM, sizeof(struct throttle_record), NULL);
-    return throttle;
 }
 
-bool throttle_allows(struct throttle *throttle, const struct vm *vm, enum throttle_timer timer,
-                     uint64_t interval_ms)
+bool throttle_allows(struct reconcile_context *context, const struct vm *vm,
+                     enum throttle_timer timer, uint64_t interval_ms)
 {
-    struct throttle_record *record = record_map_get(throttle->records, &vm->id);
+    struct throttle_record *record = record_map_get(context->throttles, &vm->id);
 
-    return context_is_due(throttle->context, &record->last_ms[timer], interval_ms);
+    return context_is_due(context, &record->last_ms[timer], interval_ms);
 }
 
-void throttle_set(struct throttle *throttle, const struct vm *vm, enum throttle_timer timer,
+void throttle_set(struct reconcile_context *context, const struct vm *vm, enum throttle_timer timer,
                   uint64_t last_ms)
 {
-    struct throttle_record *record = record_map_get(throttle->records, &vm->id);
+    struct throttle_record *record = record_map_get(context->throttles, &vm->id);
 
     record->last_ms[timer] = last_ms;
 }

@@ -16,12 +16,12 @@ enum throttle_timer {
     THROTTLE_COUNT,
 };
 
-struct throttle *throttle_new(struct reconcile_context *context);
+void throttle_init(struct reconcile_context *context);
 /* Returns true, and starts the timer again, if the interval has passed. */
-bool throttle_allows(struct throttle *throttle, const struct vm *vm, enum throttle_timer timer,
-                     uint64_t interval_ms);
+bool throttle_allows(struct reconcile_context *context, const struct vm *vm,
+                     enum throttle_timer timer, uint64_t interval_ms);
 /* With a time of 0, the next step is allowed at once. */
-void throttle_set(struct throttle *throttle, const struct vm *vm, enum throttle_timer timer,
+void throttle_set(struct reconcile_context *context, const struct vm *vm, enum throttle_timer timer,
                   uint64_t last_ms);
 
 #endif

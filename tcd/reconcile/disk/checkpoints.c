@@ -28,9 +28,8 @@ struct checkpoints {
 
 struct checkpoints *checkpoints_new(struct reconcile_context *context)
 {
-    struct checkpoints *checkpoints = malloc(sizeof *checkpoints);
+    struct checkpoints *checkpoints = context_allocate(context, sizeof *checkpoints);
 
-    ASSERT(checkpoints);
     *checkpoints = (struct checkpoints){.context = context};
     checkpoints->records =
         record_map_new(context, RECORD_PER_DISK, sizeof(struct checkpoint_record), NULL);

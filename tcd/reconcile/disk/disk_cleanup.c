@@ -30,9 +30,8 @@ struct disk_cleanup {
 struct disk_cleanup *disk_cleanup_new(struct reconcile_context *context,
                                       struct export_jobs *exports)
 {
-    struct disk_cleanup *cleanup = malloc(sizeof *cleanup);
+    struct disk_cleanup *cleanup = context_allocate(context, sizeof *cleanup);
 
-    ASSERT(cleanup);
     *cleanup = (struct disk_cleanup){.context = context, .exports = exports};
     cleanup->records =
         record_map_new(context, RECORD_PER_DISK, sizeof(struct cleanup_record), NULL);

@@ -111,14 +111,8 @@ enum status disk_commands_send_all(struct reconcile_context *context, const stru
 }
 
 void disk_commands_send(struct reconcile_context *context, const struct disk *disk,
-                        const struct node *node, Tccp__VmAction action, uint64_t number)
-{
-    disk_commands_send_export(context, disk, node, action, number, NULL);
-}
-
-void disk_commands_send_export(struct reconcile_context *context, const struct disk *disk,
-                               const struct node *node, Tccp__VmAction action, uint64_t number,
-                               const struct image_store *store)
+                        const struct node *node, Tccp__VmAction action, uint64_t number,
+                        const struct image_store *store)
 {
     struct disk_command command = {.id = &disk->vm->id,
                                    .generation = disk->vm->generation,

@@ -15,13 +15,11 @@ enum status disk_commands_send_all(struct reconcile_context *context, const stru
 /* Sends freshly signed labels for them. node may be NULL. */
 void disk_commands_send_labels(struct reconcile_context *context, const struct vm *vm,
                                const struct node *node);
-/* Sends an action about the snapshots of an attached disk. */
+/* Sends an action about the snapshots of an attached disk. store is NULL except for an export to
+ * the image store. */
 void disk_commands_send(struct reconcile_context *context, const struct disk *disk,
-                        const struct node *node, Tccp__VmAction action, uint64_t number);
-/* The same for an export. store is NULL for the node's export directory. */
-void disk_commands_send_export(struct reconcile_context *context, const struct disk *disk,
-                               const struct node *node, Tccp__VmAction action, uint64_t number,
-                               const struct image_store *store);
+                        const struct node *node, Tccp__VmAction action, uint64_t number,
+                        const struct image_store *store);
 void disk_commands_send_erase(struct reconcile_context *context, const struct disk *disk,
                               const struct node *node);
 /* Like context_propose(), for a command about an attached disk. */

@@ -34,9 +34,8 @@ struct export_jobs {
 struct export_jobs *export_jobs_new(struct reconcile_context *context,
                                     struct store_logins store_logins)
 {
-    struct export_jobs *exports = malloc(sizeof *exports);
+    struct export_jobs *exports = context_allocate(context, sizeof *exports);
 
-    ASSERT(exports);
     *exports = (struct export_jobs){.context = context, .store_logins = store_logins};
     exports->records = record_map_new(context, RECORD_PER_DISK, sizeof(struct export_record), NULL);
     return exports;
@@ -80,8 +79,7 @@ static enum status export_send(struct export_jobs *exports, const struct disk *d
     if (through_store) {
         TRY(store_logins_of_nodes(&exports->store_logins, &store, ret_refusal));
     }
-    disk_commands_send_export(exports->context, disk, node, action, number,
-                              *store.login ? &store : NULL);
+    disk_commands_send(exports->context, disk, node, action, number, *store.login ? &store : NULL);
     return STATUS_OK;
 }
 

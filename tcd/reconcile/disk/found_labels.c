@@ -18,9 +18,8 @@ struct found_labels {
 
 struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search)
 {
-    struct found_labels *labels = malloc(sizeof *labels);
+    struct found_labels *labels = context_allocate(context, sizeof *labels);
 
-    ASSERT(labels);
     *labels = (struct found_labels){.context = context, .search = search};
     return labels;
 }

@@ -33,9 +33,8 @@ struct snapshot_jobs {
 struct snapshot_jobs *snapshot_jobs_new(struct reconcile_context *context,
                                         struct found_labels *labels, struct export_jobs *exports)
 {
-    struct snapshot_jobs *snapshots = malloc(sizeof *snapshots);
+    struct snapshot_jobs *snapshots = context_allocate(context, sizeof *snapshots);
 
-    ASSERT(snapshots);
     *snapshots = (struct snapshot_jobs){.context = context, .labels = labels, .exports = exports};
     snapshots->records =
         record_map_new(context, RECORD_PER_DISK, sizeof(struct snapshot_record), NULL);
@@ -59,7 +58,7 @@ void snapshot_jobs_start(struct snapshot_jobs *snapshots, const struct disk *dis
                            &record_get(snapshots, disk)->sent_snapshot, number,
                            SNAPSHOT_AGAIN_MS)) {
         disk_commands_send(snapshots->context, disk, node, TCCP__VM_ACTION__VM_ACTION_SNAPSHOT,
-                           number);
+                           number, NULL);
     }
 }
 
@@ -87,7 +86,8 @@ void snapshot_jobs_collect(struct snapshot_jobs *snapshots, const struct disk *d
         context_is_due_for(snapshots->context, disk->vm->generation,
                            &record_get(snapshots, disk)->sent_collection, bound, TIDY_AGAIN_MS)) {
         export_jobs_collect(snapshots->exports, disk, node);
-        disk_commands_send(snapshots->context, disk, node, TCCP__VM_ACTION__VM_ACTION_TIDY, bound);
+        disk_commands_send(snapshots->context, disk, node, TCCP__VM_ACTION__VM_ACTION_TIDY, bound,
+                           NULL);
     }
 }
 

@@ -29,28 +29,20 @@ struct fence_record {
 
 struct fencing {
     struct reconcile_context *context;
-    struct throttle *throttle;
     struct key_release *keys;
     struct record_map *records;
     struct agenda restarts; /* VMs that wait until another one's restart is decided */
     uint64_t restarted_ms;  /* when the undecided restart began; 0 if there is none */
 };
 
-struct fencing *fencing_new(struct reconcile_context *context, struct throttle *throttle,
-                            struct key_release *keys)
+struct fencing *fencing_new(struct reconcile_context *context, struct key_release *keys)
 {
-    struct fencing *fencing = malloc(sizeof *fencing);
+    struct fencing *fencing = context_allocate(context, sizeof *fencing);
 
-    ASSERT(fencing);
-    *fencing = (struct fencing){.context = context, .throttle = throttle, .keys = keys};
+    *fencing = (struct fencing){.context = context, .keys = keys};
     fencing->records = record_map_new(context, RECORD_PER_VM, sizeof(struct fence_record), NULL);
     agenda_init(&fencing->restarts);
     return fencing;
-}
-
-static struct fence_record *record_get(struct fencing *fencing, const struct digest *vm)
-{
-    return record_map_get(fencing->records, vm);
 }
 
 void fencing_clear(struct fencing *fencing)
@@ -65,9 +57,10 @@ uint64_t fencing_delay_ms(const struct vm *vm, uint64_t lease_s)
 }
 
 /* Nothing can run there any more, counted from when this leader saw it first. */
-static bool is_fenced(struct fencing *fencing, struct fence_record *record, const struct vm *vm,
-                      const struct node *node)
+static bool is_fenced(struct fencing *fencing, const struct vm *vm, const struct node *node)
 {
+    struct fence_record *record = record_map_get(fencing->records, &vm->id);
+
     if (record->fence_since_ms == 0 || record->fence_registration != node->registration.id) {
         record->fence_since_ms = fencing->context->now_ms;
         record->fence_registration = node->registration.id;
@@ -78,28 +71,23 @@ static bool is_fenced(struct fencing *fencing, struct fence_record *record, cons
 
 void fencing_fence(struct fencing *fencing, const struct vm *vm, const struct node *node)
 {
-    if (is_fenced(fencing, record_get(fencing, &vm->id), vm, node) &&
-        throttle_allows(fencing->throttle, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
+    if (is_fenced(fencing, vm, node) &&
+        throttle_allows(fencing->context, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
         context_propose(fencing->context, vm, node, &(struct command){.kind = COMMAND_VM_FENCED});
     }
 }
 
 /* The copy that the migration left behind may run where the customer's policy says so. */
-static void propose_revert(struct fencing *fencing, const struct vm *vm, const struct node *peer)
+void fencing_revert(struct fencing *fencing, const struct vm *vm, const struct node *peer)
 {
     const struct registry *registry = context_registry(fencing->context);
     struct command command = {.kind = COMMAND_OWNERSHIP_REVERTED};
 
-    registry_rest_on_peer(peer, &command.rests);
-    memcpy(command.vm.pseudonym, vm->peer_pseudonym, sizeof command.vm.pseudonym);
-    context_propose(fencing->context, vm, registry_node(registry, vm->owner.node), &command);
-}
-
-void fencing_revert(struct fencing *fencing, const struct vm *vm, const struct node *node)
-{
-    if (context_reaches(fencing->context, node) &&
-        throttle_allows(fencing->throttle, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
-        propose_revert(fencing, vm, node);
+    if (context_reaches(fencing->context, peer) &&
+        throttle_allows(fencing->context, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
+        registry_rest_on_peer(peer, &command.rests);
+        memcpy(command.vm.pseudonym, vm->peer_pseudonym, sizeof command.vm.pseudonym);
+        context_propose(fencing->context, vm, registry_node(registry, vm->owner.node), &command);
     }
 }
 
@@ -165,7 +153,7 @@ void fencing_restart(struct fencing *fencing, const struct vm *vm, const struct 
         agenda_add(&fencing->restarts, &vm->id, fencing->context->now_ms);
         return;
     }
-    if (!throttle_allows(fencing->throttle, vm, THROTTLE_PROPOSAL, RESTART_AGAIN_MS)) {
+    if (!throttle_allows(fencing->context, vm, THROTTLE_PROPOSAL, RESTART_AGAIN_MS)) {
         return;
     }
     restart = malloc(sizeof *restart);
@@ -183,7 +171,7 @@ void fencing_restart_decided(struct fencing *fencing)
 
 void fencing_back_off(struct fencing *fencing, const struct vm *vm)
 {
-    struct fence_record *record = record_get(fencing, &vm->id);
+    struct fence_record *record = record_map_get(fencing->records, &vm->id);
 
     if (record->restart_at_ms == 0 ||
         fencing->context->now_ms > record->restart_at_ms + RESTART_REST_MAX_MS) {

@@ -13,8 +13,7 @@
 
 #include "tcd/reconcile/key/key_release.h"
 
-struct fencing *fencing_new(struct reconcile_context *context, struct throttle *throttle,
-                            struct key_release *keys);
+struct fencing *fencing_new(struct reconcile_context *context, struct key_release *keys);
 void fencing_clear(struct fencing *fencing);
 
 /* After this long without a renewal, no grant lets the VM run. It covers the lease, the policy's
@@ -23,7 +22,7 @@ uint64_t fencing_delay_ms(const struct vm *vm, uint64_t lease_s);
 
 /* These carry out PENDING_FENCE, PENDING_REVERT and PENDING_RESTART. */
 void fencing_fence(struct fencing *fencing, const struct vm *vm, const struct node *node);
-void fencing_revert(struct fencing *fencing, const struct vm *vm, const struct node *node);
+void fencing_revert(struct fencing *fencing, const struct vm *vm, const struct node *peer);
 void fencing_restart(struct fencing *fencing, const struct vm *vm, const struct node *node);
 
 /* A restart was committed or has failed, so another one may begin. */

@@ -71,18 +71,12 @@ struct health_checks {
 struct health_checks *health_checks_new(struct reconcile_context *context,
                                         struct migrations *migrations)
 {
-    struct health_checks *health = malloc(sizeof *health);
+    struct health_checks *health = context_allocate(context, sizeof *health);
 
-    ASSERT(health);
     *health = (struct health_checks){.context = context, .migrations = migrations};
     health->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct health_record), record_finalize);
     return health;
-}
-
-static struct health_record *record_get(struct health_checks *health, const struct digest *vm)
-{
-    return record_map_get(health->records, vm);
 }
 
 /* --- the end of a check --- */
@@ -386,7 +380,7 @@ uint64_t health_checks_reconcile(struct health_checks *health, const struct vm *
 {
     const bool is_measurable = health_is_measurable(vm);
     struct health_record *record = is_measurable && is_watched(vm)
-                                       ? record_get(health, &vm->id)
+                                       ? record_map_get(health->records, &vm->id)
                                        : record_map_find(health->records, &vm->id);
 
     if (!record || record->state == CHECK_PROPOSED) {
@@ -418,7 +412,7 @@ uint64_t health_checks_reconcile(struct health_checks *health, const struct vm *
 enum status health_checks_request(struct health_checks *health, const struct vm *vm,
                                   const struct health_question *question)
 {
-    struct health_record *record = record_get(health, &vm->id);
+    struct health_record *record = record_map_get(health->records, &vm->id);
 
     ASSERT(health_is_measurable(vm));
     if (record->question_count == QUESTION_COUNT_MAX) {

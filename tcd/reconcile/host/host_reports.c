@@ -40,9 +40,8 @@ struct host_reports {
 
 struct host_reports *host_reports_new(struct reconcile_context *context)
 {
-    struct host_reports *hosts = malloc(sizeof *hosts);
+    struct host_reports *hosts = context_allocate(context, sizeof *hosts);
 
-    ASSERT(hosts);
     *hosts = (struct host_reports){.context = context};
     TABLE_INIT(&hosts->reports, struct reported_host, registration);
     return hosts;
@@ -161,11 +160,9 @@ static void report_propose(struct host_reports *hosts, struct reported_host *rep
     if (!node || (is_settled && is_known(node, &report->host))) {
         report_drop(hosts, report);
     } else if (registry_level(registry) >= 2 && !is_known(node, &host) &&
-               (report->proposed_ms == 0 ||
-                hosts->context->now_ms - report->proposed_ms >= PROPOSE_AGAIN_MS)) {
+               context_is_due(hosts->context, &report->proposed_ms, PROPOSE_AGAIN_MS)) {
         struct command command = {.kind = COMMAND_HOST_REPORTED, .host_reported = host};
 
-        report->proposed_ms = hosts->context->now_ms;
         report->was_proposed = true;
         hosts->undecided_count++;
         registry_rest_on_node(node, &command.rests);

@@ -27,9 +27,8 @@ struct image_searches {
 
 struct image_searches *image_searches_new(struct reconcile_context *context)
 {
-    struct image_searches *images = malloc(sizeof *images);
+    struct image_searches *images = context_allocate(context, sizeof *images);
 
-    ASSERT(images);
     *images = (struct image_searches){.context = context};
     return images;
 }

@@ -23,9 +23,8 @@ struct listed_copies {
 struct listed_copies *listed_copies_new(struct reconcile_context *context,
                                         struct unknown_vms *unknown)
 {
-    struct listed_copies *copies = malloc(sizeof *copies);
+    struct listed_copies *copies = context_allocate(context, sizeof *copies);
 
-    ASSERT(copies);
     *copies = (struct listed_copies){.context = context, .unknown = unknown};
     copies->records = record_map_new(context, RECORD_PER_VM, sizeof(struct copy_record), NULL);
     return copies;

@@ -13,9 +13,8 @@ struct unknown_vms {
 
 struct unknown_vms *unknown_vms_new(struct reconcile_context *context)
 {
-    struct unknown_vms *unknown = malloc(sizeof *unknown);
+    struct unknown_vms *unknown = context_allocate(context, sizeof *unknown);
 
-    ASSERT(unknown);
     *unknown = (struct unknown_vms){.context = context};
     TABLE_INIT(&unknown->copies, struct unknown_vm, copy);
     return unknown;

@@ -30,7 +30,6 @@ static void record_finalize(void *record, UNUSED enum status status)
 
 struct vm_search {
     struct reconcile_context *context;
-    struct throttle *throttle;
     struct listed_copies *copies;
     struct record_map *records;
     struct table shown;
@@ -39,22 +38,15 @@ struct vm_search {
     uint64_t longest_lease_s;
 };
 
-struct vm_search *vm_search_new(struct reconcile_context *context, struct throttle *throttle,
-                                struct listed_copies *copies)
+struct vm_search *vm_search_new(struct reconcile_context *context, struct listed_copies *copies)
 {
-    struct vm_search *search = malloc(sizeof *search);
+    struct vm_search *search = context_allocate(context, sizeof *search);
 
-    ASSERT(search);
-    *search = (struct vm_search){.context = context, .throttle = throttle, .copies = copies};
+    *search = (struct vm_search){.context = context, .copies = copies};
     search->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct search_record), record_finalize);
     TABLE_INIT(&search->shown, struct shown, node);
     return search;
-}
-
-static struct search_record *record_get(struct vm_search *search, const struct digest *vm)
-{
-    return record_map_get(search->records, vm);
 }
 
 void vm_search_clear(struct vm_search *search)
@@ -116,7 +108,7 @@ void vm_search_begin_inventory(struct vm_search *search, const struct node *node
 void vm_search_add_copy(struct vm_search *search, const struct vm *vm, const struct node *node,
                         const Tccp__VmCopy *copy)
 {
-    struct search_record *record = record_get(search, &vm->id);
+    struct search_record *record = record_map_get(search->records, &vm->id);
     struct sighting sighting = {.node = node->id, .generation = copy->generation};
     struct shown *shown = shown_by(search, node);
 
@@ -195,7 +187,7 @@ static void locate(struct vm_search *search, struct search_record *record, const
     const struct sighting *chosen = recovery_choose(vm, record->sightings, record->sighting_count);
 
     if ((chosen || recovery_doubts(registry, vm)) &&
-        throttle_allows(search->throttle, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
+        throttle_allows(search->context, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
         struct command command = {.kind = COMMAND_VM_LOCATED};
 
         if (chosen) {
@@ -221,7 +213,7 @@ static void settle(struct vm_search *search, struct search_record *record, const
             sighting_drop(record, i);
             (void)listed_copies_handle(search->copies, &vm->id, node, sighting.generation);
         } else if (node->id == vm->owner.node &&
-                   throttle_allows(search->throttle, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
+                   throttle_allows(search->context, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
             (void)listed_copies_handle(search->copies, &vm->id, node, sighting.generation);
         }
     }
@@ -234,7 +226,7 @@ bool vm_search_reconcile(struct vm_search *search, const struct vm *vm)
 
     if (recovery_seeks(registry, vm)) {
         if (is_time_to_decide(search, vm)) {
-            locate(search, record_get(search, &vm->id), vm);
+            locate(search, record_map_get(search->records, &vm->id), vm);
         }
     } else if (search->shown.count > 0 && (record = record_map_find(search->records, &vm->id))) {
         settle(search, record, vm);

@@ -14,8 +14,7 @@
 #include "tcd/reconcile/base/throttle.h"
 #include "tcd/reconcile/inventory/listed_copies.h"
 
-struct vm_search *vm_search_new(struct reconcile_context *context, struct throttle *throttle,
-                                struct listed_copies *copies);
+struct vm_search *vm_search_new(struct reconcile_context *context, struct listed_copies *copies);
 void vm_search_clear(struct vm_search *search);
 
 /* Forgets the copies that the node has listed before. */

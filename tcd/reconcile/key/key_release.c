@@ -26,16 +26,14 @@ struct key_record {
 
 struct key_release {
     struct reconcile_context *context;
-    struct throttle *throttle;
     struct record_map *records;
 };
 
-struct key_release *key_release_new(struct reconcile_context *context, struct throttle *throttle)
+struct key_release *key_release_new(struct reconcile_context *context)
 {
-    struct key_release *keys = malloc(sizeof *keys);
+    struct key_release *keys = context_allocate(context, sizeof *keys);
 
-    ASSERT(keys);
-    *keys = (struct key_release){.context = context, .throttle = throttle};
+    *keys = (struct key_release){.context = context};
     keys->records = record_map_new(context, RECORD_PER_VM, sizeof(struct key_record), NULL);
     return keys;
 }
@@ -276,8 +274,8 @@ static enum status send_order(const struct release *release, const struct ticket
     sent->generation = vm->generation;
     sent->is_acknowledged = false;
     /* What has to come after it: the grant, or the ticket of a migration. */
-    throttle_set(keys->throttle, vm, THROTTLE_MESSAGE, 0);
-    throttle_set(keys->throttle, vm, THROTTLE_DESTINATION, 0);
+    throttle_set(keys->context, vm, THROTTLE_MESSAGE, 0);
+    throttle_set(keys->context, vm, THROTTLE_DESTINATION, 0);
     context_visit(keys->context, &vm->id);
     return STATUS_OK;
 }

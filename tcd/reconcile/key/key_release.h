@@ -30,7 +30,7 @@ struct sent_order {
 
 enum key_recipient { KEY_FOR_OWNER, KEY_FOR_DESTINATION };
 
-struct key_release *key_release_new(struct reconcile_context *context, struct throttle *throttle);
+struct key_release *key_release_new(struct reconcile_context *context);
 
 /* Seals the key to the VM's owner, or to the destination of its migration, and sends the order.
  * Call it only from the proposal_done of LAUNCH_AUTHORIZED, KEY_REISSUED, VM_READOPTED,

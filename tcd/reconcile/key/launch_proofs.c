@@ -16,7 +16,7 @@ struct proof_record {
     struct launched launched;
     struct bytes measurement, leaf;
     struct launch_report report;
-    struct merkle_proof *inclusion;
+    struct merkle_proof inclusion;
     bool has_proof;
 };
 
@@ -26,7 +26,6 @@ static void record_finalize(void *argument, UNUSED enum status status)
 
     bytes_free(&record->measurement);
     bytes_free(&record->leaf);
-    free(record->inclusion);
 }
 
 struct launch_proofs {
@@ -37,18 +36,12 @@ struct launch_proofs {
 
 struct launch_proofs *launch_proofs_new(struct reconcile_context *context, struct key_release *keys)
 {
-    struct launch_proofs *proofs = malloc(sizeof *proofs);
+    struct launch_proofs *proofs = context_allocate(context, sizeof *proofs);
 
-    ASSERT(proofs);
     *proofs = (struct launch_proofs){.context = context, .keys = keys};
     proofs->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct proof_record), record_finalize);
     return proofs;
-}
-
-static struct proof_record *record_get(struct launch_proofs *proofs, const struct digest *vm)
-{
-    return record_map_get(proofs->records, vm);
 }
 
 /* What the launch's report and proof need, while the leaf of its commit is the last one of the log.
@@ -71,7 +64,7 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     struct launch_proofs *proofs = commit->proofs;
     const struct registry *registry = context_registry(proofs->context);
     const struct vm *vm = registry_vm(registry, &commit->launched.vm);
-    struct proof_record *record = record_get(proofs, &vm->id);
+    struct proof_record *record = record_map_get(proofs->records, &vm->id);
     const struct sent_order *order = key_release_last(proofs->keys, vm);
     struct digest mac_digest = sha256(digest_view(&commit->launched.proof));
     size_t last = outcome->leaf_count - 1;
@@ -80,10 +73,6 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     bytes_free(&record->leaf);
     bytes_free(&record->measurement);
     record->has_proof = false;
-    record->inclusion = record->inclusion ?: malloc(sizeof *record->inclusion);
-    if (!record->inclusion) {
-        return STATUS_NO_MEMORY;
-    }
     TRY(bytes_copy(outcome->leaves[last], &record->leaf));
     TRY(bytes_copy(bytes_view(&commit->measurement_bytes), &record->measurement));
     record->launched = commit->launched;
@@ -102,7 +91,7 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     memcpy(record->report.fields.pseudonym, vm->pseudonym, sizeof vm->pseudonym);
     memcpy(record->report.fields.nonce, order->nonce, VM_NONCE_SIZE);
     TRY(machine_last_leaf_proof(proofs->context->consensus->machine, record->report.leaf_index,
-                                record->inclusion));
+                                &record->inclusion));
     record->has_proof = true;
     return STATUS_OK;
 }
@@ -132,6 +121,7 @@ static enum status handle_launched(struct launch_proofs *proofs, const struct no
     struct launched_expectation expectation = {
         .scope = *authority_scope(proofs->context->keyring->authority)};
     struct command command = {.kind = COMMAND_LAUNCHED};
+    const struct proof_record *record;
     struct launch_commit *commit;
     const struct vm *vm;
     enum status status;
@@ -157,8 +147,8 @@ static enum status handle_launched(struct launch_proofs *proofs, const struct no
     expectation.disk = request.manifest.disk.digest;
     expectation.kernel = request.manifest.kernel.digest;
     expectation.initrd = request.manifest.initrd.digest;
-    if (record_get(proofs, ret_vm)->has_proof &&
-        digest_equal(&record_get(proofs, ret_vm)->launched.order, &expectation.order)) {
+    record = record_map_find(proofs->records, ret_vm);
+    if (record && record->has_proof && digest_equal(&record->launched.order, &expectation.order)) {
         return STATUS_OK; /* said again, on another connection */
     }
     commit = calloc(1, sizeof *commit);
@@ -238,7 +228,7 @@ enum status launch_proofs_get(const struct launch_proofs *proofs, const struct v
             .mac = record->launched.proof,
             .measurement = bytes_view(&record->measurement),
             .leaf = bytes_view(&record->leaf),
-            .inclusion = record->inclusion,
+            .inclusion = &record->inclusion,
         },
         ret_proof);
 }

@@ -32,47 +32,31 @@ enum {
     RESERVE_OF_LEASE = 10,
 };
 
-/* The last progress that the source of a migration has reported. */
-struct memory_transfer {
-    Tccp__MigrationProgress progress;
-    uint64_t advanced_ms; /* when it had last sent more than before */
-};
-
 struct migration_record {
     struct digest vm;
     uint64_t migration; /* the one that these times are about */
     uint64_t migration_since_ms, ready_since_ms, failed_ms, reported_ms[SIDE_COUNT];
-    struct memory_transfer *transfer; /* NULL until a source reports progress */
+    Tccp__MigrationProgress progress; /* the last that a source has reported */
+    uint64_t advanced_ms;             /* when it had last sent more than before */
 };
-
-static void record_finalize(void *record, UNUSED enum status status)
-{
-    free(((struct migration_record *)record)->transfer);
-}
 
 struct migrations {
     struct reconcile_context *context;
-    struct throttle *throttle;
     struct key_release *keys;
     struct snapshot_jobs *snapshots;
     const struct leases *leases;
     struct record_map *records;
 };
 
-struct migrations *migrations_new(struct reconcile_context *context, struct throttle *throttle,
-                                  struct key_release *keys, struct snapshot_jobs *snapshots,
-                                  const struct leases *leases)
+struct migrations *migrations_new(struct reconcile_context *context, struct key_release *keys,
+                                  struct snapshot_jobs *snapshots, const struct leases *leases)
 {
-    struct migrations *migrations = malloc(sizeof *migrations);
+    struct migrations *migrations = context_allocate(context, sizeof *migrations);
 
-    ASSERT(migrations);
-    *migrations = (struct migrations){.context = context,
-                                      .throttle = throttle,
-                                      .keys = keys,
-                                      .snapshots = snapshots,
-                                      .leases = leases};
+    *migrations = (struct migrations){
+        .context = context, .keys = keys, .snapshots = snapshots, .leases = leases};
     migrations->records =
-        record_map_new(context, RECORD_PER_VM, sizeof(struct migration_record), record_finalize);
+        record_map_new(context, RECORD_PER_VM, sizeof(struct migration_record), NULL);
     return migrations;
 }
 
@@ -152,6 +136,14 @@ static void propose_end(struct migrations *migrations, const struct vm *vm, enum
                           &command);
 }
 
+static void propose_end_if_due(struct migrations *migrations, const struct vm *vm,
+                               enum command_kind kind, const char *reason)
+{
+    if (throttle_allows(migrations->context, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
+        propose_end(migrations, vm, kind, reason);
+    }
+}
+
 /* Why it can be done no more, for people. */
 static const char *abort_reason(const struct registry *registry, const struct vm *vm)
 {
@@ -198,8 +190,8 @@ static bool takes_too_long(const struct migrations *migrations, struct migration
     if (copy && copy->progress.copied_size > 0 && copy->advanced_ms > since_ms) {
         since_ms = copy->advanced_ms;
     }
-    if (migrations_progress(migrations, vm) && record->transfer->advanced_ms > since_ms) {
-        since_ms = record->transfer->advanced_ms;
+    if (migrations_progress(migrations, vm) && record->advanced_ms > since_ms) {
+        since_ms = record->advanced_ms;
     }
     if (since_ms == 0) {
         return migrations->context->now_ms - record->migration_since_ms > PREPARE_MAX_MS;
@@ -225,7 +217,7 @@ void migrations_evacuate(struct migrations *migrations, const struct vm *vm,
     const struct node *owner = registry_node(registry, vm->owner.node);
     struct command command = {.kind = COMMAND_MIGRATION_AUTHORIZED};
 
-    if (!throttle_allows(migrations->throttle, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
+    if (!throttle_allows(migrations->context, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
         return;
     }
     if (!context_reaches(migrations->context, destination) || lease_runs_out(migrations, vm)) {
@@ -247,20 +239,14 @@ void migrations_drive_source(struct migrations *migrations, const struct vm *vm,
                              const struct node *node)
 {
     if (lease_runs_out(migrations, vm)) {
-        if (throttle_allows(migrations->throttle, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
-            propose_end(migrations, vm, COMMAND_MIGRATION_ABORTED,
-                        "the source is quarantined, and its lease nearly over");
-        }
+        propose_end_if_due(migrations, vm, COMMAND_MIGRATION_ABORTED,
+                           "the source is quarantined, and its lease nearly over");
     } else if (takes_too_long(migrations, record_get(migrations, &vm->id), vm)) {
-        if (throttle_allows(migrations->throttle, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
-            propose_end(migrations, vm, COMMAND_MIGRATION_ABORTED, "it takes too long");
-        }
+        propose_end_if_due(migrations, vm, COMMAND_MIGRATION_ABORTED, "it takes too long");
     } else if (disk_is_stalled(migrations, vm)) {
-        if (throttle_allows(migrations->throttle, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
-            propose_end(migrations, vm, COMMAND_MIGRATION_ABORTED,
-                        "the copy of its disk comes no further");
-        }
-    } else if (throttle_allows(migrations->throttle, vm, THROTTLE_MESSAGE, TICKET_REPEAT_MS)) {
+        propose_end_if_due(migrations, vm, COMMAND_MIGRATION_ABORTED,
+                           "the copy of its disk comes no further");
+    } else if (throttle_allows(migrations->context, vm, THROTTLE_MESSAGE, TICKET_REPEAT_MS)) {
         /* Which disks it has, and which snapshots go along. */
         if (vm_disk_lasts(vm)) {
             (void)disk_commands_send_all(migrations->context, vm, node);
@@ -281,24 +267,20 @@ void migrations_drive_destination(struct migrations *migrations, const struct vm
     }
     /* The order first: the ticket means nothing to who does not expect the VM. */
     if (order->generation == vm->generation &&
-        throttle_allows(migrations->throttle, vm, THROTTLE_DESTINATION, TICKET_REPEAT_MS)) {
+        throttle_allows(migrations->context, vm, THROTTLE_DESTINATION, TICKET_REPEAT_MS)) {
         send_ticket(migrations, vm, node);
     }
 }
 
 void migrations_complete(struct migrations *migrations, const struct vm *vm)
 {
-    if (throttle_allows(migrations->throttle, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
-        propose_end(migrations, vm, COMMAND_MIGRATION_DONE, "");
-    }
+    propose_end_if_due(migrations, vm, COMMAND_MIGRATION_DONE, "");
 }
 
 void migrations_abort(struct migrations *migrations, const struct vm *vm)
 {
-    if (throttle_allows(migrations->throttle, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
-        propose_end(migrations, vm, COMMAND_MIGRATION_ABORTED,
-                    abort_reason(context_registry(migrations->context), vm));
-    }
+    propose_end_if_due(migrations, vm, COMMAND_MIGRATION_ABORTED,
+                       abort_reason(context_registry(migrations->context), vm));
 }
 
 /* --- the decision, to both nodes --- */
@@ -356,29 +338,23 @@ void migrations_progressed(struct migrations *migrations, const struct node *nod
         vm->owner.registration != node->registration.id) {
         return;
     }
-    if (!record->transfer) {
-        record->transfer = calloc(1, sizeof *record->transfer);
-        ASSERT(record->transfer);
-    }
     if (!before || progress->sent_size > before->sent_size) {
-        record->transfer->advanced_ms = migrations->context->now_ms;
+        record->advanced_ms = migrations->context->now_ms;
     }
-    record->transfer->progress = *progress;
+    record->progress = *progress;
     /* Fields of a later release are freed with the report. */
-    record->transfer->progress.base.n_unknown_fields = 0;
-    record->transfer->progress.base.unknown_fields = NULL;
+    record->progress.base.n_unknown_fields = 0;
+    record->progress.base.unknown_fields = NULL;
 }
 
 Tccp__MigrationProgress *migrations_progress(const struct migrations *migrations,
                                              const struct vm *vm)
 {
     const uint64_t migration = vm->migration ? vm->migration : vm->last_migration;
-    const struct migration_record *record =
+    struct migration_record *record =
         migration ? record_map_find(migrations->records, &vm->id) : NULL;
 
-    return record && record->transfer && record->transfer->progress.migration == migration
-               ? &record->transfer->progress
-               : NULL;
+    return record && record->progress.migration == migration ? &record->progress : NULL;
 }
 
 void migrations_failed(struct migrations *migrations, const struct node *node, const struct vm *vm,

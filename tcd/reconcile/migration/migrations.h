@@ -16,9 +16,8 @@
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/key/key_release.h"
 
-struct migrations *migrations_new(struct reconcile_context *context, struct throttle *throttle,
-                                  struct key_release *keys, struct snapshot_jobs *snapshots,
-                                  const struct leases *leases);
+struct migrations *migrations_new(struct reconcile_context *context, struct key_release *keys,
+                                  struct snapshot_jobs *snapshots, const struct leases *leases);
 
 /* These carry out PENDING_EVACUATE, PENDING_TICKET_SOURCE, PENDING_TICKET_DESTINATION, PENDING_DONE
  * and PENDING_ABORT. */

@@ -27,18 +27,15 @@ struct grant_record {
 
 struct grants {
     struct reconcile_context *context;
-    struct throttle *throttle;
     struct key_release *keys;
     struct record_map *records;
 };
 
-struct grants *grants_new(struct reconcile_context *context, struct throttle *throttle,
-                          struct key_release *keys)
+struct grants *grants_new(struct reconcile_context *context, struct key_release *keys)
 {
-    struct grants *grants = malloc(sizeof *grants);
+    struct grants *grants = context_allocate(context, sizeof *grants);
 
-    ASSERT(grants);
-    *grants = (struct grants){.context = context, .throttle = throttle, .keys = keys};
+    *grants = (struct grants){.context = context, .keys = keys};
     grants->records = record_map_new(context, RECORD_PER_VM, sizeof(struct grant_record), NULL);
     return grants;
 }
@@ -117,19 +114,9 @@ void grants_node_reconnected(struct grants *grants, const struct node *node)
     }
 }
 
-/* When this leader first saw the VM at its present generation. */
-static uint64_t generation_since(struct grant_record *record, const struct vm *vm, uint64_t now_ms)
-{
-    if (record->generation != vm->generation) {
-        record->generation = vm->generation;
-        record->generation_since_ms = now_ms;
-    }
-    return record->generation_since_ms;
-}
-
 void grants_issue(struct grants *grants, const struct vm *vm, const struct node *node)
 {
-    if (throttle_allows(grants->throttle, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
+    if (throttle_allows(grants->context, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
         context_propose(grants->context, vm, node, &(struct command){.kind = COMMAND_GRANT_ISSUED});
     }
 }
@@ -139,7 +126,7 @@ void grants_issued(struct grants *grants, const struct vm *vm)
     if (vm->state != VM_LAUNCHING) {
         migrations_send_decision(grants->context, vm);
         send_grant(grants, vm, registry_node(context_registry(grants->context), vm->owner.node));
-        throttle_set(grants->throttle, vm, THROTTLE_MESSAGE, grants->context->clock_ms());
+        throttle_set(grants->context, vm, THROTTLE_MESSAGE, grants->context->clock_ms());
     }
 }
 
@@ -153,7 +140,7 @@ void grants_launch(struct grants *grants, const struct vm *vm, const struct node
         grants->context->now_ms - order->attempted_ms > ANSWER_TIMEOUT_MS) {
         key_release_repeat(grants->keys, vm, node, KEY_FOR_OWNER, REPEAT_MS);
     } else if (vm->granted_generation == vm->generation &&
-               throttle_allows(grants->throttle, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
+               throttle_allows(grants->context, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
         send_grant(grants, vm, node);
     }
 }
@@ -162,21 +149,24 @@ void grants_resume(struct grants *grants, const struct vm *vm, const struct node
 {
     struct grant_record *record = record_get(grants, &vm->id);
 
-    if (throttle_allows(grants->throttle, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
+    if (throttle_allows(grants->context, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
         migrations_send_decision(grants->context, vm);
         send_grant(grants, vm, node);
     }
+    if (record->generation != vm->generation) {
+        record->generation = vm->generation;
+        record->generation_since_ms = grants->context->now_ms;
+    }
     /* Its agent may have no key: it was restarted, and the order that readopted the VM was
      * lost on its way. */
-    if (grants->context->now_ms - generation_since(record, vm, grants->context->now_ms) >
-        RESUME_PATIENCE_MS) {
+    if (grants->context->now_ms - record->generation_since_ms > RESUME_PATIENCE_MS) {
         key_release_repeat(grants->keys, vm, node, KEY_FOR_OWNER, ANSWER_TIMEOUT_MS);
     }
 }
 
 void grants_withdraw(struct grants *grants, const struct vm *vm, const struct node *node)
 {
-    if (throttle_allows(grants->throttle, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
+    if (throttle_allows(grants->context, vm, THROTTLE_PROPOSAL, PROPOSE_AGAIN_MS)) {
         context_propose(grants->context, vm, node,
                         &(struct command){.kind = COMMAND_GRANT_WITHDRAWN});
     }
@@ -192,7 +182,7 @@ bool grants_is_paused(const struct grants *grants, const struct vm *vm)
 void grants_pause(struct grants *grants, const struct vm *vm, const struct node *node)
 {
     if (!grants_is_paused(grants, vm) &&
-        throttle_allows(grants->throttle, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
+        throttle_allows(grants->context, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
         context_send_action(grants->context, &vm->id, vm->generation, node,
                             TCCP__VM_ACTION__VM_ACTION_PAUSE);
     }
@@ -209,7 +199,7 @@ void grants_paused(struct grants *grants, const struct vm *vm, const struct node
 
 void grants_destroy_copy(struct grants *grants, const struct vm *vm, const struct node *node)
 {
-    if (throttle_allows(grants->throttle, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
+    if (throttle_allows(grants->context, vm, THROTTLE_MESSAGE, REPEAT_MS)) {
         context_send_action(grants->context, &vm->id, vm->generation, node,
                             TCCP__VM_ACTION__VM_ACTION_DESTROY);
     }

@@ -12,8 +12,7 @@
 
 #include "tcd/reconcile/key/key_release.h"
 
-struct grants *grants_new(struct reconcile_context *context, struct throttle *throttle,
-                          struct key_release *keys);
+struct grants *grants_new(struct reconcile_context *context, struct key_release *keys);
 
 /* These carry out PENDING_GRANT, PENDING_LAUNCH, PENDING_RESUME, PENDING_WITHDRAW, PENDING_PAUSE
  * and PENDING_DESTROY. */

@@ -47,18 +47,12 @@ struct guest_control {
 
 struct guest_control *guest_control_new(struct reconcile_context *context)
 {
-    struct guest_control *guests = malloc(sizeof *guests);
+    struct guest_control *guests = context_allocate(context, sizeof *guests);
 
-    ASSERT(guests);
     *guests = (struct guest_control){.context = context};
     guests->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct guest_record), record_finalize);
     return guests;
-}
-
-static struct guest_record *record_get(struct guest_control *guests, const struct digest *vm)
-{
-    return record_map_get(guests->records, vm);
 }
 
 /* Of its present run; NULL where its node has said nothing of that. */
@@ -143,7 +137,7 @@ static void command_send(struct guest_control *guests, const struct vm *vm, cons
 
 void guest_control_stop(struct guest_control *guests, const struct vm *vm, const struct node *node)
 {
-    struct guest_record *record = record_get(guests, &vm->id);
+    struct guest_record *record = record_map_get(guests->records, &vm->id);
     Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
 
     message.action = TCCP__VM_ACTION__VM_ACTION_STOP;
@@ -154,10 +148,11 @@ void guest_control_stop(struct guest_control *guests, const struct vm *vm, const
 void guest_control_suspend(struct guest_control *guests, const struct vm *vm,
                            const struct node *node)
 {
+    struct guest_record *record = record_map_get(guests->records, &vm->id);
     Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
 
     message.action = TCCP__VM_ACTION__VM_ACTION_SUSPEND;
-    command_send(guests, vm, node, &record_get(guests, &vm->id)->sent_suspend, 0, &message);
+    command_send(guests, vm, node, &record->sent_suspend, 0, &message);
 }
 
 /* Another whenever a disk comes, goes, is opened or grows: its node then hears of that at once. */
@@ -205,7 +200,7 @@ bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm)
     if (!context_reaches(guests->context, node)) {
         return true;
     }
-    record = record_get(guests, &vm->id);
+    record = record_map_get(guests->records, &vm->id);
     if (is_allow_pending(vm, record_of(guests, vm))) {
         allow.action = TCCP__VM_ACTION__VM_ACTION_ALLOW;
         allow.number = guest->allow_number;
@@ -316,7 +311,7 @@ void guest_control_receive(struct guest_control *guests, const struct node *node
     Tccp__GuestStatus *status = (Tccp__GuestStatus *)protobuf_unpack(
         &tccp__guest_status__descriptor, message, GUEST_STATUS_SIZE_MAX);
     const struct vm *vm = subject_of(guests, node, status);
-    struct guest_record *record = vm ? record_get(guests, &vm->id) : NULL;
+    struct guest_record *record = vm ? record_map_get(guests->records, &vm->id) : NULL;
 
     if (vm) {
         record_update(vm, status, record);
