@@ -10,7 +10,6 @@
 void admin_metrics_get(struct admin_call *call)
 {
     const struct admin *admin = call->session->admin;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     struct measures measures = *activity_measures(admin->activity);
     struct replica_statistics statistics = {0};
     struct measures_message message;
@@ -29,9 +28,7 @@ void admin_metrics_get(struct admin_call *call)
     node_server_measure(admin->node_server, &measures);
     token_issuer_measure(admin->tokens, &measures);
     measures_to_message(&measures, &message);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_METRICS;
-    response.metrics = &message.reply;
-    admin_answer(call, &response);
+    admin_answer(call, &message.reply.base);
 }
 
 static void fill_event(Tccp__Event *item, const struct cluster_event *event, bool is_for_customer)
@@ -67,7 +64,6 @@ void admin_events_get(struct admin_call *call)
         .from = get->from ? &(struct event_cursor){get->from->era, get->from->index} : NULL,
         .tail = get->tail,
     };
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__EventsReply reply = TCCP__EVENTS_REPLY__INIT;
     Tccp__EventCursor next = TCCP__EVENT_CURSOR__INIT;
     OWN(admin_list) struct admin_list list = {0};
@@ -87,7 +83,5 @@ void admin_events_get(struct admin_call *call)
     reply.next = &next;
     reply.has_more = page.has_more;
     reply.gap = page.has_gap;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_EVENTS;
-    response.events = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }

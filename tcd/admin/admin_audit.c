@@ -35,7 +35,6 @@ struct audit_call {
 static void serve(struct admin_call *call, enum status (*handle)(struct audit_call *audit))
 {
     const struct admin_session *session = call->session;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__AuditReply reply = TCCP__AUDIT_REPLY__INIT;
     ProtobufCBinaryData slices[AUDIT_PAGE_COUNT_MAX];
     struct audit_call audit = {
@@ -64,14 +63,10 @@ static void serve(struct admin_call *call, enum status (*handle)(struct audit_ca
     reply.next_is_missing = audit.is_next_missing;
     reply.head = protobuf_data(bytes_view(&audit.head));
     reply.recovery_order = protobuf_data(audit.recovery_order);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_AUDIT;
-    response.audit = &reply;
     if (status == STATUS_OK) {
-        admin_answer(call, &response);
-    } else if (status == STATUS_REFUSED) {
-        admin_refuse(call, &audit.refusal);
+        admin_answer(call, &reply.base);
     } else {
-        admin_fail(call, status);
+        admin_refuse_or_fail(call, status, &audit.refusal);
     }
     audit_page_free(&audit.page);
     bytes_free(&audit.head);

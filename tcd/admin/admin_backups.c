@@ -41,7 +41,6 @@ void admin_backup_get(struct admin_call *call)
     const struct admin *admin = call->session->admin;
     const Tccp__BackupGet *get = call->request->backup_get;
     const uint64_t current = registry_revision(admin_registry(admin));
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__BackupPiece piece = TCCP__BACKUP_PIECE__INIT;
     OWN(bytes) struct bytes data = {0};
     struct stored_backup stored;
@@ -63,15 +62,12 @@ void admin_backup_get(struct admin_call *call)
         piece.offset = get->offset;
         piece.data = protobuf_data(bytes_view(&data));
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_BACKUP_PIECE;
-    response.backup_piece = &piece;
-    admin_answer(call, &response);
+    admin_answer(call, &piece.base);
 }
 
 /* Without an outcome, the answer has revision 0. */
 static void fetch_recorded(void *argument, enum status status, const struct outcome *outcome)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
     if (status != STATUS_OK) {
@@ -79,9 +75,7 @@ static void fetch_recorded(void *argument, enum status status, const struct outc
         return;
     }
     done.revision = outcome && outcome->verdict == REFUSAL_NONE ? outcome->revision : 0;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(argument, &response);
+    admin_answer(argument, &done.base);
 }
 
 /* Recording a fetch twice does no harm, so this change needs no session. */

@@ -39,10 +39,16 @@ struct admin_call {
     struct digest changed_vm; /* The reconciler visits it after the commit. Zeroes mean none. */
 };
 
-/* Each of these answers the call and frees it: exactly one of them ends every call. */
-void admin_answer(struct admin_call *call, Tccp__AdminResponse *response);
+/* Each of these answers the call and frees it: exactly one of them ends every call. The type
+ * of the reply selects the kind of the AdminResponse, so no two kinds may have the same type. */
+void admin_answer(struct admin_call *call, const ProtobufCMessage *reply);
 void admin_refuse(struct admin_call *call, const struct refusal *refusal);
+PRINTF_LIKE(3, 4)
+void admin_refuse_with(struct admin_call *call, enum refusal_code code, const char *format, ...);
 void admin_fail(struct admin_call *call, enum status status);
+/* The refusal is read only if the status is STATUS_REFUSED. */
+void admin_refuse_or_fail(struct admin_call *call, enum status status,
+                          const struct refusal *refusal);
 /* Without an answer: for a frame that was passed on. */
 void admin_end(struct admin_call *call);
 /* Turns a command into an answer: proposes it as the caller's, and answers Done, SessionOpened or a

@@ -68,7 +68,6 @@ void admin_user_add(struct admin_call *call)
     const Tccp__UserAdd *request = call->request->user_add;
     struct command command = {.kind = COMMAND_USER_ADDED};
     OWN(public_key) struct public_key *key = NULL;
-    struct refusal refusal = {0};
 
     if (!TAKE_TEXT(call, "the user's name", TYPED_NAME, request->name,
                    command.user_added.name.text)) {
@@ -76,10 +75,9 @@ void admin_user_add(struct admin_call *call)
     }
     if (!user_role_of(request->role, &command.user_added.role) ||
         public_key_parse(protobuf_view(request->key), &key) != STATUS_OK) {
-        refusal = refusal_make(
-            REFUSAL_MALFORMED,
+        admin_refuse_with(
+            call, REFUSAL_MALFORMED,
             "a user needs a role (customer, operator, auditor) and a P-256 or Ed25519 key");
-        admin_refuse(call, &refusal);
         return;
     }
     command.user_added.key = protobuf_view(request->key);
@@ -138,7 +136,6 @@ void admin_node_cordon(struct admin_call *call)
 static void stepped_down(void *argument, enum status status)
 {
     struct admin_call *call = argument;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
     if (status != STATUS_OK) {
@@ -146,14 +143,11 @@ static void stepped_down(void *argument, enum status status)
         return;
     }
     done.name = protobuf_string(consensus_leader_address(call->session->admin->consensus));
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(call, &response);
+    admin_answer(call, &done.base);
 }
 
 void admin_level_hold(struct admin_call *call)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct levels *levels = call->session->admin->levels;
     enum status status = call->request->level_hold->release ? levels_release(levels)
@@ -165,9 +159,7 @@ void admin_level_hold(struct admin_call *call)
     }
     done.revision = registry_revision(admin_registry(call->session->admin));
     done.name = protobuf_string(call->session->admin->member);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(call, &response);
+    admin_answer(call, &done.base);
 }
 
 void admin_level_raise(struct admin_call *call)
@@ -175,16 +167,13 @@ void admin_level_raise(struct admin_call *call)
     const struct admin *admin = call->session->admin;
     uint32_t level = registry_level(admin_registry(admin));
     struct command command = {.kind = COMMAND_LEVEL_RAISED, .level_raised = {level + 1}};
-    struct refusal refusal;
 
     if (consensus_leads(admin->consensus) && level == LEVEL_LATEST) {
-        refusal = refusal_make(REFUSAL_WRONG_STATE, "level %u is the latest that there is", level);
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_WRONG_STATE, "level %u is the latest that there is", level);
     } else if (consensus_leads(admin->consensus) &&
                !levels_all_know(admin->levels, level + 1, time_boot_ms())) {
-        refusal =
-            refusal_make(REFUSAL_LEVEL, "not every member says that it knows level %u", level + 1);
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_LEVEL, "not every member says that it knows level %u",
+                          level + 1);
     } else {
         admin_propose(call, &command);
     }
@@ -198,10 +187,8 @@ void admin_step_down(struct admin_call *call)
         status = leadership_hand_over(call->session->admin->leadership, stepped_down, call);
     }
     if (status == STATUS_NOT_FOUND) {
-        struct refusal refusal = refusal_make(
-            REFUSAL_WRONG_STATE, "no other member could lead as well: `tccpctl status` says why");
-
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "no other member could lead as well: `tccpctl status` says why");
         return;
     }
     if (status != STATUS_OK) {

@@ -48,9 +48,7 @@ void admin_console(struct admin_call *call)
 
     if (status == STATUS_OK) {
         admin_end(call);
-    } else if (status == STATUS_REFUSED) {
-        admin_refuse(call, &refusal);
     } else {
-        admin_fail(call, status);
+        admin_refuse_or_fail(call, status, &refusal);
     }
 }

@@ -5,13 +5,6 @@
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/second_disks.h"
 
-static void refuse_malformed(struct admin_call *call, const char *what)
-{
-    const struct refusal refusal = refusal_make(REFUSAL_MALFORMED, "%s", what);
-
-    admin_refuse(call, &refusal);
-}
-
 /* --- which disk is meant --- */
 
 static bool has_second_disks(struct admin_call *call)
@@ -26,7 +19,7 @@ static bool second_id(struct admin_call *call, ProtobufCBinaryData bytes, struct
         return false;
     }
     if (digest_of_view(protobuf_view(bytes), ret_id) != STATUS_OK || digest_is_zero(ret_id)) {
-        refuse_malformed(call, "the disk's id");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "the disk's id");
         return false;
     }
     return true;
@@ -66,7 +59,7 @@ const struct disk *admin_find_disk(struct admin_call *call, ProtobufCBinaryData 
 static bool size_take(struct admin_call *call, uint64_t size, struct command *command)
 {
     if (!disk_size_is_good(size)) {
-        refuse_malformed(call, "no disk can have that size");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "no disk can have that size");
         return false;
     }
     command->vm.disk_size = size;
@@ -100,7 +93,7 @@ void admin_vm_disk_accept(struct admin_call *call)
     const struct vm *vm = find_vm(call, request->vm, request->disk, &command);
 
     if (vm && !disk_state_of_message(request->found, &command.vm.found)) {
-        refuse_malformed(call, "the state that is to be accepted");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "the state that is to be accepted");
     } else if (vm) {
         admin_change_vm(call, vm, &command);
     }
@@ -112,7 +105,7 @@ void admin_vm_disk_accept(struct admin_call *call)
 static bool box_take(struct admin_call *call, ProtobufCBinaryData box, struct command *command)
 {
     if (box.len != DISK_KEY_BOX_SIZE) {
-        refuse_malformed(call, "the disk's wrapped key");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "the disk's wrapped key");
         return false;
     }
     command->vm.key_box = protobuf_view(box);
@@ -216,10 +209,8 @@ void admin_vm_disk_add(struct admin_call *call)
                         &command.vm.disk_id, &command.vm.disk_name, &refusal);
     if (status == STATUS_OK) {
         admin_change_vm(call, vm, &command);
-    } else if (status == STATUS_REFUSED) {
-        admin_refuse(call, &refusal);
     } else {
-        admin_fail(call, status);
+        admin_refuse_or_fail(call, status, &refusal);
     }
 }
 
@@ -235,10 +226,8 @@ void admin_vm_disk_attach(struct admin_call *call)
 
     if (disk && disk->origin.size > 0 && !request->knows_origins &&
         disk_is_owned_by(disk, &call->session->key_id)) {
-        const struct refusal refusal = refusal_make(
-            REFUSAL_VERSION, "this tccpctl does not know disks that come from backups");
-
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_VERSION,
+                          "this tccpctl does not know disks that come from backups");
     } else if (vm && box_take(call, request->key_box, &command)) {
         admin_change_vm(call, vm, &command);
     }

@@ -43,17 +43,14 @@ static void add_disks(const struct admin_call *call, size_t cursor, struct disk_
 
 void admin_disks_list(struct admin_call *call)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__DisksReply reply = TCCP__DISKS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
-    struct refusal refusal;
     size_t cursor = 0;
 
     if (!list_go_on(admin_registry(call->session->admin),
                     protobuf_view(call->request->disks_list->after), &cursor)) {
-        refusal =
-            refusal_make(REFUSAL_STALE_VERSION, "disks were forgotten meanwhile: list them again");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_STALE_VERSION,
+                          "disks were forgotten meanwhile: list them again");
         return;
     }
     if (!admin_list_make(call, DISKS_REPLY_COUNT_MAX, sizeof(struct disk_item), &list)) {
@@ -61,7 +58,5 @@ void admin_disks_list(struct admin_call *call)
     }
     add_disks(call, cursor, list.items, &reply);
     reply.disks = (Tccp__LastingDisk **)list.pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DISKS;
-    response.disks = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }

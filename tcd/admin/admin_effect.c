@@ -20,7 +20,6 @@ struct review {
 
 static void answer_effect(struct admin_call *call, const struct change_effect *effect)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__ChangeEffect reply = TCCP__CHANGE_EFFECT__INIT;
     Tccp__Consequence consequences[ARRAY_SIZE(effect->consequences)];
     Tccp__Consequence *pointers[ARRAY_SIZE(effect->consequences)];
@@ -62,9 +61,7 @@ static void answer_effect(struct admin_call *call, const struct change_effect *e
     reply.vms_interrupted = effect->vms_interrupted;
     reply.vms_unplaceable = effect->vms_unplaceable;
     reply.disks_stranded = effect->disks_stranded;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_CHANGE_EFFECT;
-    response.change_effect = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 /* A request that is sent again after a change of leader gets the result that it had. */
@@ -81,7 +78,6 @@ static void decide(const struct review *review, const struct change_effect *effe
 {
     const struct refusal *unaccepted =
         change_effect_unaccepted(effect, review->accepted, review->accepted_count);
-    struct refusal refusal;
 
     /* Without a consequence the state refuses the command itself, and notes it in the audit log. */
     if (review->verdict.code != REFUSAL_NONE && (review->is_preview || unaccepted)) {
@@ -90,10 +86,9 @@ static void decide(const struct review *review, const struct change_effect *effe
         answer_effect(review->call, effect);
     } else if (unaccepted) {
         /* An older client prints nothing but the name and this text. */
-        refusal = refusal_make(unaccepted->code,
-                               "%.170s; to go ahead, add `--accept %s` with a current tccpctl",
-                               unaccepted->detail, refusal_name(unaccepted->code));
-        admin_refuse(review->call, &refusal);
+        admin_refuse_with(review->call, unaccepted->code,
+                          "%.170s; to go ahead, add `--accept %s` with a current tccpctl",
+                          unaccepted->detail, refusal_name(unaccepted->code));
     } else {
         for (size_t i = 0; i < effect->consequence_count; i++) {
             log_event(LOG_WARNING, "consequence-accepted", "peer=%s consequence=%s detail=\"%s\"",

@@ -42,7 +42,6 @@ static enum status tap_open(const struct admin *admin, const char *name, struct 
 void admin_evidence_get(struct admin_call *call)
 {
     const char *name = call->request->evidence_get->node;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__EvidenceTap reply = TCCP__EVIDENCE_TAP__INIT;
     struct refusal refusal = {0};
     struct view token;
@@ -54,16 +53,13 @@ void admin_evidence_get(struct admin_call *call)
     log_event(LOG_NOTICE, "evidence-asked", "node=%s peer=%s key=%s", name, call->session->address,
               hex_short(digest_view(&call->session->key_id)).text);
     reply.token = protobuf_data(token);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_EVIDENCE_TAP;
-    response.evidence_tap = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 void admin_evidence_part(struct admin_call *call)
 {
     const Tccp__EvidencePart *request = call->request->evidence_part;
     const struct admin *admin = call->session->admin;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__EvidencePiece reply = TCCP__EVIDENCE_PIECE__INIT;
     struct refusal refusal;
     struct view piece = {0};
@@ -85,7 +81,5 @@ void admin_evidence_part(struct admin_call *call)
     }
     reply.size = size;
     reply.data = protobuf_data(piece);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_EVIDENCE_PIECE;
-    response.evidence_piece = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }

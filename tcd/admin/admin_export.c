@@ -7,19 +7,15 @@
 
 static void release(struct admin_call *call, const struct disk *disk, uint64_t number)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
     export_jobs_release(call->session->admin->reconciler->exports, disk, number,
                         call->request->vm_export->through_store);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(call, &response);
+    admin_answer(call, &done.base);
 }
 
 static void ask(struct admin_call *call, const struct disk *disk, uint64_t number)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmExportStatus message = TCCP__VM_EXPORT_STATUS__INIT;
     OWN(bytes) struct bytes policy = {0};
     struct export_progress progress;
@@ -45,9 +41,7 @@ static void ask(struct admin_call *call, const struct disk *disk, uint64_t numbe
     message.waits_for = protobuf_string(progress.waits_for);
     message.state = disk_state_to_message(&progress.state, &state);
     message.policy = protobuf_data(bytes_view(&policy));
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_EXPORT;
-    response.vm_export = &message;
-    admin_answer(call, &response);
+    admin_answer(call, &message.base);
 }
 
 /* Only customers come here, and find only the disks that they own. */
@@ -57,7 +51,6 @@ void admin_vm_export(struct admin_call *call)
     const struct disk *disk = admin_has_guests(call, "exports")
                                   ? admin_find_disk(call, request->vm, request->disk)
                                   : NULL;
-    struct refusal refusal;
 
     if (!disk) {
         return;
@@ -65,9 +58,8 @@ void admin_vm_export(struct admin_call *call)
     if (request->release) {
         release(call, disk, request->number);
     } else if (vm_data_disk_count(disk->vm) > 0 && !request->knows_second_disks) {
-        refusal = refusal_make(REFUSAL_VERSION,
-                               "this tccpctl would silently leave out the VM's data disks");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_VERSION,
+                          "this tccpctl would silently leave out the VM's data disks");
     } else {
         ask(call, disk, request->number);
     }

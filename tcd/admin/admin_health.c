@@ -162,7 +162,6 @@ static void add_history(const struct vm *vm, struct reply *reply)
 static void answer(struct admin_call *call, const struct vm *vm,
                    const struct health_question *question)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     OWN(reply) struct reply reply = {.message = TCCP__VM_HEALTH__INIT};
     enum status status = launch_policy_build(&vm->policy, &reply.policy);
 
@@ -183,9 +182,7 @@ static void answer(struct admin_call *call, const struct vm *vm,
         reply.message.profile = protobuf_data(digest_view(&vm->health.profile.digest));
         reply.message.profile_mac = protobuf_data(digest_view(&vm->health.profile.mac));
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH;
-    response.vm_health = &reply.message;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.message.base);
 }
 
 /* --- requests --- */
@@ -195,12 +192,10 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id)
 {
     const struct vm *vm =
         admin_has_level(call, LEVEL_HEALTH, "reports on health") ? admin_find_vm(call, id) : NULL;
-    struct refusal refusal;
 
     if (vm && !vm_has_setup(vm)) {
-        refusal = refusal_make(REFUSAL_WRONG_STATE,
-                               "it was launched by or on an earlier release: launch it again");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "it was launched by or on an earlier release: launch it again");
         return NULL;
     }
     return vm;
@@ -274,7 +269,6 @@ void admin_vm_attest(struct admin_call *call)
 {
     const Tccp__VmAttest *request = call->request->vm_attest;
     const struct vm *vm = find_vm(call, request->vm);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct health_question question;
     struct refusal refusal = {0};
@@ -295,9 +289,7 @@ void admin_vm_attest(struct admin_call *call)
     if (refusal.code != REFUSAL_NONE) {
         admin_refuse(call, &refusal);
     } else if (!question.answered) {
-        response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-        response.done = &done;
-        admin_answer(call, &response);
+        admin_answer(call, &done.base);
     }
 }
 
@@ -367,15 +359,13 @@ void admin_vm_resume(struct admin_call *call)
     const struct vm *vm = find_vm(call, request->vm);
     struct command command = {.kind = COMMAND_HEALTH_RESUMED,
                               .vm = {.grace_ms = request->grace_s * UINT64_C(1000)}};
-    struct refusal refusal;
 
     if (!vm ||
         (request->grace_s > 0 && !admin_has_level(call, LEVEL_EXAMINATION, "grace periods"))) {
         return;
     }
     if (request->grace_s > HEALTH_GRACE_MAX_S) {
-        refusal = refusal_make(REFUSAL_MALFORMED, "a grace period is at most 24h");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_MALFORMED, "a grace period is at most 24h");
         return;
     }
     admin_change_vm(call, vm, &command);

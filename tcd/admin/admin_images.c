@@ -10,7 +10,6 @@
 void admin_image_store_get(struct admin_call *call)
 {
     const struct admin *admin = call->session->admin;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     OWN(image_store) struct image_store store = {.url = ""};
     Tccp__ImageStore message;
     struct refusal refusal;
@@ -20,15 +19,13 @@ void admin_image_store_get(struct admin_call *call)
         admin_refuse(call, &refusal);
         return;
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_IMAGE_STORE;
-    response.image_store = image_store_to_message(&store, &message);
+    (void)image_store_to_message(&store, &message);
     message.ca = protobuf_data(admin->image_store_ca);
-    admin_answer(call, &response);
+    admin_answer(call, &message.base);
 }
 
 static void on_searched(void *argument, enum status status, bool is_missing)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__ImageSearchResult result = TCCP__IMAGE_SEARCH_RESULT__INIT;
 
     if (status != STATUS_OK) {
@@ -36,9 +33,7 @@ static void on_searched(void *argument, enum status status, bool is_missing)
         return;
     }
     result.is_missing = is_missing;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_IMAGE_SEARCH;
-    response.image_search = &result;
-    admin_answer(argument, &response);
+    admin_answer(argument, &result.base);
 }
 
 /* Only a file that is named like a blob can be asked about, as by a launch. */
@@ -46,14 +41,12 @@ void admin_image_search(struct admin_call *call)
 {
     const Tccp__ImageSearch *request = call->request->image_search;
     char path[REQUEST_LOCATION_LENGTH_MAX + 1 + HEX_SIZE(SHA256_SIZE)];
-    struct refusal refusal;
     struct digest blob;
 
     if (request->directory[0] != '/' ||
         !protocol_text_good(request->directory, REQUEST_LOCATION_LENGTH_MAX) ||
         digest_of_view(protobuf_view(request->blob), &blob) != STATUS_OK) {
-        refusal = refusal_make(REFUSAL_MALFORMED, "an absolute path and a digest are needed");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_MALFORMED, "an absolute path and a digest are needed");
         return;
     }
     (void)snprintf(path, sizeof path, "%s/%s", request->directory, hex_digest(&blob).text);

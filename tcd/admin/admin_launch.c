@@ -44,11 +44,7 @@ static void launch_free(struct launch *launch)
 
 static void launch_refuse(struct launch *launch, enum status status, const struct refusal *refusal)
 {
-    if (status == STATUS_REFUSED) {
-        admin_refuse(launch->call, refusal);
-    } else {
-        admin_fail(launch->call, status);
-    }
+    admin_refuse_or_fail(launch->call, status, refusal);
     launch_free(launch);
 }
 
@@ -116,7 +112,6 @@ static enum status launch_show_places(struct launch *launch, struct refusal *ret
     const struct placement_demand demand = launch_demand(launch);
     const char *wanted = launch->call->request->vm_launch->node;
     const struct node *only = registry_node_by_name(registry, wanted);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__LaunchPlaces places = TCCP__LAUNCH_PLACES__INIT;
     Tccp__LaunchObjection items[OBJECTION_COUNT], *pointers[OBJECTION_COUNT];
     struct placement_group groups[OBJECTION_COUNT] = {{0}};
@@ -138,9 +133,7 @@ static enum status launch_show_places(struct launch *launch, struct refusal *ret
     }
     places.node_count = groups[OBJECTION_NONE].count;
     places.objections = pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_LAUNCH_PLACES;
-    response.launch_places = &places;
-    admin_answer(launch->call, &response);
+    admin_answer(launch->call, &places.base);
     launch_free(launch);
     return STATUS_OK;
 }
@@ -168,7 +161,6 @@ static void launch_committed(void *argument, enum status status, const struct ou
 {
     struct launch *launch = argument;
     struct admin_call *call = launch->call;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct refusal refusal = {0};
     const struct vm *launched;
@@ -197,10 +189,19 @@ static void launch_committed(void *argument, enum status status, const struct ou
     done.name = vm;
     launched = registry_vm(admin_registry(call->session->admin), &launch->vm);
     done.guest_version = launched ? launched->guest_version : 0;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
     launch_free(launch);
-    admin_answer(call, &response);
+    admin_answer(call, &done.base);
+}
+
+/* `what` ends with its verb. */
+static enum status level_check(const struct registry *registry, uint32_t needed, const char *what,
+                               struct refusal *ret_refusal)
+{
+    if (registry_level(registry) < needed) {
+        return refuse(ret_refusal, REFUSAL_LEVEL, "%s command level %u, and the perimeter is at %u",
+                      what, needed, registry_level(registry));
+    }
+    return STATUS_OK;
 }
 
 /* A request and its ticket can hold more than the state takes. */
@@ -213,30 +214,18 @@ static enum status words_check(const struct registry *registry, const char *name
     if (!typed_is_valid(TYPED_NAME, name, &fault)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM's name: %s", fault.text);
     }
-    if (level > registry_level(registry)) {
-        return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "--after of more than 24h needs command level %u, and the perimeter is at %u",
-                      level, registry_level(registry));
+    TRY(level_check(registry, level, "--after of more than 24h needs", ret_refusal));
+    if (policy->may_suspend) {
+        TRY(level_check(registry, LEVEL_SUSPEND, "--may-suspend needs", ret_refusal));
     }
-    if (policy->may_suspend && registry_level(registry) < LEVEL_SUSPEND) {
-        return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "--may-suspend needs command level %d, and the perimeter is at %u",
-                      LEVEL_SUSPEND, registry_level(registry));
+    if (policy->max_pause_ms) {
+        TRY(level_check(registry, LEVEL_MAX_PAUSE, "--max-pause needs", ret_refusal));
     }
-    if (policy->max_pause_ms && registry_level(registry) < LEVEL_MAX_PAUSE) {
-        return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "--max-pause needs command level %d, and the perimeter is at %u",
-                      LEVEL_MAX_PAUSE, registry_level(registry));
+    if (!health_policy_is_empty(&policy->health)) {
+        TRY(level_check(registry, LEVEL_HEALTH, "a policy on health needs", ret_refusal));
     }
-    if (!health_policy_is_empty(&policy->health) && registry_level(registry) < LEVEL_HEALTH) {
-        return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "a policy on health needs command level %d, and the perimeter is at %u",
-                      LEVEL_HEALTH, registry_level(registry));
-    }
-    if (policy->health.token_needs && registry_level(registry) < LEVEL_DISPLAY) {
-        return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "--tokens needs command level %d, and the perimeter is at %u", LEVEL_DISPLAY,
-                      registry_level(registry));
+    if (policy->health.token_needs) {
+        TRY(level_check(registry, LEVEL_DISPLAY, "--tokens needs", ret_refusal));
     }
     for (unsigned i = 0; i < policy->health.rule_count; i++) {
         TRY(admin_health_check_level(registry, policy->health.rules[i].property, ret_refusal));
@@ -258,12 +247,7 @@ static enum status guest_take(const struct registry *registry, const struct laun
                          "the image names a firmware, a CPU or a board, which a request of an "
                          "earlier release cannot ask for: launch it with this release's tccpctl");
     }
-    if (registry_level(registry) < LEVEL_GUESTS) {
-        return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "networks, consoles and boot data need command level %d, and the perimeter "
-                      "is at %u",
-                      LEVEL_GUESTS, registry_level(registry));
-    }
+    TRY(level_check(registry, LEVEL_GUESTS, "networks, consoles and boot data need", ret_refusal));
     guest->traits.platform = request->manifest.platform;
     guest->traits.disk_size = setup->disk_size;
     guest->traits.disk_lasts = setup->disk_lasts;

@@ -132,14 +132,11 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
 
 void admin_members_list(struct admin_call *call)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__MembersReply reply = TCCP__MEMBERS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
 
     if (!admin_members_fill(call, &list, &reply)) {
         return;
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_MEMBERS;
-    response.members = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }

@@ -238,7 +238,6 @@ static void answer_list(struct admin_call *call, const struct admin_list *list, 
                         const struct node_counts *counts)
 {
     const struct admin_session *session = call->session;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__NetworksReply reply = TCCP__NETWORKS_REPLY__INIT;
     const struct network *network;
     size_t cursor = 0;
@@ -258,9 +257,7 @@ static void answer_list(struct admin_call *call, const struct admin_list *list, 
         reply.n_networks++;
     }
     reply.networks = (Tccp__NetworkStatus **)list->pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_NETWORKS;
-    response.networks = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 void admin_networks_list(struct admin_call *call)

@@ -169,7 +169,6 @@ void admin_nodes_list(struct admin_call *call)
     const struct admin *admin = call->session->admin;
     const struct registry *registry = admin_registry(admin);
     size_t node_count, attribute_count, network_count, cursor = 0, used = 0, named = 0;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__NodesReply reply = TCCP__NODES_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
     OWN(admin_list) struct admin_list attributes = {0};
@@ -200,9 +199,7 @@ void admin_nodes_list(struct admin_call *call)
     }
     reply.n_nodes = node_count;
     reply.nodes = (Tccp__NodeStatus **)list.pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_NODES;
-    response.nodes = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 static Tccp__NodeFinding *fill_finding(Tccp__NodeFinding *message, const struct finding *finding)
@@ -281,18 +278,15 @@ void admin_node_get(struct admin_call *call)
     const struct node *node = find_node(admin_registry(admin), name);
     Tccp__Attribute attributes[CORE_ATTRIBUTE_COUNT_MAX], *pointers[CORE_ATTRIBUTE_COUNT_MAX];
     char *names[FIXED_NAME_COUNT + CORE_HOST_NETWORK_COUNT_MAX];
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__NodeDetail detail = TCCP__NODE_DETAIL__INIT;
     Tccp__NodeStatus status;
     Tccp__NodeFinding finding;
     struct refusal_message last;
     struct staged_messages staged;
     struct space_messages space;
-    struct refusal refusal;
 
     if (!node) {
-        refusal = refusal_make(REFUSAL_NOT_FOUND, "no node %.100s", name);
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_NOT_FOUND, "no node %.100s", name);
         return;
     }
     fill_node(admin, &status, node, attributes, pointers);
@@ -310,7 +304,5 @@ void admin_node_get(struct admin_call *call)
     detail.n_staged =
         fill_staged(&staged, staged_verdicts_find(admin->staged_verdicts, node->name.text));
     detail.staged = staged.pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_NODE;
-    response.node = &detail;
-    admin_answer(call, &response);
+    admin_answer(call, &detail.base);
 }

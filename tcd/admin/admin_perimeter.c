@@ -121,15 +121,6 @@ static void application_conclude(const struct application *application)
                               application->since_ms);
 }
 
-static void answer(struct admin_call *call, enum status status, const struct refusal *refusal)
-{
-    if (status == STATUS_REFUSED) {
-        admin_refuse(call, refusal);
-    } else {
-        admin_fail(call, status);
-    }
-}
-
 /* --- which members replicate --- */
 
 static void roll_called(void *argument, enum status status)
@@ -176,7 +167,7 @@ static void leader_shown(void *argument, enum status status, struct host_evidenc
     if (status == STATUS_OK) {
         application_call_roll(TAKE(application));
     } else {
-        answer(application->call, status, &refusal);
+        admin_refuse_or_fail(application->call, status, &refusal);
     }
 }
 
@@ -276,20 +267,17 @@ void admin_perimeter_apply(struct admin_call *call)
     if (status == STATUS_OK) {
         application_call_roll(TAKE(application));
     } else {
-        answer(call, status, &refusal);
+        admin_refuse_or_fail(call, status, &refusal);
     }
 }
 
 void admin_closed_members_get(struct admin_call *call)
 {
     const struct perimeter *perimeter = registry_perimeter(admin_registry(call->session->admin));
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__ClosedMembersReply reply = TCCP__CLOSED_MEMBERS_REPLY__INIT;
 
     if (perimeter) {
         reply.statement = protobuf_data(bytes_view(&perimeter->closed_members));
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_CLOSED_MEMBERS;
-    response.closed_members = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }

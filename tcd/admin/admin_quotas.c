@@ -164,7 +164,6 @@ void admin_quotas_list(struct admin_call *call)
 {
     const struct admin_session *session = call->session;
     const struct registry *registry = admin_registry(session->admin);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__QuotasReply reply = TCCP__QUOTAS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
 
@@ -179,7 +178,5 @@ void admin_quotas_list(struct admin_call *call)
         (void)fill_all(registry, list.items);
     }
     reply.quotas = (Tccp__QuotaStatus **)list.pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_QUOTAS;
-    response.quotas = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }

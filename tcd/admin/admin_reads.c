@@ -181,7 +181,6 @@ static void status_answer(struct admin_call *call, const struct vm_tally *tally)
     const struct perimeter *perimeter = registry_perimeter(registry);
     const struct in_force *in_force = consensus_documents(admin->consensus);
     struct digest digest = registry_digest(registry), root = merkle_root(registry_audit(registry));
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__StatusReply reply = tally->reply;
     struct replica_statistics statistics = {0};
     Tccp__MembersReply members = TCCP__MEMBERS_REPLY__INIT;
@@ -229,9 +228,7 @@ static void status_answer(struct admin_call *call, const struct vm_tally *tally)
         admin_networks_look(registry, &troubles, &reply);
         admin_backups_describe(registry, &reply);
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_STATUS;
-    response.status = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 static bool status_slice(struct admin_call *call, void *tally)
@@ -264,17 +261,14 @@ static bool leader_knows_better(const struct admin_session *session)
 void admin_perimeter_get(struct admin_call *call)
 {
     const struct in_force *in_force = consensus_documents(call->session->admin->consensus);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__PerimeterBundle *bundle;
-    struct refusal refusal = {0};
 
     if (leader_knows_better(call->session)) {
         admin_fail(call, STATUS_NOT_LEADER);
         return;
     }
     if (!in_force) {
-        refusal = refusal_make(REFUSAL_NOT_READY, "no perimeter is in force on this member yet");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_NOT_READY, "no perimeter is in force on this member yet");
         return;
     }
     bundle = (Tccp__PerimeterBundle *)protobuf_unpack(
@@ -283,9 +277,7 @@ void admin_perimeter_get(struct admin_call *call)
         admin_fail(call, STATUS_NO_MEMORY);
         return;
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_PERIMETER;
-    response.perimeter = bundle;
-    admin_answer(call, &response);
+    admin_answer(call, &bundle->base);
     tccp__perimeter_bundle__free_unpacked(bundle, NULL);
 }
 
@@ -309,7 +301,6 @@ void admin_users_list(struct admin_call *call)
 {
     const struct registry *registry = admin_registry(call->session->admin);
     size_t count = count_all(registry, next_user), cursor = 0;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__UsersReply reply = TCCP__USERS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
     Tccp__UserStatus *items;
@@ -331,9 +322,7 @@ void admin_users_list(struct admin_call *call)
     }
     reply.n_users = count;
     reply.users = (Tccp__UserStatus **)list.pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_USERS;
-    response.users = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 static enum certificate_role certificate_role_of(enum user_role role)
@@ -352,17 +341,13 @@ void admin_enroll(struct admin_call *call)
 {
     const struct admin *admin = call->session->admin;
     const struct user *user = registry_user_by_key(admin_registry(admin), &call->session->key_id);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Enrolled enrolled = TCCP__ENROLLED__INIT;
     OWN(bytes) struct bytes certificate = {0};
-    struct refusal refusal = {0};
     enum status status;
 
     if (!user) {
-        refusal =
-            refusal_make(REFUSAL_NOT_AUTHORIZED,
-                         "no user has this key: an operator has to run `tccpctl user add` for it");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_NOT_AUTHORIZED,
+                          "no user has this key: an operator has to run `tccpctl user add` for it");
         return;
     }
     /* Not by the state: an endorsement that ended is renewed by an operator who enrolls first. */
@@ -379,7 +364,5 @@ void admin_enroll(struct admin_call *call)
         protobuf_data(bytes_view(&admin->keyring->credentials->ca_certificate));
     enrolled.role = protobuf_string(user_role_name(user->role));
     enrolled.name = protobuf_string(user->name.text);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_ENROLLED;
-    response.enrolled = &enrolled;
-    admin_answer(call, &response);
+    admin_answer(call, &enrolled.base);
 }

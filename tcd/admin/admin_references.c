@@ -4,13 +4,6 @@
 #include "tcd/admin/admin_list.h"
 #include "tcd/nodes/staged_verdicts.h"
 
-static void refuse_call(struct admin_call *call, enum refusal_code code, const char *detail)
-{
-    struct refusal refusal = refusal_make(code, "%s", detail);
-
-    admin_refuse(call, &refusal);
-}
-
 void admin_reference_add(struct admin_call *call)
 {
     const Tccp__ReferenceAdd *request = call->request->reference_add;
@@ -20,14 +13,14 @@ void admin_reference_add(struct admin_call *call)
     command.reference_chunk.offset = request->offset;
     command.reference_chunk.data = protobuf_view(request->data);
     if (request->size > REFERENCE_SIZE_MAX || request->data.len > REFERENCE_CHUNK_SIZE_MAX) {
-        refuse_call(call, REFUSAL_TOO_LARGE, "a set has at most 16 MiB, a piece 256 KiB");
+        admin_refuse_with(call, REFUSAL_TOO_LARGE, "a set has at most 16 MiB, a piece 256 KiB");
         return;
     }
     if (digest_of_view(protobuf_view(request->digest), &command.reference_chunk.digest) !=
             STATUS_OK ||
         request->data.len == 0 || request->data.len > request->size ||
         request->offset > request->size - request->data.len) {
-        refuse_call(call, REFUSAL_MALFORMED, "a piece that does not lie within its set");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "a piece that does not lie within its set");
         return;
     }
     admin_propose(call, &command);
@@ -151,7 +144,6 @@ void admin_references_list(struct admin_call *call)
     const struct in_force *in_force = consensus_in_force(admin->consensus);
     const struct manifest *manifest = in_force ? in_force->bundle->manifest : NULL;
     size_t named = count_named(manifest), capacity = REFERENCE_COUNT_MAX + named;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__ReferencesReply reply = TCCP__REFERENCES_REPLY__INIT;
     OWN(admin_list) struct admin_list sets = {0};
     OWN(admin_list) struct admin_list uses = {0};
@@ -169,9 +161,7 @@ void admin_references_list(struct admin_call *call)
     reply.now_s = time_wall_s();
     reply.n_references = listing.set_count;
     reply.references = (Tccp__ReferenceStatus **)sets.pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_REFERENCES;
-    response.references = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 /* --- reading --- */
@@ -179,24 +169,23 @@ void admin_references_list(struct admin_call *call)
 void admin_reference_get(struct admin_call *call)
 {
     const Tccp__ReferenceGet *request = call->request->reference_get;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__ReferencePiece piece = TCCP__REFERENCE_PIECE__INIT;
     const struct reference_blob *reference;
     struct digest digest;
     uint64_t left;
 
     if (digest_of_view(protobuf_view(request->digest), &digest) != STATUS_OK) {
-        refuse_call(call, REFUSAL_MALFORMED, "a set is named by 32 bytes");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "a set is named by 32 bytes");
         return;
     }
     reference = registry_reference(admin_registry(call->session->admin), &digest);
     if (!reference || !reference_is_complete(reference)) {
-        refuse_call(call, REFUSAL_NOT_FOUND,
-                    reference ? "its upload is not complete" : "no such reference set");
+        admin_refuse_with(call, REFUSAL_NOT_FOUND,
+                          reference ? "its upload is not complete" : "no such reference set");
         return;
     }
     if (request->offset >= reference->size) {
-        refuse_call(call, REFUSAL_MALFORMED, "the set ends before that");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "the set ends before that");
         return;
     }
     left = reference->size - request->offset;
@@ -204,7 +193,5 @@ void admin_reference_get(struct admin_call *call)
     piece.data = protobuf_data(
         (struct view){reference->bytes->data + request->offset,
                       left < REFERENCE_CHUNK_SIZE_MAX ? left : REFERENCE_CHUNK_SIZE_MAX});
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_REFERENCE_PIECE;
-    response.reference_piece = &piece;
-    admin_answer(call, &response);
+    admin_answer(call, &piece.base);
 }

@@ -7,8 +7,10 @@
 #include "tcd/core/cause.h"
 #include "tcd/reconcile/reconciler.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Of one connection: what its calls that are under way may take. That is a thousand changes, whose
  * answers are small, or one question about the state. */
@@ -58,9 +60,21 @@ void admin_end(struct admin_call *call)
 static void answer_failure(struct admin_call *call, const char *reason, const char *detail,
                            const char *leader_address);
 
-void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
+void admin_answer(struct admin_call *call, const ProtobufCMessage *reply)
 {
-    call->session->answer(call, response);
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+
+    for (unsigned i = 0; i < response.base.descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &response.base.descriptor->fields[i];
+
+        if (field->descriptor == reply->descriptor) {
+            response.kind_case = (Tccp__AdminResponse__KindCase)field->id;
+            memcpy((uint8_t *)&response + field->offset, &reply, sizeof(void *));
+            break;
+        }
+    }
+    ASSERT(response.kind_case != TCCP__ADMIN_RESPONSE__KIND__NOT_SET);
+    call->session->answer(call, &response);
 }
 
 static void answer_on_connection(struct admin_call *call, Tccp__AdminResponse *response)
@@ -88,21 +102,29 @@ static void answer_on_connection(struct admin_call *call, Tccp__AdminResponse *r
 static void answer_failure(struct admin_call *call, const char *reason, const char *detail,
                            const char *leader_address)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Failure failure = TCCP__FAILURE__INIT;
 
     failure.reason = protobuf_string(reason);
     failure.detail = protobuf_string(detail);
     failure.cause = protobuf_string(cause_name(refusal_of_name(reason), detail));
     failure.leader_address = protobuf_string(leader_address);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_FAILURE;
-    response.failure = &failure;
-    admin_answer(call, &response);
+    admin_answer(call, &failure.base);
 }
 
 void admin_refuse(struct admin_call *call, const struct refusal *refusal)
 {
     answer_failure(call, refusal_name(refusal->code), refusal->detail, "");
+}
+
+void admin_refuse_with(struct admin_call *call, enum refusal_code code, const char *format, ...)
+{
+    char detail[REFUSAL_DETAIL_SIZE];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(detail, sizeof detail, format, arguments);
+    va_end(arguments);
+    answer_failure(call, refusal_name(code), detail, "");
 }
 
 /* Not ready is only who may answer otherwise when asked the same again. */
@@ -131,11 +153,20 @@ void admin_fail(struct admin_call *call, enum status status)
     }
 }
 
+void admin_refuse_or_fail(struct admin_call *call, enum status status,
+                          const struct refusal *refusal)
+{
+    if (status == STATUS_REFUSED) {
+        admin_refuse(call, refusal);
+    } else {
+        admin_fail(call, status);
+    }
+}
+
 /* --- proposals --- */
 
 static void answer_outcome(struct admin_call *call, const struct outcome *outcome)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__SessionOpened opened = TCCP__SESSION_OPENED__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
@@ -143,27 +174,22 @@ static void answer_outcome(struct admin_call *call, const struct outcome *outcom
         opened.session = outcome->id;
         opened.rollback_suspected_at_s =
             registry_perimeter(admin_registry(call->session->admin))->rollback_suspected_s;
-        response.kind_case = TCCP__ADMIN_RESPONSE__KIND_SESSION_OPENED;
-        response.session_opened = &opened;
+        admin_answer(call, &opened.base);
     } else {
         done.revision = outcome->revision;
         done.leaf_index = outcome->leaf_index;
-        response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-        response.done = &done;
+        admin_answer(call, &done.base);
     }
-    admin_answer(call, &response);
 }
 
 static void proposed(void *argument, enum status status, const struct outcome *outcome)
 {
     struct admin_call *call = argument;
-    struct refusal refusal = {0};
 
     if (status != STATUS_OK) {
         admin_fail(call, status);
     } else if (outcome->verdict != REFUSAL_NONE) {
-        refusal = refusal_make(outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
     } else {
         if (!digest_is_zero(&call->changed_vm)) {
             reconciler_visit(call->session->admin->reconciler, &call->changed_vm);
@@ -176,7 +202,6 @@ void admin_propose(struct admin_call *call, struct command *command)
 {
     const struct admin *admin = call->session->admin;
     const Tccp__RequestId *id = call->request->id;
-    struct refusal refusal = {0};
 
     if (!consensus_leads(admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
@@ -185,8 +210,7 @@ void admin_propose(struct admin_call *call, struct command *command)
     if (command->kind != COMMAND_SESSION_OPENED) {
         /* Without a number, a request that is sent again would be done twice. */
         if (!id || id->session == 0 || id->number == 0) {
-            refusal = refusal_make(REFUSAL_MALFORMED, "a change without a request id");
-            admin_refuse(call, &refusal);
+            admin_refuse_with(call, REFUSAL_MALFORMED, "a change without a request id");
             return;
         }
         command->session = id->session;
@@ -293,9 +317,8 @@ static void on_frame(struct api_session *api, struct view frame)
     session->calls_size += call->size;
     session_throttle(session);
     if (session->is_surplus) {
-        refusal = refusal_make(REFUSAL_LIMIT, "this key has %d connections already",
-                               ADMIN_CONNECTION_OF_USER_MAX);
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_LIMIT, "this key has %d connections already",
+                          ADMIN_CONNECTION_OF_USER_MAX);
         connection_close(session->connection);
         return;
     }

@@ -113,7 +113,6 @@ void admin_vm_snapshots_create(struct admin_call *call)
 {
     const Tccp__VmSnapshotsCreate *request = call->request->vm_snapshots_create;
     struct command command = {.kind = COMMAND_SNAPSHOTS_REQUESTED};
-    struct refusal refusal;
 
     if (!admin_has_level(call, LEVEL_DISK_BACKUPS, "data disks in backups")) {
         return;
@@ -121,8 +120,7 @@ void admin_vm_snapshots_create(struct admin_call *call)
     for (unsigned i = 0; i < request->n_second_disks; i++) {
         if (i == SECOND_DISK_COUNT_MAX || digest_of_view(protobuf_view(request->second_disks[i]),
                                                          &command.vm.disk_ids[i]) != STATUS_OK) {
-            refusal = refusal_make(REFUSAL_MALFORMED, "the ids of the data disks");
-            admin_refuse(call, &refusal);
+            admin_refuse_with(call, REFUSAL_MALFORMED, "the ids of the data disks");
             return;
         }
         command.vm.disk_count++;
@@ -205,19 +203,14 @@ static enum status foresee_start(const struct admin_session *session, const stru
 static void ticket_foreseen(void *argument, enum status status)
 {
     struct admin_call *call = argument;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
-    struct refusal refusal;
 
     if (status != STATUS_OK) {
-        refusal = refusal_make(REFUSAL_TICKET,
-                               "it would not start again: the coordinator cannot open its ticket");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_TICKET,
+                          "it would not start again: the coordinator cannot open its ticket");
         return;
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(call, &response);
+    admin_answer(call, &done.base);
 }
 
 static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *request)

@@ -372,7 +372,6 @@ void admin_vms_list(struct admin_call *call)
 {
     const struct admin_session *session = call->session;
     const Tccp__VmsList *request = call->request->vms_list;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmsReply reply = TCCP__VMS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
     OWN(vm_parts) struct vm_parts parts = {.card_count = 0};
@@ -403,7 +402,5 @@ void admin_vms_list(struct admin_call *call)
         add_unknown(session, request->word, list.items, unknown_names, &reply);
     }
     reply.vms = (Tccp__VmStatus **)list.pointers;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VMS;
-    response.vms = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }

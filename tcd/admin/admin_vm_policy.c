@@ -75,9 +75,7 @@ void admin_vm_policy_set(struct admin_call *call)
     }
     if (status == STATUS_OK) {
         change_propose(call, vm, &change);
-    } else if (status == STATUS_REFUSED) {
-        admin_refuse(call, &refusal);
     } else {
-        admin_fail(call, status);
+        admin_refuse_or_fail(call, status, &refusal);
     }
 }

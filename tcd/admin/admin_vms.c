@@ -79,17 +79,15 @@ enum status admin_find_customer(const struct registry *registry, const char *nam
 bool admin_has_level(struct admin_call *call, uint32_t needed, const char *what)
 {
     const uint32_t level = registry_level(admin_registry(call->session->admin));
-    struct refusal refusal;
 
     if (!consensus_leads(call->session->admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
         return false;
     }
     if (level < needed) {
-        refusal =
-            refusal_make(REFUSAL_LEVEL, "%s need command level %u, and the perimeter is at %u",
-                         what, needed, level);
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_LEVEL,
+                          "%s need command level %u, and the perimeter is at %u", what, needed,
+                          level);
         return false;
     }
     return true;
@@ -105,7 +103,6 @@ bool admin_has_guests(struct admin_call *call, const char *what)
 const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name)
 {
     const struct admin_session *session = call->session;
-    struct refusal refusal = {0};
     const struct vm *vm = NULL;
     struct digest id;
 
@@ -118,8 +115,7 @@ const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name
     if (!vm && !consensus_leads(session->admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER); /* the leader may know of it already */
     } else if (!vm) {
-        refusal = refusal_make(REFUSAL_NOT_FOUND, "no such VM");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_NOT_FOUND, "no such VM");
     }
     return vm;
 }
@@ -135,11 +131,8 @@ void admin_change_vm(struct admin_call *call, const struct vm *vm, struct comman
 /* False: the call was answered. */
 static bool grace_is_possible(struct admin_call *call, uint64_t grace_ms)
 {
-    struct refusal refusal;
-
     if (grace_ms > CORE_GRACE_MAX_MS) {
-        refusal = refusal_make(REFUSAL_MALFORMED, "a guest is given at most 1h to shut down");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_MALFORMED, "a guest is given at most 1h to shut down");
     }
     return grace_ms <= CORE_GRACE_MAX_MS;
 }
@@ -233,9 +226,7 @@ static void destruction_committed(void *argument, enum status status, const stru
 {
     struct destruction destruction = *(struct destruction *)argument;
     struct admin_call *call = destruction.call;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
-    struct refusal refusal = {0};
 
     free(argument);
     if (status != STATUS_OK) {
@@ -243,16 +234,13 @@ static void destruction_committed(void *argument, enum status status, const stru
         return;
     }
     if (outcome->verdict != REFUSAL_NONE) {
-        refusal = refusal_make(outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
         return;
     }
     unknown_vms_destroy(call->session->admin->reconciler->unknown, &destruction.vm);
     done.revision = outcome->revision;
     done.leaf_index = outcome->leaf_index;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(call, &response);
+    admin_answer(call, &done.base);
 }
 
 /* Whose it is, nobody knows here: who runs the cloud decides, and the audit log says who. */
@@ -263,12 +251,10 @@ static void destroy_unknown(struct admin_call *call, const struct digest *vm)
     struct command command = {.kind = COMMAND_AUDIT_NOTE, .actor = call->session->key_id};
     struct destruction *destruction = malloc(sizeof *destruction);
     char name[HEX_SIZE(SHA256_SIZE)];
-    struct refusal refusal;
 
     if (!destruction || !id || id->session == 0 || id->number == 0) {
         free(destruction);
-        refusal = refusal_make(REFUSAL_MALFORMED, "a change without a request id");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_MALFORMED, "a change without a request id");
         return;
     }
     *destruction = (struct destruction){.call = call, .vm = *vm};
@@ -329,14 +315,11 @@ static void transfer_committed(void *argument, enum status status, const struct 
     const struct admin *admin = call->session->admin;
     const struct node *node = registry_node(admin_registry(admin), transfer.destination);
     const struct vm *vm = registry_vm(admin_registry(admin), &transfer.vm);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
-    struct refusal refusal = {0};
 
     free(argument);
     if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE) {
-        refusal = refusal_make(outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
         return;
     }
     if (status != STATUS_OK) {
@@ -350,13 +333,11 @@ static void transfer_committed(void *argument, enum status status, const struct 
     if (node && call->session->caller != CALLER_CUSTOMER) {
         done.name = protobuf_string(node->name.text);
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
     if (!outcome->repeated) {
         key_release_begin(admin->reconciler->keys, &transfer.vm, transfer.purpose);
         reconciler_visit(admin->reconciler, &transfer.vm);
     }
-    admin_answer(call, &response);
+    admin_answer(call, &done.base);
 }
 
 /* Rests on the node that gets the VM: of a migration as the peer. */
@@ -402,7 +383,6 @@ static struct transfer *transfer_begin(struct admin_call *call, ProtobufCBinaryD
     const Tccp__RequestId *id = call->request->id;
     const struct vm *vm = admin_find_vm(call, name);
     struct transfer *transfer = NULL;
-    struct refusal refusal;
 
     if (!vm) {
         return NULL;
@@ -410,8 +390,7 @@ static struct transfer *transfer_begin(struct admin_call *call, ProtobufCBinaryD
     if (!consensus_leads(call->session->admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
     } else if (!id || id->session == 0 || id->number == 0) {
-        refusal = refusal_make(REFUSAL_MALFORMED, "a change without a request id");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_MALFORMED, "a change without a request id");
     } else if (!(transfer = calloc(1, sizeof *transfer))) {
         admin_fail(call, STATUS_NO_MEMORY);
     } else {
@@ -505,11 +484,9 @@ void admin_vm_start(struct admin_call *call)
     const struct admin *admin = call->session->admin;
     const struct vm *vm;
     struct transfer *transfer;
-    struct refusal refusal;
 
     if (registry_level(admin_registry(admin)) < 2 && consensus_leads(admin->consensus)) {
-        refusal = refusal_make(REFUSAL_LEVEL, "starting a VM again needs command level 2");
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_LEVEL, "starting a VM again needs command level 2");
         return;
     }
     transfer = transfer_begin(call, call->request->vm_start->vm, ORDER_LAUNCH, &vm);
@@ -521,7 +498,6 @@ void admin_vm_start(struct admin_call *call)
 void admin_vm_proof_get(struct admin_call *call)
 {
     const struct vm *vm = admin_find_vm(call, call->request->vm_proof_get->vm);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmProof message = TCCP__VM_PROOF__INIT;
     OWN(bytes) struct bytes proof = {0};
     struct refusal refusal = {0};
@@ -541,15 +517,12 @@ void admin_vm_proof_get(struct admin_call *call)
         return;
     }
     message.proof = protobuf_data(bytes_view(&proof));
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_PROOF;
-    response.vm_proof = &message;
-    admin_answer(call, &response);
+    admin_answer(call, &message.base);
 }
 
 void admin_vm_tpm_ca_get(struct admin_call *call)
 {
     const struct vm *vm = admin_find_vm(call, call->request->vm_tpm_ca_get->vm);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmTpmCa message = TCCP__VM_TPM_CA__INIT;
     OWN(bytes) struct bytes certificate = {0};
     enum status status;
@@ -558,9 +531,7 @@ void admin_vm_tpm_ca_get(struct admin_call *call)
         return;
     }
     if (!vm->guest.traits.vtpm || vm->state == VM_DELETED) {
-        const struct refusal refusal = refusal_make(REFUSAL_NOT_FOUND, "the VM has no vTPM");
-
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_NOT_FOUND, "the VM has no vTPM");
         return;
     }
     status = key_release_vtpm_ca(call->session->admin->reconciler->keys, vm, &certificate);
@@ -569,7 +540,5 @@ void admin_vm_tpm_ca_get(struct admin_call *call)
         return;
     }
     message.certificate = protobuf_data(bytes_view(&certificate));
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_TPM_CA;
-    response.vm_tpm_ca = &message;
-    admin_answer(call, &response);
+    admin_answer(call, &message.base);
 }

@@ -42,14 +42,6 @@ struct founding {
     struct refusal refusal; /* of this boot */
 };
 
-static void answer_refusal(struct admin_call *call, enum refusal_code code, const char *detail)
-{
-    struct refusal refusal = {0};
-
-    refusal = refusal_make(code, "%s", detail);
-    admin_refuse(call, &refusal);
-}
-
 static void founding_free(void *argument)
 {
     struct founding *founding = argument;
@@ -164,7 +156,6 @@ static enum status request_extend(const struct admin_call *call, Tccp__Endorseme
 
 void bootstrap_answer(struct admin_call *call, enum status status, struct view request)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     ProtobufCMessage *message = status == STATUS_OK
                                     ? protobuf_unpack(&tccp__endorsement_request__descriptor,
                                                       request, ENDORSEMENT_REQUEST_SIZE_MAX)
@@ -174,11 +165,9 @@ void bootstrap_answer(struct admin_call *call, enum status status, struct view r
         admin_fail(call, status == STATUS_OK ? STATUS_MALFORMED : status);
         return;
     }
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST;
-    response.endorsement_request = (Tccp__EndorsementRequest *)message;
-    status = request_extend(call, response.endorsement_request);
+    status = request_extend(call, (Tccp__EndorsementRequest *)message);
     if (status == STATUS_OK) {
-        admin_answer(call, &response);
+        admin_answer(call, message);
     } else {
         admin_fail(call, status);
     }
@@ -195,10 +184,11 @@ static void answer_stored_request(struct admin_call *call)
     status = tcd_of_call(call)->drive ? closed_request_read(tcd_of_call(call), &request)
                                       : file_read(path, ENDORSEMENT_REQUEST_SIZE_MAX, &request);
     if (status == STATUS_NOT_FOUND) {
-        answer_refusal(call, REFUSAL_WRONG_STATE,
-                       "a seed from the disk is not quoted: have its first request endorsed. Only "
-                       "if no key holder has signed one for this epoch, empty this member's state "
-                       "directory, restart tcd and bootstrap again");
+        admin_refuse_with(
+            call, REFUSAL_WRONG_STATE,
+            "a seed from the disk is not quoted: have its first request endorsed. Only "
+            "if no key holder has signed one for this epoch, empty this member's state "
+            "directory, restart tcd and bootstrap again");
         return;
     }
     bootstrap_answer(call, status, bytes_view(&request));
@@ -298,13 +288,14 @@ void admin_bootstrap_begin(struct admin_call *call)
     enum status status;
 
     if (is_member || tcd->phase == PHASE_STOPPING || tcd->is_sealing) {
-        answer_refusal(call, is_member ? REFUSAL_ALREADY_EXISTS : REFUSAL_RATE,
-                       is_member ? "this member belongs to a cluster already" : "it is being done");
+        admin_refuse_with(call, is_member ? REFUSAL_ALREADY_EXISTS : REFUSAL_RATE,
+                          is_member ? "this member belongs to a cluster already"
+                                    : "it is being done");
         return;
     }
     if (!member) {
-        answer_refusal(call, REFUSAL_EK_NOT_IN_MANIFEST,
-                       "the manifest does not name this member with this TPM");
+        admin_refuse_with(call, REFUSAL_EK_NOT_IN_MANIFEST,
+                          "the manifest does not name this member with this TPM");
         return;
     }
     if (tcd->keyring.authority) {
@@ -312,7 +303,7 @@ void admin_bootstrap_begin(struct admin_call *call)
         return;
     }
     if (tcd->drive && !member_drive_is_blank(tcd->drive)) {
-        answer_refusal(
+        admin_refuse_with(
             call, REFUSAL_WRONG_STATE,
             "this host's volume is in use, and a new seed would not open it: if its data "
             "is no longer needed, run `tccpctl host wipe` first");
@@ -339,27 +330,27 @@ void admin_bootstrap_complete(struct admin_call *call)
     struct tcd *tcd = tcd_of_call(call);
     const Tccp__SignedDocument *endorsement = call->request->bootstrap_complete->endorsement;
     OWN(in_force) struct in_force *in_force = NULL;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done answer = TCCP__DONE__INIT;
     struct refusal refusal = {0};
     enum status status;
 
     if (tcd->phase == PHASE_RUNNING && !is_founding_endorsement(tcd, endorsement)) {
-        answer_refusal(call, REFUSAL_WRONG_STATE,
-                       "this member belongs to a cluster already: `tccpctl perimeter apply "
-                       "--endorsement FILE` brings another endorsement into force");
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "this member belongs to a cluster already: `tccpctl perimeter apply "
+                          "--endorsement FILE` brings another endorsement into force");
         return;
     }
     if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED) {
-        answer_refusal(call, REFUSAL_WRONG_STATE,
-                       "this member belongs to a cluster already: its next endorsement comes in "
-                       "its bundle; `tccpctl cluster status` lists the steps");
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "this member belongs to a cluster already: its next endorsement comes in "
+                          "its bundle; `tccpctl cluster status` lists the steps");
         return;
     }
     if (tcd->phase != PHASE_RUNNING) {
         if (tcd->phase != PHASE_AWAITING_ENDORSEMENT || !endorsement) {
-            answer_refusal(call, REFUSAL_WRONG_STATE,
-                           "no seed awaits an endorsement: begin with `tccpctl cluster bootstrap`");
+            admin_refuse_with(
+                call, REFUSAL_WRONG_STATE,
+                "no seed awaits an endorsement: begin with `tccpctl cluster bootstrap`");
             return;
         }
         status = lifecycle_with_endorsement(tcd, endorsement, &in_force, &refusal);
@@ -369,19 +360,13 @@ void admin_bootstrap_complete(struct admin_call *call)
         if (status == STATUS_OK) {
             status = lifecycle_run(tcd, in_force, FIRST_RAFT_ID, true, &refusal);
         }
-        if (status == STATUS_REFUSED) {
-            admin_refuse(call, &refusal);
-            return;
-        }
         if (status != STATUS_OK) {
-            admin_fail(call, status);
+            admin_refuse_or_fail(call, status, &refusal);
             return;
         }
     }
     answer.name = protobuf_string(tcd->config.member);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &answer;
-    admin_answer(call, &response);
+    admin_answer(call, &answer.base);
 }
 
 /* --- a coordinator that runs --- */
@@ -392,7 +377,8 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
     OWN(bytes) struct bytes request = {0};
 
     if (status != STATUS_OK) {
-        answer_refusal(call, REFUSAL_NOT_READY, "this member's TPM made no quote: ask another one");
+        admin_refuse_with(call, REFUSAL_NOT_READY,
+                          "this member's TPM made no quote: ask another one");
         return;
     }
     log_event(LOG_NOTICE, "endorsement-asked", "peer=%s epoch=%llu", call->session->address,
@@ -416,42 +402,45 @@ void admin_endorsement_ask(struct admin_call *call)
     enum status status;
 
     if (challenge.size != 0 && challenge.size != ENDORSEMENT_CHALLENGE_SIZE) {
-        answer_refusal(call, REFUSAL_MALFORMED, "the challenge has the wrong size");
+        admin_refuse_with(call, REFUSAL_MALFORMED, "the challenge has the wrong size");
         return;
     }
     /* To the key holders, a request without one proves that the seed was made in a closed boot. */
     if (challenge.size == 0 && tcd->drive) {
-        answer_refusal(call, REFUSAL_MALFORMED,
-                       "a closed member quotes its seed only with a challenge: see `tccpctl help "
-                       "ete challenge`");
+        admin_refuse_with(
+            call, REFUSAL_MALFORMED,
+            "a closed member quotes its seed only with a challenge: see `tccpctl help "
+            "ete challenge`");
         return;
     }
     if (tcd->phase == PHASE_JOINING_AGAIN) {
-        answer_refusal(call, REFUSAL_WRONG_STATE,
-                       "this member cannot use its seed or its state: ask another one; `tccpctl "
-                       "cluster status` here says why");
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "this member cannot use its seed or its state: ask another one; `tccpctl "
+                          "cluster status` here says why");
         return;
     }
     /* In these two phases the seed is known to be the endorsed one. */
     if (tcd->phase != PHASE_RUNNING && tcd->phase != PHASE_ENDORSEMENT_EXPIRED) {
-        answer_refusal(
+        admin_refuse_with(
             call, REFUSAL_WRONG_STATE,
             "this member runs in no coordinator: `tccpctl cluster bootstrap` founds one");
         return;
     }
     member = own_entry(tcd, in_force->bundle->manifest);
     if (!member) {
-        answer_refusal(call, REFUSAL_EK_NOT_IN_MANIFEST,
-                       "the manifest in force does not name this member with this TPM: ask another "
-                       "one");
+        admin_refuse_with(
+            call, REFUSAL_EK_NOT_IN_MANIFEST,
+            "the manifest in force does not name this member with this TPM: ask another "
+            "one");
         return;
     }
     demand = appraisal_demand(&in_force->bundle->manifest->member_policy->pcrs, NULL);
     qualifying = bootstrap_qualifying(tcd->keyring.authority, member, challenge);
     status = quoter_show(tcd->quoter, &qualifying, &demand, shown, call);
     if (status == STATUS_BUSY) {
-        answer_refusal(call, REFUSAL_RATE, "its TPM is quoting for somebody else");
+        admin_refuse_with(call, REFUSAL_RATE, "its TPM is quoting for somebody else");
     } else if (status != STATUS_OK) {
-        answer_refusal(call, REFUSAL_NOT_READY, "this member's TPM is in trouble: ask another one");
+        admin_refuse_with(call, REFUSAL_NOT_READY,
+                          "this member's TPM is in trouble: ask another one");
     }
 }

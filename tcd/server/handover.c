@@ -92,9 +92,7 @@ static void on_handed_over(void *argument, enum status status, const struct outc
     if (status != STATUS_OK) {
         admin_fail(call, status);
     } else if (outcome->verdict != REFUSAL_NONE) {
-        const struct refusal refusal = refusal_make(outcome->verdict, "%s", outcome->detail);
-
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, outcome->verdict, "%s", outcome->detail);
     } else {
         const struct perimeter *perimeter = registry_perimeter(tcd_registry(tcd_of_call(call)));
 

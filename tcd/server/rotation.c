@@ -26,14 +26,11 @@ void rotation_free(struct rotation *rotation)
 
 void rotation_answer(struct admin_call *call, Tccp__SeedRequest *seed_request, struct view sealed)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__RotationReply reply = TCCP__ROTATION_REPLY__INIT;
 
     reply.seed_request = seed_request;
     reply.sealed = protobuf_data(sealed);
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_ROTATION;
-    response.rotation = &reply;
-    admin_answer(call, &response);
+    admin_answer(call, &reply.base);
 }
 
 static enum status document_replace(struct bytes *place, const Tccp__SignedDocument *document)
@@ -129,10 +126,8 @@ static void job_start(struct admin_call *call, const Tccp__RotationStep *step,
     enum status status;
 
     if (tcd->rotation.is_busy) {
-        const struct refusal refusal =
-            refusal_make(REFUSAL_NOT_READY, "another step of a rotation is waiting for the TPM");
-
-        admin_refuse(call, &refusal);
+        admin_refuse_with(call, REFUSAL_NOT_READY,
+                          "another step of a rotation is waiting for the TPM");
         return;
     }
     job = malloc(sizeof *job);

@@ -132,15 +132,12 @@ DEFINE_OWN_POINTER(asking, asking_free)
 static void shown(void *argument, enum status status, struct host_evidence *evidence)
 {
     OWN(asking) struct asking *asking = argument;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__RecoveryRequest request = TCCP__RECOVERY_REQUEST__INIT;
     struct evidence_view view;
     Tccp__Evidence message;
 
     if (status != STATUS_OK) {
-        struct refusal refusal = refusal_make(REFUSAL_NOT_READY, "this member's TPM made no quote");
-
-        admin_refuse(asking->call, &refusal);
+        admin_refuse_with(asking->call, REFUSAL_NOT_READY, "this member's TPM made no quote");
         return;
     }
     view = host_evidence_view(evidence);
@@ -150,9 +147,7 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
     message = evidence_view_to_message(&view);
     request.draft = protobuf_data(bytes_view(&asking->draft));
     request.evidence = &message;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_RECOVERY_REQUEST;
-    response.recovery_request = &request;
-    admin_answer(asking->call, &response);
+    admin_answer(asking->call, &request.base);
 }
 
 enum status survivor_quote(struct admin_call *call, const struct recovery *draft,
@@ -200,18 +195,13 @@ static enum status ask(struct admin_call *call, struct refusal *ret_refusal)
 
 void survivor_answer(struct admin_call *call, enum status status, const struct refusal *refusal)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
     if (status == STATUS_OK) {
         done.name = protobuf_string(tcd_of_call(call)->config.member);
-        response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-        response.done = &done;
-        admin_answer(call, &response);
-    } else if (status == STATUS_REFUSED) {
-        admin_refuse(call, refusal);
+        admin_answer(call, &done.base);
     } else {
-        admin_fail(call, status);
+        admin_refuse_or_fail(call, status, refusal);
     }
 }
 

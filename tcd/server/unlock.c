@@ -62,7 +62,6 @@ static enum status unlocking_run(void *argument, struct tpm *tpm)
 static void unlocking_done(void *argument, struct host_report *report)
 {
     const struct unlocking *unlocking = argument;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__TpmUnlocked unlocked = TCCP__TPM_UNLOCKED__INIT;
 
     if (report->status != STATUS_OK) {
@@ -70,9 +69,7 @@ static void unlocking_done(void *argument, struct host_report *report)
         return;
     }
     unlocked.content = protobuf_data(bytes_view(&unlocking->content));
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_TPM_UNLOCKED;
-    response.tpm_unlocked = &unlocked;
-    admin_answer(unlocking->call, &response);
+    admin_answer(unlocking->call, &unlocked.base);
 }
 
 static enum status unlocking_start(struct unlocking *unlocking)

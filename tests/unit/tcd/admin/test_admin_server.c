@@ -144,12 +144,9 @@ static void ask(struct api_session *session, Tccp__AdminRequest__KindCase kind)
 
 static void answer_last(void)
 {
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    admin_answer(world.calls[--world.call_count], &response);
+    admin_answer(world.calls[--world.call_count], &done.base);
 }
 
 /* --- refusals --- */
@@ -215,4 +212,16 @@ TEST(changes_go_on_together_up_to_a_limit)
         answer_last();
     }
     assert_int_equal(wire->near->references - wire->near->is_ready, references);
+}
+
+/* admin_answer() relies on this. */
+TEST(each_kind_of_response_has_a_type_of_its_own)
+{
+    const ProtobufCMessageDescriptor *response = &tccp__admin_response__descriptor;
+
+    for (unsigned i = 0; i < response->n_fields; i++) {
+        for (unsigned k = 0; response->fields[i].descriptor && k < i; k++) {
+            assert_true(response->fields[i].descriptor != response->fields[k].descriptor);
+        }
+    }
 }
