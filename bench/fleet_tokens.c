@@ -1,8 +1,8 @@
 /* Each of the fleet's VMs asks for its next token as soon as it has the last one. */
 #include "bench/fleet_host.h"
 
+#include "lib/base/message.h"
 #include "lib/protocol/token/token_line.h"
-#include "lib/protocol/wire/message.h"
 
 void fleet_token_ask(struct fleet_host *host, struct view vm)
 {

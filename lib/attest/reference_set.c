@@ -19,9 +19,7 @@ void reference_set_free(struct reference_set *set)
     event_sequence_free(&set->events);
     secure_boot_policy_free(&set->secure_boot);
     ima_policy_free(&set->files);
-    if (set->message) {
-        tccp__reference_set__free_unpacked(set->message, NULL);
-    }
+    tccp__reference_set__free_unpacked(set->message, NULL);
     free(set);
 }
 

@@ -1,5 +1,6 @@
 #include "lib/attester/registrar.h"
 
+#include "lib/base/message.h"
 #include "lib/perimeter/member_chain.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
@@ -120,14 +121,12 @@ static void on_drain(struct client *client, void *argument)
 
 static void take_not_leader(struct registrar *registrar, struct view payload)
 {
+    OWN(message)
     Tccp__NotLeader *message = (Tccp__NotLeader *)protobuf_unpack(&tccp__not_leader__descriptor,
                                                                   payload, NODE_MESSAGE_SIZE_MAX);
 
     registration_attempt_end(&registrar->attempt);
     (void)client_redirect(registrar->client, message ? message->address : NULL);
-    if (message) {
-        tccp__not_leader__free_unpacked(message, NULL);
-    }
 }
 
 static void on_frame(struct client *client, void *argument, struct view frame)

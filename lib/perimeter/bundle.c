@@ -1,5 +1,7 @@
 #include "lib/perimeter/bundle.h"
 
+#include "lib/base/message.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -89,11 +91,8 @@ enum status bundle_check_message(const Tccp__PerimeterBundle *message,
 enum status bundle_check(struct view bytes, const struct bundle_expectation *expectation,
                          struct bundle **ret_bundle, struct refusal *ret_refusal)
 {
-    Tccp__PerimeterBundle *message;
-    enum status status;
+    OWN(message) Tccp__PerimeterBundle *message = NULL;
 
     TRY(bundle_read(bytes, &message, ret_refusal));
-    status = bundle_check_message(message, expectation, ret_bundle, ret_refusal);
-    tccp__perimeter_bundle__free_unpacked(message, NULL);
-    return status;
+    return bundle_check_message(message, expectation, ret_bundle, ret_refusal);
 }

@@ -1,6 +1,6 @@
 #include "lib/perimeter/closed_members.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 
 #include <inttypes.h>
 
@@ -38,11 +38,11 @@ static enum status fields_read(const Tccp__ClosedMembers *message, struct closed
 enum status closed_members_parse(struct view document, struct closed_members *ret_statement,
                                  struct refusal *ret_refusal)
 {
+    OWN(message)
     Tccp__ClosedMembers *message = (Tccp__ClosedMembers *)protobuf_unpack_strict(
         &tccp__closed_members__descriptor, document, CLOSED_MEMBERS_SIZE_MAX);
     const enum status status = fields_read(message, ret_statement);
 
-    tccp__closed_members__free_unpacked(message, NULL);
     return status == STATUS_OK
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_MALFORMED, "not a statement on closed members");

@@ -1,6 +1,6 @@
 #include "lib/perimeter/cluster_backup.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/base/time_text.h"
 #include "lib/crypto/aead.h"
 
@@ -117,14 +117,11 @@ static enum status bundle_verify(struct cluster_backup *backup)
     struct bundle_expectation expectation = {.now_s = backup->content.state_time_s,
                                              .tolerate_expired_manifest = true,
                                              .tolerate_no_endorsement = true};
-    Tccp__PerimeterBundle *message;
-    enum status status;
+    OWN(message) Tccp__PerimeterBundle *message = NULL;
 
     TRY(bundle_read(backup->content.bundle, &message, NULL));
     expectation.perimeter_id = sha256(protobuf_view(message->root));
-    status = bundle_check_message(message, &expectation, &backup->bundle, NULL);
-    tccp__perimeter_bundle__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(bundle_check_message(message, &expectation, &backup->bundle, NULL));
     return backup->bundle->has_endorsement ? STATUS_OK : STATUS_UNTRUSTED;
 }
 

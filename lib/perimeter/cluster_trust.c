@@ -1,6 +1,6 @@
 #include "lib/perimeter/cluster_trust.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/crypto/x509.h"
 
 enum status bundle_read(struct view bytes, Tccp__PerimeterBundle **ret_message,
@@ -69,14 +69,11 @@ enum status cluster_trust_check(struct view ca_certificate,
 {
     struct certificate_authority authority;
     struct cluster_trust trust = {.seen = {0}};
-    Tccp__PerimeterBundle *message;
-    enum status status;
+    OWN(message) Tccp__PerimeterBundle *message = NULL;
 
     TRY(certificate_check_authority(ca_certificate, expectation->now_s, &authority, ret_refusal));
     TRY(bundle_read(authority.bundle, &message, ret_refusal));
-    status = trust_read(message, &authority, expectation, &trust, ret_refusal);
-    tccp__perimeter_bundle__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(trust_read(message, &authority, expectation, &trust, ret_refusal));
     *ret_trust = trust;
     return STATUS_OK;
 }

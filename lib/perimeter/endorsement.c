@@ -1,6 +1,6 @@
 #include "lib/perimeter/endorsement.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/base/time_text.h"
 
 #include <inttypes.h>
@@ -64,17 +64,14 @@ enum status endorsement_parse(struct view document, struct endorsement *ret_endo
                               struct refusal *ret_refusal)
 {
     struct endorsement endorsement = {.epoch = 0};
-    Tccp__ClusterEndorsement *message;
-    enum status status;
+    OWN(message) Tccp__ClusterEndorsement *message = NULL;
 
     message = (Tccp__ClusterEndorsement *)protobuf_unpack_strict(
         &tccp__cluster_endorsement__descriptor, document, ENDORSEMENT_SIZE_MAX);
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not an endorsement");
     }
-    status = endorsement_read(message, &endorsement, ret_refusal);
-    tccp__cluster_endorsement__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(endorsement_read(message, &endorsement, ret_refusal));
     *ret_endorsement = endorsement;
     return STATUS_OK;
 }

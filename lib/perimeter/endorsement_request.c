@@ -1,7 +1,7 @@
 #include "lib/perimeter/endorsement_request.h"
 
 #include "lib/attest/evidence_message.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 
 #include <inttypes.h>
 
@@ -167,8 +167,7 @@ enum status endorsement_request_check(struct view request, const struct perimete
                                       struct refusal *ret_refusal)
 {
     struct endorsement_request result = {.member = NULL};
-    Tccp__EndorsementRequest *message;
-    enum status status;
+    OWN(message) Tccp__EndorsementRequest *message = NULL;
 
     if (request.size > ENDORSEMENT_REQUEST_SIZE_MAX) {
         return refuse(ret_refusal, REFUSAL_TOO_LARGE, "an endorsement request of %zu bytes",
@@ -179,9 +178,7 @@ enum status endorsement_request_check(struct view request, const struct perimete
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not an endorsement request");
     }
-    status = request_read(message, root, manifest, challenge, &result, ret_refusal);
-    tccp__endorsement_request__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(request_read(message, root, manifest, challenge, &result, ret_refusal));
     *ret_request = result;
     return STATUS_OK;
 }

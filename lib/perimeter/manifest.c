@@ -9,9 +9,7 @@
 void manifest_free(struct manifest *manifest)
 {
     if (manifest->private) {
-        if (manifest->private->message) {
-            tccp__perimeter_manifest__free_unpacked(manifest->private->message, NULL);
-        }
+        tccp__perimeter_manifest__free_unpacked(manifest->private->message, NULL);
         free(manifest->private->attributes);
         free(manifest->private->tpms);
         free(manifest->private);

@@ -1,6 +1,6 @@
 #include "lib/perimeter/recovery.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/base/time_text.h"
 #include "lib/perimeter/endorsement_request.h"
 
@@ -57,16 +57,14 @@ static enum status recovery_read(const Tccp__ClusterRecovery *message, struct re
 enum status recovery_parse(struct view document, struct recovery *ret_recovery,
                            struct refusal *ret_refusal)
 {
+    OWN(message)
     Tccp__ClusterRecovery *message = (Tccp__ClusterRecovery *)protobuf_unpack_strict(
         &tccp__cluster_recovery__descriptor, document, RECOVERY_SIZE_MAX);
-    enum status status;
 
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not an order to recover");
     }
-    status = recovery_read(message, ret_recovery, ret_refusal);
-    tccp__cluster_recovery__free_unpacked(message, NULL);
-    return status;
+    return recovery_read(message, ret_recovery, ret_refusal);
 }
 
 enum status recovery_build(const struct recovery *recovery, struct bytes *ret_document)
@@ -168,20 +166,19 @@ enum status recovery_request_check(struct view request, const struct manifest *m
                                    uint64_t now_s, struct recovery *ret_recovery,
                                    struct refusal *ret_refusal)
 {
+    OWN(message)
     Tccp__RecoveryRequest *message = (Tccp__RecoveryRequest *)protobuf_unpack(
         &tccp__recovery_request__descriptor, request, RECOVERY_REQUEST_SIZE_MAX);
-    enum status status;
 
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not a request of `tccpctl cluster recover`");
     }
-    status = request_read(message, manifest, now_s, ret_recovery, ret_refusal);
-    tccp__recovery_request__free_unpacked(message, NULL);
-    return status;
+    return request_read(message, manifest, now_s, ret_recovery, ret_refusal);
 }
 
 enum status recovery_request_summary(struct view request, struct bytes *ret_summary)
 {
+    OWN(message)
     Tccp__RecoveryRequest *message = (Tccp__RecoveryRequest *)protobuf_unpack(
         &tccp__recovery_request__descriptor, request, RECOVERY_REQUEST_SIZE_MAX);
 
@@ -189,7 +186,6 @@ enum status recovery_request_summary(struct view request, struct bytes *ret_summ
         return STATUS_MALFORMED;
     }
     *ret_summary = protobuf_take(&message->backup_summary);
-    tccp__recovery_request__free_unpacked(message, NULL);
     return STATUS_OK;
 }
 

@@ -1,6 +1,6 @@
 #include "lib/perimeter/root.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/perimeter/root_private.h"
 
 #include <inttypes.h>
@@ -109,8 +109,7 @@ enum status root_parse(struct view bytes, struct perimeter_root *ret_root,
                        struct refusal *ret_refusal)
 {
     struct perimeter_root root = {.id = sha256(bytes)};
-    Tccp__PerimeterRoot *message;
-    enum status status;
+    OWN(message) Tccp__PerimeterRoot *message = NULL;
 
     if (bytes.size > PERIMETER_ROOT_SIZE_MAX) {
         return refuse(ret_refusal, REFUSAL_TOO_LARGE, "a root of %zu bytes", bytes.size);
@@ -120,9 +119,7 @@ enum status root_parse(struct view bytes, struct perimeter_root *ret_root,
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not a perimeter root");
     }
-    status = root_read(message, &root, ret_refusal);
-    tccp__perimeter_root__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(root_read(message, &root, ret_refusal));
     root.chain[0] = root.id;
     *ret_root = root;
     return STATUS_OK;

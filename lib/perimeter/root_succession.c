@@ -1,5 +1,5 @@
 /* A root's keys are replaced by a document that they signed. */
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/perimeter/root_private.h"
 
 #include <inttypes.h>
@@ -41,8 +41,7 @@ enum status root_apply_succession(struct perimeter_root *root,
                                   struct refusal *ret_refusal)
 {
     struct perimeter_root next = *root;
-    Tccp__RootSuccession *message;
-    enum status status;
+    OWN(message) Tccp__RootSuccession *message = NULL;
 
     message = (Tccp__RootSuccession *)protobuf_unpack_strict(&tccp__root_succession__descriptor,
                                                              protobuf_view(succession->document),
@@ -50,9 +49,7 @@ enum status root_apply_succession(struct perimeter_root *root,
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not a succession");
     }
-    status = succession_read(message, succession, &next, ret_refusal);
-    tccp__root_succession__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(succession_read(message, succession, &next, ret_refusal));
     *root = next;
     return STATUS_OK;
 }

@@ -63,7 +63,6 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/launch_request.c %D%/vm/launch_request.h \
 	%D%/order/launched.c %D%/order/launched.h \
 	%D%/vm/policy_change.c %D%/vm/policy_change.h \
-	%D%/wire/message.h \
 	%D%/migration/migration_failure.h \
 	%D%/migration/migration_hello.c %D%/migration/migration_hello.h \
 	%D%/migration/migration_report.c %D%/migration/migration_report.h \

@@ -1,6 +1,6 @@
 #include "nodeagent/net/port_message.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include "proto/port.pb-c.h"
 
@@ -35,7 +35,7 @@ enum status port_request_build(const struct port_request *request, struct bytes 
     message.tag = request->tag;
     message.cards = fields;
     message.n_cards = request->card_count;
-    message.allow = message_string(allow.text);
+    message.allow = protobuf_string(allow.text);
     message.allow_number = request->allow_number;
     if (status == STATUS_OK) {
         status = protobuf_pack(&message.base, PORT_MESSAGE_SIZE_MAX, ret_bytes);
@@ -95,7 +95,7 @@ enum status port_answer_build(const struct port_answer *answer, struct bytes *re
     message.life = answer->life;
     message.tag = answer->tag;
     message.allow_number = answer->status.allow_number;
-    message.problem = message_string(answer->status.problem);
+    message.problem = protobuf_string(answer->status.problem);
     return protobuf_pack(&message.base, PORT_MESSAGE_SIZE_MAX, ret_bytes);
 }
 

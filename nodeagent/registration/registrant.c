@@ -1,7 +1,7 @@
 #include "nodeagent/registration/registrant.h"
 
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/daemon/file.h"
 #include "lib/protocol/registration/renewal.h"
 #include "lib/protocol/wire/node_message.h"
@@ -329,6 +329,7 @@ static void take_refused(struct registrant *registrant, struct view payload)
 
 static void take_not_leader(struct registrant *registrant, struct view payload)
 {
+    OWN(message)
     Tccp__NotLeader *message = (Tccp__NotLeader *)protobuf_unpack(
         &tccp__not_leader__descriptor, payload, REGISTRATION_HELLO_SIZE_MAX);
 
@@ -336,9 +337,6 @@ static void take_not_leader(struct registrant *registrant, struct view payload)
     log_event(LOG_INFO, "redirected", "from=%s to=%s", client_address(registrant->client),
               message && message->address[0] ? message->address : "-");
     (void)client_redirect(registrant->client, message ? message->address : NULL);
-    if (message) {
-        tccp__not_leader__free_unpacked(message, NULL);
-    }
 }
 
 #define STATE(state) (1U << (state))

@@ -1,7 +1,7 @@
 #include "nodeagent/registration/registrant_internal.h"
 
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/protocol/registration/evidence_transfer.h"
 #include "lib/protocol/registration/renewal.h"
 
@@ -118,25 +118,20 @@ void registrant_renewal_challenge(struct registrant *registrant, struct view pay
 
 void registrant_renewal_accepted(struct registrant *registrant, struct view payload)
 {
+    OWN(message)
     Tccp__RenewAccepted *accepted = (Tccp__RenewAccepted *)protobuf_unpack(
         &tccp__renew_accepted__descriptor, payload, REGISTRATION_MESSAGE_SIZE_MAX);
     bool is_new_connection = !registrant->is_known;
-    uint64_t lease_ms;
 
     if (!accepted || accepted->registration_id != registrant->own.id ||
         accepted->renewal <= registrant->own.renewal) {
-        if (accepted) {
-            tccp__renew_accepted__free_unpacked(accepted, NULL);
-        }
         registrant_fail(registrant, STATUS_MALFORMED, "a renewal that is not ours");
         return;
     }
     registrant->own.renewal = accepted->renewal;
-    lease_ms = accepted->lease_ms;
-    tccp__renew_accepted__free_unpacked(accepted, NULL);
     log_event(LOG_DEBUG, "renewed", "registration=%llu renewal=%llu",
               (unsigned long long)registrant->own.id, (unsigned long long)registrant->own.renewal);
-    registrant_lease_given(registrant, registrant->outbox.sent_ms, lease_ms);
+    registrant_lease_given(registrant, registrant->outbox.sent_ms, accepted->lease_ms);
     if (registrant_id(registrant) == 0) {
         return;
     }

@@ -1,6 +1,6 @@
 /* Connects a VM with its token port. The launcher holds the socket, so it outlives an agent. */
+#include "lib/base/message.h"
 #include "lib/protocol/token/token_line.h"
-#include "lib/protocol/wire/message.h"
 #include "nodeagent/vm/vms_internal.h"
 
 static void on_socket(void *argument, const struct launcher_reply *reply)

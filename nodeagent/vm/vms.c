@@ -2,7 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm/run_grant.h"
 #include "nodeagent/host/host_memory.h"
@@ -229,6 +229,7 @@ static void take_command(struct vms *vms, struct view payload,
                          const struct registrant_identity *identity,
                          const struct public_key *tc_sign)
 {
+    OWN(message)
     Tccp__VmCommand *command = (Tccp__VmCommand *)protobuf_unpack(&tccp__vm_command__descriptor,
                                                                   payload, COMMAND_SIZE_MAX);
     struct digest vm;
@@ -242,7 +243,6 @@ static void take_command(struct vms *vms, struct view payload,
         (vms->is_listed || !vms->launcher)) {
         command_take(vms, &vm, command);
     }
-    tccp__vm_command__free_unpacked(command, NULL);
 }
 
 static void take_health_order(struct vms *vms, struct view payload,

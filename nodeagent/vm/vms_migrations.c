@@ -1,6 +1,6 @@
 /* Hands the coordinator's messages about migrations to the migrators of the VMs that they name
  * (docs/internals/protocol.md, section 5). */
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/protocol/migration/migration_report.h"
 #include "lib/protocol/migration/migration_ticket.h"
 #include "nodeagent/vm/vms_internal.h"
@@ -28,6 +28,7 @@ void vms_take_ready(struct vms *vms, struct view payload,
                     const struct registrant_identity *identity,
                     UNUSED const struct public_key *tc_sign)
 {
+    OWN(message)
     Tccp__MigrationReady *ready = (Tccp__MigrationReady *)protobuf_unpack(
         &tccp__migration_ready__descriptor, payload, MIGRATION_READY_SIZE_MAX);
     const struct vm_entry *entry;
@@ -42,7 +43,6 @@ void vms_take_ready(struct vms *vms, struct view payload,
             break;
         }
     }
-    tccp__migration_ready__free_unpacked(ready, NULL);
 }
 
 /* Nothing of the migration is known here: the decision still says who is expected to run it. */

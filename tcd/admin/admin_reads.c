@@ -1,5 +1,5 @@
 /* Requests that only look. */
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_backups.h"
 #include "tcd/admin/admin_disks.h"
@@ -261,7 +261,7 @@ static bool leader_knows_better(const struct admin_session *session)
 void admin_perimeter_get(struct admin_call *call)
 {
     const struct in_force *in_force = consensus_documents(call->session->admin->consensus);
-    Tccp__PerimeterBundle *bundle;
+    OWN(message) Tccp__PerimeterBundle *bundle = NULL;
 
     if (leader_knows_better(call->session)) {
         admin_fail(call, STATUS_NOT_LEADER);
@@ -278,7 +278,6 @@ void admin_perimeter_get(struct admin_call *call)
         return;
     }
     admin_answer(call, &bundle->base);
-    tccp__perimeter_bundle__free_unpacked(bundle, NULL);
 }
 
 static size_t count_all(const struct registry *registry,

@@ -1,6 +1,6 @@
 #include "tcd/members/peers.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 
 #include "proto/member.pb-c.h"
 
@@ -106,16 +106,11 @@ static bool take(const Tccp__MemberReport *message, struct peer_report *ret_repo
 
 enum status peer_report_parse(struct view bytes, struct peer_report *ret_report)
 {
+    OWN(message)
     Tccp__MemberReport *message = (Tccp__MemberReport *)protobuf_unpack(
         &tccp__member_report__descriptor, bytes, PEER_REPORT_SIZE_MAX);
-    bool is_good;
 
-    if (!message) {
-        return STATUS_MALFORMED;
-    }
-    is_good = take(message, ret_report);
-    tccp__member_report__free_unpacked(message, NULL);
-    return is_good ? STATUS_OK : STATUS_MALFORMED;
+    return message && take(message, ret_report) ? STATUS_OK : STATUS_MALFORMED;
 }
 
 /* --- who was heard --- */

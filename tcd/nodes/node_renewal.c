@@ -1,5 +1,6 @@
 /* Renewals: a fresh quote each third of a lease, committed many at a time. */
 #include "lib/base/log.h"
+#include "lib/base/message.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
@@ -117,6 +118,7 @@ static void keep_or_challenge(struct node_session *session)
 
 void node_renewal_resume(struct node_session *session, struct bytes *payload)
 {
+    OWN(message)
     Tccp__Resume *message = (Tccp__Resume *)protobuf_unpack(
         &tccp__resume__descriptor, bytes_view(payload), NODE_MESSAGE_SIZE_MAX);
     enum status status = message ? check_resume(session, message->registration_id)
@@ -130,9 +132,6 @@ void node_renewal_resume(struct node_session *session, struct bytes *payload)
         node_renewal_live(session);
         session->is_resumed = true;
         keep_or_challenge(session);
-    }
-    if (message) {
-        tccp__resume__free_unpacked(message, NULL);
     }
 }
 

@@ -1,6 +1,7 @@
 /* Evidence that somebody wants to see: the node is asked for it, and what it shows is kept for the
  * reader on its way through the appraisal, whatever comes of that. */
 #include "lib/attest/evidence_message.h"
+#include "lib/base/message.h"
 #include "lib/transport/timer.h"
 #include "tcd/nodes/evidence_tap.h"
 #include "tcd/nodes/node_session.h"
@@ -70,7 +71,7 @@ void node_tap_registration(struct node_session *session)
 void node_tap_renewal(struct node_session *session, const struct digest *qualifying)
 {
     const struct node_task *task = session->task;
-    Tccp__RenewEvidence *message;
+    OWN(message) Tccp__RenewEvidence *message = NULL;
     struct evidence_view evidence;
 
     if (!has_verdict(task)) {
@@ -88,7 +89,6 @@ void node_tap_renewal(struct node_session *session, const struct digest *qualify
         evidence.ek_certificate = evidence.ek_issuers = evidence.ek_public = (struct view){0};
         show(session, &evidence, qualifying);
     }
-    tccp__renew_evidence__free_unpacked(message, NULL);
 }
 
 void node_tap_end(struct node_session *session)

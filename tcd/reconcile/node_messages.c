@@ -2,7 +2,7 @@
 
 #include "lib/base/cpu_description.h"
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/index.h"
@@ -176,6 +176,7 @@ static bool handle_event(struct reconciler *reconciler, const struct vm *vm,
 static void handle_vm_report(struct reconciler *reconciler, const struct node *node,
                              struct view message)
 {
+    OWN(message)
     Tccp__VmReport *report = (Tccp__VmReport *)protobuf_unpack(&tccp__vm_report__descriptor,
                                                                message, VM_REPORT_SIZE_MAX);
     const struct disk *disk = NULL;
@@ -198,9 +199,6 @@ static void handle_vm_report(struct reconciler *reconciler, const struct node *n
     } else if (!vm || report->generation != vm->generation ||
                !handle_event(reconciler, vm, node, report)) {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);
-    }
-    if (report) {
-        tccp__vm_report__free_unpacked(report, NULL);
     }
 }
 
@@ -256,6 +254,7 @@ static void handle_inventory(struct reconciler *reconciler, const struct node *n
                              struct view message)
 {
     const struct registry *registry = context_registry(reconciler->context);
+    OWN(message)
     Tccp__VmInventory *inventory =
         (Tccp__VmInventory *)protobuf_unpack(&tccp__vm_inventory__descriptor, message, 1 << 20);
     const struct vm *vm;
@@ -263,9 +262,6 @@ static void handle_inventory(struct reconciler *reconciler, const struct node *n
 
     if (!inventory || inventory->n_copies > COPY_COUNT_MAX) {
         log_event(LOG_NOTICE, "vm-inventory-ignored", "node=%s", node->name.text);
-        if (inventory) {
-            tccp__vm_inventory__free_unpacked(inventory, NULL);
-        }
         return;
     }
     forget_unknown(reconciler, node, inventory);
@@ -301,7 +297,6 @@ static void handle_inventory(struct reconciler *reconciler, const struct node *n
             context_propose(reconciler->context, vm, node, &command);
         }
     }
-    tccp__vm_inventory__free_unpacked(inventory, NULL);
 }
 
 bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeMessageKind kind,

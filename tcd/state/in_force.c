@@ -1,7 +1,7 @@
 #include "tcd/state/in_force.h"
 
+#include "lib/base/message.h"
 #include "lib/base/protobuf.h"
-#include "lib/protocol/wire/message.h"
 #include "lib/protocol/wire/node_message.h"
 
 #include "proto/perimeter.pb-c.h"
@@ -20,8 +20,7 @@ enum status in_force_of_bundle(struct view bytes, const struct digest *perimeter
         .tolerate_no_endorsement = true,
     };
     OWN(in_force) struct in_force *in_force = calloc(1, sizeof *in_force);
-    Tccp__PerimeterBundle *message;
-    enum status status;
+    OWN(message) Tccp__PerimeterBundle *message = NULL;
 
     if (!in_force) {
         return STATUS_NO_MEMORY;
@@ -39,9 +38,7 @@ enum status in_force_of_bundle(struct view bytes, const struct digest *perimeter
     if (!message) {
         return STATUS_NO_MEMORY; /* It was well-formed a moment ago. */
     }
-    status = cluster_trust_extension(message, &in_force->ca_extension);
-    tccp__perimeter_bundle__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(cluster_trust_extension(message, &in_force->ca_extension));
     *ret_in_force = TAKE(in_force);
     return STATUS_OK;
 }

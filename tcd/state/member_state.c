@@ -1,6 +1,6 @@
 #include "tcd/state/member_state.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 
 #include "proto/member.pb-c.h"
 
@@ -18,6 +18,7 @@ enum status member_state_parse(struct view bytes, struct member_state *ret_state
 {
     struct member_state state = {0};
     enum status status = STATUS_MALFORMED;
+    OWN(message)
     Tccp__MemberState *message = (Tccp__MemberState *)protobuf_unpack(
         &tccp__member_state__descriptor, bytes, MEMBER_STATE_SIZE_MAX);
 
@@ -31,7 +32,6 @@ enum status member_state_parse(struct view bytes, struct member_state *ret_state
         state.is_superseded = message->superseded;
         status = bytes_copy(protobuf_view(message->bundle), &state.bundle);
     }
-    tccp__member_state__free_unpacked(message, NULL);
     TRY(status);
     *ret_state = state;
     return STATUS_OK;

@@ -1,6 +1,6 @@
 #include "tcd/state/split_bundle.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 
 void split_bundle_free(struct split_bundle *split)
 {
@@ -28,14 +28,11 @@ static enum status documents_pack(const Tccp__PerimeterBundle *message, struct s
 
 enum status split_bundle_of(struct view bundle, struct split_bundle *split)
 {
-    Tccp__PerimeterBundle *message;
-    enum status status;
+    OWN(message) Tccp__PerimeterBundle *message = NULL;
 
     split_bundle_free(split);
     TRY(bundle_read(bundle, &message, NULL));
-    status = documents_pack(message, split);
-    tccp__perimeter_bundle__free_unpacked(message, NULL);
-    return status;
+    return documents_pack(message, split);
 }
 
 struct in_force_documents split_bundle_documents(const struct split_bundle *split)

@@ -1,11 +1,11 @@
 #include "lib/protocol/audit/audit_head.h"
 
 #include "lib/base/fields.h"
+#include "lib/base/message.h"
 #include "lib/crypto/x509.h"
 #include "lib/perimeter/cluster_trust.h"
 #include "lib/perimeter/recovery.h"
 #include "lib/protocol/audit/audit_slice.h"
-#include "lib/protocol/wire/message.h"
 
 #include <inttypes.h>
 

@@ -1,6 +1,6 @@
 #include "lib/protocol/console/console_frame.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 enum status console_frame_read(const Tccp__ConsoleFrame *message, struct console_frame *ret_frame)
 {

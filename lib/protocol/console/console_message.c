@@ -1,6 +1,6 @@
 #include "lib/protocol/console/console_message.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include "proto/console.pb-c.h"
 

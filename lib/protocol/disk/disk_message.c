@@ -1,6 +1,6 @@
 #include "lib/protocol/disk/disk_message.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include <string.h>
 
@@ -33,7 +33,7 @@ Tccp__DiskOrder *disk_order_to_message(const struct disk_order *order,
     tccp__disk_order__init(&room->message);
     room->message.state = disk_state_to_message(&order->state, &room->state);
     room->message.size = order->size;
-    room->message.storage = message_string(order->storage);
+    room->message.storage = protobuf_string(order->storage);
     memcpy(room->snapshots, order->snapshots, sizeof room->snapshots);
     room->message.snapshots = room->snapshots;
     room->message.n_snapshots = order->snapshot_count;

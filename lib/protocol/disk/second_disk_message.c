@@ -1,6 +1,6 @@
 #include "lib/protocol/disk/second_disk_message.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 Tccp__SecondDisk **second_disk_orders_to_message(const struct second_disk_orders *orders,
                                                  struct second_disk_orders_message *room)
@@ -12,7 +12,7 @@ Tccp__SecondDisk **second_disk_orders_to_message(const struct second_disk_orders
 
         tccp__second_disk__init(message);
         message->id = protobuf_data(digest_view(&order->id));
-        message->name = message_string(order->name);
+        message->name = protobuf_string(order->name);
         message->slot = order->slot;
         message->key_box = protobuf_data(VIEW_OF_ARRAY(order->key_box));
         message->order = disk_order_to_message(&order->order, &room->orders[i]);

@@ -1,7 +1,7 @@
 #include "lib/protocol/health/health_details.h"
 
+#include "lib/base/message.h"
 #include "lib/protocol/vm/launch_policy.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/health.pb-c.h"
 
@@ -21,8 +21,8 @@ enum status health_details_seal(const struct health_findings *findings, struct v
 
     for (unsigned i = 0; i < findings->count; i++) {
         tccp__health_detail__init(&items[i]);
-        items[i].finding = message_string(health_finding_name(findings->items[i].finding));
-        items[i].subject = message_string(findings->items[i].subject);
+        items[i].finding = protobuf_string(health_finding_name(findings->items[i].finding));
+        items[i].subject = protobuf_string(findings->items[i].subject);
         pointers[i] = &items[i];
     }
     message.salt = protobuf_data(VIEW_OF_ARRAY(entropy->salt));

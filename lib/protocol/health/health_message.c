@@ -1,7 +1,7 @@
 #include "lib/protocol/health/health_message.h"
 
+#include "lib/base/message.h"
 #include "lib/crypto/kdf.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/health.pb-c.h"
 
@@ -33,7 +33,7 @@ enum status health_order_make(const struct health_order *order, struct bytes *re
 
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
         if (order->wants[property]) {
-            names[message.n_properties++] = message_string(health_property_name(property));
+            names[message.n_properties++] = protobuf_string(health_property_name(property));
         }
     }
     message.vm = protobuf_data(digest_view(&order->vm));
@@ -148,7 +148,7 @@ enum status health_measurement_make(const struct health_order *order,
 
         if (order->wants[property]) {
             tccp__health_reading__init(&one->message);
-            one->message.property = message_string(health_property_name(property));
+            one->message.property = protobuf_string(health_property_name(property));
             TRY(reading_pack(&readings[property], box_key, &entropy->details[property], one));
             pointers[message.n_readings++] = &one->message;
         }

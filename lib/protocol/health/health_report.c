@@ -1,6 +1,6 @@
 #include "lib/protocol/health/health_report.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include "proto/health.pb-c.h"
 
@@ -33,9 +33,9 @@ enum status health_report_make(const struct health_report *report, const struct 
 
     message.vm = protobuf_data(digest_view(&report->vm));
     message.generation = report->generation;
-    message.property = message_string(report->property);
+    message.property = protobuf_string(report->property);
     message.verdict = (Tccp__HealthVerdict)report->verdict;
-    message.findings = message_string(report->findings.text);
+    message.findings = protobuf_string(report->findings.text);
     message.details = optional_data(&report->details);
     message.measurement = optional_data(&report->measurement);
     message.nonce = optional_data(&report->nonce);

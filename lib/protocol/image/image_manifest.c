@@ -1,7 +1,7 @@
 #include "lib/protocol/image/image_manifest.h"
 
+#include "lib/base/message.h"
 #include "lib/protocol/types/protocol_text.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -31,7 +31,7 @@ static Tccp__ImageDisk **disks_message(const struct image_manifest *manifest,
         Tccp__ImageDisk *message = room->list[i] = &room->disks[i];
 
         tccp__image_disk__init(message);
-        message->name = message_string(disk->name);
+        message->name = protobuf_string(disk->name);
         message->blob = blob_message(&disk->blob, &room->blobs[i]);
         message->size = disk->size;
     }
@@ -51,7 +51,7 @@ enum status image_manifest_build(const struct image_manifest *manifest, struct b
     message.disk = blob_message(&manifest->disk, &disk);
     message.kernel = blob_message(&manifest->kernel, &kernel);
     message.initrd = blob_message(&manifest->initrd, &initrd);
-    message.command_line = message_string(manifest->command_line);
+    message.command_line = protobuf_string(manifest->command_line);
     if (!digest_is_zero(&manifest->kernel_profile)) {
         message.kernel_profile = protobuf_data(digest_view(&manifest->kernel_profile));
     }

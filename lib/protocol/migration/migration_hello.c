@@ -1,6 +1,6 @@
 #include "lib/protocol/migration/migration_hello.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include "proto/vm.pb-c.h"
 

@@ -1,7 +1,7 @@
 #include "lib/protocol/migration/migration_report.h"
 
+#include "lib/base/message.h"
 #include "lib/protocol/disk/second_disk_message.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
 

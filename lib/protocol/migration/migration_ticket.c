@@ -1,8 +1,8 @@
 #include "lib/protocol/migration/migration_ticket.h"
 
+#include "lib/base/message.h"
 #include "lib/crypto/x509.h"
 #include "lib/protocol/types/guest_format.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
 

@@ -1,6 +1,6 @@
 #include "lib/protocol/net/guest_card.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -30,7 +30,7 @@ enum status guest_card_build(const struct guest_card *card, struct bytes *ret_by
     for (unsigned i = 0; i < card->dns_count; i++) {
         dns[i] = protobuf_data(ip_address_view(&card->dns[i]));
     }
-    message.network = message_string(card->network);
+    message.network = protobuf_string(card->network);
     message.mac = protobuf_data(VIEW_OF_ARRAY(card->mac));
     message.ip4 = address_message(&card->ip4, &ip4);
     message.ip6 = address_message(&card->ip6, &ip6);

@@ -1,8 +1,8 @@
 #include "lib/protocol/order/launch_order.h"
 
 #include "lib/base/cpu_description.h"
+#include "lib/base/message.h"
 #include "lib/protocol/disk/second_disk_message.h"
-#include "lib/protocol/wire/message.h"
 #include "lib/protocol/wire/sealing.h"
 
 #include "proto/vm.pb-c.h"
@@ -120,7 +120,7 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.request = protobuf_data(order->request);
     guest->message.cards = guest->card_data;
     guest->message.n_cards = order->card_count;
-    guest->message.allow = message_string(order->allow);
+    guest->message.allow = protobuf_string(order->allow);
     guest->message.allow_number = order->allow_number;
     guest->message.guest_version = guest_version_to_field(order->version);
     guest->message.epoch = order->epoch;
@@ -157,7 +157,7 @@ enum status launch_order_make(const struct order_content *content, const struct 
     message.header = protobuf_data(bytes_view(&header));
     message.sealed = protobuf_data(bytes_view(&sealed));
     message.image_manifest = protobuf_data(content->image_manifest);
-    message.image_location = message_string(content->image_location);
+    message.image_location = protobuf_string(content->image_location);
     message.cpu = protobuf_data(content->cpu);
     message.report_cpu = content->report_cpu;
     if (content->guest) {

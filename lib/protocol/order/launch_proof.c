@@ -1,7 +1,7 @@
 #include "lib/protocol/order/launch_proof.h"
 
+#include "lib/base/message.h"
 #include "lib/crypto/kdf.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
 

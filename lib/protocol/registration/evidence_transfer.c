@@ -1,6 +1,6 @@
 #include "lib/protocol/registration/evidence_transfer.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,6 +2,7 @@
 #include "lib/protocol/registration/registration.h"
 
 #include "lib/attest/evidence_message.h"
+#include "lib/base/message.h"
 #include "lib/crypto/sign.h"
 #include "lib/crypto/x509.h"
 #include "lib/perimeter/manifest.h"
@@ -86,9 +87,7 @@ void attester_free(struct attester *attester)
     if (attester->bundle) {
         bundle_free(attester->bundle);
     }
-    if (attester->challenge) {
-        tccp__register_challenge__free_unpacked(attester->challenge, NULL);
-    }
+    tccp__register_challenge__free_unpacked(attester->challenge, NULL);
     free(attester);
 }
 
@@ -322,8 +321,7 @@ enum status attester_accepted(struct attester *attester, struct view message,
                               struct admission *ret_admission, struct refusal *ret_refusal)
 {
     OWN(admission) struct admission admission = {0};
-    Tccp__RegisterAccepted *accepted;
-    enum status status;
+    OWN(message) Tccp__RegisterAccepted *accepted = NULL;
 
     TRY(step_begin(attester, ATTESTER_SENT_EVIDENCE, ret_refusal));
     accepted = (Tccp__RegisterAccepted *)protobuf_unpack(&tccp__register_accepted__descriptor,
@@ -331,25 +329,14 @@ enum status attester_accepted(struct attester *attester, struct view message,
     if (!accepted) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "RegisterAccepted");
     }
-    status = check_certificate(attester, accepted, ret_refusal);
-    if (status == STATUS_OK) {
-        admission.registration_id = accepted->registration_id;
-        admission.lease_ms = accepted->lease_ms;
-        admission.raft_id = accepted->raft_id;
-        status = bytes_copy(protobuf_view(accepted->certificate), &admission.certificate);
-    }
-    if (status == STATUS_OK) {
-        status = bytes_copy(protobuf_view(accepted->ca_certificate), &admission.ca_certificate);
-    }
-    if (status == STATUS_OK) {
-        status = bytes_copy(protobuf_view(accepted->sealed_seed), &admission.sealed_seed);
-    }
-    if (status == STATUS_OK) {
-        status =
-            bytes_copy(protobuf_view(accepted->sealed_volume_keys), &admission.sealed_volume_keys);
-    }
-    tccp__register_accepted__free_unpacked(accepted, NULL);
-    TRY(status);
+    TRY(check_certificate(attester, accepted, ret_refusal));
+    admission.registration_id = accepted->registration_id;
+    admission.lease_ms = accepted->lease_ms;
+    admission.raft_id = accepted->raft_id;
+    TRY(bytes_copy(protobuf_view(accepted->certificate), &admission.certificate));
+    TRY(bytes_copy(protobuf_view(accepted->ca_certificate), &admission.ca_certificate));
+    TRY(bytes_copy(protobuf_view(accepted->sealed_seed), &admission.sealed_seed));
+    TRY(bytes_copy(protobuf_view(accepted->sealed_volume_keys), &admission.sealed_volume_keys));
     *ret_admission = TAKE(admission);
     attester->state = ATTESTER_DONE;
     return STATUS_OK;

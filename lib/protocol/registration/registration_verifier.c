@@ -77,9 +77,7 @@ void verifier_free(struct verifier *verifier)
     }
     secret_wipe(&verifier->config, sizeof verifier->config);
     bytes_free(&verifier->hello_bytes);
-    if (verifier->hello) {
-        tccp__register_hello__free_unpacked(verifier->hello, NULL);
-    }
+    tccp__register_hello__free_unpacked(verifier->hello, NULL);
     verifier_drop_evidence(verifier);
     public_key_free(verifier->tk_sign);
     free(verifier);
@@ -322,9 +320,7 @@ enum status verifier_shown(const struct verifier *verifier, struct evidence_view
 
 void verifier_drop_evidence(struct verifier *verifier)
 {
-    if (verifier->evidence) {
-        tccp__register_evidence__free_unpacked(TAKE(verifier->evidence), NULL);
-    }
+    tccp__register_evidence__free_unpacked(TAKE(verifier->evidence), NULL);
 }
 
 enum status verifier_announced(struct verifier *verifier,

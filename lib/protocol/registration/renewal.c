@@ -1,6 +1,7 @@
 #include "lib/protocol/registration/renewal.h"
 
 #include "lib/attest/evidence_message.h"
+#include "lib/base/message.h"
 #include "lib/protocol/registration/evidence_transfer.h"
 
 #include "proto/node.pb-c.h"
@@ -45,24 +46,21 @@ enum status renewal_read_challenge(struct view challenge, uint64_t registration_
                                    uint8_t ret_nonce[NONCE_SIZE],
                                    struct evidence_demand *ret_demand, struct refusal *ret_refusal)
 {
+    OWN(message)
     Tccp__RenewChallenge *message = (Tccp__RenewChallenge *)protobuf_unpack(
         &tccp__renew_challenge__descriptor, challenge, RENEWAL_MESSAGE_SIZE_MAX);
-    enum status status = STATUS_OK;
 
     if (!message || message->nonce.len != NONCE_SIZE ||
         evidence_demand_of_message(message->demand, ret_demand) != STATUS_OK) {
-        status = refuse(ret_refusal, REFUSAL_MALFORMED, "RenewChallenge");
-    } else if (message->registration_id != registration_id) {
-        status = refuse(ret_refusal, REFUSAL_REGISTRATION, "asked for %llu, we are %llu",
-                        (unsigned long long)message->registration_id,
-                        (unsigned long long)registration_id);
-    } else {
-        memcpy(ret_nonce, message->nonce.data, NONCE_SIZE);
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "RenewChallenge");
     }
-    if (message) {
-        tccp__renew_challenge__free_unpacked(message, NULL);
+    if (message->registration_id != registration_id) {
+        return refuse(ret_refusal, REFUSAL_REGISTRATION, "asked for %llu, we are %llu",
+                      (unsigned long long)message->registration_id,
+                      (unsigned long long)registration_id);
     }
-    return status;
+    memcpy(ret_nonce, message->nonce.data, NONCE_SIZE);
+    return STATUS_OK;
 }
 
 struct digest renewal_quote_input(const struct renewal_binding *binding)
@@ -112,38 +110,34 @@ enum status renewal_appraise(const struct renewal_binding *binding, struct view 
                              const struct renewal_appraiser *appraiser,
                              struct appraisal *ret_appraisal, struct refusal *ret_refusal)
 {
-    Tccp__RenewEvidence *message = (Tccp__RenewEvidence *)protobuf_unpack_within(
-        &tccp__renew_evidence__descriptor, evidence, EVIDENCE_MESSAGE_SIZE_MAX,
-        evidence.size + EVIDENCE_OVERHEAD_MAX);
+    OWN(message)
+    Tccp__RenewEvidence *message =
+        (Tccp__RenewEvidence *)protobuf_unpack_within(&tccp__renew_evidence__descriptor, evidence,
+                                                      EVIDENCE_MESSAGE_SIZE_MAX,
+                                                      evidence.size + EVIDENCE_OVERHEAD_MAX);
     struct digest qualifying = renewal_quote_input(binding);
     struct evidence_view view;
-    enum status status;
 
     if (!message || !message->evidence) {
-        status = refuse(ret_refusal, REFUSAL_MALFORMED, "RenewEvidence");
-    } else {
-        if (appraiser->ret_space) {
-            *appraiser->ret_space = space_of_message(message);
-        }
-        view = evidence_view_of_message(message->evidence);
-        status = appraisal_run(&view,
-                               &(struct appraisal_inputs){
-                                   .policy = appraiser->policy,
-                                   .references = appraiser->references,
-                                   .qualifying = digest_view(&qualifying),
-                                   .ak_trust = AK_TRUST_BY_NAME,
-                                   .expected_ak = appraiser->ak_name,
-                                   .ak = appraiser->ak,
-                                   .previous = appraiser->previous,
-                                   .is_whole = appraiser->is_whole,
-                                   .keeps_verdict = appraiser->keeps_verdict,
-                                   .more_pcrs = appraiser->more_pcrs,
-                                   .now_s = appraiser->now_s,
-                               },
-                               ret_appraisal, ret_refusal);
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "RenewEvidence");
     }
-    if (message) {
-        tccp__renew_evidence__free_unpacked(message, NULL);
+    if (appraiser->ret_space) {
+        *appraiser->ret_space = space_of_message(message);
     }
-    return status;
+    view = evidence_view_of_message(message->evidence);
+    return appraisal_run(&view,
+                         &(struct appraisal_inputs){
+                             .policy = appraiser->policy,
+                             .references = appraiser->references,
+                             .qualifying = digest_view(&qualifying),
+                             .ak_trust = AK_TRUST_BY_NAME,
+                             .expected_ak = appraiser->ak_name,
+                             .ak = appraiser->ak,
+                             .previous = appraiser->previous,
+                             .is_whole = appraiser->is_whole,
+                             .keeps_verdict = appraiser->keeps_verdict,
+                             .more_pcrs = appraiser->more_pcrs,
+                             .now_s = appraiser->now_s,
+                         },
+                         ret_appraisal, ret_refusal);
 }

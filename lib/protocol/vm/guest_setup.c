@@ -1,11 +1,11 @@
 #include "lib/protocol/vm/guest_setup.h"
 
+#include "lib/base/message.h"
 #include "lib/protocol/image/image_manifest.h"
 #include "lib/protocol/types/disk_state.h"
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/guest_setup_message.h"
 #include "lib/protocol/vm/vm_keys.h"
-#include "lib/protocol/wire/message.h"
 #include "lib/protocol/wire/sealing.h"
 
 #include <stdlib.h>
@@ -102,7 +102,7 @@ Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,
         room->owner_pointers[i] = &room->owners[i];
     }
     for (unsigned i = 0; i < setup->network_count; i++) {
-        room->networks[i] = message_string(setup->networks[i]);
+        room->networks[i] = protobuf_string(setup->networks[i]);
     }
     message->owners = room->owner_pointers;
     message->n_owners = setup->owner_count;
@@ -110,7 +110,7 @@ Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,
     message->boot_data = protobuf_data(bytes_view(&setup->boot_data));
     message->networks = room->networks;
     message->n_networks = setup->network_count;
-    message->allow = message_string(setup->allow);
+    message->allow = protobuf_string(setup->allow);
     message->disk_size = setup->disk_size;
     message->disk_lasts = setup->disk_lasts;
     message->machine_options = setup->machine.options;

@@ -1,6 +1,6 @@
 #include "lib/protocol/vm/launch_policy.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -97,9 +97,9 @@ enum status launch_policy_build(const struct launch_policy *policy, struct bytes
             return STATUS_MALFORMED;
         }
         tccp__attribute_requirement__init(&rules[i]);
-        rules[i].key = message_string(rule->key);
+        rules[i].key = protobuf_string(rule->key);
         for (unsigned value = 0; value < rule->value_count; value++) {
-            values[i][value] = message_string(rule->values[value]);
+            values[i][value] = protobuf_string(rule->values[value]);
         }
         rules[i].values = values[i];
         rules[i].n_values = rule->value_count;

@@ -1,8 +1,8 @@
 #include "lib/protocol/vm/launch_request.h"
 
+#include "lib/base/message.h"
 #include "lib/base/time_text.h"
 #include "lib/protocol/vm/guest_setup_message.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -20,11 +20,11 @@ enum status launch_request_make(const struct launch_request_content *content,
     OWN(launch_request) struct launch_request again = {.name = ""};
 
     tccp__launch_request__init(&message);
-    message.name = message_string(content->name);
+    message.name = protobuf_string(content->name);
     message.image_manifest = protobuf_data(content->image_manifest);
     message.image_signature = protobuf_data(content->image_signature);
     message.ticket = protobuf_data(content->ticket);
-    message.image_location = message_string(content->image_location);
+    message.image_location = protobuf_string(content->image_location);
     message.guest = content->guest ? guest_setup_to_message(content->guest, &guest) : NULL;
     TRY(protobuf_pack(&message.base, REQUEST_SIZE_MAX, &document));
     TRY(signed_message_make(SIGNED_LAUNCH_REQUEST, scope, bytes_view(&document), cust_sign,

@@ -1,7 +1,7 @@
 #include "lib/protocol/vm/policy_change.h"
 
+#include "lib/base/message.h"
 #include "lib/base/time_text.h"
-#include "lib/protocol/wire/message.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -149,11 +149,11 @@ enum status policy_change_make(const struct policy_step *step, const struct sign
     }
     TRY(launch_policy_build(&step->to->policy, &policy));
     for (; message.n_networks < step->to->network_count; message.n_networks++) {
-        networks[message.n_networks] = message_string(step->to->networks[message.n_networks]);
+        networks[message.n_networks] = protobuf_string(step->to->networks[message.n_networks]);
     }
     message.vm = protobuf_data(digest_view(&step->vm));
     message.number = step->number;
-    message.name = message_string(step->to->name);
+    message.name = protobuf_string(step->to->name);
     message.policy = protobuf_data(bytes_view(&policy));
     message.networks = networks;
     message.launch_policy = protobuf_data(digest_view(&launch_policy));

@@ -1,6 +1,6 @@
 #include "lib/protocol/vm/ticket.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 #include "lib/protocol/wire/sealing.h"
 
 #include "proto/vm.pb-c.h"

@@ -1,6 +1,6 @@
 #include "lib/protocol/wire/node_message.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include <stdint.h>
 

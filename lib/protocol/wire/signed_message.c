@@ -1,6 +1,6 @@
 #include "lib/protocol/wire/signed_message.h"
 
-#include "lib/protocol/wire/message.h"
+#include "lib/base/message.h"
 
 #include "proto/vm.pb-c.h"
 

@@ -1,5 +1,6 @@
 #include "tcd/core/cluster/documents.h"
 
+#include "lib/base/message.h"
 #include "lib/base/table.h"
 #include "tcd/core/codec/fields.h"
 
@@ -242,24 +243,21 @@ static enum status manifest_fill(const Tccp__PerimeterManifest *manifest,
 /* The bytes of the document inside a SignedDocument. */
 static enum status document_of(struct view signed_document, struct bytes *ret_document)
 {
+    OWN(message)
     Tccp__SignedDocument *message = (Tccp__SignedDocument *)protobuf_unpack(
         &tccp__signed_document__descriptor, signed_document, CORE_DOCUMENT_SIZE_MAX);
-    enum status status;
 
     if (!message) {
         return STATUS_MALFORMED;
     }
-    status = bytes_copy(protobuf_view(message->document), ret_document);
-    tccp__signed_document__free_unpacked(message, NULL);
-    return status;
+    return bytes_copy(protobuf_view(message->document), ret_document);
 }
 
 enum status manifest_facts_parse(struct view signed_document, struct manifest_facts **ret_facts)
 {
     OWN(manifest_facts) struct manifest_facts *facts = calloc(1, sizeof *facts);
     OWN(bytes) struct bytes document = {0};
-    Tccp__PerimeterManifest *message;
-    enum status status;
+    OWN(message) Tccp__PerimeterManifest *message = NULL;
 
     if (!facts) {
         return STATUS_NO_MEMORY;
@@ -270,9 +268,7 @@ enum status manifest_facts_parse(struct view signed_document, struct manifest_fa
     if (!message) {
         return STATUS_MALFORMED;
     }
-    status = manifest_fill(message, facts);
-    tccp__perimeter_manifest__free_unpacked(message, NULL);
-    TRY(status);
+    TRY(manifest_fill(message, facts));
     *ret_facts = TAKE(facts);
     return STATUS_OK;
 }
@@ -297,7 +293,7 @@ enum status endorsement_facts_parse(struct view signed_document,
     OWN(bytes) struct bytes document = {0};
     OWN(writer) struct writer keys = writer_new(4096);
     OWN(bytes) struct bytes key_bytes = {0};
-    Tccp__ClusterEndorsement *message;
+    OWN(message) Tccp__ClusterEndorsement *message = NULL;
     bool good;
 
     TRY(document_of(signed_document, &document));
@@ -310,14 +306,11 @@ enum status endorsement_facts_parse(struct view signed_document,
            message->tc_kem.len == CORE_KEM_KEY_SIZE;
     ret_facts->epoch = message->epoch;
     ret_facts->not_after_s = message->not_after_s;
-    if (good) {
-        writer_sized32(&keys, protobuf_view(message->tc_sign));
-        writer_sized32(&keys, protobuf_view(message->tc_kem));
-    }
-    tccp__cluster_endorsement__free_unpacked(message, NULL);
     if (!good) {
         return STATUS_MALFORMED;
     }
+    writer_sized32(&keys, protobuf_view(message->tc_sign));
+    writer_sized32(&keys, protobuf_view(message->tc_kem));
     TRY(writer_take(&keys, &key_bytes));
     ret_facts->tc_keys = sha256(bytes_view(&key_bytes));
     return STATUS_OK;
@@ -326,7 +319,7 @@ enum status endorsement_facts_parse(struct view signed_document,
 enum status succession_facts_parse(struct view signed_document, struct succession_facts *ret_facts)
 {
     OWN(bytes) struct bytes document = {0};
-    Tccp__RootSuccession *message;
+    OWN(message) Tccp__RootSuccession *message = NULL;
     bool good;
 
     TRY(document_of(signed_document, &document));
@@ -336,19 +329,17 @@ enum status succession_facts_parse(struct view signed_document, struct successio
     }
     good = field_digest(message->perimeter_id, &ret_facts->perimeter_id) && message->number > 0;
     ret_facts->number = message->number;
-    tccp__root_succession__free_unpacked(message, NULL);
     return good ? STATUS_OK : STATUS_MALFORMED;
 }
 
 enum status closed_members_perimeter(struct view signed_document, struct digest *ret_id)
 {
     OWN(bytes) struct bytes document = {0};
-    Tccp__ClosedMembers *message;
+    OWN(message) Tccp__ClosedMembers *message = NULL;
     bool good;
 
     TRY(document_of(signed_document, &document));
     message = tccp__closed_members__unpack(NULL, document.size, document.data);
     good = message && field_digest(message->perimeter_id, ret_id);
-    tccp__closed_members__free_unpacked(message, NULL);
     return good ? STATUS_OK : STATUS_MALFORMED;
 }

@@ -1,6 +1,6 @@
 #include "tcd/core/codec/snapshot.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/codec/records_pack.h"
 #include "tcd/core/index.h"
@@ -275,7 +275,7 @@ static enum status restore_record(struct registry *registry, struct source *sour
 static enum status restore_next(struct registry *registry, struct source *source)
 {
     struct view view = reader_sized32(&source->reader, SNAPSHOT_RECORD_SIZE_MAX);
-    Tccp__Log__SnapshotRecord *record;
+    OWN(message) Tccp__Log__SnapshotRecord *record = NULL;
     enum status status;
 
     if (source->reader.bad || ++source->count > SNAPSHOT_RECORD_COUNT_MAX) {
@@ -289,7 +289,6 @@ static enum status restore_next(struct registry *registry, struct source *source
     if (record->kind_case != TCCP__LOG__SNAPSHOT_RECORD__KIND_REFERENCE_DATA) {
         hash_record(&source->hash, view);
     }
-    tccp__log__snapshot_record__free_unpacked(record, NULL);
     return status;
 }
 

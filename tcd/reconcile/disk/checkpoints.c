@@ -1,7 +1,7 @@
 #include "tcd/reconcile/disk/checkpoints.h"
 
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/reconcile/base/record_map.h"
@@ -60,6 +60,7 @@ static void handle_checkpoint(struct checkpoints *checkpoints, const struct node
 void checkpoints_receive(struct checkpoints *checkpoints, const struct node *node,
                          struct view message)
 {
+    OWN(message)
     Tccp__DiskNotes *notes = (Tccp__DiskNotes *)protobuf_unpack(&tccp__disk_notes__descriptor,
                                                                 message, DISK_NOTES_SIZE_MAX);
 
@@ -69,9 +70,6 @@ void checkpoints_receive(struct checkpoints *checkpoints, const struct node *nod
         }
     } else {
         log_event(LOG_NOTICE, "disk-notes-ignored", "node=%s", node->name.text);
-    }
-    if (notes) {
-        tccp__disk_notes__free_unpacked(notes, NULL);
     }
 }
 

@@ -1,6 +1,6 @@
 #include "tcd/reconcile/image/image_search.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/crypto/entropy.h"
 
 #include <stdlib.h>
@@ -95,6 +95,7 @@ void image_search_begin(struct image_searches *images, const char *path, image_s
 void image_search_receive(struct image_searches *images, UNUSED const struct node *node,
                           struct view message)
 {
+    OWN(message)
     Tccp__FileFound *answer =
         (Tccp__FileFound *)protobuf_unpack(&tccp__file_found__descriptor, message, ANSWER_SIZE_MAX);
     struct image_search **link = &images->first;
@@ -110,7 +111,6 @@ void image_search_receive(struct image_searches *images, UNUSED const struct nod
     } else if (*link && ++(*link)->answer_count == (*link)->asked_count) {
         search_continue(images, link);
     }
-    tccp__file_found__free_unpacked(answer, NULL);
 }
 
 void image_search_tick(struct image_searches *images)

@@ -1,7 +1,7 @@
 #include "tcd/reconcile/migration/migrations.h"
 
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/migration/migration_report.h"
 #include "lib/protocol/migration/migration_ticket.h"
@@ -452,6 +452,7 @@ static enum status ready_forward(const struct migrations *migrations, const stru
 void migrations_receive_ready(struct migrations *migrations, const struct node *node,
                               struct view message)
 {
+    OWN(message)
     Tccp__MigrationReady *ready = (Tccp__MigrationReady *)protobuf_unpack(
         &tccp__migration_ready__descriptor, message, READY_SIZE_MAX);
     const struct vm *vm =
@@ -474,8 +475,5 @@ void migrations_receive_ready(struct migrations *migrations, const struct node *
             /* It comes again with the next ticket. */
             log_vm_failure("ready-not-sent", &vm->id, STATUS_NOT_FOUND, NULL);
         }
-    }
-    if (ready) {
-        tccp__migration_ready__free_unpacked(ready, NULL);
     }
 }

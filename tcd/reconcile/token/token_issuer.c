@@ -1,8 +1,8 @@
 #include "tcd/reconcile/token/token_issuer.h"
 
+#include "lib/base/message.h"
 #include "lib/base/table.h"
 #include "lib/crypto/entropy.h"
-#include "lib/protocol/wire/message.h"
 #include "lib/transport/timer.h"
 #include "tcd/reconcile/token/token_rules.h"
 

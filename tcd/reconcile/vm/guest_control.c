@@ -1,7 +1,7 @@
 #include "tcd/reconcile/vm/guest_control.h"
 
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/disk/disk_commands.h"
@@ -308,6 +308,7 @@ static const struct vm *subject_of(const struct guest_control *guests, const str
 void guest_control_receive(struct guest_control *guests, const struct node *node,
                            struct view message)
 {
+    OWN(message)
     Tccp__GuestStatus *status = (Tccp__GuestStatus *)protobuf_unpack(
         &tccp__guest_status__descriptor, message, GUEST_STATUS_SIZE_MAX);
     const struct vm *vm = subject_of(guests, node, status);
@@ -324,8 +325,5 @@ void guest_control_receive(struct guest_control *guests, const struct node *node
         context_propose(guests->context, vm, node,
                         &(struct command){.kind = COMMAND_VM_REBOOTED,
                                           .vm = {.reboot_number = status->reboot_number}});
-    }
-    if (status) {
-        tccp__guest_status__free_unpacked(status, NULL);
     }
 }

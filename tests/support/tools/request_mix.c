@@ -8,10 +8,10 @@
  */
 #include "lib/attest/evidence_message.h"
 #include "lib/attester/inspection.h"
+#include "lib/base/message.h"
 #include "lib/daemon/file.h"
 #include "lib/perimeter/endorsement_request.h"
 #include "lib/perimeter/recovery.h"
-#include "lib/protocol/wire/message.h"
 #include "lib/tpm/host_evidence.h"
 
 #include <string.h>

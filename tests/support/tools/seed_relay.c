@@ -10,8 +10,8 @@
 #include "cli/common/connect.h"
 #include "cli/common/documents.h"
 
+#include "lib/base/message.h"
 #include "lib/base/protobuf.h"
-#include "lib/protocol/wire/message.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -1,10 +1,10 @@
 /* From the registry's entries through the store to a client's verdict, with a coordinator that
  * lies. */
+#include "lib/base/message.h"
 #include "lib/base/text.h"
 #include "lib/crypto/x509.h"
 #include "lib/perimeter/recovery.h"
 #include "lib/protocol/audit/audit_verifier.h"
-#include "lib/protocol/wire/message.h"
 #include "tcd/audit/audit_search.h"
 #include "tcd/core/state.h"
 #include "tcd/state/machine.h"

@@ -1,7 +1,7 @@
 /* Freeing of protobuf messages at the end of their scope: `OWN(message) Tccp__RunGrant *grant =
- * NULL`. For use inside lib/protocol. */
-#ifndef TCCP_PROTOCOL_MESSAGE_H
-#define TCCP_PROTOCOL_MESSAGE_H
+ * NULL`. */
+#ifndef TCCP_BASE_MESSAGE_H
+#define TCCP_BASE_MESSAGE_H
 
 #include "lib/base/protobuf.h"
 #include "lib/base/sha256.h"
@@ -9,8 +9,9 @@
 /* pointer: to a pointer to any generated message; each begins with its base. */
 static inline void message_cleanup(void *pointer)
 {
-    ProtobufCMessage *message = *(ProtobufCMessage **)pointer;
+    ProtobufCMessage *message;
 
+    __builtin_memcpy(&message, pointer, sizeof(void *));
     if (message) {
         protobuf_c_message_free_unpacked(message, NULL);
     }
@@ -29,12 +30,6 @@ static inline bool message_copy(ProtobufCBinaryData field, void *ret_data, size_
 static inline bool message_digest(ProtobufCBinaryData field, struct digest *ret_digest)
 {
     return message_copy(field, ret_digest->bytes, sizeof ret_digest->bytes);
-}
-
-/* protobuf-c's strings are not const, but packing does not write to them. */
-static inline char *message_string(const char *text)
-{
-    return (char *)(uintptr_t)text;
 }
 
 #endif
