@@ -246,12 +246,8 @@ static void program_stop(void *argument)
     if (program->signals) {
         signals_close(TAKE(program->signals));
     }
-    if (program->watchdog) {
-        timer_free(TAKE(program->watchdog));
-    }
-    if (program->stop) {
-        timer_free(TAKE(program->stop));
-    }
+    timer_free(TAKE(program->watchdog));
+    timer_free(TAKE(program->stop));
 }
 
 static void program_end(struct program *program, enum exit_code exit_code)

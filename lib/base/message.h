@@ -32,4 +32,18 @@ static inline bool message_digest(ProtobufCBinaryData field, struct digest *ret_
     return message_copy(field, ret_digest->bytes, sizeof ret_digest->bytes);
 }
 
+/* A digest that is all zero is left out of a message. */
+static inline ProtobufCBinaryData message_optional_digest(const struct digest *digest)
+{
+    return protobuf_data(digest_is_zero(digest) ? (struct view){0} : digest_view(digest));
+}
+
+/* Refuses an explicit zero, so that each value has only one encoding. */
+static inline bool message_read_optional_digest(ProtobufCBinaryData field,
+                                                struct digest *ret_digest)
+{
+    *ret_digest = (struct digest){{0}};
+    return field.len == 0 || (message_digest(field, ret_digest) && !digest_is_zero(ret_digest));
+}
+
 #endif

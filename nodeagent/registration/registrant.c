@@ -503,9 +503,7 @@ enum status registrant_start(const struct registrant_config *config,
         status = connect_start(registrant);
     }
     if (status != STATUS_OK) {
-        if (registrant->lease_timer) {
-            timer_free(registrant->lease_timer);
-        }
+        timer_free(registrant->lease_timer);
         registrant->state = REGISTRANT_STOPPED;
         registrant_free(registrant);
         return status;

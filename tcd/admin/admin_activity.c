@@ -1,5 +1,5 @@
 /* The requests for monitoring: this member's metrics, and the recent events. */
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/daemon/daemon.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/reconcile/token/token_issuer.h"
@@ -43,9 +43,7 @@ static void fill_event(Tccp__Event *item, const struct cluster_event *event, boo
     item->text = protobuf_string(event->text);
     item->actor = protobuf_string(event->actor.text);
     item->warning = event->is_warning;
-    if (!digest_is_zero(&event->subject_id)) {
-        item->subject_id = protobuf_data(digest_view(&event->subject_id));
-    }
+    item->subject_id = message_optional_digest(&event->subject_id);
     if (event->refusal != REFUSAL_NONE) {
         item->refusal = protobuf_string(refusal_name(event->refusal));
     }

@@ -1,6 +1,6 @@
 #include "tcd/admin/admin_disks.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_snapshots.h"
@@ -336,9 +336,7 @@ static void data_disk_describe(const struct registry *registry, const struct dis
 
     item->customer = protobuf_data(digest_view(&disk->customer));
     item->customer_name = protobuf_string(customer ? customer->name.text : "");
-    if (!digest_is_zero(&disk->second_key)) {
-        item->second_key = protobuf_data(digest_view(&disk->second_key));
-    }
+    item->second_key = message_optional_digest(&disk->second_key);
     item->detail = protobuf_string(disk->detail);
     item->has_origin = disk->origin.size > 0;
     item->removed = disk_is_deleted(disk);

@@ -1,7 +1,7 @@
 #include "tcd/admin/admin_effect.h"
 
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/change_effect.h"
 #include "tcd/nodes/node_server.h"
@@ -40,9 +40,7 @@ static void answer_effect(struct admin_call *call, const struct change_effect *e
             item->name = protobuf_string(source->name.text);
             item->change = protobuf_string(source->change);
             item->detail = protobuf_string(source->detail);
-            if (!digest_is_zero(&source->id)) {
-                item->id = protobuf_data(digest_view(&source->id));
-            }
+            item->id = message_optional_digest(&source->id);
         }
         reply.items_omitted += effect->lists[subject].omitted;
     }

@@ -1,5 +1,5 @@
 /* Quotas, and what customers use of them. */
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/base/text.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
@@ -106,9 +106,7 @@ static void fill_quota(const struct registry *registry, struct quota_item *item,
 
     tccp__quota_status__init(&item->message);
     item->message.customer = protobuf_string(user ? user->name.text : "");
-    if (!digest_is_zero(key_id)) {
-        item->message.key_id = protobuf_data(digest_view(key_id));
-    }
+    item->message.key_id = message_optional_digest(key_id);
     item->message.bounds = item->pointers;
     item->message.n_bounds = BOUND_COUNT;
     for (enum quota_bound bound = 0; bound < BOUND_COUNT; bound++) {

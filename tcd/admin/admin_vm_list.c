@@ -1,5 +1,5 @@
 /* The list of VMs, as each caller may see it. */
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 #include "lib/transport/timer.h"
@@ -76,9 +76,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->boot_condition = protobuf_string(condition.boot ?: "");
     admin_disk_fill(survey, vm, item);
     admin_health_fill(vm, item);
-    if (!digest_is_zero(&guest->traits.second_key)) {
-        item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
-    }
+    item->second_key = message_optional_digest(&guest->traits.second_key);
     if (call->request->vms_list->whole && session->caller == CALLER_CUSTOMER) {
         item->request = protobuf_data(bytes_view(&vm->request));
         item->policy_change = protobuf_data(bytes_view(&vm->policy_change));

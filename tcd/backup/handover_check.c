@@ -18,9 +18,7 @@ static enum status state_open(const struct authority *authority, struct view for
 
     reader_require(&reader, former_seeds.size <= FORMER_SEEDS_SIZE_MAX);
     for (struct former_seed seed = {0}; former_seeds_next(&reader, &seed);) {
-        if (last) {
-            authority_free(TAKE(last));
-        }
+        authority_free(TAKE(last));
         TRY(former_seeds_open(former_seeds, authority, seed.epoch, &last));
     }
     if (reader.bad || !last || !authority_is_endorsed_by(last, backup->bundle)) {

@@ -23,13 +23,12 @@ struct authority {
 
 void authority_free(struct authority *authority)
 {
+    if (!authority) {
+        return;
+    }
     secret_free(&authority->seed);
-    if (authority->tc_sign) {
-        private_key_free(authority->tc_sign);
-    }
-    if (authority->tc_kem) {
-        private_key_free(authority->tc_kem);
-    }
+    private_key_free(authority->tc_sign);
+    private_key_free(authority->tc_kem);
     free(authority);
 }
 

@@ -46,9 +46,7 @@ static void founding_free(void *argument)
 {
     struct founding *founding = argument;
 
-    if (founding->authority) {
-        authority_free(founding->authority);
-    }
+    authority_free(founding->authority);
     free(founding);
 }
 DEFINE_OWN_POINTER(founding, founding_free)

@@ -30,9 +30,7 @@ static void joining_free(void *argument)
     struct joining *joining = argument;
 
     in_force_release(joining->in_force);
-    if (joining->authority) {
-        authority_free(joining->authority);
-    }
+    authority_free(joining->authority);
     free(joining);
 }
 

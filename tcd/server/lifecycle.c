@@ -841,9 +841,7 @@ static void finish(struct tcd *tcd)
         credentials_free(tcd->keyring.credentials);
         tcd->keyring.credentials = previous;
     }
-    if (tcd->keyring.authority) {
-        authority_free(tcd->keyring.authority);
-    }
+    authority_free(tcd->keyring.authority);
     in_force_release(tcd->founding);
     in_force_release(tcd->consensus.kept);
     split_bundle_free(&tcd->founding_parts);

@@ -212,9 +212,7 @@ static void installation_free(void *argument)
 {
     struct installation *installation = argument;
 
-    if (installation->authority) {
-        authority_free(installation->authority);
-    }
+    authority_free(installation->authority);
     bytes_free(&installation->state);
     free(installation);
 }

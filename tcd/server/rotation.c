@@ -18,9 +18,7 @@
 
 void rotation_free(struct rotation *rotation)
 {
-    if (rotation->next) {
-        authority_free(rotation->next);
-    }
+    authority_free(rotation->next);
     private_key_free(rotation->recipient);
 }
 
@@ -89,9 +87,7 @@ static void job_end(struct job *job, enum status status)
     }
     job->tcd->rotation.is_busy = false;
     in_force_release(job->documents);
-    if (job->seed) {
-        authority_free(job->seed);
-    }
+    authority_free(job->seed);
     bytes_free(&job->request);
     free(job);
 }

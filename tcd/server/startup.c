@@ -106,9 +106,7 @@ static enum status join_again(struct tcd *tcd, const char *why, struct refusal *
     }
     notify_status("cannot continue from its state: run `tccpctl cluster status` here");
     (void)snprintf(tcd->rejoin_reason, sizeof tcd->rejoin_reason, "%s", why);
-    if (tcd->keyring.authority) {
-        authority_free(TAKE(tcd->keyring.authority));
-    }
+    authority_free(TAKE(tcd->keyring.authority));
     tcd->phase = PHASE_JOINING_AGAIN;
     return joining_start(tcd, &tcd->consensus.kept->bundle->seen);
 }

@@ -15,16 +15,6 @@ _Static_assert((int)VERDICT_HEALTHY == TCCP__HEALTH_VERDICT__HEALTH_VERDICT_HEAL
 
 /* ---- a report ---- */
 
-static ProtobufCBinaryData optional_data(const struct digest *digest)
-{
-    return protobuf_data(digest_is_zero(digest) ? (struct view){0} : digest_view(digest));
-}
-
-static bool optional_digest(ProtobufCBinaryData field, struct digest *digest)
-{
-    return field.len == 0 || (message_digest(field, digest) && !digest_is_zero(digest));
-}
-
 enum status health_report_make(const struct health_report *report, const struct scope *scope,
                                const struct signer *tc_sign, struct bytes *ret_bytes)
 {
@@ -36,9 +26,9 @@ enum status health_report_make(const struct health_report *report, const struct 
     message.property = protobuf_string(report->property);
     message.verdict = (Tccp__HealthVerdict)report->verdict;
     message.findings = protobuf_string(report->findings.text);
-    message.details = optional_data(&report->details);
-    message.measurement = optional_data(&report->measurement);
-    message.nonce = optional_data(&report->nonce);
+    message.details = message_optional_digest(&report->details);
+    message.measurement = message_optional_digest(&report->measurement);
+    message.nonce = message_optional_digest(&report->nonce);
     message.sequence = report->sequence;
     message.time_s = report->time_s;
     message.period_s = report->period_s;
@@ -59,9 +49,9 @@ static bool report_parse(struct view document, struct health_report *report)
     if (!message || !message_digest(message->vm, &report->vm) ||
         !finding_name_is_valid(message->property) || !finding_names_are_valid(message->findings) ||
         (unsigned)message->verdict == VERDICT_NONE || (unsigned)message->verdict >= VERDICT_COUNT ||
-        !optional_digest(message->details, &report->details) ||
-        !optional_digest(message->measurement, &report->measurement) ||
-        !optional_digest(message->nonce, &report->nonce) ||
+        !message_read_optional_digest(message->details, &report->details) ||
+        !message_read_optional_digest(message->measurement, &report->measurement) ||
+        !message_read_optional_digest(message->nonce, &report->nonce) ||
         !message_copy(message->pseudonym, report->pseudonym, sizeof report->pseudonym)) {
         return false;
     }

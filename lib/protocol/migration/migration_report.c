@@ -126,9 +126,7 @@ enum status migration_decision_make(const struct migration_decision *decision,
     message.vm = protobuf_data(digest_view(&decision->vm));
     message.owner_registration = decision->owner_registration;
     message.generation = decision->generation;
-    if (!digest_is_zero(&decision->session)) {
-        message.session = protobuf_data(digest_view(&decision->session));
-    }
+    message.session = message_optional_digest(&decision->session);
     TRY(protobuf_pack(&message.base, MIGRATION_DECISION_SIZE_MAX, &document));
     return signed_message_make(SIGNED_MIGRATION_DECISION, scope, bytes_view(&document), tc_sign,
                                ret_bytes);

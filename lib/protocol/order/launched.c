@@ -8,26 +8,14 @@
 
 enum { LAUNCHED_SIZE_MAX = STARTUP_MEASUREMENT_SIZE_MAX + 256 };
 
-/* A digest that may be missing. */
-static ProtobufCBinaryData optional_digest(const struct digest *digest)
-{
-    return protobuf_data(digest_is_zero(digest) ? (struct view){0} : digest_view(digest));
-}
-
-static bool read_optional_digest(ProtobufCBinaryData field, struct digest *ret_digest)
-{
-    *ret_digest = (struct digest){{0}};
-    return field.len == 0 || (message_digest(field, ret_digest) && !digest_is_zero(ret_digest));
-}
-
 enum status startup_measurement_build(const struct startup_measurement *measurement,
                                       struct bytes *ret_bytes)
 {
     Tccp__StartupMeasurement message = TCCP__STARTUP_MEASUREMENT__INIT;
 
     message.disk = protobuf_data(digest_view(&measurement->disk));
-    message.kernel = optional_digest(&measurement->kernel);
-    message.initrd = optional_digest(&measurement->initrd);
+    message.kernel = message_optional_digest(&measurement->kernel);
+    message.initrd = message_optional_digest(&measurement->initrd);
     message.configuration = protobuf_data(digest_view(&measurement->configuration));
     return protobuf_pack(&message.base, STARTUP_MEASUREMENT_SIZE_MAX, ret_bytes);
 }
@@ -42,8 +30,8 @@ enum status startup_measurement_parse(struct view bytes,
     struct startup_measurement measurement;
 
     if (!message || !message_digest(message->disk, &measurement.disk) ||
-        !read_optional_digest(message->kernel, &measurement.kernel) ||
-        !read_optional_digest(message->initrd, &measurement.initrd) ||
+        !message_read_optional_digest(message->kernel, &measurement.kernel) ||
+        !message_read_optional_digest(message->initrd, &measurement.initrd) ||
         !message_digest(message->configuration, &measurement.configuration)) {
         return refuse(refusal, REFUSAL_MALFORMED, "startup measurement");
     }

@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_origin.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum {
@@ -112,4 +113,14 @@ void context_propose(struct reconcile_context *context, const struct vm *vm,
 {
     command->vm.vm = vm->id;
     context_propose_as_is(context, vm, node, command);
+}
+
+void node_text_copy(const char *source, char *destination, size_t size)
+{
+    (void)snprintf(destination, size, "%s", source);
+    for (char *at = destination; *at; at++) {
+        if ((uint8_t)*at < 0x20 || (uint8_t)*at > 0x7e) {
+            *at = '?';
+        }
+    }
 }

@@ -80,6 +80,8 @@ void context_propose(struct reconcile_context *context, const struct vm *vm,
 void context_propose_as_is(struct reconcile_context *context, const struct vm *vm,
                            const struct node *node, struct command *command);
 
+/* Makes a node's text safe for the state and for terminals: bounded, and printable ASCII only. */
+void node_text_copy(const char *source, char *destination, size_t size);
 /* refusal may be NULL. */
 void log_vm_failure(const char *event, const struct digest *vm, enum status status,
                     const struct refusal *refusal);

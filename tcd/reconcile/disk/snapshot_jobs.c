@@ -1,5 +1,6 @@
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/vm/suspension.h"
@@ -216,8 +217,6 @@ void snapshot_jobs_progressed(struct snapshot_jobs *snapshots, const struct disk
         record->progress.copied_size = report->copied_size;
         record->advanced_ms = snapshots->context->now_ms;
     }
-    record->progress.size = report->copy_size > record->progress.copied_size
-                                ? report->copy_size
-                                : record->progress.copied_size;
+    record->progress.size = max_u64(report->copy_size, record->progress.copied_size);
     record->reported_ms = snapshots->context->now_ms;
 }

@@ -1,5 +1,6 @@
 #include "tcd/reconcile/host/host_reports.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/cpu_description.h"
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/storage_role.h"
@@ -77,17 +78,6 @@ void host_reports_clear(struct host_reports *hosts, enum status status)
     }
     table_free(&hosts->reports);
     wake_waiters(hosts, status);
-}
-
-/* Cut where it is too long; what is no text has no business in the state. */
-static void text_copy(const char *source, char *destination, size_t size)
-{
-    (void)snprintf(destination, size, "%s", source);
-    for (char *at = destination; *at; at++) {
-        if ((uint8_t)*at < 0x20 || (uint8_t)*at > 0x7e) {
-            *at = '?';
-        }
-    }
 }
 
 static bool is_known(const struct node *node, const struct host_resources *host)
@@ -174,9 +164,7 @@ static void report_propose(struct host_reports *hosts, struct reported_host *rep
  * folder's. */
 static void handle_capabilities(const Tccp__HostReport *message, struct host_resources *host)
 {
-    const size_t most = message->n_networks < CORE_HOST_NETWORK_COUNT_MAX
-                            ? message->n_networks
-                            : CORE_HOST_NETWORK_COUNT_MAX;
+    const size_t most = min_u64(message->n_networks, CORE_HOST_NETWORK_COUNT_MAX);
 
     host->guest_version = message->guest_version;
     host->cpu_level =
@@ -189,15 +177,15 @@ static void handle_capabilities(const Tccp__HostReport *message, struct host_res
     host->health_version = message->health_version;
     host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
     if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
-        text_copy(message->storage, host->storage, sizeof host->storage);
+        node_text_copy(message->storage, host->storage, sizeof host->storage);
     }
     host->networks = calloc(most + 1, sizeof *host->networks);
     ASSERT(host->networks);
     for (size_t i = 0; i < most; i++) {
         if (typed_is_valid(TYPED_NAME, message->networks[i], NULL) &&
             !placement_has_network(host, message->networks[i])) {
-            text_copy(message->networks[i], host->networks[host->network_count++].text,
-                      sizeof host->networks->text);
+            node_text_copy(message->networks[i], host->networks[host->network_count++].text,
+                           sizeof host->networks->text);
         }
     }
 }
@@ -226,10 +214,10 @@ void host_reports_receive(struct host_reports *hosts, const struct node *node,
     free(report->host.networks);
     report->host = (struct host_resources){.memory_size = message->memory_size,
                                            .cpu_count = message->cpu_count};
-    text_copy(message->accelerator, report->host.accelerator, sizeof report->host.accelerator);
-    text_copy(message->cpu_model, report->host.cpu_model, sizeof report->host.cpu_model);
-    text_copy(message->version, report->host.version, sizeof report->host.version);
-    text_copy(message->commit, report->host.commit, sizeof report->host.commit);
+    node_text_copy(message->accelerator, report->host.accelerator, sizeof report->host.accelerator);
+    node_text_copy(message->cpu_model, report->host.cpu_model, sizeof report->host.cpu_model);
+    node_text_copy(message->version, report->host.version, sizeof report->host.version);
+    node_text_copy(message->commit, report->host.commit, sizeof report->host.commit);
     handle_cpu(message, report);
     handle_capabilities(message, &report->host);
     report->proposed_ms = 0;

@@ -159,8 +159,8 @@ void vm_search_tick(struct vm_search *search)
     search->longest_lease_s = perimeter->lease_s;
     while ((node = registry_node_next(registry, &cursor))) {
         /* A former node without VMs is remembered only for its disks. */
-        search->all_have_shown &= (!node->in_manifest && node->vm_count == 0) ||
-                                  table_find(&search->shown, &node->id) != NULL;
+        search->all_have_shown &=
+            (!node->in_manifest && node->vm_count == 0) || vm_search_has_inventory(search, node);
         if (node->registration.lease_s > search->longest_lease_s) {
             search->longest_lease_s = node->registration.lease_s;
         }

@@ -221,18 +221,6 @@ bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm)
 
 /* --- from the node --- */
 
-/* For people's terminals, and from outside. */
-static void problem_copy(const char *source, char problem[GUEST_PROBLEM_LENGTH_MAX + 1])
-{
-    size_t length = 0;
-
-    for (; source[length] && length < GUEST_PROBLEM_LENGTH_MAX; length++) {
-        problem[length] =
-            (char)(source[length] >= ' ' && source[length] <= '~' ? source[length] : '?');
-    }
-    problem[length] = '\0';
-}
-
 static void disks_update(const struct vm *vm, const Tccp__GuestStatus *message,
                          struct guest_record *record)
 {
@@ -240,7 +228,8 @@ static void disks_update(const struct vm *vm, const Tccp__GuestStatus *message,
     record->disks = calloc(1 + message->n_second_disks, sizeof *record->disks);
     ASSERT(record->disks);
     record->disks[0] = (struct disk_sighting){.id = vm->id, .size = message->disk_size};
-    problem_copy(message->disk_problem, record->disks[0].problem);
+    node_text_copy(message->disk_problem, record->disks[0].problem,
+                   sizeof record->disks[0].problem);
     record->disk_count = 1;
     for (size_t i = 0; i < message->n_second_disks; i++) {
         const Tccp__SecondDiskStatus *item = message->second_disks[i];
@@ -248,7 +237,7 @@ static void disks_update(const struct vm *vm, const Tccp__GuestStatus *message,
 
         if (digest_of_view(protobuf_view(item->id), &sighting->id) == STATUS_OK) {
             sighting->size = item->size;
-            problem_copy(item->problem, sighting->problem);
+            node_text_copy(item->problem, sighting->problem, sizeof sighting->problem);
             record->disk_count++;
         }
     }
@@ -274,7 +263,7 @@ static void record_update(const struct vm *vm, const Tccp__GuestStatus *message,
     record->generation = message->generation;
     record->allow_number = message->allow_number;
     record->boot = boot_condition_name(message->boot_condition);
-    problem_copy(message->problem, record->problem);
+    node_text_copy(message->problem, record->problem, sizeof record->problem);
     disks_update(vm, message, record);
     /* A node to which it has moved knows nothing of an earlier panic. */
     if (message->panicked_at_s != 0) {
