@@ -13,7 +13,6 @@
 
 #include "lib/appliance/init_link.h"
 #include "lib/attester/inspection.h"
-#include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
 #include "lib/daemon/service_filter.h"

@@ -2,7 +2,6 @@
 
 #include "lib/base/sha256.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
 #define MAGIC "TCCPREC1"

@@ -6,7 +6,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 enum { FIRMWARE_PCR_COUNT = 8, SHA1_SIZE = 20 };
 

@@ -1,7 +1,6 @@
 #include "lib/attest/reference_set.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
 
 #include "proto/policy.pb-c.h"
 

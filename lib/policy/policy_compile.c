@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { STEP_COUNT_MAX = EVENT_STEP_COUNT_MAX, SECURE_BOOT_LIST_COUNT = SECURE_BOOT_PIN_COUNT + 1 };
+enum { SECURE_BOOT_LIST_COUNT = SECURE_BOOT_PIN_COUNT + 1 };
 
 /* What the message points to while it is packed. */
 struct compilation {

@@ -3,7 +3,6 @@
 #include "lib/policy/policy.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 static void path_print(struct writer *writer, const struct bytes *path)

@@ -1,7 +1,6 @@
 #include "lib/profile/vmlinux.h"
 
 #include <elf.h>
-#include <string.h>
 
 /* What the file's header says of a table. */
 struct elf_table {

@@ -19,7 +19,6 @@ WARN_UNUSED enum status port_client_new(struct uv_loop_s *loop, int fd,
                                         struct port_client **ret_client);
 /* After all its handles. The memory is freed by the loop's next turn. */
 void port_client_free(struct port_client *client);
-DEFINE_OWN_POINTER(port_client, port_client_free)
 
 /* All of it is copied. */
 struct port_plan {
@@ -51,6 +50,5 @@ void port_cards_allow(struct port_cards *cards, const struct firewall *firewall,
                       uint64_t allow_number);
 /* Leaves the cards as they are: a card ends when the last descriptor of its tap is closed. */
 void port_cards_free(struct port_cards *cards);
-DEFINE_OWN_POINTER(port_cards, port_cards_free)
 
 #endif

@@ -8,8 +8,6 @@
 #include "tcd/members/levels.h"
 #include "tcd/replication/replica.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* A text from outside into a field of a command. False: the call was answered. */

@@ -24,7 +24,6 @@ static void documents_free(struct documents *documents)
     bytes_free(&documents->manifest);
     bytes_free(&documents->endorsement);
 }
-DEFINE_OWN_VALUE(documents, documents_free)
 
 static enum status documents_of(const Tccp__PerimeterApply *request,
                                 struct documents *ret_documents)

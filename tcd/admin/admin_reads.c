@@ -12,7 +12,6 @@
 #include "tcd/core/index.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/members/ek_ends.h"
-#include "tcd/members/levels.h"
 #include "tcd/nodes/refusals.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/vm/guest_control.h"
@@ -20,7 +19,6 @@
 
 #include <config.h>
 
-#include <stdlib.h>
 #include <string.h>
 
 static ProtobufCBinaryData digest_data(const struct digest *digest)

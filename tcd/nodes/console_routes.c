@@ -1,7 +1,6 @@
 #include "tcd/nodes/console_routes.h"
 
 #include "lib/crypto/entropy.h"
-#include "lib/protocol/types/guest_platform.h"
 
 /* Bytes on a node's connection, behind which a challenge or an order would wait. */
 enum { NODE_QUEUED_SIZE_MAX = 256 * 1024 };

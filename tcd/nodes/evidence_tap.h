@@ -27,7 +27,6 @@ struct evidence_tap;
 WARN_UNUSED enum status evidence_tap_new(struct evidence_tap **ret_tap);
 /* NULL is fine. */
 void evidence_tap_free(struct evidence_tap *tap);
-DEFINE_OWN_POINTER(evidence_tap, evidence_tap_free)
 
 /*
  * Somebody wants to see what `node` shows next, or goes on wanting it: *ret_token names the tap

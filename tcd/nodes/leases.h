@@ -19,7 +19,6 @@ struct leases;
 
 WARN_UNUSED enum status leases_new(struct leases **ret_leases);
 void leases_free(struct leases *leases);
-DEFINE_OWN_POINTER(leases, leases_free)
 
 /* This member leads from now on (or the state was replaced): every live lease begins at now_ms. */
 void leases_restart(struct leases *leases, const struct registry *registry, uint64_t now_ms);

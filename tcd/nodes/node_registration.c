@@ -3,7 +3,6 @@
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/registration/volume_keys.h"
 #include "lib/protocol/wire/node_message.h"
-#include "lib/protocol/wire/sealing.h"
 #include "lib/transport/timer.h"
 #include "tcd/keys/former_seeds.h"
 #include "tcd/members/ek_ends.h"
@@ -14,7 +13,6 @@
 #include "lib/base/log.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Our own trouble, not the peer's: nothing was decided, it may come again. */

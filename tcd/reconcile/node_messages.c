@@ -6,7 +6,6 @@
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/index.h"
-#include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/disk/checkpoints.h"
 #include "tcd/reconcile/disk/disk_cleanup.h"

@@ -16,7 +16,6 @@
 #include "tcd/admin/change_check.h"
 #include "tcd/admin/rotation_check.h"
 #include "tcd/backup/handover_check.h"
-#include "tcd/core/cluster/rotation.h"
 #include "tcd/keys/former_seeds.h"
 #include "tcd/replication/replica_import.h"
 #include "tcd/server/api_server.h"

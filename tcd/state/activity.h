@@ -20,7 +20,6 @@ enum { ACTIVITY_EVENT_COUNT = 4096, EVENT_PAGE_COUNT_MAX = 256 };
 struct activity;
 WARN_UNUSED enum status activity_new(struct activity **ret_activity);
 void activity_free(struct activity *activity);
-DEFINE_OWN_POINTER(activity, activity_free)
 
 /* After each command. `now_ms` is the time of any monotonic clock. */
 void activity_applied(struct activity *activity, const struct registry *registry,

@@ -8,8 +8,6 @@
 
 #include <stdlib.h>
 
-enum { EXTENSION_SIZE_MAX = 48 * 1024 };
-
 enum status in_force_of_bundle(struct view bytes, const struct digest *perimeter_id, uint64_t now_s,
                                struct in_force **ret_in_force, struct refusal *ret_refusal)
 {

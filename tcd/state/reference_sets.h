@@ -26,7 +26,6 @@ struct open_reference {
 };
 struct open_reference *open_reference_hold(struct open_reference *reference);
 void open_reference_release(struct open_reference *reference); /* NULL is ignored */
-DEFINE_OWN_POINTER(open_reference, open_reference_release)
 
 struct reference_sets_config {
     struct worker *worker;
@@ -43,7 +42,6 @@ WARN_UNUSED enum status reference_sets_new(const struct reference_sets_config *c
                                            struct reference_sets **ret_sets);
 /* Once the worker has ended: its jobs point here. */
 void reference_sets_free(struct reference_sets *sets);
-DEFINE_OWN_POINTER(reference_sets, reference_sets_free)
 
 /* Opens what the manifest names, where the state has it; lets go what it does not name any more.
  * To be called when another manifest is in force, when a set is complete, when the state was

@@ -6,7 +6,6 @@
 #include "proto/vm.pb-c.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 enum { LAUNCH_REPORT_SIZE_MAX = 1024 };
 

@@ -1,7 +1,6 @@
 #include "lib/protocol/vm/guest_machine.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define ENTROPY                                                                                    \
     "-device", "virtio-rng-pci,rng=entropy,addr=0x4", "-object", "rng-builtin,id=entropy"

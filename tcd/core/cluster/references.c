@@ -26,7 +26,6 @@ void reference_free(struct reference_blob *reference)
     reference_bytes_release(reference->bytes);
     free(reference);
 }
-DEFINE_OWN_POINTER(reference_blob, reference_free)
 
 struct digest reference_prefix(const struct reference_blob *reference)
 {

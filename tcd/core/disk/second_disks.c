@@ -1,6 +1,5 @@
 #include "tcd/core/disk/second_disks.h"
 
-#include "lib/protocol/disk/disk_layout.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"

@@ -2,7 +2,6 @@
 
 #include "lib/base/cpu_description.h"
 #include "lib/base/text.h"
-#include "lib/protocol/disk/disk_layout.h"
 #include "tcd/core/cause.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"

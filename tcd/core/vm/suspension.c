@@ -4,7 +4,6 @@
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
-#include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"

@@ -2,8 +2,6 @@
 
 #include "tcd/reconcile/base/record_map.h"
 
-#include <stdlib.h>
-
 struct throttle_record {
     struct digest vm;
     uint64_t last_ms[THROTTLE_COUNT];

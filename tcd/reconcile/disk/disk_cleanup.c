@@ -2,13 +2,9 @@
 
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/disk/disk_moves.h"
-#include "tcd/core/disk/disks.h"
-#include "tcd/core/disk/second_disks.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/disk/disk_commands.h"
-
-#include <stdlib.h>
 
 enum { ERASE_AGAIN_MS = 5000, PROPOSE_AGAIN_MS = 1000 };
 

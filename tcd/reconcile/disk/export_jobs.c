@@ -8,7 +8,6 @@
 #include "tcd/reconcile/disk/disk_commands.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum {
     EXPORT_AGAIN_MS = 1000,

@@ -6,8 +6,6 @@
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_labels.h"
 
-#include <stdlib.h>
-
 enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature check */
 
 struct found_labels {

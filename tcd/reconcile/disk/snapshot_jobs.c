@@ -8,7 +8,6 @@
 #include "tcd/reconcile/disk/disk_commands.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum {
     /* A node does one thing at a time with a VM's files: where tidying fails, the snapshot has

@@ -9,7 +9,6 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/disk/vm_storage.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/base/record_map.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { READOPT_AGAIN_MS = 2000 };

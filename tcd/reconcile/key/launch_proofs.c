@@ -5,7 +5,6 @@
 #include "lib/perimeter/closed_members.h"
 #include "lib/protocol/order/launched.h"
 #include "lib/protocol/vm/launch_request.h"
-#include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/base/record_map.h"
 
 #include <stdlib.h>

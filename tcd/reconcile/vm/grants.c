@@ -10,8 +10,6 @@
 #include "tcd/reconcile/disk/disk_commands.h"
 #include "tcd/reconcile/migration/migrations.h"
 
-#include <stdlib.h>
-
 enum {
     ANSWER_TIMEOUT_MS = 30000, /* a node fetches the image before it answers */
     RESUME_PATIENCE_MS = 5000, /* until a granted VM that does not run is given its key again */
