@@ -51,12 +51,6 @@ struct digest merkle_root(const struct merkle_frontier *frontier)
     return root;
 }
 
-/* Largest power of two smaller than count; count > 1. */
-static size_t split_of(size_t count)
-{
-    return (size_t)1 << (63 - __builtin_clzll((unsigned long long)count - 1));
-}
-
 struct digest merkle_root_of(const struct digest *leaf_hashes, size_t count)
 {
     struct merkle_frontier frontier = {0};
@@ -114,39 +108,6 @@ void merkle_tree_prove(const struct merkle_tree *tree, size_t index, struct merk
     }
 }
 
-void merkle_consistency_proof(const struct digest *leaf_hashes, size_t count, size_t old_count,
-                              struct merkle_proof *ret_proof)
-{
-    struct digest down[MERKLE_DEPTH_MAX];
-    unsigned depth = 0;
-    bool whole = true; /* SUBPROOF's b: the old tree is a complete subtree that the verifier knows
-                          already. */
-
-    ASSERT(old_count > 0 && old_count <= count);
-    while (old_count != count) {
-        size_t split = split_of(count);
-
-        ASSERT(depth < MERKLE_DEPTH_MAX);
-        if (old_count <= split) {
-            down[depth++] = merkle_root_of(leaf_hashes + split, count - split);
-            count = split;
-        } else {
-            down[depth++] = merkle_root_of(leaf_hashes, split);
-            leaf_hashes += split;
-            old_count -= split;
-            count -= split;
-            whole = false;
-        }
-    }
-    ret_proof->count = 0;
-    if (!whole) {
-        ret_proof->nodes[ret_proof->count++] = merkle_root_of(leaf_hashes, count);
-    }
-    while (depth > 0) {
-        ret_proof->nodes[ret_proof->count++] = down[--depth];
-    }
-}
-
 bool merkle_inclusion_root(const struct digest *leaf_hash, uint64_t index, uint64_t size,
                            const struct merkle_proof *proof, struct digest *ret_root)
 {
@@ -183,49 +144,4 @@ bool merkle_inclusion_holds(const struct digest *leaf_hash, uint64_t index, uint
 
     return merkle_inclusion_root(leaf_hash, index, size, proof, &reached) &&
            digest_equal(&reached, root);
-}
-
-bool merkle_consistency_holds(uint64_t old_size, const struct digest *old_root, uint64_t size,
-                              const struct digest *root, const struct merkle_proof *proof)
-{
-    uint64_t node = old_size - 1, last = size - 1;
-    struct digest old_hash, hash;
-    unsigned next = 0;
-
-    if (old_size == 0 || old_size > size || proof->count > MERKLE_DEPTH_MAX) {
-        return false;
-    }
-    if (old_size == size) {
-        return proof->count == 0 && digest_equal(old_root, root);
-    }
-    while (node & 1) {
-        node >>= 1;
-        last >>= 1;
-    }
-    if ((old_size & (old_size - 1)) == 0) {
-        old_hash = hash = *old_root; /* A complete old tree is its own first proof node. */
-    } else {
-        if (proof->count == 0) {
-            return false;
-        }
-        old_hash = hash = proof->nodes[next++];
-    }
-    for (; next < proof->count; next++) {
-        if (last == 0) {
-            return false;
-        }
-        if ((node & 1) || node == last) {
-            old_hash = merkle_node_hash(&proof->nodes[next], &old_hash);
-            hash = merkle_node_hash(&proof->nodes[next], &hash);
-            while (!(node & 1) && node != 0) {
-                node >>= 1;
-                last >>= 1;
-            }
-        } else {
-            hash = merkle_node_hash(&hash, &proof->nodes[next]);
-        }
-        node >>= 1;
-        last >>= 1;
-    }
-    return last == 0 && digest_equal(&old_hash, old_root) && digest_equal(&hash, root);
 }

@@ -36,9 +36,6 @@ struct merkle_proof {
 
 /* Root of a tree whose leaf hashes are all at hand; count > 0. */
 struct digest merkle_root_of(const struct digest *leaf_hashes, size_t count);
-/* Proof that the first `old_count` leaves are a prefix; 0 < old_count <= count. Section 2.1.4.1. */
-void merkle_consistency_proof(const struct digest *leaf_hashes, size_t count, size_t old_count,
-                              struct merkle_proof *ret_proof);
 
 /* All nodes of such a tree, for the inclusion proofs of many leaves: each takes as many steps as
  * the tree is deep. */
@@ -63,8 +60,5 @@ bool merkle_inclusion_root(const struct digest *leaf_hash, uint64_t index, uint6
                            const struct merkle_proof *proof, struct digest *ret_root);
 bool merkle_inclusion_holds(const struct digest *leaf_hash, uint64_t index, uint64_t size,
                             const struct merkle_proof *proof, const struct digest *root);
-/* Section 2.1.4.2. */
-bool merkle_consistency_holds(uint64_t old_size, const struct digest *old_root, uint64_t size,
-                              const struct digest *root, const struct merkle_proof *proof);
 
 #endif

@@ -74,21 +74,3 @@ TEST(every_leaf_is_proved_and_no_other_passes)
         }
     }
 }
-
-TEST(growth_is_proved_and_rewritten_history_is_not)
-{
-    for (size_t count = 1; count <= LEAVES; count++) {
-        struct digest root = merkle_root_of(leaves, count);
-
-        for (size_t old = 1; old <= count; old++) {
-            struct digest old_root = merkle_root_of(leaves, old), other = old_root;
-            struct merkle_proof proof;
-
-            merkle_consistency_proof(leaves, count, old, &proof);
-            assert_true(merkle_consistency_holds(old, &old_root, count, &root, &proof));
-            other.bytes[0] ^= 1;
-            assert_false(merkle_consistency_holds(old, &other, count, &root, &proof));
-            assert_false(merkle_consistency_holds(old, &old_root, count, &other, &proof));
-        }
-    }
-}
