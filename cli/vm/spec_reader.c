@@ -5,6 +5,7 @@
 #include "cli/image/image_platform.h"
 #include "cli/vm/policy_options.h"
 #include "cli/vm/user_data.h"
+#include "cli/vm/vm_proof.h"
 
 #include "lib/client/base/files.h"
 #include "lib/client/base/key_file.h"
@@ -341,6 +342,7 @@ enum exit_code launch_input_read(const struct spec_text *given, const struct lau
         .spec = source->spec,
         .allows_ordinary_hosts = spec_text_has(given, "allow-ordinary-hosts"),
         .context_needs_host_profile = setting_needs_host_profile(given->cli),
+        .proof_demand = profile_demand_of(*given),
         .is_repeat = spec_text_has(given, "again"),
         .node = spec_text_value(given, "node"),
         .location = spec_text_value(given, "location"),

@@ -57,12 +57,14 @@ enum exit_code proof_show(const struct cli *cli, const struct verified_proof *pr
     return output_object(cli, object, columns);
 }
 
-enum profile_demand profile_demand_of(const struct cli *cli)
+enum profile_demand profile_demand_of(struct spec_text given)
 {
-    if (option_is_set(cli, "needs-host-profile")) {
+    if (spec_text_has(&given, "needs-host-profile")) {
         return PROFILE_BY_REQUEST;
     }
-    return setting_needs_host_profile(cli) && !option_is_set(cli, "allow-ordinary-hosts")
+    return setting_needs_host_profile(given.cli) &&
+                   !spec_text_has(&given, "allow-ordinary-hosts") &&
+                   !option_is_set(given.cli, "allow-ordinary-hosts")
                ? PROFILE_BY_CONTEXT
                : PROFILE_OPTIONAL;
 }
@@ -72,6 +74,7 @@ static enum exit_code proof_get(const struct cli *cli, const char *word)
     OWN(client_session) struct client_session *session = NULL;
     OWN(recorded_vm) struct recorded_vm vm = {.path = ""};
     const bool waits = option_is_set(cli, "wait");
+    const enum profile_demand demand = profile_demand_of(spec_text_of_options(cli));
     struct verified_proof proof;
     struct digest id;
 
@@ -79,11 +82,11 @@ static enum exit_code proof_get(const struct cli *cli, const char *word)
     if (hex_decode(word, id.bytes, sizeof id.bytes) == STATUS_OK ||
         (!proof_path_is_valid(word) && typed_is_valid(TYPED_NAME, word, NULL))) {
         CLI_TRY(cli_session_open(cli, false, &session));
-        CLI_TRY(client_proof_get(session, word, waits, profile_demand_of(cli), &proof));
+        CLI_TRY(client_proof_get(session, word, waits, demand, &proof));
     } else {
         CLI_TRY(recorded_vm_load(&cli->client, word, option_value(cli, "key-file"), &vm));
         CLI_TRY(cli_session_open(cli, false, &session));
-        CLI_TRY(client_proof_save(session, &vm, waits, profile_demand_of(cli), &proof));
+        CLI_TRY(client_proof_save(session, &vm, waits, demand, &proof));
     }
     return proof_show(cli, &proof);
 }
@@ -101,7 +104,7 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
     CLI_TRY(recorded_vm_load(&cli->client, file, option_value(cli, "key-file"), &vm));
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
     CLI_TRY(client_proof_verify(&cli->client, &perimeter_id, &vm, bytes_view(&bytes),
-                                profile_demand_of(cli), &proof));
+                                profile_demand_of(spec_text_of_options(cli)), &proof));
     value_add(list, proof_value(&proof));
     return EXIT_DONE;
 }

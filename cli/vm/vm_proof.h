@@ -3,10 +3,11 @@
 #define TCCP_CLI_VM_PROOF_H
 
 #include "cli/common/cli.h"
+#include "cli/vm/spec_text.h"
 
 #include "lib/client/vm/vm_proof.h"
 
-enum profile_demand profile_demand_of(const struct cli *cli);
+enum profile_demand profile_demand_of(struct spec_text given);
 enum exit_code proof_show(const struct cli *cli, const struct verified_proof *proof);
 
 #endif

@@ -152,17 +152,12 @@ enum exit_code launch_perform(struct client_session *session, struct launch_job 
 enum exit_code launch_prove(struct launch_job *launch, struct verified_proof *ret_proof)
 {
     OWN(bytes) struct bytes proof = {0};
-    enum profile_demand demand = PROFILE_OPTIONAL;
 
-    if (launch->host_facts.wish == WISH_CLOSED) {
-        demand = PROFILE_BY_REQUEST;
-    } else if (launch->host_facts.context_demands && launch->host_facts.wish != WISH_ORDINARY) {
-        demand = PROFILE_BY_CONTEXT;
-    }
     vm_wait_patiently(launch->session);
     CLIENT_TRY(proof_ask(launch->session, &launch->record, true, &proof));
     return proof_accept(launch->session, launch->record_path, &launch->record,
-                        secret_view(&launch->key), bytes_view(&proof), demand, ret_proof);
+                        secret_view(&launch->key), bytes_view(&proof),
+                        launch->request->proof_demand, ret_proof);
 }
 
 enum exit_code launch_try(struct client_session *session, struct launch_job *launch,

@@ -13,6 +13,7 @@
 #include "lib/client/image/image_folder.h"
 #include "lib/client/launch/host_choice.h"
 #include "lib/client/session/session.h"
+#include "lib/client/vm/vm_proof.h"
 #include "lib/protocol/vm/vm_spec.h"
 
 /* An image or a backup, with its key. */
@@ -38,6 +39,7 @@ struct vm_launch_request {
     bool names_restart;    /* Otherwise a VM may restart if its disk is persistent. */
     bool allows_ordinary_hosts;
     bool context_needs_host_profile;
+    enum profile_demand proof_demand;
     bool is_repeat;       /* Sends the launch that is recorded under the VM's name. */
     bool is_declared;     /* The caller compares the VM of this name with a file afterwards. */
     const char *node;     /* NULL: the coordinator chooses */

@@ -1,6 +1,7 @@
 /* What a customer says of a VM, and keeps of its launch. */
 #include "cli/common/vm_command.h"
 #include "cli/vm/policy_options.h"
+#include "cli/vm/spec_reader.h"
 #include "lib/client/base/launch_record.h"
 #include "lib/client/launch/host_choice.h"
 
@@ -47,6 +48,19 @@ TEST(only_an_explicit_choice_lifts_the_host_profile_in_any_perimeter)
 }
 
 /* ---- requirements ---- */
+
+TEST(the_option_demands_the_profile_of_the_proof_even_if_the_backup_requires_it_too)
+{
+    static const struct option_spec option = {.name = "needs-host-profile"};
+    const struct cli cli = {.options = {{&option, NULL}}, .option_count = 1};
+    const struct spec_text given = spec_text_of_options(&cli);
+    struct launch_source backup = {.is_backup = true, .spec.settings.name = "web"};
+    OWN(launch_input) struct launch_input input = {0};
+
+    backup.spec.settings.policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    assert_int_equal(launch_input_read(&given, &backup, &input), EXIT_DONE);
+    assert_int_equal(input.request.proof_demand, PROFILE_BY_REQUEST);
+}
 
 TEST(a_malformed_requirement_is_refused)
 {
