@@ -1,7 +1,8 @@
 /*
  * Shows the client library's events on standard error, and asks its questions.
  *
- * Invariant: a held event is always printed, before a question or when the command ends.
+ * Invariant: a held event is always printed, before a question or when the command ends, even if
+ * SIGINT, SIGTERM or SIGHUP ends it.
  */
 #include "cli/common/cli.h"
 #include "cli/common/settings.h"
@@ -20,6 +21,43 @@ struct held_events {
     struct value *document;         /* the latest failure, or NULL */
 };
 
+static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+
+/* What on_interrupt() prints. The text grows only while the signals are blocked. */
+static const struct writer *volatile held_text;
+static const char *volatile interrupt_hint;
+
+static void say(const char *text)
+{
+    (void)!write(STDERR_FILENO, text, strlen(text));
+}
+
+static void on_interrupt(int number)
+{
+    if (held_text) {
+        (void)!write(STDERR_FILENO, held_text->data, held_text->size);
+    }
+    if (number == SIGINT && interrupt_hint) {
+        say("\ntccpctl: interrupted\nhint: ");
+        say(interrupt_hint);
+        say("\n");
+    }
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+/* What is ignored, as in a shell's background, stays so. */
+static void signals_catch(void)
+{
+    struct sigaction before;
+
+    for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+        if (sigaction(signals[i], NULL, &before) == 0 && before.sa_handler == SIG_DFL) {
+            (void)signal(signals[i], on_interrupt);
+        }
+    }
+}
+
 static struct cli *terminal_of(const struct cli *cli)
 {
     return cli->client.listener.argument;
@@ -35,6 +73,8 @@ void cli_hold_events(struct cli *cli)
     cli->held = malloc(sizeof *cli->held);
     if (cli->held) {
         *cli->held = (struct held_events){writer_new(SIZE_MAX), value_list(), value_list(), NULL};
+        held_text = &cli->held->text;
+        signals_catch();
     }
 }
 
@@ -57,6 +97,7 @@ void cli_release_events(const struct cli *cli)
     struct held_events *held = TAKE(terminal_of(cli)->held);
 
     if (held) {
+        held_text = NULL;
         held_print(*held);
         free(held);
     }
@@ -136,45 +177,21 @@ static void on_event(void *argument, const struct client_event *event)
     } else if (!cli->held) {
         (void)fprintf(stderr, "%s%s\n", prefix, event->text);
     } else {
+        const sigset_t before = interruptions_hold(cli).before;
+
         writer_view(&cli->held->text, view_string(prefix));
         writer_view(&cli->held->text, view_string(event->text));
         writer_view(&cli->held->text, view_string("\n"));
+        (void)sigprocmask(SIG_SETMASK, &before, NULL);
         value_add(event->code ? cli->held->warnings : cli->held->notes,
                   event->code ? event_value(event) : value_string(event->text));
     }
 }
 
-/* Changed only while on_interrupt() is not the handler. */
-static const char *interrupt_hint;
-
-static void say(const char *text)
-{
-    (void)!write(STDERR_FILENO, text, strlen(text));
-}
-
-static void on_interrupt(int number)
-{
-    say("\ntccpctl: interrupted\nhint: ");
-    say(interrupt_hint);
-    say("\n");
-    (void)signal(number, SIG_DFL);
-    (void)raise(number);
-}
-
 static void on_waiting(UNUSED void *argument, const char *hint)
 {
-    struct sigaction before;
-
-    /* What is ignored, as in a shell's background, stays so. */
-    if (sigaction(SIGINT, NULL, &before) != 0 ||
-        (before.sa_handler != SIG_DFL && before.sa_handler != on_interrupt)) {
-        return;
-    }
-    (void)signal(SIGINT, SIG_DFL);
-    interrupt_hint = hint;
-    if (hint && *hint) {
-        (void)signal(SIGINT, on_interrupt);
-    }
+    interrupt_hint = hint && *hint ? hint : NULL;
+    signals_catch();
 }
 
 enum exit_code confirm(const struct cli *cli, const char *question)
@@ -214,7 +231,6 @@ static enum exit_code on_question(void *argument, const char *question)
 
 struct interruptions interruptions_hold(const struct cli *cli)
 {
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
     struct sigaction action;
     sigset_t ends, before;
 

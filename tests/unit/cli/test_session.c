@@ -7,7 +7,9 @@
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/member.h"
 
+#include <signal.h>
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 /* --- what members say --- */
@@ -303,4 +305,28 @@ TEST(what_was_seen_is_remembered)
     assert_non_null(fgets(line, sizeof line, file));
     (void)fclose(file);
     assert_string_equal(line, "0 1 0\n");
+}
+
+TEST(a_signal_does_not_swallow_the_warnings_that_are_held_for_json)
+{
+    struct cli cli = {.format = FORMAT_JSON};
+    char text[64] = "";
+    int ends[2], status;
+    pid_t child;
+
+    assert_int_equal(pipe(ends), 0);
+    child = fork();
+    if (child == 0) {
+        (void)dup2(ends[1], STDERR_FILENO);
+        (void)signal(SIGTERM, SIG_DFL);
+        cli_connect_terminal(&cli);
+        cli_hold_events(&cli);
+        client_alert(&cli.client, "rollback-suspected", "said only once");
+        _exit(raise(SIGTERM));
+    }
+    (void)close(ends[1]);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFSIGNALED(status) && read(ends[0], text, sizeof text - 1) > 0);
+    assert_string_equal(text, "warning: said only once\n");
+    (void)close(ends[0]);
 }
