@@ -3,8 +3,8 @@
  *
  * Invariants:
  * - Whatever a launch sends comes from the job's specification.
- * - A repeated launch has the specification of its record. The caller is warned of each setting
- *   that it names in vain, and of a record that may lack some.
+ * - A repeated launch has the specification of its record, apart from unsigned settings that the
+ *   caller names. The caller is warned of any other that it names, and of an incomplete record.
  */
 #ifndef TCCP_CLIENT_LAUNCH_JOB_H
 #define TCCP_CLIENT_LAUNCH_JOB_H

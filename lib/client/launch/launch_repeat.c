@@ -39,9 +39,7 @@ static void differences_warn(const struct launch_job *launch)
         } else if (!vm_field_equal(field, &request->spec, &recorded)) {
             const bool is_off = field->off_key && !vm_field_is_set(field, &request->spec);
 
-            ignored_warn(launch, is_off                          ? field->off_key
-                                 : field->type == VM_FIELD_DISKS ? "leave-out"
-                                                                 : field->key);
+            ignored_warn(launch, is_off ? field->off_key : field->key);
         }
     }
     if (request->location && strcmp(launch->location, launch->recorded.image_location) != 0) {
@@ -52,19 +50,30 @@ static void differences_warn(const struct launch_job *launch)
     }
 }
 
-/* As in the release that wrote the record, the caller supplies what is sent beside the request. */
-static void old_record_complete(struct launch_job *launch)
+/* What travels beside the signed request is the caller's to change. The record supplies the rest.
+ */
+static void unsigned_settings_override(struct launch_job *launch)
 {
     const struct vm_spec *given = &launch->request->spec;
+    struct vm_machine *machine = &launch->spec.machine;
+    const bool is_signed = vm_machine_is_signed(machine);
+    const uint32_t rows =
+        launch_record_is_complete(&launch->record) ? launch->request->named_fields : UINT32_MAX;
 
-    launch->spec.machine = given->machine;
-    launch->spec.machine.options &= MACHINE_VTPM;
-    launch->spec.disk_count = given->disk_count;
-    memcpy(launch->spec.disks, given->disks, sizeof given->disks);
-    client_alert(launch->client, "record-incomplete",
-                 "%s is from an earlier release, which did not record --memory, --vcpu, --vtpm and "
-                 "--leave-out. They apply only if you repeat them",
-                 launch->record_path);
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        const bool is_given = rows >> (field - vm_fields) & 1;
+
+        if (is_given && field->type == VM_FIELD_DISKS) {
+            launch->spec.disk_count = given->disk_count;
+            memcpy(launch->spec.disks, given->disks, sizeof given->disks);
+        } else if (is_given && field->option == MACHINE_VTPM && !is_signed) {
+            machine->options = given->machine.options & MACHINE_VTPM;
+        }
+    }
+    if (!is_signed) {
+        machine->memory_size = given->machine.memory_size ?: machine->memory_size;
+        machine->vcpu_count = given->machine.vcpu_count ?: machine->vcpu_count;
+    }
 }
 
 enum exit_code launch_repeat_load(struct launch_job *launch)
@@ -86,8 +95,13 @@ enum exit_code launch_repeat_load(struct launch_job *launch)
     }
     launch->has_first_format = !launch->recorded.guest;
     if (!launch_record_is_complete(record)) {
-        old_record_complete(launch);
+        client_alert(
+            launch->client, "record-incomplete",
+            "%s is from an earlier release, which did not record --memory, --vcpu, --vtpm and "
+            "--leave-out. They apply only if you repeat them",
+            launch->record_path);
     }
+    unsigned_settings_override(launch);
     differences_warn(launch);
     return EXIT_DONE;
 }

@@ -145,9 +145,17 @@ records() {
         mapfile -t -O "${#settings[@]}" settings < <(tccpctl help vm import | grep -oP '^ {1,6}--no-\K[a-z-]+' |
             grep -vxE 'network|restart|color|vtpm')
     done
-    run -1 tccpctl vm launch site/image --name full --again "${options[@]:0:9}" --vcpu 1 --hostname else --no-restart -o json
+    run -1 tccpctl vm launch site/image --name fuller --again "${options[@]:0:9}" --vcpu 1 --hostname else --no-restart -o json
     jq -e '.error.code == "already-exists" and all(.warnings[]; .code == "setting-ignored") and
         [.warnings[].message | capture("so (?<it>[a-z-]+)").it] == ["--hostname", "--vcpu", "policy"]' <<<"$output"
+}
+
+@test "an option of --again replaces an unsigned setting, and the record supplies the others" {
+    records launch site/image mixed --memory 80M --vcpu 2
+    run -0 tccpctl vm launch site/image --name mixed --again --memory 72M --wait -q
+    [[ $output != *ignored* ]]
+    vm_has mixed '.memory_size == 75497472 and .vcpu_count == 2'
+    tccpctl vm stop mixed --force --wait
 }
 
 @test "--again warns of a record of an earlier release, and takes the missing settings from its options" {
