@@ -1,5 +1,6 @@
 #include "lib/client/disk/snapshot_restore.h"
 
+#include "lib/client/vm/vm_change.h"
 #include "lib/client/vm/vm_hints.h"
 
 static const char what[] = "restore the snapshot";
@@ -71,7 +72,7 @@ static enum exit_code restore_check(const struct snapshot_restore *restore,
         CLIENT_TRY(session_ask(session, SESSION_READ, what,
                                ADMIN_REQUEST(vm_snapshot_restore, &message), &response));
     }
-    return EXIT_DONE;
+    return restore->starts ? vm_policy_verify(session, &restore->subject.vm, false) : EXIT_DONE;
 }
 
 enum exit_code client_restore_prepare(struct client_session *session,
@@ -144,7 +145,8 @@ static enum exit_code start_again(struct snapshot_restore *restore, struct clien
                     scoped_name_of(client, restore->word).text);
         return exit_code;
     }
-    return vm_wait_for_start(session, &restore->subject, NULL);
+    CLIENT_TRY(vm_wait_for_start(session, &restore->subject, NULL));
+    return vm_policy_verify(session, &restore->subject.vm, true);
 }
 
 enum exit_code client_restore_run(struct client_session *session, struct snapshot_restore *restore,

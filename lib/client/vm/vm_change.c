@@ -125,10 +125,8 @@ enum exit_code client_vm_suspend(struct client_session *session, const struct vm
 
 /* --- start and resume --- */
 
-/* If this identity knows of a policy change, the coordinator must still have it. Once the VM runs,
- * its node must also prove that the change applies. */
-static enum exit_code policy_verify(struct client_session *session, const struct digest *vm,
-                                    bool is_running)
+enum exit_code vm_policy_verify(struct client_session *session, const struct digest *vm,
+                                bool is_running)
 {
     OWN(policy_change) struct policy_change known = {0};
     OWN(owned_vm) struct owned_vm owned = {0};
@@ -184,7 +182,7 @@ static enum exit_code start_listed(struct client_session *session, const struct 
     start.accept_replay = options->accepts_replay;
     CLIENT_TRY(vm_subject_of(client, "start the VM", vm, &result->subject));
     if (!target->if_needed || !is_started(vm, NULL)) {
-        CLIENT_TRY(policy_verify(session, &result->subject.vm, false));
+        CLIENT_TRY(vm_policy_verify(session, &result->subject.vm, false));
         CLIENT_TRY(start_await_stop(session, target, result));
         CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     }
@@ -195,7 +193,7 @@ static enum exit_code start_listed(struct client_session *session, const struct 
         return EXIT_DONE;
     }
     CLIENT_TRY(vm_wait_for_start(session, &result->subject, NULL));
-    return policy_verify(session, &result->subject.vm, true);
+    return vm_policy_verify(session, &result->subject.vm, true);
 }
 
 enum exit_code client_vm_start(struct client_session *session, const struct vm_target *target,

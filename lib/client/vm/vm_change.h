@@ -19,6 +19,12 @@ enum exit_code client_vm_reboot(struct client_session *session, const struct vm_
 enum exit_code client_vm_suspend(struct client_session *session, const struct vm_target *target,
                                  struct vm_result *result);
 
+/* For before and after each start. If this identity knows of a policy change, the coordinator must
+ * still have it. Once the VM runs, its node must also prove that the change applies. The
+ * session must have had an answer. */
+enum exit_code vm_policy_verify(struct client_session *session, const struct digest *vm,
+                                bool is_running);
+
 struct start_options {
     const char *node;    /* NULL: the coordinator chooses */
     bool accepts_replay; /* of memory that was saved before a recovery */

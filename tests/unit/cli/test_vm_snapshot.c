@@ -4,6 +4,8 @@
 #include "lib/client/session/progress.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/client/base/files.h"
 
 #include "cli/common/connect.h"
 #include "tests/support/base/test.h"
@@ -32,6 +34,7 @@ struct sight {
 struct story {
     struct sight sights[SIGHT_COUNT_MAX]; /* one for each look; the last goes on for ever */
     const char *refused, *reason;         /* a request by its word in `asked`, and why */
+    bool has_damaged_policy_memory;
     /* The member's own, until it has ended. */
     unsigned at;
     char asked[ASKED_SIZE]; /* "look check stop " */
@@ -140,6 +143,15 @@ static void expect(struct story story, const char *verb, const char *name, const
     run.cli.argument_count = name ? 2 : 1;
     run.cli.arguments[0] = "web";
     run.cli.arguments[1] = name;
+    if (story.has_damaged_policy_memory) {
+        char path[2 * PATH_MAX];
+
+        (void)snprintf(path, sizeof path, "%spolicies/%s-%s", run.cli.client.state_directory,
+                       hex_short(protobuf_view(world_user_id())).text,
+                       hex_digest(&(struct digest){{0xab}}).text);
+        folders_make(path);
+        assert_true(file_try_store(path, 0600, view_string("damaged")));
+    }
     run_captured(&run, run.cli.command->run, &said);
     member_stop(&member);
     if (said.exit_code != exit_code || (!strstr(said.error, text) && !strstr(said.output, text))) {
@@ -230,6 +242,12 @@ TEST(nothing_is_stopped_for_a_restore_that_would_be_refused)
            "look check", EXIT_DENIED, "may not");
     expect(refusing(STORY(RUNNING), "check", "version"), "snapshot restore", "monday", "look check",
            EXIT_FAILED, "upgrade the older side");
+}
+
+TEST(nothing_is_stopped_for_a_restore_whose_start_fails_the_check_of_the_policy)
+{
+    expect((struct story){.sights = {RUNNING}, .has_damaged_policy_memory = true},
+           "snapshot restore", "monday", "look check", EXIT_FAILED, "damaged file");
 }
 
 TEST(who_is_left_in_the_middle_of_a_restore_is_told_where)
