@@ -171,13 +171,20 @@ static enum exit_code report_not_found(const struct client_context *client,
     return EXIT_NOT_FOUND;
 }
 
+bool vm_is_anothers(const struct client_session *session, const Tccp__VmStatus *vm)
+{
+    const struct digest caller = session_caller(session);
+
+    return !session_is_staff(session) &&
+           !view_equal(protobuf_view(vm->customer), digest_view(&caller));
+}
+
 /* For this caller, the VM's name alone means another VM or none. */
 static void note_second_owner(const struct client_session *session, const Tccp__VmStatus *vm)
 {
-    const struct digest caller = session_caller(session);
     const struct listed_owner owner = vm_listed_owner(vm);
 
-    if (!session_is_staff(session) && !view_equal(owner.key_id, digest_view(&caller))) {
+    if (vm_is_anothers(session, vm)) {
         client_note(
             session_context(session),
             "%s belongs to %s, and you hold its second key: commands find it by name only with "

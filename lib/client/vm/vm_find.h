@@ -55,6 +55,9 @@ enum exit_code vm_look_up(struct client_session *session, const char *word, bool
 enum exit_code vm_look_up_if_any(struct client_session *session, const char *word, bool whole,
                                  Tccp__AdminResponse **ret_response, const Tccp__VmStatus **ret_vm);
 
+/* Whether the caller is a customer who is not its first owner. */
+bool vm_is_anothers(const struct client_session *session, const Tccp__VmStatus *vm);
+
 /* Which VM it is about, for the coordinator and for people. */
 struct vm_subject {
     struct digest vm;

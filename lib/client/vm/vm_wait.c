@@ -35,6 +35,8 @@ enum {
 struct sight {
     char state[STATE_SIZE];
     char detail[DETAIL_SIZE]; /* ": why", or "" */
+    struct scoped_name word;  /* names the VM in hints */
+    struct vm_hint follow;
     struct progress progress;
     uint64_t copied_size, copy_size;
     struct copy_forecast forecast;
@@ -94,16 +96,14 @@ static enum exit_code end_report(const struct client_context *client, const char
     struct refusal refusal;
 
     if (!disk_refusal(&disk, &refusal)) {
-        return client_fail(
-            client, EXIT_FAILED,
-            vm_is_saved(vm) ? vm_hint_to_run(vm, scoped_name_of(client, name).text).text : "",
-            "%s is %s%s", name, sight->state, sight->detail);
+        return client_fail(client, EXIT_FAILED,
+                           vm_is_saved(vm) ? vm_hint_to_run(vm, sight->word.text).text : "",
+                           "%s is %s%s", name, sight->state, sight->detail);
     }
     (void)snprintf(what, sizeof what, "run %s", name);
     return client_refuse_with(client, what, &refusal,
-                              vm_is_saved(vm)
-                                  ? vm_hint_to_run(vm, scoped_name_of(client, name).text).text
-                                  : disk_refusal_hint(&disk, refusal.code).text);
+                              vm_is_saved(vm) ? vm_hint_to_run(vm, sight->word.text).text
+                                              : disk_refusal_hint(&disk, refusal.code).text);
 }
 
 static enum exit_code look(struct client_session *session, const struct vm_wait *wait,
@@ -119,6 +119,11 @@ static enum exit_code look(struct client_session *session, const struct vm_wait 
     if (!vm) {
         return client_fail(client, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
     }
+    /* For a second owner, the name alone means another VM or none. */
+    if (!client->owner && vm_is_anothers(session, vm)) {
+        sight->word = scoped_name_of(client, hex_short(protobuf_view(vm->vm)).text);
+        sight->follow = vm_hint_to_follow(sight->word.text);
+    }
     sight_update(client, wait, vm, sight);
     progress_show(session, vm, sight);
     if (vm->restart_pending && wait->outlasts_restart) {
@@ -131,8 +136,7 @@ static enum exit_code look(struct client_session *session, const struct vm_wait 
     /* Nothing but its owner ends a suspension, and that is who waits here. */
     if (!*ret_is_over && vm_is_suspended(vm) && !wait->takes_suspension) {
         progress_hide(&sight->progress);
-        return client_fail(client, EXIT_FAILED,
-                           vm_hint_to_run(vm, scoped_name_of(client, name).text).text,
+        return client_fail(client, EXIT_FAILED, vm_hint_to_run(vm, sight->word.text).text,
                            "cannot wait until %s %s: it is suspended", name, wait->until);
     }
     return EXIT_DONE;
@@ -162,10 +166,9 @@ enum exit_code vm_wait(struct client_session *session, const struct vm_wait *wai
     const struct client_context *client = session_context(session);
     const uint64_t begun_ms = time_boot_ms();
     char message[DETAIL_SIZE + STATE_SIZE + 2 * sizeof wait->subject->name];
-    const struct vm_hint usual =
-        vm_hint_to_follow(scoped_name_of(client, wait->subject->name).text);
-    const char *hint = wait->hint ?: usual.text;
-    struct sight sight = {.state = ""};
+    const struct scoped_name word = scoped_name_of(client, wait->subject->name);
+    struct sight sight = {.word = word, .follow = vm_hint_to_follow(word.text)};
+    const char *hint = wait->hint ?: sight.follow.text;
     bool is_over = false;
     enum exit_code exit_code;
 
