@@ -75,9 +75,7 @@ static enum exit_code option_read(struct cli *cli, struct words *words, const ch
         if (spec->argument) {
             return option_add(cli, words, spec, letter[1] ? letter + 1 : NULL);
         }
-        if (option_add(cli, words, spec, NULL) != EXIT_DONE) {
-            return EXIT_USAGE;
-        }
+        CLI_TRY(option_add(cli, words, spec, NULL));
     }
     return EXIT_DONE;
 }

@@ -234,7 +234,6 @@ enum exit_code support_run(struct cli *cli)
     OWN(private_key) struct private_key *key = NULL;
     OWN(bytes) struct bytes content = {0};
     struct cli unlocked = *cli;
-    enum status status;
 
     value_set_string(result, "file", path);
     value_set(result, "collected", support.collected);
@@ -247,10 +246,7 @@ enum exit_code support_run(struct cli *cli)
         CLI_TRY(key_load(cli, setting_identity(cli), &key));
         unlocked.unlocked_key = key;
     }
-    status = archive_make(&support, &unlocked, &content);
-    if (status != STATUS_OK) {
-        return report_status(cli, "make the archive", status);
-    }
+    CLI_TRY(cli_check(cli, "make the archive", archive_make(&support, &unlocked, &content)));
     CLI_TRY(file_create(&cli->client, path, 0600, bytes_view(&content)));
     note(cli, "The archive names hosts, users and VMs. Read it before you send it.");
     return output_object(cli, result, columns);

@@ -70,8 +70,7 @@ static enum exit_code own_vm_open(const struct cli *cli, struct client_session *
         }
         owned->response = TAKE(response);
         status = owned_vm_take(session, vm, owned, &refusal);
-        return status == STATUS_OK ? EXIT_DONE
-                                   : report_either(cli, "open the VM", status, &refusal);
+        return cli_check_either(cli, "open the VM", status, &refusal);
     }
     return EXIT_DONE;
 }
@@ -194,9 +193,7 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
     if (survey->vm.status) {
         const enum status status = vm_compare(survey, &refusal);
 
-        if (status != STATUS_OK) {
-            return report_either(cli, "read the VM's settings", status, &refusal);
-        }
+        CLI_TRY(cli_check_either(cli, "read the VM's settings", status, &refusal));
     } else if (!difference->is_ephemeral && image_folder_disk_size(&file->source.image) == 0) {
         return report(cli, EXIT_FAILED, "use a directory that has all of the image's files",
                       "cannot create a persistent disk: the image's disk is not in %s",

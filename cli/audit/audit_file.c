@@ -63,9 +63,7 @@ enum exit_code audit_file_read(struct audit_file *file, struct bytes *ret_record
     if (size > AUDIT_SLICE_SIZE_MAX) {
         return report_altered(file, "a record is too long");
     }
-    if (bytes_new(size, ret_record) != STATUS_OK) {
-        return report_status(file->cli, "read the export", STATUS_NO_MEMORY);
-    }
+    CLI_TRY(cli_check(file->cli, "read the export", bytes_new(size, ret_record)));
     return fread(ret_record->data, size, 1, file->stream) == 1
                ? EXIT_DONE
                : report_altered(file, "the file ends too early");

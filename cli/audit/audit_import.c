@@ -20,9 +20,7 @@ static enum exit_code find_slices(struct audit_source *source, struct audit_veri
         }
         CLI_TRY(audit_source_read(source, verifier, &slice));
         if (slice.size == 0) {
-            return offsets->status == STATUS_OK
-                       ? EXIT_DONE
-                       : report_status(source->cli, "read the export", offsets->status);
+            return cli_check(source->cli, "read the export", offsets->status);
         }
         writer_u64(offsets, (uint64_t)offset);
     }

@@ -92,10 +92,9 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
     begin.can_unlock = true;
     CLI_TRY(ask_once(cli, SESSION_READ, "begin the bootstrap",
                      ADMIN_REQUEST(bootstrap_begin, &begin), &response));
-    if (protobuf_pack(&response->endorsement_request->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) !=
-        STATUS_OK) {
-        return report_status(cli, "save the request", STATUS_TOO_LARGE);
-    }
+    CLI_TRY(cli_check(
+        cli, "save the request",
+        protobuf_pack(&response->endorsement_request->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes)));
     return request_store(cli, response->endorsement_request, bytes_view(&bytes), next,
                          relay != NULL);
 }
@@ -120,9 +119,8 @@ static enum exit_code request_finish(const struct cli *cli, const Tccp__Endorsem
     CLI_TRY(ask_once(cli, SESSION_READ, "read the perimeter", ADMIN_REQUEST(perimeter_get, &get),
                      &response));
     request.last_endorsement = response->perimeter->endorsement;
-    if (protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, bytes) != STATUS_OK) {
-        return report_status(cli, "save the request", STATUS_TOO_LARGE);
-    }
+    CLI_TRY(cli_check(cli, "save the request",
+                      protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, bytes)));
     status = digest_of_view(protobuf_view(made->perimeter_id), &expectation.perimeter_id);
     if (status == STATUS_OK) {
         status = bundle_check_message(response->perimeter, &expectation, &bundle, &refusal);

@@ -140,9 +140,8 @@ static enum exit_code request_write(struct rotate *rotate)
                       "give it a bundle with the new manifest, and run `tccpctl host wipe`",
                       "the bundle of %s is for epoch %" PRIu64, made->member, made->epoch);
     }
-    if (protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
-        return report_status(cli, "save the request", STATUS_TOO_LARGE);
-    }
+    CLI_TRY(cli_check(cli, "save the request",
+                      protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes)));
     CLI_TRY(file_store_message(&cli->client, out, &tccp__endorsement_request__descriptor,
                                bytes_view(&bytes)));
     note(cli,

@@ -67,13 +67,10 @@ static enum exit_code field_unlock(const struct cli *cli, struct client_session 
 static enum exit_code document_unlock(const struct cli *cli, struct client_session *member,
                                       Tccp__SignedDocument *document, struct bytes *ret_file)
 {
-    enum status status;
-
     for (size_t i = 0; i < document->n_signatures; i++) {
         CLI_TRY(field_unlock(cli, member, &document->signatures[i]->signature, (struct view){0}));
     }
-    status = protobuf_pack(&document->base, SIGNED_DOCUMENT_SIZE_MAX, ret_file);
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, WHAT, status);
+    return cli_check(cli, WHAT, protobuf_pack(&document->base, SIGNED_DOCUMENT_SIZE_MAX, ret_file));
 }
 
 enum exit_code unlock_signatures(const struct cli *cli, struct client_session *member,

@@ -125,6 +125,8 @@ enum exit_code command_line_check(const struct cli *cli);
 #define report_about(cli, ...) client_fail_about(&(cli)->client, __VA_ARGS__)
 #define report_text(cli, ...) client_fail_text(&(cli)->client, __VA_ARGS__)
 #define report_usage(cli, ...) client_fail_usage(&(cli)->client, __VA_ARGS__)
+#define cli_check(cli, ...) client_check(&(cli)->client, __VA_ARGS__)
+#define cli_check_either(cli, ...) client_check_either(&(cli)->client, __VA_ARGS__)
 #define note(cli, ...) client_note(&(cli)->client, __VA_ARGS__)
 
 /* "yes" when asked on the terminal, or --yes; without a terminal and --yes it is an error of usage.

@@ -46,7 +46,7 @@ enum exit_code signed_document_load_locked(const struct cli *cli, const char *pa
                           "it is not signed: sign a manifest with `tccpctl ete sign`, and a "
                           "request with `tccpctl ete endorse`")
                  : signed_document_parse(bytes_view(&bytes), ret_document, &refusal);
-    return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
+    return cli_check_either(cli, what, status, &refusal);
 }
 
 bool signed_document_is_locked(const Tccp__SignedDocument *document)
@@ -151,7 +151,7 @@ static enum exit_code text_load(const struct cli *cli, const char *path, struct 
     if (status == STATUS_MALFORMED) {
         return report_text(cli, path, &error);
     }
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "compile the manifest", status);
+    return cli_check(cli, "compile the manifest", status);
 }
 
 /* The signed manifest of a bundle, or the document itself. */
@@ -200,7 +200,7 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
                                                : bytes_view(&compiled),
                             &ret_file->manifest, &refusal);
     (void)snprintf(what, sizeof what, "read %s", path);
-    return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
+    return cli_check_either(cli, what, status, &refusal);
 }
 
 PRINTF_LIKE(2, 3) static void step_add(struct value *steps, const char *format, ...)

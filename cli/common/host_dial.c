@@ -55,7 +55,7 @@ enum exit_code host_dial_prepare(struct host_dial *dial, const struct cli *cli, 
         CLI_TRY(identity_load(cli, true, &identity));
     }
     status = tls_make(dial, key ? key : identity.key, alpn);
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "set up TLS", status);
+    return cli_check(cli, "set up TLS", status);
 }
 
 enum exit_code host_dial_start(struct host_dial *dial, struct uv_loop_s *loop,
@@ -76,15 +76,13 @@ enum exit_code host_dial_start(struct host_dial *dial, struct uv_loop_s *loop,
         .callbacks = *callbacks,
         .argument = argument,
     };
-    enum status status;
 
     for (size_t i = 0; i < config.address_count; i++) {
         addresses[i] = dial->host.addresses.items[i];
     }
     dial->is_proven = dial->is_greeted = false;
     dial->failures = dial->wrong_keys = 0;
-    status = client_open(&config, ret_client);
-    return status == STATUS_OK ? EXIT_DONE : report_status(dial->cli, "connect", status);
+    return cli_check(dial->cli, "connect", client_open(&config, ret_client));
 }
 
 static void text_clean(char *text)

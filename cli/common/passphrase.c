@@ -64,9 +64,8 @@ enum exit_code key_store(const struct cli *cli, const char *path, const struct p
     } else {
         CLI_TRY(new_passphrase(cli, path, &passphrase));
     }
-    if (private_key_to_pem(key, secret_view(&passphrase), &pem) != STATUS_OK) {
-        return report_status(cli, "encode a key", STATUS_CRYPTO);
-    }
+    CLI_TRY(
+        cli_check(cli, "encode a key", private_key_to_pem(key, secret_view(&passphrase), &pem)));
     CLI_TRY(file_create(&cli->client, path, 0600, secret_view(&pem)));
     return public_key_store(cli, public_path, private_key_spki(key));
 }

@@ -411,9 +411,7 @@ enum exit_code console_stream_open(const struct console_stream_config *config,
         stream->config = *config;
         status = stream_fill(stream);
     }
-    if (status != STATUS_OK) {
-        return report_status(config->cli, "open a console", status);
-    }
+    CLI_TRY(cli_check(config->cli, "open a console", status));
     *ret_stream = TAKE(stream);
     return EXIT_DONE;
 }

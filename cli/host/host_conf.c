@@ -97,9 +97,7 @@ static enum exit_code certificates_pack(const struct packing *packing, enum host
         certificate_write_pem(list.items[i], &pem);
     }
     host_settings_write(packing->record, setting, (struct view){pem.data, pem.size});
-    return pem.status == STATUS_OK
-               ? EXIT_DONE
-               : report_status(packing->cli, "copy the certificates", pem.status);
+    return cli_check(packing->cli, "copy the certificates", pem.status);
 }
 
 static enum exit_code login_pack(const struct packing *packing, const char *directory,
@@ -263,9 +261,7 @@ enum exit_code host_conf_load(const struct cli *cli, const char *path,
         }
     }
     status = writer_take(&record, &ret_conf->record);
-    if (status != STATUS_OK) {
-        return report_status(cli, "pack the configuration and its files", status);
-    }
+    CLI_TRY(cli_check(cli, "pack the configuration and its files", status));
     if (host_settings_parse(bytes_view(&ret_conf->record), image->role, &ret_conf->settings,
                             &fault) != STATUS_OK) {
         return report_key(&packing, fault.setting, "", fault.text);

@@ -139,17 +139,13 @@ enum exit_code host_image_run(struct cli *cli)
     OWN(writer) struct writer record = writer_new(HOST_SETTINGS_SIZE_MAX);
     OWN(value) struct value *object = NULL;
     struct known_host host = {.name = ""};
-    enum status status;
 
     CLI_TRY(options_read(cli, &plan));
     CLI_TRY(host_uki_load(cli, argument_at(cli, 0), &uki));
     CLI_TRY(host_conf_load(cli, option_value(cli, "config"), &uki.identity, &conf));
     CLI_TRY(host_prepare(cli, &conf.settings, &host));
     writer_view(&record, bytes_view(&conf.record));
-    status = key_draw(&record, &host);
-    if (status != STATUS_OK) {
-        return report_status(cli, "make the host's key", status);
-    }
+    CLI_TRY(cli_check(cli, "make the host's key", key_draw(&record, &host)));
     plan.program = bytes_view(&uki.content);
     plan.record = (struct view){record.data, record.size};
     CLI_TRY(drive_store(cli, &plan, &host));

@@ -59,8 +59,7 @@ static enum exit_code manifest_fetch(struct update_plan *plan)
     CLI_TRY(update_ask(plan->cli, plan->session, SESSION_READ, "read the perimeter",
                        ADMIN_REQUEST(perimeter_get, &get), &response));
     status = bundle_check_message(response->perimeter, &expectation, &plan->bundle, &refusal);
-    return status == STATUS_OK ? EXIT_DONE
-                               : report_either(plan->cli, "use the manifest", status, &refusal);
+    return cli_check_either(plan->cli, "use the manifest", status, &refusal);
 }
 
 static enum exit_code image_add(struct update_plan *plan, const char *path)

@@ -121,9 +121,7 @@ static enum exit_code trial_prepare(struct update_job *job, const struct update_
                                            .number = slot.size,
                                            .data = digest_view(&digest)};
 
-    if (status != STATUS_OK) {
-        return report_status(job->cli, "make a file system for the host's drive", status);
-    }
+    CLI_TRY(cli_check(job->cli, "make a file system for the host's drive", status));
     CLI_TRY(slot_send(job, bytes_view(&slot)));
     CLI_TRY(hold_begin(job, role));
     CLI_TRY(role->relieve(job));

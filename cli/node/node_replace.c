@@ -85,9 +85,7 @@ enum exit_code node_replace(struct cli *cli)
     if (status == STATUS_MALFORMED) {
         return report_text(cli, path, &error);
     }
-    if (status != STATUS_OK) {
-        return report_either(cli, "replace the node", status, &refusal);
-    }
+    CLI_TRY(cli_check_either(cli, "replace the node", status, &refusal));
     CLI_TRY(file_rewrite(&cli->client, path, bytes_view(&after)));
     return answer(cli, path, bytes_view(&after));
 }

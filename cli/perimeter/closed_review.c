@@ -39,7 +39,7 @@ static enum exit_code digest_keep(const struct cli *cli, struct digest_set *set,
 {
     const enum status status = digest_set_add(set, digest);
 
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "review the policies", status);
+    return cli_check(cli, "review the policies", status);
 }
 
 static bool has_endorsed(const struct closed_review *review)
@@ -488,9 +488,7 @@ static enum exit_code statement_sign(const struct closed_review *review)
     const enum status status = closed_members_build(&statement, &document);
     size_t count;
 
-    if (status != STATUS_OK) {
-        return report_status(review->cli, "make the statement", status);
-    }
+    CLI_TRY(cli_check(review->cli, "make the statement", status));
     job.document = bytes_view(&document);
     if (file_exists(review->path)) {
         CLI_TRY(signed_document_load(review->cli, review->path, &present));

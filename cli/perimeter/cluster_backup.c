@@ -149,7 +149,7 @@ enum exit_code cluster_backup_download(const struct cli *cli, struct client_sess
         status = cluster_backup_verify(bytes_view(&backup->file), trust ? &trust->root.id : NULL,
                                        &backup->verified, &refusal);
     }
-    return status == STATUS_OK ? EXIT_DONE : report_either(cli, "fetch a backup", status, &refusal);
+    return cli_check_either(cli, "fetch a backup", status, &refusal);
 }
 
 static enum exit_code fetch_record(const struct cli *cli, struct client_session *session,

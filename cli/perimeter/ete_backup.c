@@ -321,9 +321,7 @@ static enum exit_code order_write(const struct release *release, struct value *a
     if (status == STATUS_OK) {
         status = restore_order_parse(bytes_view(&file), &written, &refusal);
     }
-    if (status != STATUS_OK) {
-        return report_either(release->cli, "make the order", status, &refusal);
-    }
+    CLI_TRY(cli_check_either(release->cli, "make the order", status, &refusal));
     CLI_TRY(ledger_note(release->cli, job->signing->key_path, LEDGER_RECOVERY, job->order->era,
                         &release->digest));
     value_set_string(answer, "file", job->out_path);
@@ -345,9 +343,7 @@ enum exit_code ete_backup_release(const struct cli *cli, const struct restore_jo
 
     CLI_TRY(ledger_load(cli, job->signing->key_path, &release.ledger));
     status = backup_verify(&release, &refusal);
-    if (status != STATUS_OK) {
-        return report_either(cli, "order this recovery", status, &refusal);
-    }
+    CLI_TRY(cli_check_either(cli, "order this recovery", status, &refusal));
     CLI_TRY(documents_review(&release));
     if (is_closed(&release)) {
         CLI_TRY(tpm_review_recovery(cli, job->manifest, job->order->member, job->request,

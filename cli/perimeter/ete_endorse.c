@@ -66,9 +66,7 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     if (file_exists(out_path)) {
         CLI_TRY(signed_document_load_locked(cli, out_path, &present));
         status = endorsement_parse(protobuf_view(present->document), &there, &refusal);
-        if (status != STATUS_OK) {
-            return report_either(cli, "add to this endorsement", status, &refusal);
-        }
+        CLI_TRY(cli_check_either(cli, "add to this endorsement", status, &refusal));
         endorsement.not_before_s = there.not_before_s;
         endorsement.not_after_s = there.not_after_s;
         if (now_s() > there.not_after_s) {
@@ -86,21 +84,19 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
                                   (validity_s < longest_s ? validity_s : longest_s);
     }
     status = endorsement_build(&endorsement, ret_document);
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "make the endorsement", status);
+    return cli_check(cli, "make the endorsement", status);
 }
 
 static enum exit_code document_limit(struct closed_review *review, uint64_t endorsed_until_s,
                                      bool is_from_file, struct bytes *document)
 {
     struct endorsement endorsement;
-    enum status status;
 
     ASSERT(endorsement_parse(bytes_view(document), &endorsement, NULL) == STATUS_OK);
     CLI_TRY(withdrawal_review(review, endorsed_until_s, is_from_file, &endorsement));
     bytes_free(document);
-    status = endorsement_build(&endorsement, document);
-    return status == STATUS_OK ? EXIT_DONE
-                               : report_status(review->cli, "make the endorsement", status);
+    return cli_check(review->cli, "make the endorsement",
+                     endorsement_build(&endorsement, document));
 }
 
 static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
@@ -200,8 +196,6 @@ enum exit_code ete_endorse(struct cli *cli)
     (void)snprintf(what, sizeof what, "endorse %s", path);
     status = endorsement_request_check(bytes_view(&bytes), &signing.files.root, manifest, challenge,
                                        &request, &refusal);
-    if (status != STATUS_OK) {
-        return report_either(cli, what, status, &refusal);
-    }
+    CLI_TRY(cli_check_either(cli, what, status, &refusal));
     return endorse(cli, &signing, manifest, &request, bytes_view(&bytes), out_path);
 }

@@ -74,9 +74,7 @@ static enum exit_code order_sign(const struct cli *cli, const struct signing *si
     struct digest digest;
     size_t count = 0;
 
-    if (status != STATUS_OK) {
-        return report_status(cli, "make the order", status);
-    }
+    CLI_TRY(cli_check(cli, "make the order", status));
     job.document = bytes_view(&document);
     digest = sha256(job.document);
     CLI_TRY(signing_look(cli, signing, &job, &so_far));
@@ -131,9 +129,7 @@ enum exit_code ete_recover(struct cli *cli)
     CLI_TRY(signing_begin(cli, &signing));
     CLI_TRY(signing_manifest(cli, &signing, &manifest));
     status = recovery_request_check(bytes_view(&bytes), manifest, now_s(), &order, &refusal);
-    if (status != STATUS_OK) {
-        return report_either(cli, "order this recovery", status, &refusal);
-    }
+    CLI_TRY(cli_check_either(cli, "order this recovery", status, &refusal));
     order.era = era ? strtoull(era, &end, 10) : order.era;
     if (era && (*end || order.era <= era_of(order.raft_id) || order.era > ERA_MAX)) {
         return report_usage(cli, "--era takes a number from %" PRIu64 " to %d",

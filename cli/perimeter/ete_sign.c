@@ -124,12 +124,10 @@ static enum exit_code changes_find(const struct cli *cli, const struct manifest 
             return report_refusal(cli, "sign this manifest", &refusal);
         }
         status = manifest_replacements_check(previous->manifest, manifest, &undeclared);
-        if (status != STATUS_OK) {
-            return report_either(cli, "sign this manifest", status, &undeclared);
-        }
+        CLI_TRY(cli_check_either(cli, "sign this manifest", status, &undeclared));
     }
     status = manifest_diff(previous->manifest, manifest, ret_changes);
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "compare the manifests", status);
+    return cli_check(cli, "compare the manifests", status);
 }
 
 /* A forged --previous would hide a change, such as a new manufacturer's CA. */

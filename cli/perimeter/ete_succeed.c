@@ -88,9 +88,7 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
             cli, "nothing is to be changed: give --add, --remove or --threshold, or copy the "
                  "succession that another holder has signed beside perimeter.root");
     }
-    if (option_count(cli, "threshold", PERIMETER_KEY_COUNT_MAX, &threshold) != EXIT_DONE) {
-        return EXIT_USAGE;
-    }
+    CLI_TRY(option_count(cli, "threshold", PERIMETER_KEY_COUNT_MAX, &threshold));
     memcpy(successor.keys, root->keys, sizeof successor.keys);
     for (size_t i = 0; (value = option_value_at(cli, "remove", i)); i++) {
         CLI_TRY(key_remove(cli, &successor, value));
@@ -120,9 +118,8 @@ static enum exit_code document_present(const struct cli *cli, const char *path,
         option_is_set(cli, "threshold")) {
         return report_usage(cli, "%s exists already: it can be signed, not changed", path);
     }
-    return bytes_copy(protobuf_view(present->document), ret_document) == STATUS_OK
-               ? EXIT_DONE
-               : report_status(cli, "read a document", STATUS_NO_MEMORY);
+    return cli_check(cli, "read a document",
+                     bytes_copy(protobuf_view(present->document), ret_document));
 }
 
 static void removed_keys_show(const struct cli *cli, const struct perimeter_root *root,

@@ -116,9 +116,7 @@ static enum exit_code probe_write(const struct verification *verification,
     status = bytes_copy(VIEW_OF_ARRAY(probe), &lock);
     secret_wipe(probe, sizeof probe);
     status = status == STATUS_OK ? signing_lock(&candidate->tpm, &lock) : status;
-    if (status != STATUS_OK) {
-        return report_status(verification->cli, "make a probe", status);
-    }
+    CLI_TRY(cli_check(verification->cli, "make a probe", status));
     CLI_TRY(ledger_note(verification->cli, verification->signing.key_path, LEDGER_PROBE,
                         verification->manifest->epoch, &digest));
     return file_store(&verification->cli->client, candidate->probe_path, 0644, bytes_view(&lock));

@@ -121,9 +121,7 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
     if (status == STATUS_OK) {
         status = bundle_check(bytes_view(&bytes), &expectation, &bundle, &refusal);
     }
-    if (status != STATUS_OK) {
-        return report_either(cli, "make this bundle", status, &refusal);
-    }
+    CLI_TRY(cli_check_either(cli, "make this bundle", status, &refusal));
     CLI_TRY(file_store_message(&cli->client, path, &tccp__perimeter_bundle__descriptor,
                                bytes_view(&bytes)));
     return bundle_show(cli, bundle);

@@ -271,17 +271,13 @@ static enum exit_code node_policy_add(struct draft *draft, const char *path, str
     OWN(bytes) struct bytes set = {0};
     struct text_error error;
     struct digest digest;
-    enum status status;
 
     if (policy_text_parse(text, &policy, &error) != STATUS_OK ||
         !(policy->events.covered || policy->wants_secure_boot || policy->judges_files)) {
         policy_add(draft, path, text);
         return EXIT_DONE;
     }
-    status = policy_compile(policy, &set);
-    if (status != STATUS_OK) {
-        return report_status(draft->cli, "compile the nodes' policy", status);
-    }
+    CLI_TRY(cli_check(draft->cli, "compile the nodes' policy", policy_compile(policy, &set)));
     draft->has_closed_nodes = !digest_is_zero(&policy->host_profile);
     digest = sha256(bytes_view(&set));
     (void)fprintf(draft->text, "policy %s {\n    reference %s = enforced\n}\n", draft->node_policy,
@@ -342,9 +338,7 @@ static enum exit_code answer(const struct draft *draft, struct view text)
         return report_draft(draft, text, error);
     }
     status = manifest_parse(bytes_view(&bytes), &manifest, &refusal);
-    if (status != STATUS_OK) {
-        return report_either(cli, "write a draft", status, &refusal);
-    }
+    CLI_TRY(cli_check_either(cli, "write a draft", status, &refusal));
     if (!out) {
         return output_text(cli, "manifest", text);
     }

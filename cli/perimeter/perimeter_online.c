@@ -37,8 +37,7 @@ static enum exit_code shown_verify(const struct cli *cli, const Tccp__PerimeterB
     client_alert(&cli->client, "perimeter-unpinned",
                  "no perimeter is pinned, so this is only what the member's socket reports");
     status = bundle_check(bytes, &expectation, ret_bundle, &refusal);
-    return status == STATUS_OK ? EXIT_DONE
-                               : report_either(cli, "trust the member's bundle", status, &refusal);
+    return cli_check_either(cli, "trust the member's bundle", status, &refusal);
 }
 
 static enum exit_code statement_save(const struct cli *cli, struct client_session *session,
@@ -68,9 +67,8 @@ static enum exit_code show_online(const struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter",
                         ADMIN_REQUEST(perimeter_get, &get), &response));
-    if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, &bytes) != STATUS_OK) {
-        return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
-    }
+    CLI_TRY(cli_check(cli, "read the perimeter",
+                      protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, &bytes)));
     CLI_TRY(shown_verify(cli, response->perimeter, bytes_view(&bytes), &bundle));
     if (out) {
         CLI_TRY(file_store_message(&cli->client, out, &tccp__perimeter_bundle__descriptor,

@@ -61,7 +61,7 @@ enum exit_code signing_manifest(const struct cli *cli, const struct signing *sig
                        &(struct manifest_expectation){
                            .root = &signing->files.root, .may_be_same = true, .now_s = now_s()},
                        ret_manifest, &refusal);
-    return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
+    return cli_check_either(cli, what, status, &refusal);
 }
 
 bool signing_has_key(const Tccp__SignedDocument *document, const struct digest *key_id)
@@ -132,9 +132,7 @@ enum exit_code signing_look(const struct cli *cli, const struct signing *signing
     if (status == STATUS_OK && signing_has_key(so_far, &signing->key_id)) {
         status = refuse(&refusal, REFUSAL_DUPLICATE_SIGNER, "%s", signing->key_path);
     }
-    if (status != STATUS_OK) {
-        return report_either(cli, what, status, &refusal);
-    }
+    CLI_TRY(cli_check_either(cli, what, status, &refusal));
     *ret_so_far = TAKE(so_far);
     return EXIT_DONE;
 }
@@ -154,9 +152,7 @@ enum exit_code signing_end(const struct cli *cli, const struct signing *signing,
         status = signed_document_append(so_far, job->document, &signing->key_id,
                                         bytes_view(&signature), &bytes);
     }
-    if (status != STATUS_OK) {
-        return report_status(cli, "sign", status);
-    }
+    CLI_TRY(cli_check(cli, "sign", status));
     *ret_count = (so_far ? so_far->n_signatures : 0) + 1;
     return file_store(&cli->client, job->out_path, 0644, bytes_view(&bytes));
 }

@@ -135,9 +135,7 @@ enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
     char where[PATH_MAX];
 
     for (size_t i = 0; i < ARRAY_SIZE(copies); i++) {
-        if (bytes_copy(copies[i].from, copies[i].to) != STATUS_OK) {
-            return report_status(cli, "save the evidence", STATUS_NO_MEMORY);
-        }
+        CLI_TRY(cli_check(cli, "save the evidence", bytes_copy(copies[i].from, copies[i].to)));
     }
     (void)snprintf(where, sizeof where, "what %s shows", name);
     CLI_TRY(quote_read(cli, where, &folder));
@@ -229,7 +227,7 @@ enum exit_code evidence_folder_sort_certificates(const struct cli *cli,
     if (status == STATUS_OK) {
         status = ek_issuers_select(certificate, known, &folder->ek_issuers);
     }
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "read the certificates", status);
+    return cli_check(cli, "read the certificates", status);
 }
 
 static enum status demand_check(const struct evidence_folder *folder,

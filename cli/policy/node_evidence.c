@@ -71,9 +71,7 @@ static enum exit_code piece_get(const struct cli *cli, struct client_session *se
     }
     writer_view(content, protobuf_view(piece->data));
     *ret_size = piece->size;
-    return content->status == STATUS_OK
-               ? EXIT_DONE
-               : report_status(cli, "read the node's evidence", content->status);
+    return cli_check(cli, "read the node's evidence", content->status);
 }
 
 static enum exit_code parse(const struct cli *cli, const char *node, struct view bytes,

@@ -80,9 +80,7 @@ static enum exit_code texts_compare(struct comparison *comparison)
     status = policy_diff(comparison->texts[0], comparison->texts[1],
                          cli->client.verbose ? statement_add : NULL, comparison->statements,
                          &difference);
-    if (status != STATUS_OK) {
-        return report_status(cli, "compare the policies", status);
-    }
+    CLI_TRY(cli_check(cli, "compare the policies", status));
     for (unsigned i = 0; i < POLICY_PART_COUNT; i++) {
         const struct policy_part_difference *part = &difference.parts[i];
         struct value *object = value_object();

@@ -28,7 +28,7 @@ static enum exit_code text_parse(const struct cli *cli, const char *path, struct
     if (status == STATUS_MALFORMED) {
         return report(cli, EXIT_FAILED, "", "%s: %s", path, error.message);
     }
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "read the policy", status);
+    return cli_check(cli, "read the policy", status);
 }
 
 /* *policy: NULL where the file is a set, of which *bytes are the bytes either way. */
@@ -43,9 +43,7 @@ static enum exit_code file_open(const struct cli *cli, const char *path, struct 
         CLI_TRY(text_parse(cli, path, bytes_view(bytes), policy));
         bytes_free(bytes);
         status = policy_compile(*policy, bytes);
-        if (status != STATUS_OK) {
-            return report_status(cli, "compile the policy", status);
-        }
+        CLI_TRY(cli_check(cli, "compile the policy", status));
     }
     status = reference_set_open(bytes_view(bytes), ret_set, &refusal);
     return status == STATUS_OK ? EXIT_DONE : report_about(cli, "read", path, status, &refusal);

@@ -239,9 +239,7 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
     OWN(bytes) struct bytes text = {0};
     enum status status = policy_text_print(policy, &text);
 
-    if (status != STATUS_OK) {
-        return report_status(cli, "print the policy", status);
-    }
+    CLI_TRY(cli_check(cli, "print the policy", status));
     if (!out) {
         return output_text(cli, "policy", bytes_view(&text));
     }

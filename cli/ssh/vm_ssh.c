@@ -147,7 +147,6 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
     OWN(owned_vm) struct owned_vm owned = {0};
     const char *word = argument_at(cli, 0), *at = strchr(word, '@');
     const struct view user = {(const uint8_t *)word, at ? (size_t)(at + 1 - word) : 0};
-    enum status status;
 
     if (word[0] == '-' || user.size == 1 || user.size > REQUEST_NAME_LENGTH_MAX) {
         return report_usage(cli, "USER@NAME or NAME is expected first, not %s", word);
@@ -166,8 +165,7 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
             vm_hint_to_run(owned.status, scoped_name_of(&cli->client, word + user.size).text).text,
             "%s is %s", owned.name, vm_state_word(owned.status));
     }
-    status = target_fill(cli, &owned, user, target);
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "find the VM's host key", status);
+    return cli_check(cli, "find the VM's host key", target_fill(cli, &owned, user, target));
 }
 
 enum exit_code vm_ssh(struct cli *cli)

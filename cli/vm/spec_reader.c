@@ -88,9 +88,7 @@ enum exit_code networks_read(const struct spec_text *given, struct vm_settings *
         if (strchr(name, ',')) {
             return report_usage(given->cli, "--network takes one name: repeat it for each NIC");
         }
-        if (typed_check(given->cli, "--network", TYPED_NAME, name) != EXIT_DONE) {
-            return EXIT_USAGE;
-        }
+        CLI_TRY(typed_check(given->cli, "--network", TYPED_NAME, name));
         (void)snprintf(settings->networks[count++], sizeof settings->networks[0], "%s", name);
     }
     if (count > 0 && spec_text_has(given, "no-network")) {
@@ -127,9 +125,7 @@ static enum exit_code user_data_check(const struct spec_text *given, const char 
 {
     struct user_data_verdict verdict;
 
-    if (user_data_normalize(data, &verdict) != STATUS_OK) {
-        return report_status(given->cli, "read the user data", STATUS_NO_MEMORY);
-    }
+    CLI_TRY(cli_check(given->cli, "read the user data", user_data_normalize(data, &verdict)));
     switch (verdict.kind) {
     case USER_DATA_BAD_GZIP:
         return report_usage(given->cli,
@@ -175,9 +171,7 @@ static enum exit_code second_key_read(const struct spec_text *given, struct byte
         return report_usage(given->cli, "a VM has one --second-key at most");
     }
     CLI_TRY(public_key_load(&given->cli->client, spec_text_value(given, "second-key"), &key));
-    return bytes_copy(public_key_spki(key), ret_key) == STATUS_OK
-               ? EXIT_DONE
-               : report_status(given->cli, "read the second key", STATUS_NO_MEMORY);
+    return cli_check(given->cli, "read the second key", bytes_copy(public_key_spki(key), ret_key));
 }
 
 static enum exit_code bytes_read(const struct spec_text *given, const char *key, struct bytes *file,

@@ -34,9 +34,8 @@ static enum exit_code first_line(const struct client_context *client, const stru
         return client_fail(client, EXIT_FAILED, "the passphrase is the first line of the file",
                            "the passphrase is empty, or longer than %d bytes", PASSPHRASE_SIZE_MAX);
     }
-    return secret_copy((struct view){text->data, size}, ret_line) == STATUS_OK
-               ? EXIT_DONE
-               : client_fail_status(client, "store a passphrase", STATUS_NO_MEMORY);
+    return client_check(client, "store a passphrase",
+                        secret_copy((struct view){text->data, size}, ret_line));
 }
 
 enum exit_code passphrase_ask(const struct client_context *client, const char *prompt,
@@ -52,9 +51,8 @@ enum exit_code passphrase_ask(const struct client_context *client, const char *p
                            "a passphrase is needed, and there "
                            "is no terminal to ask for it");
     }
-    if (secret_new(PASSPHRASE_SIZE_MAX + 1, &line) != STATUS_OK) {
-        return client_fail_status(client, "store a passphrase", STATUS_NO_MEMORY);
-    }
+    CLIENT_TRY(
+        client_check(client, "store a passphrase", secret_new(PASSPHRASE_SIZE_MAX + 1, &line)));
     silent = usual;
     silent.c_lflag &= ~(tcflag_t)ECHO;
     (void)tcsetattr(terminal, TCSAFLUSH, &silent);

@@ -189,9 +189,7 @@ static enum exit_code copy_open(const struct client_context *client, const struc
         (void)snprintf(name, sizeof name, "%s" DISK_EXPORT_SUFFIX "/%" PRIu64 ".%s",
                        hex_digest(&sealing->source->id).text, copy->number,
                        store_file_name((enum store_file)i));
-        if (path_in(client, folder, name, path) != EXIT_DONE) {
-            return EXIT_USAGE;
-        }
+        CLIENT_TRY(path_in(client, folder, name, path));
         sealing->store_fds[i] = file_open_regular(path);
         if (sealing->store_fds[i] < 0) {
             return client_fail(
@@ -431,7 +429,6 @@ enum exit_code backup_finish(const struct client_context *client, const struct o
 {
     OWN(bytes) struct bytes box = {0};
     uint8_t nonce[AEAD_NONCE_SIZE];
-    enum status status;
 
     *ret_result = (struct backup_result){.vm = vm->id,
                                          .image = work->image,
@@ -444,10 +441,9 @@ enum exit_code backup_finish(const struct client_context *client, const struct o
         vm_tpm_warn(client, VTPM_NOT_IN_BACKUP);
     }
     entropy_fill(nonce, sizeof nonce);
-    status = backup_spec_seal(spec, secret_view(&work->key), &work->image, nonce, &box);
-    if (status != STATUS_OK) {
-        return client_fail_status(client, "seal the VM's settings", status);
-    }
+    CLIENT_TRY(
+        client_check(client, "seal the VM's settings",
+                     backup_spec_seal(spec, secret_view(&work->key), &work->image, nonce, &box)));
     CLIENT_TRY(image_work_store(client, work, IMAGE_SETTINGS_FILE, bytes_view(&box)));
     return image_work_end(client, work);
 }

@@ -40,9 +40,7 @@ static enum exit_code spec_read(struct backup_export *backup)
         status = vm_spec_open_boot_data(spec, vm->request.guest, vm->secret.key, &vm->id,
                                         &backup->boot_data);
     }
-    if (status != STATUS_OK) {
-        return client_fail_either(client, "read the VM's settings", status, &refusal);
-    }
+    CLIENT_TRY(client_check_either(client, "read the VM's settings", status, &refusal));
     /* Members of earlier releases report the policy only with the files. Until then, a copy's
      * launch is checked against a lenient one. */
     if (!vm->has_policy) {

@@ -88,7 +88,7 @@ static enum exit_code second_open(struct client_session *session, const struct o
         return client_refuse_with(client, what, &refusal,
                                   "use --leave-out DISK to continue without a data disk");
     }
-    return status == STATUS_OK ? EXIT_DONE : client_fail_status(client, what, status);
+    return client_check(client, what, status);
 }
 
 static bool is_left_out(const struct export_request *request, const char *name)
@@ -114,9 +114,7 @@ enum exit_code backup_sources_open(struct client_session *session, const struct 
     struct listed_disk disk;
     const char *snapshot = request->snapshot;
 
-    if (status != STATUS_OK) {
-        return client_fail_status(client, "open the VM's disk", status);
-    }
+    CLIENT_TRY(client_check(client, "open the VM's disk", status));
     CLIENT_TRY(store_client_open(session, &sources->store));
     for (size_t i = 0; i < request->left_out_count; i++) {
         CLIENT_TRY(vm_disk_named(client, listed, request->left_out[i], &disk));
@@ -229,9 +227,7 @@ static enum exit_code blob_fetch(const struct client_context *client, const char
     if (!place->folder) {
         return blob_download(client, whose, place, blob, target_fd);
     }
-    if (path_in(client, place->folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
-        return EXIT_USAGE;
-    }
+    CLIENT_TRY(path_in(client, place->folder, hex_digest(&blob->digest).text, path));
     fd = file_open_regular(path);
     if (fd < 0) {
         return client_fail(client, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
@@ -253,8 +249,7 @@ static enum exit_code blob_fetch(const struct client_context *client, const char
                            "an export needs room for the VM's image beside the backup", "%s",
                            refusal.detail);
     }
-    return status == STATUS_OK ? EXIT_DONE
-                               : client_fail_status(client, "copy the VM's image", status);
+    return client_check(client, "copy the VM's image", status);
 }
 
 /* A kernel or initrd, under the name that it has. */
@@ -346,10 +341,7 @@ static enum exit_code origin_fetch(const struct client_context *client, const ch
     (void)snprintf(whose, sizeof whose, "the backup that the disk %s was created from",
                    source->disk.name);
     if (named) {
-        if (path_in(client, named, hex_digest(&source->origin.blob.digest).text, path) !=
-            EXIT_DONE) {
-            return EXIT_USAGE;
-        }
+        CLIENT_TRY(path_in(client, named, hex_digest(&source->origin.blob.digest).text, path));
         folder = (!folder && !directory) || file_exists(path) ? named : folder;
     }
     if (!folder && !directory) {

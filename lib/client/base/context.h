@@ -120,6 +120,22 @@ enum exit_code client_fail_text(const struct client_context *client, const char 
                                 const struct text_error *error);
 enum exit_code exit_code_of(enum refusal_code code);
 
+/* These return EXIT_DONE for STATUS_OK alone, and report any other status. */
+static inline enum exit_code client_check(const struct client_context *client, const char *what,
+                                          enum status status)
+{
+    return status == STATUS_OK ? EXIT_DONE
+                               : (client_fail_status(client, what, status) ?: EXIT_FAILED);
+}
+
+static inline enum exit_code client_check_either(const struct client_context *client,
+                                                 const char *what, enum status status,
+                                                 const struct refusal *refusal)
+{
+    return status == STATUS_OK ? EXIT_DONE
+                               : (client_fail_either(client, what, status, refusal) ?: EXIT_FAILED);
+}
+
 /* A quiet context drops notes and warnings. */
 PRINTF_LIKE(2, 3) void client_note(const struct client_context *client, const char *format, ...);
 PRINTF_LIKE(3, 4)

@@ -73,16 +73,13 @@ enum exit_code file_load_secret(const struct client_context *client, const char 
     if (file < 0) {
         return client_fail_errno(client, "open", path);
     }
-    if (secret_new(SECRET_SIZE_MAX, &content) != STATUS_OK) {
-        return client_fail_status(client, "read a file", STATUS_NO_MEMORY);
-    }
+    CLIENT_TRY(client_check(client, "read a file", secret_new(SECRET_SIZE_MAX, &content)));
     CLIENT_TRY(read_all(client, path, file, content.data, SECRET_SIZE_MAX - 1, &size));
     if (size == 0) {
         return client_fail(client, EXIT_FAILED, "", "%s is empty", path);
     }
-    if (secret_copy((struct view){content.data, size}, &exact) != STATUS_OK) {
-        return client_fail_status(client, "read a file", STATUS_NO_MEMORY);
-    }
+    CLIENT_TRY(client_check(client, "read a file",
+                            secret_copy((struct view){content.data, size}, &exact)));
     *ret_content = TAKE(exact);
     return EXIT_DONE;
 }

@@ -52,10 +52,9 @@ enum exit_code identity_load_certificate(const struct client_context *client,
 
 enum exit_code identity_make_bare(const struct client_context *client, struct identity *identity)
 {
-    return certificate_make_bare(identity->key, now_s() - BARE_VALIDITY_S,
-                                 now_s() + BARE_VALIDITY_S, &identity->certificate) == STATUS_OK
-               ? EXIT_DONE
-               : client_fail_status(client, "make a certificate", STATUS_CRYPTO);
+    return client_check(client, "make a certificate",
+                        certificate_make_bare(identity->key, now_s() - BARE_VALIDITY_S,
+                                              now_s() + BARE_VALIDITY_S, &identity->certificate));
 }
 
 enum status identity_check_certificate(const struct identity *identity,

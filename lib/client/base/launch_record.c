@@ -189,9 +189,7 @@ enum exit_code launch_record_store(const struct client_context *client, const ch
     OWN(bytes) struct bytes bytes = {0};
     enum status status = launch_record_build(record, &bytes);
 
-    if (status != STATUS_OK) {
-        return client_fail_status(client, "save the launch record", status);
-    }
+    CLIENT_TRY(client_check(client, "save the launch record", status));
     return is_new ? file_create(client, path, 0600, bytes_view(&bytes))
                   : file_store(client, path, 0600, bytes_view(&bytes));
 }

@@ -112,9 +112,7 @@ static enum exit_code job_finish(struct attach_job *job, const struct vm_goal *g
     OWN(bytes) struct bytes sealed = {0};
     const enum status status = disk_key_box(&job->key, &job->vm, &sealed);
 
-    if (status != STATUS_OK) {
-        return client_fail_status(session_context(job->session), "seal the disk's key", status);
-    }
+    CLIENT_TRY(client_check(session_context(job->session), "seal the disk's key", status));
     *box = protobuf_data(bytes_view(&sealed));
     attachment->id = job->key.id;
     CLIENT_TRY(
@@ -134,14 +132,11 @@ enum exit_code client_disk_add(struct client_session *session, const struct vm_t
     Tccp__VmDiskAdd add = TCCP__VM_DISK_ADD__INIT;
     const struct vm_goal goal = {"add the disk", ADMIN_REQUEST(vm_disk_add, &add), &add.vm, NULL,
                                  NULL};
-    enum status status;
 
     CLIENT_TRY(disk_name_check(client, "DISK", name));
     CLIENT_TRY(job_begin(&job, goal.what));
-    status = disk_key_make(&job.vm, name, &job.key);
-    if (status != STATUS_OK) {
-        return client_fail_status(client, "create the disk's key", status);
-    }
+    CLIENT_TRY(
+        client_check(client, "create the disk's key", disk_key_make(&job.vm, name, &job.key)));
     (void)snprintf(attachment->name, sizeof attachment->name, "%s", name);
     add.deed = protobuf_data(bytes_view(&job.key.deed));
     add.size = attachment->size = size;
@@ -169,9 +164,7 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
         return EXIT_DONE;
     }
     status = disk_key_open(&job.vm, disk, &job.key, &refusal);
-    if (status != STATUS_OK) {
-        return client_fail_either(client, goal.what, status, &refusal);
-    }
+    CLIENT_TRY(client_check_either(client, goal.what, status, &refusal));
     if (!digest_is_zero(&job.key.stranger)) {
         client_warn(client, "disk-key-shared",
                     "the key %s, which is not an owner of %s, also has access to the disk's key",

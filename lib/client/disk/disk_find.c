@@ -10,9 +10,7 @@
 enum exit_code disk_name_check(const struct client_context *client, const char *what,
                                const char *name)
 {
-    if (client_check_typed(client, what, TYPED_MANIFEST_NAME, name) != EXIT_DONE) {
-        return EXIT_USAGE;
-    }
+    CLIENT_TRY(client_check_typed(client, what, TYPED_MANIFEST_NAME, name));
     return second_disk_name_is_valid(name)
                ? EXIT_DONE
                : client_fail_usage(

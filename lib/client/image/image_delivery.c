@@ -67,9 +67,7 @@ static enum exit_code blob_upload(struct image_upload *upload, const char *title
     if (blob->size == 0) {
         return EXIT_DONE;
     }
-    if (path_in(store->client, upload->image->path, name.text, path) != EXIT_DONE) {
-        return EXIT_USAGE;
-    }
+    CLIENT_TRY(path_in(store->client, upload->image->path, name.text, path));
     reading.fd = file_open_regular(path);
     if (reading.fd < 0) {
         return client_fail_errno(store->client, "read", path);

@@ -67,9 +67,7 @@ enum exit_code image_folder_load(const struct client_context *client, const char
     CLIENT_TRY(
         load(client, folder.path, IMAGE_SIGNATURE_FILE, SIGNATURE_SIZE_MAX, &folder.signature));
     status = image_manifest_parse(bytes_view(&folder.manifest_bytes), &folder.manifest, &refusal);
-    if (status != STATUS_OK) {
-        return client_fail_either(client, "read the image's manifest", status, &refusal);
-    }
+    CLIENT_TRY(client_check_either(client, "read the image's manifest", status, &refusal));
     folder.image = image_manifest_digest(bytes_view(&folder.manifest_bytes));
     *ret_folder = TAKE(folder);
     return EXIT_DONE;
@@ -90,9 +88,7 @@ enum exit_code image_folder_check_signature(const struct client_context *client,
                                   "it was changed, or sealed with another identity or for another "
                                   "perimeter: `tccpctl config` shows the ones in use");
     }
-    return status == STATUS_OK
-               ? EXIT_DONE
-               : client_fail_either(client, "trust the image's manifest", status, &refusal);
+    return client_check_either(client, "trust the image's manifest", status, &refusal);
 }
 
 /* --- blobs --- */
@@ -151,7 +147,7 @@ static enum exit_code blob_check(const struct client_context *client,
         return client_fail(client, EXIT_UNTRUSTED, "seal the image again",
                            "cannot trust the image's %s: %s", what, refusal.detail);
     }
-    return status == STATUS_OK ? EXIT_DONE : client_fail_either(client, sentence, status, &refusal);
+    return client_check_either(client, sentence, status, &refusal);
 }
 
 enum status image_profile_read(const char *folder, const struct digest *digest,
@@ -192,9 +188,7 @@ static enum exit_code profile_check(const struct client_context *client,
     if (digest_is_zero(digest)) {
         return EXIT_DONE;
     }
-    if (path_in(client, folder->path, hex_digest(digest).text, path) != EXIT_DONE) {
-        return EXIT_USAGE;
-    }
+    CLIENT_TRY(path_in(client, folder->path, hex_digest(digest).text, path));
     if (!whole) {
         if (!file_exists(path)) {
             client_warn(client, "no-kernel-profile",

@@ -105,9 +105,7 @@ enum exit_code image_work_begin(const struct client_context *client, const char 
                         (int)sizeof work->key_path) {
         return client_fail_usage(client, "the path %s is too long", key_file);
     }
-    if (secret_new(VM_KEY_SIZE, &work->key) != STATUS_OK) {
-        return client_fail_status(client, "make a key", STATUS_NO_MEMORY);
-    }
+    CLIENT_TRY(client_check(client, "make a key", secret_new(VM_KEY_SIZE, &work->key)));
     entropy_fill(work->key.data, work->key.size);
     return EXIT_DONE;
 }
@@ -193,9 +191,7 @@ enum exit_code image_work_sign(const struct client_context *client, struct image
     if (status == STATUS_OK) {
         status = image_manifest_sign(bytes_view(&document), perimeter_id, &signer, &signature);
     }
-    if (status != STATUS_OK) {
-        return client_fail_status(client, "make the image's manifest", status);
-    }
+    CLIENT_TRY(client_check(client, "make the image's manifest", status));
     work->image = image_manifest_digest(bytes_view(&document));
     CLIENT_TRY(image_work_store(client, work, IMAGE_SIGNATURE_FILE, bytes_view(&signature)));
     return image_work_store(client, work, IMAGE_MANIFEST_FILE, bytes_view(&document));

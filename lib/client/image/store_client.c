@@ -53,7 +53,6 @@ enum exit_code store_client_open(struct client_session *session, struct store_cl
     static const char what[] = "ask for the image store";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__ImageStoreGet get = TCCP__IMAGE_STORE_GET__INIT;
-    enum status status;
 
     store->client = session_context(session);
     CLIENT_TRY(
@@ -62,8 +61,7 @@ enum exit_code store_client_open(struct client_session *session, struct store_cl
         return EXIT_DONE;
     }
     store->customer = session_caller(session);
-    status = answer_take(store, response);
-    return status == STATUS_OK ? EXIT_DONE : client_fail_status(store->client, what, status);
+    return client_check(store->client, what, answer_take(store, response));
 }
 
 const char *store_client_directory(const struct store_client *store, const char *location)

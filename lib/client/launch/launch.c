@@ -41,9 +41,8 @@ static enum exit_code begin(struct client_session *session, struct launch_job *l
         return client_fail_usage(launch->client, "a VM is launched by a customer: give a member's "
                                                  "address with --addr, not its local socket");
     }
-    if (private_key_public(key, &cust_sign) != STATUS_OK) {
-        return client_fail_status(launch->client, "use the identity's key", STATUS_CRYPTO);
-    }
+    CLIENT_TRY(client_check(launch->client, "use the identity's key",
+                            private_key_public(key, &cust_sign)));
     CLIENT_TRY(launch_compat_check(launch));
     CLIENT_TRY(launch_hosts_verify(launch));
     if (view_equal(launch->request->spec.second_key, public_key_spki(cust_sign))) {

@@ -89,10 +89,9 @@ enum exit_code launch_repeat_load(struct launch_job *launch)
         return client_fail(launch->client, EXIT_FAILED, "launch a new VM under another --name",
                            "the request in %s is damaged", launch->record_path);
     }
-    if (vm_key_derive(secret_view(&launch->source->key), bytes_view(&record->key_salt),
-                      &launch->key) != STATUS_OK) {
-        return client_fail_status(launch->client, "derive the VM's key", STATUS_NO_MEMORY);
-    }
+    CLIENT_TRY(client_check(launch->client, "derive the VM's key",
+                            vm_key_derive(secret_view(&launch->source->key),
+                                          bytes_view(&record->key_salt), &launch->key)));
     launch->has_first_format = !launch->recorded.guest;
     if (!launch_record_is_complete(record)) {
         client_alert(

@@ -130,8 +130,7 @@ enum exit_code launch_seal(struct launch_job *launch)
 {
     const enum status status = record_make(launch);
 
-    return status == STATUS_OK ? EXIT_DONE
-                               : client_fail_status(launch->client, "seal the ticket", status);
+    return client_check(launch->client, "seal the ticket", status);
 }
 
 void launch_message_free(struct launch_message *message)
@@ -190,8 +189,6 @@ enum exit_code launch_message_make(const struct launch_job *launch, struct launc
     message->body.node = protobuf_string(launch->request->node ?: "");
     message->body.second_disks = message->list;
     status = launch->spec.disk_count > 0 ? disks_make(launch, message, &refusal) : STATUS_OK;
-    return status == STATUS_OK
-               ? EXIT_DONE
-               : client_fail_either(launch->client, "create the keys of the data disks", status,
-                                    &refusal);
+    return client_check_either(launch->client, "create the keys of the data disks", status,
+                               &refusal);
 }

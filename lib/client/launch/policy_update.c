@@ -108,9 +108,7 @@ enum exit_code policy_update_send(struct client_session *session, const struct o
     enum exit_code exit_code;
 
     CLIENT_TRY(settings_check(client, vm, update));
-    if (status != STATUS_OK) {
-        return client_fail_status(client, "sign the policy change", status);
-    }
+    CLIENT_TRY(client_check(client, "sign the policy change", status));
     request.vm = protobuf_data(digest_view(&vm->id));
     request.change = protobuf_data(bytes_view(&change->bytes));
     session_keep_refusals(session, true);

@@ -595,9 +595,8 @@ static enum exit_code ask(struct client_session *session, enum session_kind kind
 {
     request->tag = ++session->tag;
     bytes_free(&session->question);
-    if (protobuf_pack(&request->base, FRAME_SIZE_MAX, &session->question) != STATUS_OK) {
-        return client_fail_status(session->client, "send a request", STATUS_TOO_LARGE);
-    }
+    CLIENT_TRY(client_check(session->client, "send a request",
+                            protobuf_pack(&request->base, FRAME_SIZE_MAX, &session->question)));
     session->kind = kind;
     session->asked = request->kind_case;
     session->sent = session->done = session->saw_no_leader = false;
@@ -753,7 +752,7 @@ static enum exit_code connect_start(struct client_session *session)
         },
         &session->transport);
 
-    return status == STATUS_OK ? EXIT_DONE : client_fail_status(session->client, "connect", status);
+    return client_check(session->client, "connect", status);
 }
 
 static bool addresses_copy(const struct address_list *list, struct address_list *ret_copy)
@@ -894,10 +893,8 @@ enum exit_code session_enroll(struct client_session *session, const char *what,
     if (status == STATUS_OK) {
         status = bytes_copy(der, ret_der);
     }
-    return status == STATUS_OK
-               ? EXIT_DONE
-               : client_fail_either(session->client, "accept the certificate that was issued",
-                                    status, &refusal);
+    return client_check_either(session->client, "accept the certificate that was issued", status,
+                               &refusal);
 }
 
 /* Enrolls on a second connection. That borrows the key, so nobody types a passphrase twice. */

@@ -9,10 +9,8 @@ enum exit_code bundle_ask(struct client_session *session, struct bytes *ret_byte
 
     CLIENT_TRY(session_ask(session, SESSION_READ, "read the perimeter",
                            ADMIN_REQUEST(perimeter_get, &get), &response));
-    if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes) != STATUS_OK) {
-        return client_fail_status(session_context(session), "read the perimeter", STATUS_TOO_LARGE);
-    }
-    return EXIT_DONE;
+    return client_check(session_context(session), "read the perimeter",
+                        protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes));
 }
 
 enum exit_code closed_members_ask(struct client_session *session, struct bytes *ret_bytes)
@@ -20,13 +18,11 @@ enum exit_code closed_members_ask(struct client_session *session, struct bytes *
     static const char what[] = "read the statement on closed members";
     Tccp__ClosedMembersGet get = TCCP__CLOSED_MEMBERS_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum status status;
 
     CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(closed_members_get, &get),
                            &response));
-    status = bytes_copy(protobuf_view(response->closed_members->statement), ret_bytes);
-    return status == STATUS_OK ? EXIT_DONE
-                               : client_fail_status(session_context(session), what, status);
+    return client_check(session_context(session), what,
+                        bytes_copy(protobuf_view(response->closed_members->statement), ret_bytes));
 }
 
 enum exit_code bundle_accept(const struct client_context *client, const char *what,
@@ -89,10 +85,8 @@ enum exit_code policy_store_download(struct client_session *session, const struc
 
     while (exit_code == EXIT_DONE && content.size < size) {
         exit_code = piece_get(session, digest, &content, &size);
-        if (content.status != STATUS_OK) {
-            return client_fail_status(session_context(session), "read the reference set",
-                                      content.status);
-        }
+        CLIENT_TRY(
+            client_check(session_context(session), "read the reference set", content.status));
         if (exit_code == EXIT_DONE) {
             image_progress_tell(progress, content.size, size);
         }

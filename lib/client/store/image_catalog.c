@@ -29,9 +29,8 @@ static enum exit_code push_check(const struct client_session *session,
     const struct client_context *client = session_context(session);
     OWN(public_key) struct public_key *key = NULL;
 
-    if (private_key_public(session_identity(session)->key, &key) != STATUS_OK) {
-        return client_fail_status(client, "use the identity's key", STATUS_CRYPTO);
-    }
+    CLIENT_TRY(client_check(client, "use the identity's key",
+                            private_key_public(session_identity(session)->key, &key)));
     CLIENT_TRY(image_folder_check_signature(client, image, &session_trust(session)->root.id, key));
     CLIENT_TRY(image_folder_check_blobs(client, image, is_thorough));
     for (unsigned i = 0; i < image->manifest.second_disk_count; i++) {

@@ -46,9 +46,7 @@ static enum exit_code vm_add(struct client_session *session, const struct digest
             const enum status status =
                 launch_request_parse(protobuf_view(vm->request), &request, &refusal);
 
-            if (status != STATUS_OK) {
-                return client_fail_either(session_context(session), what, status, &refusal);
-            }
+            CLIENT_TRY(client_check_either(session_context(session), what, status, &refusal));
             CLIENT_TRY(user_add(session, users, "VM", vm->name, request.image_location));
         }
     }
@@ -83,9 +81,7 @@ static enum exit_code disk_add(struct client_session *session, const struct dige
         struct refusal refusal = {0};
         const enum status status = origin_open(session, disk, &origin, &refusal);
 
-        if (status != STATUS_OK) {
-            return client_fail_either(session_context(session), what, status, &refusal);
-        }
+        CLIENT_TRY(client_check_either(session_context(session), what, status, &refusal));
         CLIENT_TRY(user_add(session, users, "disk", disk->name, origin.location));
     }
     return EXIT_DONE;

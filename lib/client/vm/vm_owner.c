@@ -106,8 +106,7 @@ enum exit_code vm_owner_open(struct client_session *session, const char *word,
                                   "launch it again once the perimeter is upgraded");
     }
     status = owned_vm_take(session, vm, owned, &refusal);
-    return status == STATUS_OK ? EXIT_DONE
-                               : client_fail_either(client, "open the VM", status, &refusal);
+    return client_check_either(client, "open the VM", status, &refusal);
 }
 
 const char *location_folder(const char *location)

@@ -17,9 +17,7 @@ static enum exit_code mac_make(const struct client_session *session, const struc
     OWN(secret) struct secret box_key = {0};
     const enum status status = vm_box_key(owned->secret.key, BOX_HEALTH, &owned->id, &box_key);
 
-    if (status != STATUS_OK) {
-        return client_fail_status(session_context(session), "derive the VM's key", status);
-    }
+    CLIENT_TRY(client_check(session_context(session), "derive the VM's key", status));
     *ret_mac = health_profile_mac(secret_view(&box_key), digest);
     return EXIT_DONE;
 }
@@ -88,7 +86,7 @@ static enum exit_code join(const struct client_context *client, struct view adde
     while ((status = kernel_profiles_build(&joined, ret_file)) != STATUS_OK && joined.count > 1) {
         drop_last(client, &joined);
     }
-    return status == STATUS_OK ? EXIT_DONE : client_fail_status(client, what, status);
+    return client_check(client, what, status);
 }
 
 /* The files of a VM's image: in a directory of this machine, in one of the image store, or both. */

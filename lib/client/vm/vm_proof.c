@@ -135,9 +135,8 @@ static enum exit_code fetch(struct client_session *session, const struct launch_
         return client_fail(client, EXIT_FAILED, "",
                            "cannot get the proof: the coordinator sent an unexpected response");
     }
-    return bytes_copy(protobuf_view(response->vm_proof->proof), ret_proof) == STATUS_OK
-               ? EXIT_DONE
-               : client_fail_status(client, "get the proof", STATUS_NO_MEMORY);
+    return client_check(client, "get the proof",
+                        bytes_copy(protobuf_view(response->vm_proof->proof), ret_proof));
 }
 
 struct proof_question {
@@ -265,9 +264,7 @@ enum exit_code owned_vm_prove(struct client_session *session, const struct owned
     const struct client_context *client = session_context(session);
     OWN(bytes) struct bytes proof = {0};
 
-    if (record_of_owned(owned, record) != STATUS_OK) {
-        return client_fail_status(client, "get the proof", STATUS_NO_MEMORY);
-    }
+    CLIENT_TRY(client_check(client, "get the proof", record_of_owned(owned, record)));
     CLIENT_TRY(bundle_ask(session, &record->bundle));
     /* The statement is about the current epoch, and says nothing about a VM from before it. */
     if (owned->epoch == 0 && guest_format_has(owned->status->guest_version, FEATURE_HOST_PROFILE)) {
@@ -309,10 +306,9 @@ enum exit_code recorded_vm_load(const struct client_context *client, const char 
     CLIENT_TRY(launch_record_load(client, vm->path, &vm->record));
     path_beside(vm->path, ".", sizeof folder, folder);
     CLIENT_TRY(vm_key_load(client, folder, key_file, &image_key));
-    return vm_key_derive(secret_view(&image_key), bytes_view(&vm->record.key_salt), &vm->key) ==
-                   STATUS_OK
-               ? EXIT_DONE
-               : client_fail_status(client, "derive the VM's key", STATUS_NO_MEMORY);
+    return client_check(
+        client, "derive the VM's key",
+        vm_key_derive(secret_view(&image_key), bytes_view(&vm->record.key_salt), &vm->key));
 }
 
 enum exit_code client_proof_save(struct client_session *session, struct recorded_vm *vm, bool waits,
