@@ -72,9 +72,7 @@ static enum exit_code unless_refused(const struct client_session *session, enum 
 
 static enum exit_code status_ask(struct client_session *session, Tccp__AdminResponse **response)
 {
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-
-    return ask(session, "ask for the status", ADMIN_REQUEST(status, &status), response);
+    return ask(session, "ask for the status", ADMIN_EMPTY(status), response);
 }
 
 /* --- the leader --- */
@@ -82,7 +80,6 @@ static enum exit_code status_ask(struct client_session *session, Tccp__AdminResp
 static enum exit_code lists_ask(struct web_poll *poll, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *disks = NULL;
-    Tccp__QuotasList quotas = TCCP__QUOTAS_LIST__INIT;
     Tccp__EventsGet events = TCCP__EVENTS_GET__INIT;
     struct polled_lists *lists = &poll->lists;
     enum exit_code result;
@@ -101,28 +98,23 @@ static enum exit_code lists_ask(struct web_poll *poll, struct client_session *se
     if (poll->is_staff) {
         return EXIT_DONE;
     }
-    result = ask(session, "get the quota", ADMIN_REQUEST(quotas_list, &quotas), &lists->quotas);
+    result = ask(session, "get the quota", ADMIN_EMPTY(quotas_list), &lists->quotas);
     CLIENT_TRY(unless_refused(session, result));
     return web_reports_ask(session, lists->vms->vms, &lists->reports, &lists->report_count);
 }
 
 static enum exit_code staff_ask(struct web_poll *poll, struct client_session *session)
 {
-    Tccp__ReferencesList references = TCCP__REFERENCES_LIST__INIT;
-    Tccp__NetworksList networks = TCCP__NETWORKS_LIST__INIT;
-    Tccp__NodesList nodes = TCCP__NODES_LIST__INIT;
-
-    CLIENT_TRY(ask(session, "list the nodes", ADMIN_REQUEST(nodes_list, &nodes), &poll->nodes));
-    CLIENT_TRY(ask(session, "list the reference sets", ADMIN_REQUEST(references_list, &references),
-                   &poll->references));
-    return unless_refused(session, ask(session, "list the networks",
-                                       ADMIN_REQUEST(networks_list, &networks), &poll->networks));
+    CLIENT_TRY(ask(session, "list the nodes", ADMIN_EMPTY(nodes_list), &poll->nodes));
+    CLIENT_TRY(
+        ask(session, "list the reference sets", ADMIN_EMPTY(references_list), &poll->references));
+    return unless_refused(
+        session, ask(session, "list the networks", ADMIN_EMPTY(networks_list), &poll->networks));
 }
 
 static enum exit_code leader_ask(struct web_poll *poll, bool with_lists)
 {
     OWN(client_session) struct client_session *session = NULL;
-    Tccp__MembersList members = TCCP__MEMBERS_LIST__INIT;
 
     CLIENT_TRY(session_open(&poll->settings, false, &session));
     /* Any member answers the first request. The second one leads to the leader, whose status is
@@ -130,8 +122,7 @@ static enum exit_code leader_ask(struct web_poll *poll, bool with_lists)
     CLIENT_TRY(status_ask(session, &poll->status));
     poll->is_staff = session_is_staff(session);
     poll->caller = session_caller(session);
-    CLIENT_TRY(
-        ask(session, "list the members", ADMIN_REQUEST(members_list, &members), &poll->membership));
+    CLIENT_TRY(ask(session, "list the members", ADMIN_EMPTY(members_list), &poll->membership));
     CLIENT_TRY(status_ask(session, &poll->status));
     if (poll->is_staff) {
         CLIENT_TRY(staff_ask(poll, session));
@@ -206,7 +197,6 @@ static void member_ask(void *argument)
     struct user_settings settings = *member->settings;
     struct client_context client = *settings.client;
     OWN(client_session) struct client_session *session = NULL;
-    Tccp__MetricsGet get = TCCP__METRICS_GET__INIT;
 
     client.failure = &member->failure;
     settings.client = &client;
@@ -214,7 +204,7 @@ static void member_ask(void *argument)
     settings.address_count = 1;
     if (session_open(&settings, false, &session) == EXIT_DONE &&
         status_ask(session, &member->status) == EXIT_DONE) {
-        (void)ask(session, "get the metrics", ADMIN_REQUEST(metrics_get, &get), &member->metrics);
+        (void)ask(session, "get the metrics", ADMIN_EMPTY(metrics_get), &member->metrics);
     }
 }
 

@@ -14,10 +14,9 @@ static enum exit_code networks_check(const struct cli *cli, struct client_sessio
                                      const struct vm_settings *settings)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__NetworksList list = TCCP__NETWORKS_LIST__INIT;
 
-    CLI_TRY(session_ask(session, SESSION_READ, "list the networks",
-                        ADMIN_REQUEST(networks_list, &list), &response));
+    CLI_TRY(session_ask(session, SESSION_READ, "list the networks", ADMIN_EMPTY(networks_list),
+                        &response));
     for (unsigned i = 0; i < settings->network_count; i++) {
         bool exists = false;
 

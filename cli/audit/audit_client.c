@@ -51,12 +51,10 @@ enum exit_code audit_ask(const struct cli *cli, struct client_session *session,
 
     for (;;) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
-        const bool kept = session_keep_refusals(session, true);
         enum exit_code exit_code;
 
         session_restart_timeout(session);
-        exit_code = session_ask(session, SESSION_READ, what, request, &response);
-        session_keep_refusals(session, kept);
+        exit_code = session_try(session, SESSION_READ, what, request, &response);
         if (session_refusal(session) == REFUSAL_NONE) {
             *ret_response = TAKE(response);
             return exit_code;

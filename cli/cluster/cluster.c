@@ -26,10 +26,7 @@ enum { POLL_MS = 100 };
 
 static enum exit_code status_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
 {
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-
-    return ask_once(cli, SESSION_READ, "ask for the status", ADMIN_REQUEST(status, &status),
-                    ret_response);
+    return ask_once(cli, SESSION_READ, "ask for the status", ADMIN_EMPTY(status), ret_response);
 }
 
 /* Into the file that --out names. `next`: the command that takes the endorsement; NULL: none does,
@@ -106,7 +103,6 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
 static enum exit_code request_finish(const struct cli *cli, const Tccp__EndorsementRequest *made,
                                      struct bytes *bytes, bool *ret_is_endorsed)
 {
-    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bundle) struct bundle *bundle = NULL;
     struct bundle_expectation expectation = {
@@ -116,8 +112,8 @@ static enum exit_code request_finish(const struct cli *cli, const Tccp__Endorsem
     struct refusal refusal = {0};
     enum status status;
 
-    CLI_TRY(ask_once(cli, SESSION_READ, "read the perimeter", ADMIN_REQUEST(perimeter_get, &get),
-                     &response));
+    CLI_TRY(
+        ask_once(cli, SESSION_READ, "read the perimeter", ADMIN_EMPTY(perimeter_get), &response));
     request.last_endorsement = response->perimeter->endorsement;
     CLI_TRY(cli_check(cli, "save the request",
                       protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, bytes)));
@@ -241,10 +237,7 @@ static enum exit_code cluster_bootstrap(struct cli *cli)
 
 static enum exit_code members_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
 {
-    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
-
-    return ask_once(cli, SESSION_READ, "list the members", ADMIN_REQUEST(members_list, &list),
-                    ret_response);
+    return ask_once(cli, SESSION_READ, "list the members", ADMIN_EMPTY(members_list), ret_response);
 }
 
 /* null: not known. */
@@ -301,31 +294,27 @@ static enum exit_code cluster_members(struct cli *cli)
 
 static enum exit_code cluster_step_down(struct cli *cli)
 {
-    Tccp__StepDown step_down = TCCP__STEP_DOWN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     /* Asked again it would depose the next leader as well. */
-    CLI_TRY(ask_once(cli, SESSION_ONCE, "make the leader step down",
-                     ADMIN_REQUEST(step_down, &step_down), &response));
+    CLI_TRY(ask_once(cli, SESSION_ONCE, "make the leader step down", ADMIN_EMPTY(step_down),
+                     &response));
     return done_show(cli, response->done);
 }
 
 /* Any member that is asked remembers it; one is enough. */
 static enum exit_code cluster_hold_level(struct cli *cli)
 {
-    Tccp__LevelHold hold = TCCP__LEVEL_HOLD__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLI_TRY(ask_once(cli, SESSION_READ, "hold the command level", ADMIN_REQUEST(level_hold, &hold),
-                     &response));
+    CLI_TRY(
+        ask_once(cli, SESSION_READ, "hold the command level", ADMIN_EMPTY(level_hold), &response));
     return done_show(cli, response->done);
 }
 
 static enum exit_code cluster_raise_level(struct cli *cli)
 {
-    Tccp__LevelRaise raise = TCCP__LEVEL_RAISE__INIT;
-
-    return change_once(cli, "raise the command level", ADMIN_REQUEST(level_raise, &raise));
+    return change_once(cli, "raise the command level", ADMIN_EMPTY(level_raise));
 }
 
 /* --- the commands --- */

@@ -25,17 +25,16 @@ static enum exit_code request_ask(const struct cli *cli, struct loaded_backup *b
 {
     const char *path = option_value(cli, "backup");
     OWN(client_session) struct client_session *session = NULL;
-    Tccp__RecoveryAsk ask = TCCP__RECOVERY_ASK__INIT;
 
     if (!path) {
-        return ask_once(cli, SESSION_READ, "ask for a recovery", ADMIN_REQUEST(recovery_ask, &ask),
+        return ask_once(cli, SESSION_READ, "ask for a recovery", ADMIN_EMPTY(recovery_ask),
                         ret_response);
     }
     CLI_TRY(cluster_backup_load(cli, path, NULL, backup));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(cluster_backup_upload(session, bytes_view(&backup->file)));
-    return session_ask(session, SESSION_READ, "ask for a recovery",
-                       ADMIN_REQUEST(restore_ask, &ask), ret_response);
+    return session_ask(session, SESSION_READ, "ask for a recovery", ADMIN_EMPTY(restore_ask),
+                       ret_response);
 }
 
 static enum exit_code request_get(const struct cli *cli, const char *out)
@@ -80,12 +79,10 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
     session_set_waiting(session, "the member has accepted the order, but is not the leader yet",
                         "`journalctl -u tcd` shows its progress");
     while (exit_code == EXIT_DONE || exit_code == EXIT_NOT_READY) {
-        Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
         (void)nanosleep(&pause, NULL);
-        exit_code = session_ask(session, SESSION_READ, "ask for the status",
-                                ADMIN_REQUEST(status, &status), &response);
+        exit_code = session_ask_status(session, &response);
         if (exit_code == EXIT_DONE && response->status->era >= order->era &&
             *response->status->leader) {
             break;

@@ -81,18 +81,8 @@ static enum exit_code member_ask(const struct cli *cli, const Tccp__MemberStatus
 
 static enum exit_code members_ask(const struct rotate *rotate, Tccp__AdminResponse **ret_response)
 {
-    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
-
-    return ask_patiently(rotate->session, "list the members", ADMIN_REQUEST(members_list, &list),
+    return ask_patiently(rotate->session, "list the members", ADMIN_EMPTY(members_list),
                          ret_response);
-}
-
-static enum exit_code status_ask(struct client_session *session, Tccp__AdminResponse **ret_response)
-{
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-
-    return session_ask(session, SESSION_READ, "ask for the status", ADMIN_REQUEST(status, &status),
-                       ret_response);
 }
 
 /* --- the first run --- */
@@ -185,7 +175,7 @@ static enum exit_code epoch_await(const struct rotate *rotate, struct client_ses
                         "`tccpctl cluster status` on each member shows its progress");
     for (;; pause_briefly()) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
-        const enum exit_code exit_code = status_ask(session, &response);
+        const enum exit_code exit_code = session_ask_status(session, &response);
         const struct cluster_trust *trust = session_trust(session);
 
         if (exit_code == EXIT_NOT_READY) {
@@ -343,7 +333,7 @@ static enum exit_code hand_over(const struct rotate *rotate, const char *to)
     (void)snprintf(audit_path, sizeof audit_path, "audit-before-epoch-%" PRIu64,
                    rotate->manifest->epoch);
     CLI_TRY(cli_session_open_at(cli, to, &successor));
-    CLI_TRY(status_ask(successor, &response));
+    CLI_TRY(session_ask_status(successor, &response));
     if (strcmp(response->status->phase, "running") != 0) {
         CLI_TRY(unlock_signatures(cli, successor, option_value(cli, "endorsement"),
                                   rotate->step.endorsement));

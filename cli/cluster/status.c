@@ -127,14 +127,6 @@ static const struct column status_columns[] = {
     {NULL, NULL, 0},
 };
 
-static enum exit_code status_ask(struct client_session *session, Tccp__AdminResponse **ret_response)
-{
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
-
-    return session_ask(session, SESSION_READ, "ask for the status", ADMIN_REQUEST(status, &status),
-                       ret_response);
-}
-
 static bool is_from_leader(const Tccp__StatusReply *status)
 {
     return *status->leader && strcmp(status->member, status->leader) == 0;
@@ -149,7 +141,7 @@ enum exit_code cluster_status(struct cli *cli)
     struct report_lists lists;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(status_ask(session, &response));
+    CLI_TRY(session_ask_status(session, &response));
     object = status_value(response->status, response->status->members, &lists);
     if (strcmp(response->status->phase, "empty") == 0) {
         note(cli,
@@ -207,9 +199,8 @@ static enum exit_code watch_draw(const struct cli *cli, const struct value *obje
 static void watch_begin(void *argument)
 {
     const struct status_watch *watch = argument;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
 
-    session_stream_send(watch->session, ADMIN_REQUEST(status, &status));
+    session_stream_send(watch->session, ADMIN_EMPTY(status));
 }
 
 /* A follower redirects the request for the reference sets, and the round then begins again at the
@@ -218,7 +209,6 @@ static enum exit_code watch_on_answer(void *argument, const Tccp__AdminResponse 
                                       bool *is_done)
 {
     struct status_watch *watch = argument;
-    Tccp__ReferencesList list = TCCP__REFERENCES_LIST__INIT;
 
     if (answer->kind_case == TCCP__ADMIN_RESPONSE__KIND_STATUS) {
         const Tccp__StatusReply *status = answer->status;
@@ -226,7 +216,7 @@ static enum exit_code watch_on_answer(void *argument, const Tccp__AdminResponse 
         value_cleanup(&watch->object);
         watch->object = status_value(status, status->members, &watch->lists);
         if (is_from_leader(status) || (*status->leader && session_trust(watch->session))) {
-            session_stream_send(watch->session, ADMIN_REQUEST(references_list, &list));
+            session_stream_send(watch->session, ADMIN_EMPTY(references_list));
             return EXIT_DONE;
         }
     } else if (answer->kind_case == TCCP__ADMIN_RESPONSE__KIND_REFERENCES && watch->object) {
@@ -278,7 +268,6 @@ static void leader_counts_copy(const Tccp__StatusReply *leader, Tccp__StatusRepl
 /* Like `cluster status`, with what the leader knows of members, nodes and policies. */
 enum exit_code status_run(struct cli *cli)
 {
-    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(admin_response) Tccp__AdminResponse *members = NULL;
@@ -289,16 +278,16 @@ enum exit_code status_run(struct cli *cli)
     bool is_at_leader;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(status_ask(session, &response));
+    CLI_TRY(session_ask_status(session, &response));
     if (option_is_set(cli, "watch")) {
         return status_watch(cli, session);
     }
     session_restart_timeout(session);
-    is_at_leader = *response->status->leader &&
-                   session_ask(session, SESSION_READ, "list the members",
-                               ADMIN_REQUEST(members_list, &list), &members) == EXIT_DONE;
+    is_at_leader =
+        *response->status->leader && session_ask(session, SESSION_READ, "list the members",
+                                                 ADMIN_EMPTY(members_list), &members) == EXIT_DONE;
     if (is_at_leader && !is_from_leader(response->status) &&
-        status_ask(session, &leader) == EXIT_DONE) {
+        session_ask_status(session, &leader) == EXIT_DONE) {
         leader_counts_copy(leader->status, response->status);
     }
     object = status_value(response->status,

@@ -29,15 +29,13 @@ static enum exit_code refusal_report(const struct cli *cli, struct refusal refus
 static enum exit_code lock_open(const struct cli *cli, struct client_session *member,
                                 struct view lock, struct view share_of, struct bytes *ret_content)
 {
-    const bool kept = session_keep_refusals(member, true);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__TpmUnlock unlock = TCCP__TPM_UNLOCK__INIT;
     enum exit_code exit_code;
 
     unlock.lock = protobuf_data(lock);
     exit_code =
-        session_ask(member, SESSION_READ, WHAT, ADMIN_REQUEST(tpm_unlock, &unlock), &response);
-    (void)session_keep_refusals(member, kept);
+        session_try(member, SESSION_READ, WHAT, ADMIN_REQUEST(tpm_unlock, &unlock), &response);
     if (exit_code != EXIT_DONE) {
         return session_refusal(member) == REFUSAL_NONE
                    ? exit_code

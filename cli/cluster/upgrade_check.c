@@ -16,14 +16,11 @@ enum { CATCH_UP_MS = 10000, POLL_MS = 200, SHOWN_MAX = 20 };
 static enum exit_code fresh_status_ask(struct client_session *session,
                                        Tccp__AdminResponse **ret_response)
 {
-    Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     OWN(admin_response) Tccp__AdminResponse *opened = NULL;
 
-    CLI_TRY(session_ask(session, SESSION_READ, "check the coordinator",
-                        ADMIN_REQUEST(session_open, &open), &opened));
-    return session_ask(session, SESSION_READ, "ask for the status", ADMIN_REQUEST(status, &status),
-                       ret_response);
+    CLI_TRY(session_ask(session, SESSION_READ, "check the coordinator", ADMIN_EMPTY(session_open),
+                        &opened));
+    return session_ask_status(session, ret_response);
 }
 
 /* Sets facts->members, which points into the response. */
@@ -31,12 +28,11 @@ static enum exit_code members_await(struct client_session *session, struct upgra
                                     Tccp__AdminResponse **ret_response)
 {
     for (unsigned waited_ms = 0;; waited_ms += POLL_MS) {
-        Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
         session_restart_timeout(session);
-        CLI_TRY(session_ask(session, SESSION_READ, "list the members",
-                            ADMIN_REQUEST(members_list, &list), &response));
+        CLI_TRY(session_ask(session, SESSION_READ, "list the members", ADMIN_EMPTY(members_list),
+                            &response));
         facts->members = response->members;
         if (upgrade_current_members(facts) == facts->members->n_members ||
             waited_ms >= CATCH_UP_MS) {
@@ -129,7 +125,6 @@ static enum exit_code upgrade_check(struct cli *cli)
 {
     struct upgrade_facts facts = {.member = option_value(cli, "member"),
                                   .may_stop_vms = option_is_set(cli, "stop-unmovable")};
-    Tccp__NodesList nodes_list = TCCP__NODES_LIST__INIT;
     Tccp__VmsList vms_list = TCCP__VMS_LIST__INIT;
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *status = NULL;
@@ -150,8 +145,7 @@ static enum exit_code upgrade_check(struct cli *cli)
         CLI_TRY(member_check(cli, &facts));
         return review_show(cli, &facts);
     }
-    CLI_TRY(session_ask(session, SESSION_READ, "list the nodes",
-                        ADMIN_REQUEST(nodes_list, &nodes_list), &nodes));
+    CLI_TRY(session_ask(session, SESSION_READ, "list the nodes", ADMIN_EMPTY(nodes_list), &nodes));
     vms_list.with_mobility = true;
     CLI_TRY(vms_ask_pages(session, vms_list, &vms));
     facts.nodes = nodes->nodes;

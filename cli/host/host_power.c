@@ -69,12 +69,11 @@ static bool node_warn(const struct cli *cli, const struct host_client *host, boo
 
 static bool member_warn(const struct cli *cli, const struct host_client *host, bool wipes)
 {
-    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const bool is_known = coordinator_open(cli, host, &session) &&
                           session_ask(session, SESSION_READ, "list the members",
-                                      ADMIN_REQUEST(members_list, &list), &response) == EXIT_DONE;
+                                      ADMIN_EMPTY(members_list), &response) == EXIT_DONE;
     const bool is_needed =
         is_known ? quorum_of(response->members).tolerance == 0 : host->state->serving;
 

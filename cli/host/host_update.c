@@ -37,8 +37,6 @@ static void plan_free(struct update_plan *plan)
 static enum exit_code manifest_fetch(struct update_plan *plan)
 {
     struct bundle_expectation expectation = {.now_s = now_s()};
-    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
-    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *members = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct refusal refusal = {0};
@@ -53,11 +51,11 @@ static enum exit_code manifest_fetch(struct update_plan *plan)
      * member may still be booting. */
     CLI_TRY(update_is_unfinished(&expectation.perimeter_id, "*")
                 ? update_ask(plan->cli, plan->session, SESSION_READ, "list the members",
-                             ADMIN_REQUEST(members_list, &list), &members)
+                             ADMIN_EMPTY(members_list), &members)
                 : session_ask(plan->session, SESSION_READ, "list the members",
-                              ADMIN_REQUEST(members_list, &list), &members));
+                              ADMIN_EMPTY(members_list), &members));
     CLI_TRY(update_ask(plan->cli, plan->session, SESSION_READ, "read the perimeter",
-                       ADMIN_REQUEST(perimeter_get, &get), &response));
+                       ADMIN_EMPTY(perimeter_get), &response));
     status = bundle_check_message(response->perimeter, &expectation, &plan->bundle, &refusal);
     return cli_check_either(plan->cli, "use the manifest", status, &refusal);
 }

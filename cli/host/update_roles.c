@@ -115,11 +115,10 @@ static enum exit_code standing_fetch(const struct update_job *job, uint64_t inde
                                      struct member_standing *ret_standing)
 {
     unsigned others = 0;
-    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     CLI_TRY(update_ask(job->cli, job->session, SESSION_READ, "list the members",
-                       ADMIN_REQUEST(members_list, &list), &response));
+                       ADMIN_EMPTY(members_list), &response));
     *ret_standing = (struct member_standing){0};
     for (size_t i = 0; i < response->members->n_members; i++) {
         const Tccp__MemberStatus *member = response->members->members[i];
@@ -183,15 +182,12 @@ static const char *member_obstacle(const struct update_job *job,
  */
 static enum exit_code leadership_pass(const struct update_job *job)
 {
-    Tccp__StepDown step_down = TCCP__STEP_DOWN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const bool kept = session_keep_refusals(job->session, true);
     enum exit_code exit_code;
 
     note(job->cli, "%s: handing over the leadership", job->name);
-    exit_code = session_ask(job->session, SESSION_ONCE, "make the leader step down",
-                            ADMIN_REQUEST(step_down, &step_down), &response);
-    (void)session_keep_refusals(job->session, kept);
+    exit_code = session_try(job->session, SESSION_ONCE, "make the leader step down",
+                            ADMIN_EMPTY(step_down), &response);
     return session_refusal(job->session) == REFUSAL_NONE ? exit_code : EXIT_DONE;
 }
 
@@ -199,15 +195,13 @@ static enum exit_code leadership_pass(const struct update_job *job)
  * member cannot have an entry that is committed now, and opening a session commits one. */
 static enum exit_code entry_commit(const struct update_job *job, uint64_t *ret_index)
 {
-    Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     OWN(admin_response) Tccp__AdminResponse *opened = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     CLI_TRY(update_ask(job->cli, job->session, SESSION_READ, "open a session",
-                       ADMIN_REQUEST(session_open, &open), &opened));
+                       ADMIN_EMPTY(session_open), &opened));
     CLI_TRY(update_ask(job->cli, job->session, SESSION_READ, "ask for the status",
-                       ADMIN_REQUEST(status, &status), &response));
+                       ADMIN_EMPTY(status), &response));
     *ret_index = response->status->applied_index;
     return EXIT_DONE;
 }

@@ -247,12 +247,11 @@ static struct value *network_value(const struct cli *cli, const Tccp__NetworkSta
 
 static enum exit_code network_list_run(struct cli *cli)
 {
-    Tccp__NetworksList networks = TCCP__NETWORKS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
 
-    CLI_TRY(ask_once(cli, SESSION_READ, "list the networks",
-                     ADMIN_REQUEST(networks_list, &networks), &response));
+    CLI_TRY(
+        ask_once(cli, SESSION_READ, "list the networks", ADMIN_EMPTY(networks_list), &response));
     for (size_t i = 0; i < response->networks->n_networks; i++) {
         value_add(list, network_value(cli, response->networks->networks[i]));
     }

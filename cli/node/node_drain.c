@@ -110,10 +110,8 @@ static enum exit_code vm_ask_to_suspend(struct drain *drain, struct drain_vm *vm
 
     message.vm = protobuf_data(digest_view(&vm->subject.vm));
     message.resumes_by_itself = true;
-    session_keep_refusals(drain->session, true);
-    exit_code = session_ask(drain->session, SESSION_CHANGE, "suspend a VM",
+    exit_code = session_try(drain->session, SESSION_CHANGE, "suspend a VM",
                             ADMIN_REQUEST(vm_suspend, &message), &response);
-    session_keep_refusals(drain->session, false);
     vm->reason[0] = '\0';
     vm->is_suspending = exit_code == EXIT_DONE;
     vm->state = vm->is_suspending ? DRAIN_MOVES : DRAIN_WAITS;
@@ -131,10 +129,8 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
     enum exit_code exit_code;
 
     message.vm = protobuf_data(digest_view(&vm->subject.vm));
-    session_keep_refusals(drain->session, true);
-    exit_code = session_ask(drain->session, SESSION_CHANGE, "move a VM",
+    exit_code = session_try(drain->session, SESSION_CHANGE, "move a VM",
                             ADMIN_REQUEST(vm_migrate, &message), &response);
-    session_keep_refusals(drain->session, false);
     if (exit_code == EXIT_DONE) {
         vm_cpu_warn_if_unchecked(&drain->cli->client, vm->subject.name, response->done);
         vm->migration = response->done->id;

@@ -57,7 +57,6 @@ static enum exit_code statement_save(const struct cli *cli, struct client_sessio
 
 static enum exit_code show_online(const struct cli *cli)
 {
-    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes bytes = {0};
     OWN(bundle) struct bundle *bundle = NULL;
@@ -65,8 +64,8 @@ static enum exit_code show_online(const struct cli *cli)
     OWN(client_session) struct client_session *session = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter",
-                        ADMIN_REQUEST(perimeter_get, &get), &response));
+    CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter", ADMIN_EMPTY(perimeter_get),
+                        &response));
     CLI_TRY(cli_check(cli, "read the perimeter",
                       protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, &bytes)));
     CLI_TRY(shown_verify(cli, response->perimeter, bytes_view(&bytes), &bundle));
@@ -174,14 +173,13 @@ static enum exit_code level_await(const struct cli *cli)
 {
     enum { STATEMENT_LEVEL = 7, PAUSE_MS = 200 };
     OWN(client_session) struct client_session *session = NULL;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     for (;;) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-        CLI_TRY(session_ask(session, SESSION_READ, "read the command level",
-                            ADMIN_REQUEST(status, &status), &response));
+        CLI_TRY(session_ask(session, SESSION_READ, "read the command level", ADMIN_EMPTY(status),
+                            &response));
         if (response->status->level >= STATEMENT_LEVEL) {
             return EXIT_DONE;
         }

@@ -277,8 +277,5 @@ enum exit_code evidence_named_load(const struct cli *cli, const char *name,
 
 enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
 {
-    Tccp__NodesList list = TCCP__NODES_LIST__INIT;
-
-    return ask_once(cli, SESSION_READ, "list the nodes", ADMIN_REQUEST(nodes_list, &list),
-                    ret_response);
+    return ask_once(cli, SESSION_READ, "list the nodes", ADMIN_EMPTY(nodes_list), ret_response);
 }

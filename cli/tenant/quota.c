@@ -154,12 +154,10 @@ static struct value *quota_value(const struct cli *cli, const Tccp__QuotaStatus 
 
 static enum exit_code quota_list_run(struct cli *cli)
 {
-    Tccp__QuotasList quotas = TCCP__QUOTAS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
 
-    CLI_TRY(ask_once(cli, SESSION_READ, "list the quotas", ADMIN_REQUEST(quotas_list, &quotas),
-                     &response));
+    CLI_TRY(ask_once(cli, SESSION_READ, "list the quotas", ADMIN_EMPTY(quotas_list), &response));
     for (size_t i = 0; i < response->quotas->n_quotas; i++) {
         value_add(list, quota_value(cli, response->quotas->quotas[i]));
     }

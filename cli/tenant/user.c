@@ -103,12 +103,10 @@ static enum exit_code user_list(struct cli *cli)
                                             {"KEY ID", "key_id", COLUMN_WIDE},
                                             {NULL, NULL, 0}};
     static const struct answer_rule rules[] = {{"sponsor", .show = SHOW_OR_NULL}, {0}};
-    Tccp__UsersList users = TCCP__USERS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
 
-    CLI_TRY(ask_once(cli, SESSION_READ, "list the users", ADMIN_REQUEST(users_list, &users),
-                     &response));
+    CLI_TRY(ask_once(cli, SESSION_READ, "list the users", ADMIN_EMPTY(users_list), &response));
     for (size_t i = 0; i < response->users->n_users; i++) {
         value_add(list, answer_value(&response->users->users[i]->base, rules));
     }

@@ -121,11 +121,10 @@ static enum exit_code holdings_find(struct holdings *holdings, const char *name)
     const struct cli *cli = holdings->cli;
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__UsersList list = TCCP__USERS_LIST__INIT;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(session_ask(session, SESSION_READ, "remove the user", ADMIN_REQUEST(users_list, &list),
-                        &response));
+    CLI_TRY(
+        session_ask(session, SESSION_READ, "remove the user", ADMIN_EMPTY(users_list), &response));
     holdings->users = response->users;
     for (size_t i = 0; i < response->users->n_users; i++) {
         if (strcmp(response->users->users[i]->name, name) == 0) {

@@ -2,6 +2,8 @@
 
 #include "lib/base/status.h"
 
+#include <string.h>
+
 #define REQUEST(kind) TCCP__ADMIN_REQUEST__KIND_##kind
 #define RESPONSE(kind) TCCP__ADMIN_RESPONSE__KIND_##kind
 
@@ -60,11 +62,16 @@ Tccp__AdminRequest *admin_request_init(Tccp__AdminRequest *request, const char *
 {
     const ProtobufCFieldDescriptor *descriptor =
         protobuf_c_message_descriptor_get_field_by_name(&tccp__admin_request__descriptor, field);
+    ProtobufCMessage *message;
 
     ASSERT(descriptor && (descriptor->flags & PROTOBUF_C_FIELD_FLAG_ONEOF));
     request->base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&tccp__admin_request__descriptor);
     /* protobuf-c numbers the cases of a oneof by their field numbers. */
     request->kind_case = (Tccp__AdminRequest__KindCase)descriptor->id;
+    memcpy(&message, (char *)request + descriptor->offset, sizeof(ProtobufCMessage *));
+    if (!message->descriptor) {
+        protobuf_c_message_init(descriptor->descriptor, message);
+    }
     return request;
 }
 

@@ -16,7 +16,10 @@
  */
 #define ADMIN_REQUEST(field, message)                                                              \
     admin_request_init(&(Tccp__AdminRequest){.field = (message)}, #field)
-/* Only for ADMIN_REQUEST(). Returns `request`. */
+/* The same with a message whose fields all have their defaults: ADMIN_EMPTY(nodes_list). */
+#define ADMIN_EMPTY(field) ADMIN_REQUEST(field, &(__typeof__(*(Tccp__AdminRequest){}.field)){})
+
+/* Only for these macros. Initializes a message that is all zeroes, and returns `request`. */
 Tccp__AdminRequest *admin_request_init(Tccp__AdminRequest *request, const char *field);
 
 /* The kind of response that the coordinator sends when this request succeeds. */

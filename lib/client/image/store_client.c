@@ -52,11 +52,9 @@ enum exit_code store_client_open(struct client_session *session, struct store_cl
 {
     static const char what[] = "ask for the image store";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__ImageStoreGet get = TCCP__IMAGE_STORE_GET__INIT;
 
     store->client = session_context(session);
-    CLIENT_TRY(
-        session_ask_if_known(session, what, ADMIN_REQUEST(image_store_get, &get), &response));
+    CLIENT_TRY(session_ask_if_known(session, what, ADMIN_EMPTY(image_store_get), &response));
     if (!response) {
         return EXIT_DONE;
     }

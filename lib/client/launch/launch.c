@@ -76,17 +76,14 @@ static enum exit_code request_send(struct launch_job *launch, struct refusal *re
 {
     OWN(launch_message) struct launch_message message = {0};
     enum exit_code exit_code;
-    bool kept_refusals;
 
     refusal->code = REFUSAL_NONE;
     CLIENT_TRY(launch_message_make(launch, &message));
     if (!launch->request->is_repeat) {
         CLIENT_TRY(launch_record_store(launch->client, launch->record_path, true, &launch->record));
     }
-    kept_refusals = session_keep_refusals(launch->session, true);
-    exit_code = session_ask(launch->session, SESSION_CHANGE, "launch the VM",
+    exit_code = session_try(launch->session, SESSION_CHANGE, "launch the VM",
                             ADMIN_REQUEST(vm_launch, &message.body), ret_response);
-    session_keep_refusals(launch->session, kept_refusals);
     if (exit_code != EXIT_DONE && session_refusal(launch->session) != REFUSAL_NONE) {
         *refusal = *session_refusal_said(launch->session);
         if (!launch->request->is_repeat) {

@@ -70,7 +70,6 @@ static const char *first_format_obstacle(const struct launch_job *launch)
 enum exit_code launch_compat_fall_back(struct launch_job *launch, struct refusal refusal)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     const char *obstacle = first_format_obstacle(launch);
 
     if (!health_policy_is_empty(&launch->spec.settings.policy.health) &&
@@ -83,8 +82,8 @@ enum exit_code launch_compat_fall_back(struct launch_job *launch, struct refusal
         return client_refuse(launch->client, what, &refusal);
     }
     if (refusal.code != REFUSAL_NODES_TOO_OLD) {
-        CLIENT_TRY(session_ask(launch->session, SESSION_READ, what, ADMIN_REQUEST(status, &status),
-                               &response));
+        CLIENT_TRY(
+            session_ask(launch->session, SESSION_READ, what, ADMIN_EMPTY(status), &response));
         if (response->status->level >= RELEASE_0_2_LEVEL) {
             return client_refuse(launch->client, what, &refusal);
         }

@@ -88,12 +88,11 @@ static enum exit_code nodes_examine(struct client_session *session, const struct
 static enum exit_code perimeter_examine(struct client_session *session, const struct bundle *bundle,
                                         enum perimeter_hosts *ret_hosts)
 {
-    Tccp__ClosedMembersGet get = TCCP__CLOSED_MEMBERS_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct view statement = {0};
 
-    CLIENT_TRY(session_ask_if_known(session, "launch the VM",
-                                    ADMIN_REQUEST(closed_members_get, &get), &response));
+    CLIENT_TRY(
+        session_ask_if_known(session, "launch the VM", ADMIN_EMPTY(closed_members_get), &response));
     if (response) {
         statement = protobuf_view(response->closed_members->statement);
     }

@@ -111,10 +111,8 @@ enum exit_code policy_update_send(struct client_session *session, const struct o
     CLIENT_TRY(client_check(client, "sign the policy change", status));
     request.vm = protobuf_data(digest_view(&vm->id));
     request.change = protobuf_data(bytes_view(&change->bytes));
-    session_keep_refusals(session, true);
-    exit_code = session_ask(session, SESSION_CHANGE, what, ADMIN_REQUEST(vm_policy_set, &request),
+    exit_code = session_try(session, SESSION_CHANGE, what, ADMIN_REQUEST(vm_policy_set, &request),
                             &response);
-    session_keep_refusals(session, false);
     if (session_refusal(session) != REFUSAL_NONE) {
         return refusal_show(client, session_refusal_said(session));
     }

@@ -618,12 +618,11 @@ static enum exit_code ask(struct client_session *session, enum session_kind kind
 /* A change needs a session that the coordinator knows: one for each run of the program. */
 static enum exit_code request_id_fill(struct client_session *session, Tccp__RequestId *ret_id)
 {
-    Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     if (session->server_session == 0) {
         /* Asked twice it opens two sessions, which does no harm. */
-        CLIENT_TRY(ask(session, SESSION_READ, ADMIN_REQUEST(session_open, &open), &response));
+        CLIENT_TRY(ask(session, SESSION_READ, ADMIN_EMPTY(session_open), &response));
         if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_SESSION_OPENED ||
             response->session_opened->session == 0) {
             return client_fail(session->client, EXIT_FAILED, "",
@@ -676,14 +675,29 @@ enum exit_code session_ask(struct client_session *session, enum session_kind kin
     return EXIT_DONE;
 }
 
+enum exit_code session_try(struct client_session *session, enum session_kind kind, const char *what,
+                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
+{
+    const bool kept = session_keep_refusals(session, true);
+    const enum exit_code exit_code = session_ask(session, kind, what, request, ret_response);
+
+    session->keeps_refusals = kept;
+    return exit_code;
+}
+
+enum exit_code session_ask_status(struct client_session *session,
+                                  Tccp__AdminResponse **ret_response)
+{
+    return session_ask(session, SESSION_READ, "ask for the status", ADMIN_EMPTY(status),
+                       ret_response);
+}
+
 enum exit_code session_ask_if_known(struct client_session *session, const char *what,
                                     Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
-    enum exit_code exit_code;
+    const enum exit_code exit_code =
+        session_try(session, SESSION_READ, what, request, ret_response);
 
-    session_keep_refusals(session, true);
-    exit_code = session_ask(session, SESSION_READ, what, request, ret_response);
-    session_keep_refusals(session, false);
     if (exit_code == EXIT_DONE || session_refusal(session) == REFUSAL_NONE) {
         return exit_code;
     }
@@ -698,11 +712,10 @@ enum exit_code session_require_level(struct client_session *session, const char 
                                      unsigned level, const char *who_needs, const char *hint)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     const struct refusal refusal =
         refusal_make(REFUSAL_LEVEL, "%s command level %u", who_needs, level);
 
-    CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_EMPTY(status), &response));
     return response->status->level >= level
                ? EXIT_DONE
                : client_refuse_with(session->client, what, &refusal, hint);
@@ -877,13 +890,12 @@ void client_session_close(struct client_session *session)
 enum exit_code session_enroll(struct client_session *session, const char *what,
                               struct bytes *ret_der, struct certificate *ret_certificate)
 {
-    Tccp__Enroll enroll = TCCP__ENROLL__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct refusal refusal = {0};
     struct view der;
     enum status status;
 
-    CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(enroll, &enroll), &response));
+    CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_EMPTY(enroll), &response));
     if (!session->trusted) {
         return client_fail(session->client, EXIT_UNTRUSTED, "", "the coordinator was not verified");
     }

@@ -81,6 +81,13 @@ static inline void admin_response_cleanup(Tccp__AdminResponse **response)
     tccp__admin_response__free_unpacked(*response, NULL);
 }
 
+/* As session_ask(), but a refusal is not reported: see session_refusal(). */
+enum exit_code session_try(struct client_session *session, enum session_kind kind, const char *what,
+                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response);
+/* Any member answers this. */
+enum exit_code session_ask_status(struct client_session *session,
+                                  Tccp__AdminResponse **ret_response);
+
 /* As session_ask() for SESSION_READ, but a member of a release that does not know the request is no
  * failure: *ret_response then stays as it is. */
 enum exit_code session_ask_if_known(struct client_session *session, const char *what,

@@ -4,11 +4,10 @@
 
 enum exit_code bundle_ask(struct client_session *session, struct bytes *ret_bytes)
 {
-    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLIENT_TRY(session_ask(session, SESSION_READ, "read the perimeter",
-                           ADMIN_REQUEST(perimeter_get, &get), &response));
+    CLIENT_TRY(session_ask(session, SESSION_READ, "read the perimeter", ADMIN_EMPTY(perimeter_get),
+                           &response));
     return client_check(session_context(session), "read the perimeter",
                         protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes));
 }
@@ -16,11 +15,10 @@ enum exit_code bundle_ask(struct client_session *session, struct bytes *ret_byte
 enum exit_code closed_members_ask(struct client_session *session, struct bytes *ret_bytes)
 {
     static const char what[] = "read the statement on closed members";
-    Tccp__ClosedMembersGet get = TCCP__CLOSED_MEMBERS_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLIENT_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(closed_members_get, &get),
-                           &response));
+    CLIENT_TRY(
+        session_ask(session, SESSION_READ, what, ADMIN_EMPTY(closed_members_get), &response));
     return client_check(session_context(session), what,
                         bytes_copy(protobuf_view(response->closed_members->statement), ret_bytes));
 }
@@ -47,10 +45,8 @@ enum exit_code session_verify_bundle(const struct client_session *session, const
 
 enum exit_code policy_store_list(struct client_session *session, Tccp__AdminResponse **ret_response)
 {
-    Tccp__ReferencesList list = TCCP__REFERENCES_LIST__INIT;
-
     return session_ask(session, SESSION_READ, "list the reference sets",
-                       ADMIN_REQUEST(references_list, &list), ret_response);
+                       ADMIN_EMPTY(references_list), ret_response);
 }
 
 /* The next piece, behind what is there. */

@@ -111,3 +111,12 @@ TEST(the_wording_decides_only_if_a_member_names_no_cause)
     assert_int_equal(cause_of("any other words", "transient"), WIRE_CAUSE_TRANSIENT);
     assert_int_equal(cause_of(released, "of-a-later-release"), WIRE_CAUSE_OTHER);
 }
+
+TEST(an_empty_request_has_a_message_with_its_defaults)
+{
+    const Tccp__AdminRequest *request = ADMIN_EMPTY(vms_list);
+
+    assert_int_equal(request->kind_case, TCCP__ADMIN_REQUEST__KIND_VMS_LIST);
+    assert_ptr_equal(request->vms_list->base.descriptor, &tccp__vms_list__descriptor);
+    assert_string_equal(request->vms_list->word, "");
+}
