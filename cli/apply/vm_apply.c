@@ -120,21 +120,13 @@ static enum exit_code plan_make(const struct cli *cli, const struct apply_survey
     return EXIT_DONE;
 }
 
-struct apply_action_text {
-    char text[sizeof "attach-disk:" + SECOND_DISK_NAME_LENGTH_MAX];
-};
-
-static struct apply_action_text action_show(const struct apply_survey *survey,
-                                            struct apply_action action)
+static struct phrase action_show(const struct apply_survey *survey, struct apply_action action)
 {
     const bool is_about_disk = action.verb == APPLY_ADD_DISK || action.verb == APPLY_ATTACH_DISK ||
                                action.verb == APPLY_GROW_DISK;
     const char *disk = is_about_disk ? survey->difference.disks[action.disk].name : NULL;
-    struct apply_action_text shown;
 
-    (void)snprintf(shown.text, sizeof shown.text, "%s%s%s", apply_verb_name(action.verb),
-                   disk ? ":" : "", disk ?: "");
-    return shown;
+    return phrase_of("%s%s%s", apply_verb_name(action.verb), disk ? ":" : "", disk ?: "");
 }
 
 /* Fills in the item's row, and reports a VM that is held. */
@@ -242,7 +234,7 @@ static enum exit_code item_advance(struct cli *cli, struct apply_job *job, struc
         return operation_await(cli, session, survey.vm.status, &plan);
     }
     if (plan.count > 0) {
-        const struct apply_action_text action = action_show(&survey, plan.actions[0]);
+        const struct phrase action = action_show(&survey, plan.actions[0]);
 
         note(cli, "%s: %s ...", item->file.name, action.text);
         value_add(item->actions, value_string(action.text));

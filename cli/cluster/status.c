@@ -22,11 +22,9 @@ static void problem_add(void *argument, const struct problem *problem)
 {
     struct report_lists *lists = argument;
     struct value *object = value_object();
-    char text[2 * PROBLEM_TEXT_SIZE + 2];
 
-    (void)snprintf(text, sizeof text, "%s%s%s", problem->text, *problem->next ? ": " : "",
-                   problem->next);
-    value_add(lists->attention, value_string(text));
+    value_add(lists->attention,
+              value_format("%s%s%s", problem->text, *problem->next ? ": " : "", problem->next));
     value_set_string(object, "code", problem->code);
     value_set_string(object, "severity", severity_name(problem->severity));
     value_set_string(object, "subject", problem->subject);

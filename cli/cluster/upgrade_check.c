@@ -60,12 +60,10 @@ static struct value *versions_value(const Tccp__MembersReply *members)
 
     for (size_t i = 0; i < members->n_members; i++) {
         const Tccp__MemberStatus *member = members->members[i];
-        char text[PROBLEM_TEXT_SIZE];
 
         if (member->reported) {
-            (void)snprintf(text, sizeof text, "%s %s (level %u)", member->name, member->version,
-                           member->level);
-            value_add(list, value_string(text));
+            value_add(list, value_format("%s %s (level %u)", member->name, member->version,
+                                         member->level));
         }
     }
     return list;
@@ -74,18 +72,15 @@ static struct value *versions_value(const Tccp__MembersReply *members)
 static void attention_add(struct value *attention, const char *label, const struct value *findings)
 {
     const size_t count = value_count(findings);
-    char text[2 * PROBLEM_TEXT_SIZE];
 
     for (size_t i = 0; i < count && i < SHOWN_MAX; i++) {
         const struct value *finding = value_at(findings, i);
 
-        (void)snprintf(text, sizeof text, "%s: %s; %s", label, value_string_at(finding, "text"),
-                       value_string_at(finding, "next"));
-        value_add(attention, value_string(text));
+        value_add(attention, value_format("%s: %s; %s", label, value_string_at(finding, "text"),
+                                          value_string_at(finding, "next")));
     }
     if (count > SHOWN_MAX) {
-        (void)snprintf(text, sizeof text, "and %zu more, which -o json lists", count - SHOWN_MAX);
-        value_add(attention, value_string(text));
+        value_add(attention, value_format("and %zu more, which -o json lists", count - SHOWN_MAX));
     }
 }
 

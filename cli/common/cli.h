@@ -131,7 +131,7 @@ enum exit_code command_line_check(const struct cli *cli);
 
 /* "yes" when asked on the terminal, or --yes; without a terminal and --yes it is an error of usage.
  * EXIT_DONE: go on. */
-enum exit_code confirm(const struct cli *cli, const char *question);
+PRINTF_LIKE(2, 3) enum exit_code confirm(const struct cli *cli, const char *format, ...);
 /* Somebody is there who would see a question, and --yes has not answered it: for what scripts may
  * do without --yes. */
 bool can_ask(const struct cli *cli);

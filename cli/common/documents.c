@@ -78,7 +78,7 @@ static enum exit_code succession_load(const struct cli *cli, struct root_files *
 {
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     struct refusal refusal = {.code = REFUSAL_NONE};
-    char name[32], path[PATH_MAX], what[PATH_MAX + 16];
+    char name[32], path[PATH_MAX];
     enum status status;
 
     (void)snprintf(name, sizeof name, "succession-%zu.signed", files->succession_count + 1);
@@ -94,8 +94,7 @@ static enum exit_code succession_load(const struct cli *cli, struct root_files *
         return EXIT_DONE;
     }
     if (status != STATUS_OK) {
-        (void)snprintf(what, sizeof what, "put %s in force", path);
-        return report_either(cli, what, status, &refusal);
+        return report_either(cli, phrase_of("put %s in force", path).text, status, &refusal);
     }
     files->successions[files->succession_count++] = TAKE(document);
     *ret_more = true;
@@ -107,7 +106,6 @@ enum exit_code root_files_load(const struct cli *cli, const char *beside,
 {
     const char *path = option_value(cli, "root");
     struct refusal refusal = {.code = REFUSAL_NONE};
-    char what[PATH_MAX + 16];
     enum status status;
     bool more = true;
 
@@ -125,8 +123,7 @@ enum exit_code root_files_load(const struct cli *cli, const char *beside,
         file_load(&cli->client, ret_files->path, PERIMETER_ROOT_SIZE_MAX, &ret_files->root_bytes));
     status = root_parse(bytes_view(&ret_files->root_bytes), &ret_files->root, &refusal);
     if (status != STATUS_OK) {
-        (void)snprintf(what, sizeof what, "read %s", ret_files->path);
-        return report_either(cli, what, status, &refusal);
+        return report_either(cli, phrase_of("read %s", ret_files->path).text, status, &refusal);
     }
     while (more) {
         CLI_TRY(succession_load(cli, ret_files, &more));
@@ -182,7 +179,6 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
 {
     OWN(bytes) struct bytes content = {0}, compiled = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
-    char what[PATH_MAX + 16];
     enum status status;
 
     CLI_TRY(file_load(&cli->client, path, MANIFEST_TEXT_SIZE_MAX, &content));
@@ -199,8 +195,7 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
     status = manifest_parse(ret_file->document ? protobuf_view(ret_file->document->document)
                                                : bytes_view(&compiled),
                             &ret_file->manifest, &refusal);
-    (void)snprintf(what, sizeof what, "read %s", path);
-    return cli_check_either(cli, what, status, &refusal);
+    return cli_check_either(cli, phrase_of("read %s", path).text, status, &refusal);
 }
 
 PRINTF_LIKE(2, 3) static void step_add(struct value *steps, const char *format, ...)

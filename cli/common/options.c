@@ -95,7 +95,6 @@ enum exit_code command_line_check(const struct cli *cli)
 {
     const char *takes = cli->command->arguments;
     struct typed_fault fault;
-    char what[64];
 
     if (cli->argument_count == 1) {
         if (strcmp(takes, "NAME") == 0 && !typed_is_valid(TYPED_NAME, cli->arguments[0], &fault)) {
@@ -106,8 +105,8 @@ enum exit_code command_line_check(const struct cli *cli)
     }
     for (size_t i = 0; i < cli->option_count; i++) {
         if (cli->options[i].value) {
-            (void)snprintf(what, sizeof what, "--%s", cli->options[i].spec->name);
-            CLI_TRY(value_check(cli, what, cli->options[i].spec->argument, cli->options[i].value));
+            CLI_TRY(value_check(cli, phrase_of("--%s", cli->options[i].spec->name).text,
+                                cli->options[i].spec->argument, cli->options[i].value));
         }
     }
     return EXIT_DONE;

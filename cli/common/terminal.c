@@ -8,6 +8,8 @@
 #include "cli/common/settings.h"
 #include "cli/common/value.h"
 
+#include "lib/base/format.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -194,13 +196,14 @@ static void on_waiting(UNUSED void *argument, const char *hint)
     signals_catch();
 }
 
-enum exit_code confirm(const struct cli *cli, const char *question)
+enum exit_code confirm(const struct cli *cli, const char *format, ...)
 {
-    char answer[16] = "";
+    char question[2 * PATH_MAX], answer[16] = "";
 
     if (cli->assume_yes) {
         return EXIT_DONE;
     }
+    FORMAT_ARGUMENTS(question, sizeof question, format);
     if (!isatty(STDIN_FILENO)) {
         return report_usage(cli, "%s? There is no terminal to confirm this on: pass --yes",
                             question);
@@ -226,7 +229,7 @@ static bool has_person(void *argument)
 
 static enum exit_code on_question(void *argument, const char *question)
 {
-    return confirm(argument, question);
+    return confirm(argument, "%s", question);
 }
 
 struct interruptions interruptions_hold(const struct cli *cli)

@@ -1,9 +1,11 @@
 #include "cli/common/value_tree.h"
 
 #include "lib/base/character.h"
+#include "lib/base/format.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -79,6 +81,14 @@ struct value *value_string(const char *string)
         }
     }
     return value;
+}
+
+struct value *value_format(const char *format, ...)
+{
+    char text[2 * PATH_MAX];
+
+    FORMAT_ARGUMENTS(text, sizeof text, format);
+    return value_string(text);
 }
 
 struct value *value_null(void)

@@ -15,6 +15,7 @@ struct value;
 struct value *value_object(void);
 struct value *value_list(void);
 struct value *value_string(const char *string);
+PRINTF_LIKE(1, 2) struct value *value_format(const char *format, ...);
 struct value *value_null(void);
 struct value *value_number(uint64_t number);
 struct value *value_signed(int64_t number);

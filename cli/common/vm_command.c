@@ -2,6 +2,8 @@
 
 #include "cli/common/output.h"
 
+#include "lib/base/format.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -19,11 +21,8 @@ enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
     static const struct column columns[] = {{NULL, NULL, 0}};
     OWN(value) struct value *object = value_object();
     char text[256];
-    va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(text, sizeof text, format);
     note(cli, "%s: nothing was changed", text);
     value_set_bool(object, "changed", false);
     return cli->format == FORMAT_JSON || cli->format == FORMAT_YAML
@@ -34,13 +33,11 @@ enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
 void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
                      struct listed_owner owner, struct value *row)
 {
-    char text[2 * NAME_LENGTH_MAX + 16];
-
     if (cli->format == FORMAT_TABLE && scope->reach == REACH_ALL_IDS &&
         !name_scope_prefers(scope, owner)) {
-        (void)snprintf(text, sizeof text, "%s (of %s)", name,
-                       *owner.name ? owner.name : hex_short(owner.key_id).text);
-        value_set_string(row, "name", text);
+        value_set(row, "name",
+                  value_format("%s (of %s)", name,
+                               *owner.name ? owner.name : hex_short(owner.key_id).text));
     }
 }
 

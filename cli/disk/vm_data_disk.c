@@ -99,15 +99,11 @@ enum exit_code vm_disk_detach(struct cli *cli)
 
 static enum exit_code remove_confirm(const struct cli *cli, const Tccp__LastingDisk *disk)
 {
-    char text[sizeof(struct name_list) + 256];
-
     disk_deletion_announce(cli, disk);
-    (void)snprintf(text, sizeof text,
-                   "Remove the disk %s of %s? It is deleted with all its contents%s%s. Continue",
-                   disk->name, size_show(disk->size).text,
-                   disk->n_snapshots ? ", and with its snapshots: " : "",
-                   snapshot_names_of(disk).text);
-    return confirm(cli, text);
+    return confirm(
+        cli, "Remove the disk %s of %s? It is deleted with all its contents%s%s. Continue",
+        disk->name, size_show(disk->size).text,
+        disk->n_snapshots ? ", and with its snapshots: " : "", snapshot_names_of(disk).text);
 }
 
 enum exit_code vm_disk_remove(struct cli *cli)

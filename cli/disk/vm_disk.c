@@ -40,7 +40,6 @@ static enum exit_code accept_confirm(const struct cli *cli, const struct listed_
         "This is the copy that the last migration left behind. If the guest ran on the new node "
         "without the coordinator's knowledge, everything that it wrote there is lost.";
     struct disk_state remembered, found;
-    char question[sizeof(struct disk_phrase) + 64];
     const struct client_context telling = question_context(cli);
 
     CLI_TRY(disk_accept_review(&cli->client, argument_at(cli, 0), disk, &remembered, &found));
@@ -58,9 +57,7 @@ static enum exit_code accept_confirm(const struct cli *cli, const struct listed_
         client_note(&telling, "Its data disks revert with it: %s.",
                     second_disk_names_of(disk->vm).text);
     }
-    (void)snprintf(question, sizeof question, "Continue %s from the state that was found",
-                   listed_disk_holder(disk).text);
-    return confirm(cli, question);
+    return confirm(cli, "Continue %s from the state that was found", listed_disk_holder(disk).text);
 }
 
 static enum exit_code vm_disk_accept(struct cli *cli)

@@ -24,10 +24,7 @@ static void state_set(struct value *object, const char *prefix, const Tccp__Disk
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        char key[32];
-
-        (void)snprintf(key, sizeof key, "%s%s", prefix, names[i]);
-        value_set(object, key, values[i]);
+        value_set(object, phrase_of("%s%s", prefix, names[i]).text, values[i]);
     }
 }
 
@@ -51,7 +48,7 @@ static struct value *disk_value(const struct listed_disk *disk)
     const Tccp__LastingDisk *status = disk->status;
     const bool is_first = disk->vm && !*disk->name, is_described = !is_first || disk->vm->disk;
     struct value *object = value_object();
-    struct disk_text remark;
+    struct phrase remark;
 
     value_set(object, "name", text_value(disk->vm ? disk->vm->name : status->vm_name));
     value_set(object, "disk", text_value(disk->name));

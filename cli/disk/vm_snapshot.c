@@ -111,7 +111,6 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct snapshot_request request;
-    char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 128];
     struct snapshot_set set;
 
     CLI_TRY(request_read(cli, &request));
@@ -119,12 +118,12 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     CLI_TRY(snapshot_look_up(session, "delete the snapshot", &request, false, &vms, &set));
     client_session_close(TAKE(session)); /* The question may outlast a connection. */
     ASSERT(set.count > 0);
-    (void)snprintf(question, sizeof question,
-                   "Delete the snapshot %s of %s%s? The disk is unchanged, but can never be "
-                   "restored from it. Continue",
-                   set.snapshots[0]->name, set.count > 1 ? "each disk of " : "",
-                   set.count > 1 ? set.disks[0].vm->name : listed_disk_holder(&set.disks[0]).text);
-    CLI_TRY(confirm(cli, question));
+    CLI_TRY(
+        confirm(cli,
+                "Delete the snapshot %s of %s%s? The disk is unchanged, but can never be "
+                "restored from it. Continue",
+                set.snapshots[0]->name, set.count > 1 ? "each disk of " : "",
+                set.count > 1 ? set.disks[0].vm->name : listed_disk_holder(&set.disks[0]).text));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_snapshot_delete(session, &set, &response));
     return done_show(cli, response->done);
@@ -135,7 +134,6 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
 static enum exit_code restore_confirm(const struct cli *cli, const struct snapshot_restore *restore)
 {
     const char *name = restore->disk.vm->name;
-    char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 64];
     const struct client_context telling = question_context(cli);
 
     client_note(&telling, "All that %s wrote%s%s since %s is lost.", name,
@@ -160,9 +158,8 @@ static enum exit_code restore_confirm(const struct cli *cli, const struct snapsh
         client_note(&telling, "It is stopped by force%s.",
                     restore->starts ? ", and started again" : "");
     }
-    (void)snprintf(question, sizeof question, "Restore %s to %s",
-                   listed_disk_title(&restore->disk).text, restore->snapshot->name);
-    return confirm(cli, question);
+    return confirm(cli, "Restore %s to %s", listed_disk_title(&restore->disk).text,
+                   restore->snapshot->name);
 }
 
 static enum exit_code vm_snapshot_restore(struct cli *cli)

@@ -91,11 +91,8 @@ static struct value *details_value(const char *findings, const struct health_det
 static struct value *age_value(const struct health_report *report,
                                const Tccp__PropertyStatus *status)
 {
-    char text[64];
-
-    (void)snprintf(text, sizeof text, "%.24s%s", health_age_show(report->time_s, now_s()).text,
-                   status && status->stale ? " (stale)" : "");
-    return value_string(text);
+    return value_format("%.24s%s", health_age_show(report->time_s, now_s()).text,
+                        status && status->stale ? " (stale)" : "");
 }
 
 /* report: all zeroes where there is none. status: NULL for that of a file. */

@@ -114,15 +114,13 @@ static enum exit_code power_run(struct cli *cli, Tccp__HostVerb verb, const char
         .verb = verb, .what = what, .tolerates_reboot = verb == TCCP__HOST_VERB__HOST_REBOOT};
     OWN(host_client) struct host_client host = {0};
     OWN(value) struct value *object = value_object();
-    char prompt[128];
 
     CLI_TRY(host_client_open(&host, cli, argument_at(cli, 0), NULL));
     if (host.state->trial_left_s > 0) {
         note(cli, "The image of %s is on trial, so the previous one boots next.", host.name);
     }
     if (host_warn(cli, &host, verb == TCCP__HOST_VERB__HOST_WIPE) || !returns) {
-        (void)snprintf(prompt, sizeof prompt, "Do you want to %s %s", what, host.name);
-        CLI_TRY(confirm(cli, prompt));
+        CLI_TRY(confirm(cli, "Do you want to %s %s", what, host.name));
     }
     CLI_TRY(host_client_ask(&host, &question, NULL));
     if (returns && !option_is_set(cli, "no-wait")) {

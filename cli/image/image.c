@@ -34,14 +34,11 @@ static const struct column columns[] = {
 
 static void set_blob(struct value *object, const char *name, const struct image_blob *blob)
 {
-    char key[32];
-
     if (blob->size == 0) {
         return;
     }
     value_set_hex(object, name, digest_view(&blob->digest));
-    (void)snprintf(key, sizeof key, "%s_size", name);
-    value_set_number(object, key, blob->size);
+    value_set_number(object, phrase_of("%s_size", name).text, blob->size);
 }
 
 static struct value *image_disks_value(const struct image_manifest *manifest)

@@ -42,7 +42,6 @@ static bool rate_read(const char *text, uint64_t *ret_rate)
 
 static struct value *rate_value(uint64_t rate)
 {
-    char text[32];
     int unit_count = 0;
 
     if (rate == 0) {
@@ -51,9 +50,8 @@ static struct value *rate_value(uint64_t rate)
     for (; rate % 1000 == 0 && rate_units[unit_count]; unit_count++) {
         rate /= 1000;
     }
-    (void)snprintf(text, sizeof text, "%" PRIu64 "%.*sbit/s", rate, unit_count > 0,
-                   &rate_units[unit_count > 0 ? unit_count - 1 : 0]);
-    return value_string(text);
+    return value_format("%" PRIu64 "%.*sbit/s", rate, unit_count > 0,
+                        &rate_units[unit_count > 0 ? unit_count - 1 : 0]);
 }
 
 /* --- add --- */

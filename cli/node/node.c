@@ -156,11 +156,10 @@ static void space_set(struct value *object, const Tccp__NodeStatus *node)
 
     for (size_t i = 0; i < node->n_space; i++) {
         const Tccp__NodeSpace *space = node->space[i];
-        char text[128];
 
-        (void)snprintf(text, sizeof text, "%.32s: %s of %s", space->directory,
-                       size_show_rounded(space->free).text, size_show_rounded(space->size).text);
-        value_add(texts, value_string(text));
+        value_add(texts, value_format("%.32s: %s of %s", space->directory,
+                                      size_show_rounded(space->free).text,
+                                      size_show_rounded(space->size).text));
         if (space->low) {
             value_add(low, value_string(space->directory));
         }

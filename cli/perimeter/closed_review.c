@@ -537,11 +537,7 @@ static struct value *nts_describe(const struct nts_pin *pin)
     struct value *object = value_object(), *servers = value_list();
 
     for (unsigned i = 0; i < pin->count; i++) {
-        char address[NTS_HOST_SIZE + 16];
-
-        (void)snprintf(address, sizeof address, "%s:%u", pin->servers[i].host,
-                       pin->servers[i].port);
-        value_add(servers, value_string(address));
+        value_add(servers, value_format("%s:%u", pin->servers[i].host, pin->servers[i].port));
     }
     value_set(object, "servers", servers);
     value_set_string(object, "ca_sha256", pin->count > 0 ? pin->ca_sha256 : NULL);

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LINE_SIZE = 512, HINT_SIZE_MAX = 8192 };
+enum { HINT_SIZE_MAX = 8192 };
 
 enum exit_code accepted_read(const struct cli *cli, struct accepted *ret_accepted)
 {
@@ -52,31 +52,28 @@ static unsigned failures_tolerated(unsigned members, unsigned replicating)
 static struct value *effect_lines(const Tccp__ChangeEffect *effect)
 {
     struct value *lines = value_list();
-    char line[LINE_SIZE];
 
     if (effect->members_after != effect->members_before ||
         effect->replicating_after != effect->replicating_before) {
-        (void)snprintf(line, sizeof line,
-                       "%u of %u members count now, and %u of %u afterwards; failures "
-                       "tolerated then: %u",
-                       effect->replicating_before, effect->members_before,
-                       effect->replicating_after, effect->members_after,
-                       failures_tolerated(effect->members_after, effect->replicating_after));
-        value_add(lines, value_string(line));
+        value_add(lines, value_format(
+                             "%u of %u members count now, and %u of %u afterwards; failures "
+                             "tolerated then: %u",
+                             effect->replicating_before, effect->members_before,
+                             effect->replicating_after, effect->members_after,
+                             failures_tolerated(effect->members_after, effect->replicating_after)));
     }
     for (size_t i = 0; i < effect->n_items; i++) {
         const Tccp__EffectItem *item = effect->items[i];
 
-        (void)snprintf(line, sizeof line, "%s %s is %s: %s",
-                       strcmp(item->kind, "vm") == 0 ? "VM" : item->kind, item->name, item->change,
-                       item->detail);
-        value_add(lines, value_string(line));
+        value_add(lines,
+                  value_format("%s %s is %s: %s", strcmp(item->kind, "vm") == 0 ? "VM" : item->kind,
+                               item->name, item->change, item->detail));
     }
     if (effect->items_omitted > 0) {
-        (void)snprintf(line, sizeof line,
-                       "and %" PRIu64 " more; in all %u disks are stranded and %u VMs interrupted",
-                       effect->items_omitted, effect->disks_stranded, effect->vms_interrupted);
-        value_add(lines, value_string(line));
+        value_add(lines, value_format("and %" PRIu64
+                                      " more; in all %u disks are stranded and %u VMs interrupted",
+                                      effect->items_omitted, effect->disks_stranded,
+                                      effect->vms_interrupted));
     }
     if (value_count(lines) == 0) {
         value_add(lines, value_string("no member, node, VM, disk or user is affected"));
@@ -204,7 +201,7 @@ static enum exit_code confirm_effect(const struct cli *cli, const char *question
         note(cli, "%s", text);
         free(text);
     }
-    return confirm(cli, question);
+    return confirm(cli, "%s", question);
 }
 
 static enum exit_code review(const struct cli *cli, struct client_session *session,
@@ -240,7 +237,7 @@ enum exit_code reviewed_change_run(const struct cli *cli, const struct reviewed_
 
     /* A script without --yes fails before anything is sent. A person sees the effect first. */
     if (change->question && !can_ask(cli) && !option_is_set(cli, "dry-run")) {
-        CLI_TRY(confirm(cli, change->question));
+        CLI_TRY(confirm(cli, "%s", change->question));
     }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(preview(cli, session, change, &response));

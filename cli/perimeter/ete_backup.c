@@ -263,7 +263,6 @@ static enum exit_code document_make(struct release *release)
 static enum exit_code release_confirm(const struct release *release, bool has_share)
 {
     const struct recovery *order = release->job->order;
-    char question[160];
 
     note(
         release->cli,
@@ -275,9 +274,8 @@ static enum exit_code release_confirm(const struct release *release, bool has_sh
     if (!has_share) {
         note(release->cli, "The backup is older than your key, so you add only a signature.");
     }
-    (void)snprintf(question, sizeof question, "Give %s the cluster's seed, in era %" PRIu64,
-                   order->member, order->era);
-    return confirm(release->cli, question);
+    return confirm(release->cli, "Give %s the cluster's seed, in era %" PRIu64, order->member,
+                   order->era);
 }
 
 static enum status order_extend(const struct release *release, bool has_share,

@@ -136,7 +136,6 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     struct digest seed = endorsement_seed(&request->endorsement);
     struct confirmations confirmations;
     struct tpm_verdict verdict;
-    char question[160];
     size_t count = 0;
 
     CLI_TRY(document_of(cli, signing, &request->endorsement, out_path, &document));
@@ -160,9 +159,8 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
              "A listed manufacturer has certified its TPM, and your signature is locked to it.");
         job.lock = &verdict.tpm;
     }
-    (void)snprintf(question, sizeof question, "Endorse the seed of %s for epoch %" PRIu64,
-                   request->member->name, request->endorsement.epoch);
-    CLI_TRY(confirm(cli, question));
+    CLI_TRY(confirm(cli, "Endorse the seed of %s for epoch %" PRIu64, request->member->name,
+                    request->endorsement.epoch));
     /* This comes first, or a kill in between would leave the epoch recorded as open. */
     CLI_TRY(closed_review_commit(&review));
     CLI_TRY(

@@ -47,7 +47,7 @@ enum exit_code recovery_show(const struct cli *cli, struct value *object,
 
 static enum exit_code order_confirm(const struct cli *cli, const struct recovery *order)
 {
-    char state_time[TIME_TEXT_SIZE], question[160];
+    char state_time[TIME_TEXT_SIZE];
 
     time_print(order->state_time_s, state_time);
     note(cli,
@@ -56,9 +56,7 @@ static enum exit_code order_confirm(const struct cli *cli, const struct recovery
          " of the manifest omits it.\nSign only if you know that the other members are off. "
          "Otherwise there will be two coordinators.",
          order->member, state_time, order->manifest_version);
-    (void)snprintf(question, sizeof question, "Let %s continue alone, in era %" PRIu64,
-                   order->member, order->era);
-    return confirm(cli, question);
+    return confirm(cli, "Let %s continue alone, in era %" PRIu64, order->member, order->era);
 }
 
 static enum exit_code order_sign(const struct cli *cli, const struct signing *signing,

@@ -50,30 +50,26 @@ static void out_path_of(const struct cli *cli, const struct manifest_file *file,
 static void replacement_add(struct value *list, const char *kind, const char *name,
                             const struct tpm_name *replaces)
 {
-    char key[HEX_SIZE(TPM_NAME_SIZE_MAX)], text[256];
+    char key[HEX_SIZE(TPM_NAME_SIZE_MAX)];
 
     if (replaces->size > 0) {
         hex_encode(tpm_name_view(replaces), key);
-        (void)snprintf(text, sizeof text, "%s %s is REPLACED by other hardware; it was %s", kind,
-                       name, key);
-        value_add(list, value_string(text));
+        value_add(list,
+                  value_format("%s %s is REPLACED by other hardware; it was %s", kind, name, key));
     }
 }
 
 /* Other formats have quotes around a value, and marks after it; here they belong to it. */
 static void attributes_add(struct value *list, const struct manifest_node *node)
 {
-    char text[384];
-
     for (size_t i = 0; i < node->attribute_count; i++) {
         const struct manifest_attribute *attribute = &node->attributes[i];
         const char *mark = strpbrk(attribute->value, "\"',;");
 
         if (mark) {
-            (void)snprintf(text, sizeof text,
-                           "node %s, attribute %s = %s: the %c is a part of the value", node->name,
-                           attribute->key, attribute->value, *mark);
-            value_add(list, value_string(text));
+            value_add(list,
+                      value_format("node %s, attribute %s = %s: the %c is a part of the value",
+                                   node->name, attribute->key, attribute->value, *mark));
         }
     }
 }
@@ -172,7 +168,7 @@ enum exit_code ete_sign(struct cli *cli)
     OWN(bytes) struct bytes changes = {0};
     OWN(value) struct value *warnings = value_list();
     struct signing_job job = {.kind = DOCUMENT_MANIFEST};
-    char out_path[PATH_MAX], question[128];
+    char out_path[PATH_MAX];
     OWN(closed_review)
     struct closed_review review = {.cli = cli, .signing = &signing, .out_path = out_path};
     size_t count = 0;
@@ -218,9 +214,8 @@ enum exit_code ete_sign(struct cli *cli)
     }
     review.manifest = file.manifest;
     CLI_TRY(closed_review_run(&review));
-    (void)snprintf(question, sizeof question, "Sign version %" PRIu64 " of epoch %" PRIu64,
-                   file.manifest->version, file.manifest->epoch);
-    CLI_TRY(confirm(cli, question));
+    CLI_TRY(confirm(cli, "Sign version %" PRIu64 " of epoch %" PRIu64, file.manifest->version,
+                    file.manifest->epoch));
     CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_MANIFEST, file.manifest->version,
                         &file.manifest->digest));
     CLI_TRY(closed_review_commit(&review));

@@ -161,11 +161,10 @@ static enum exit_code describe(const struct cli *cli, const struct signing *sign
     value_set_number(object, "new_threshold", message->threshold);
     for (size_t i = 0; i < message->n_keys; i++) {
         struct digest id = sha256(protobuf_view(message->keys[i]));
-        char text[HEX_SIZE(SHA256_SIZE)], line[HEX_SIZE(SHA256_SIZE) + 8];
+        char text[HEX_SIZE(SHA256_SIZE)];
 
         hex_encode(digest_view(&id), text);
-        (void)snprintf(line, sizeof line, "%s%s", text, root_key(root, &id) ? "" : " (new)");
-        value_add(keys, value_string(line));
+        value_add(keys, value_format("%s%s", text, root_key(root, &id) ? "" : " (new)"));
         note(cli, "%s %s", root_key(root, &id) ? " " : "+", text);
     }
     removed_keys_show(cli, root, message);

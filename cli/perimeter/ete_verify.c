@@ -150,15 +150,13 @@ static enum exit_code probe_check(const struct verification *verification,
 static enum exit_code epoch_record(const struct verification *verification)
 {
     const uint64_t epoch = verification->manifest->epoch;
-    char question[128];
 
     note(verification->cli,
          "All members in this manifest have genuine TPMs. A member that was removed or replaced\n"
          "may also have had the seed. If there was one, decline, and have the seed replaced.");
-    (void)snprintf(question, sizeof question,
-                   "Confirm that no manifest of epoch %" PRIu64 " had a member with another TPM",
-                   epoch);
-    CLI_TRY(confirm(verification->cli, question));
+    CLI_TRY(confirm(verification->cli,
+                    "Confirm that no manifest of epoch %" PRIu64 " had a member with another TPM",
+                    epoch));
     return ledger_note(verification->cli, verification->signing.key_path, LEDGER_VERIFIED, epoch,
                        &verification->seed);
 }

@@ -86,11 +86,9 @@ enum exit_code perimeter_verify(struct cli *cli)
     OWN(bytes) struct bytes bytes = {0};
     OWN(bundle) struct bundle *bundle = NULL;
     const char *path = argument_at(cli, 0);
-    char what[PATH_MAX + 16];
 
     CLI_TRY(file_load(&cli->client, path, BUNDLE_SIZE_MAX, &bytes));
-    (void)snprintf(what, sizeof what, "verify %s", path);
-    CLI_TRY(bundle_verify(cli, what, bytes_view(&bytes), &bundle));
+    CLI_TRY(bundle_verify(cli, phrase_of("verify %s", path).text, bytes_view(&bytes), &bundle));
     return bundle_show(cli, bundle);
 }
 

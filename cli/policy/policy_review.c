@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SHOWN_COUNT_MAX = 64, WARNING_SIZE = 1024 };
+enum { SHOWN_COUNT_MAX = 64 };
 
 /* The sets that the signer was shown. */
 struct shown_sets {
@@ -57,18 +57,15 @@ struct review {
 static void add(void *context, enum lint_code code, const char *text)
 {
     const struct review *review = context;
-    char warning[WARNING_SIZE];
 
-    (void)snprintf(warning, sizeof warning, "policy %s, set %s (%s): %s", review->policy,
-                   review->set, lint_name(code), text);
-    value_add(review->warnings, value_string(warning));
+    value_add(review->warnings, value_format("policy %s, set %s (%s): %s", review->policy,
+                                             review->set, lint_name(code), text));
 }
 
 static void reference_review(const struct shown_sets *shown, const struct manifest_policy *policy,
                              const struct manifest_reference *reference, struct value *warnings)
 {
     const struct reference_set *set = shown_find(shown, &reference->digest);
-    char warning[WARNING_SIZE];
 
     if (set) {
         struct review review = {warnings, policy->name, set->name};
@@ -76,11 +73,11 @@ static void reference_review(const struct shown_sets *shown, const struct manife
         (void)reference_set_lint(set, add, &review);
         return;
     }
-    (void)snprintf(warning, sizeof warning,
-                   "policy %s names the reference set %s, which you were not shown: --with FILE "
-                   "says what it leaves open",
-                   policy->name, hex_digest(&reference->digest).text);
-    value_add(warnings, value_string(warning));
+    value_add(
+        warnings,
+        value_format("policy %s names the reference set %s, which you were not shown: --with FILE "
+                     "says what it leaves open",
+                     policy->name, hex_digest(&reference->digest).text));
 }
 
 /* Of the sets that the policy enforces, the one that ends last; NULL: it enforces none. */
@@ -102,12 +99,9 @@ static const struct manifest_reference *last_enforced(const struct manifest_poli
 /* Without a set that is enforced the listed values are all there is. */
 static void values_review(const struct manifest_policy *policy, struct value *warnings)
 {
-    char warning[WARNING_SIZE];
-
     if (!last_enforced(policy) && !(pcr_policy_mask(&policy->pcrs) >> PCR_SECURE_BOOT & 1)) {
-        (void)snprintf(warning, sizeof warning,
-                       "policy %s does not cover PCR 7: Secure Boot may be off", policy->name);
-        value_add(warnings, value_string(warning));
+        value_add(warnings, value_format("policy %s does not cover PCR 7: Secure Boot may be off",
+                                         policy->name));
     }
 }
 
@@ -128,7 +122,7 @@ bool policy_end_review(const struct manifest *manifest, const struct manifest_po
         before ? manifest_policy_by_name(before, policy->name) : NULL;
     const struct manifest_reference *last = last_enforced(policy);
     bool has_ended = last && last->not_after_s && last->not_after_s < now_s();
-    char warning[WARNING_SIZE], end[TIME_TEXT_SIZE];
+    char end[TIME_TEXT_SIZE];
 
     if (last ? last->not_after_s == 0 : !old || !last_enforced(old)) {
         return true;
@@ -136,14 +130,14 @@ bool policy_end_review(const struct manifest *manifest, const struct manifest_po
     if (last) {
         time_print(last->not_after_s, end);
     }
-    (void)snprintf(warning, sizeof warning,
-                   "policy %s enforces no reference set %s%s: its nodes (%zu) are %s; `tccpctl "
-                   "policy enable %s %s --manifest %s` fixes it",
-                   policy->name, last ? "after " : "any more", last ? end : "",
-                   node_count(manifest, policy),
-                   last ? "refused from then on" : "judged by the listed values of PCRs alone",
-                   policy->name, last && !has_ended ? hex_digest(&last->digest).text : "SET", path);
-    value_add(warnings, value_string(warning));
+    value_add(warnings,
+              value_format(
+                  "policy %s enforces no reference set %s%s: its nodes (%zu) are %s; `tccpctl "
+                  "policy enable %s %s --manifest %s` fixes it",
+                  policy->name, last ? "after " : "any more", last ? end : "",
+                  node_count(manifest, policy),
+                  last ? "refused from then on" : "judged by the listed values of PCRs alone",
+                  policy->name, last && !has_ended ? hex_digest(&last->digest).text : "SET", path));
     return !has_ended;
 }
 

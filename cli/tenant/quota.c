@@ -107,13 +107,9 @@ static struct size_shown amount_show(const char *bound, uint64_t amount)
 /* "3 of 10"; of the default, which nobody uses, the limit alone. */
 static struct value *bound_text(const Tccp__QuotaBound *bound, bool is_default)
 {
-    char text[2 * sizeof(struct size_shown) + 4];
-
-    (void)snprintf(text, sizeof text, "%s%s%s",
-                   is_default ? "" : amount_show(bound->name, bound->used).text,
-                   !is_default && bound->limited ? " of " : "",
-                   bound->limited ? amount_show(bound->name, bound->limit).text : "");
-    return value_string(text);
+    return value_format("%s%s%s", is_default ? "" : amount_show(bound->name, bound->used).text,
+                        !is_default && bound->limited ? " of " : "",
+                        bound->limited ? amount_show(bound->name, bound->limit).text : "");
 }
 
 static struct value *bound_object(const Tccp__QuotaBound *bound, bool is_default)

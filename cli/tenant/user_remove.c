@@ -191,7 +191,7 @@ enum exit_code user_remove_run(struct cli *cli)
     consequences_tell(&holdings, name);
     (void)snprintf(question, sizeof question, "Remove %s", name);
     if (!is_dry && value_count(list) > 0 && can_ask(cli)) {
-        CLI_TRY(confirm(cli, question));
+        CLI_TRY(confirm(cli, "%s", question));
     }
     if (!is_dry) {
         CLI_TRY(remove_ask(cli, name, result));

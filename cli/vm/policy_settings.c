@@ -34,11 +34,9 @@ static struct value *responses_value(const struct launch_policy *policy)
 
     for (unsigned i = 0; i < policy->health.rule_count; i++) {
         const struct health_rule *rule = &policy->health.rules[i];
-        char text[96];
 
-        (void)snprintf(text, sizeof text, "%s=%s:%u", health_property_name(rule->property),
-                       health_response_name(rule->response), rule->in_a_row);
-        value_add(list, value_string(text));
+        value_add(list, value_format("%s=%s:%u", health_property_name(rule->property),
+                                     health_response_name(rule->response), rule->in_a_row));
     }
     return list;
 }

@@ -213,11 +213,9 @@ static enum exit_code number_read(const struct cli *cli, const char *key, const 
 static enum exit_code size_read(const struct cli *cli, const char *key, const char *text,
                                 uint64_t *ret_size)
 {
-    char option[64];
-
-    (void)snprintf(option, sizeof option, "--%s", key);
-    return strcmp(key, "memory") == 0 ? memory_size_read(cli, text, ret_size)
-                                      : disk_size_read(cli, option, text, ret_size);
+    return strcmp(key, "memory") == 0
+               ? memory_size_read(cli, text, ret_size)
+               : disk_size_read(cli, phrase_of("--%s", key).text, text, ret_size);
 }
 
 static enum exit_code machine_option_read(const struct spec_text *given,

@@ -179,7 +179,7 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
 {
     struct value *object = vm_value(plan, vm);
     const struct health_text health = health_remark(vm);
-    struct disk_text remark;
+    struct phrase remark;
     /* A failed snapshot may stay for long, and must not hide what happens now. */
     const bool yields =
         wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_SNAPSHOT_FAILED && remark_on(vm);

@@ -21,25 +21,22 @@ static enum exit_code stop_confirm(const struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm;
-    char question[REQUEST_NAME_LENGTH_MAX + 160];
 
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
     if (*vm->suspension) {
-        (void)snprintf(
-            question, sizeof question,
+        return confirm(
+            cli,
             "Stop %s? That discards its saved memory, which to the guest is a power cut. Continue",
             vm->name);
-        return confirm(cli, question);
     }
     /* One that does not run has written nothing that could be lost. */
     if (!can_ask(cli) || vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_LAUNCHING)) {
         return EXIT_DONE;
     }
-    (void)snprintf(
-        question, sizeof question,
+    return confirm(
+        cli,
         "Stop %s? Its disk is ephemeral, so all that it wrote since its start is lost. Continue",
         vm->name);
-    return confirm(cli, question);
 }
 
 enum exit_code vm_stop(struct cli *cli)
@@ -204,7 +201,6 @@ static enum exit_code delete_confirm(const struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm = NULL;
     char loss[sizeof(struct name_list) + 128] = "";
-    char question[sizeof loss + REQUEST_NAME_LENGTH_MAX + 96];
 
     if (can_ask(cli)) {
         CLI_TRY(vm_look_up_once(cli, &response, &vm));
@@ -225,10 +221,8 @@ static enum exit_code delete_confirm(const struct cli *cli)
     if (vm && vm->n_second_disks) {
         note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
     }
-    (void)snprintf(question, sizeof question,
-                   "Delete %s? It can never be started again%s. Continue", argument_at(cli, 0),
+    return confirm(cli, "Delete %s? It can never be started again%s. Continue", argument_at(cli, 0),
                    loss);
-    return confirm(cli, question);
 }
 
 /* With --if-needed, a VM that is gone needs no confirmation. */

@@ -7,10 +7,7 @@
 
 static struct value *name_value(struct view name)
 {
-    char text[CPU_NAME_LENGTH_MAX + 1];
-
-    (void)snprintf(text, sizeof text, "%.*s", (int)name.size, (const char *)name.data);
-    return value_string(text);
+    return value_format("%.*s", (int)name.size, (const char *)name.data);
 }
 
 void cpu_values_set(struct value *object, ProtobufCBinaryData description)

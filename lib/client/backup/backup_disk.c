@@ -404,7 +404,7 @@ enum exit_code backup_seal_rescued(const struct client_context *client,
 {
     OWN(disk_sealing) struct disk_sealing sealing = sealing_of(source);
     char name[sizeof "0.leaves"], path[IMAGE_PATH_SIZE];
-    struct disk_phrase title;
+    struct phrase title;
 
     if (!disk) {
         return seal(client, "the image's disk, in place of a boot disk", &sealing, work);

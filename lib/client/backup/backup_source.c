@@ -70,7 +70,7 @@ static enum exit_code second_open(struct client_session *session, const struct o
 {
     const struct client_context *client = session_context(session);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    char what[sizeof(struct disk_phrase) + sizeof "export "];
+    char what[sizeof(struct phrase) + sizeof "export "];
     struct refusal refusal = {0};
     struct digest id;
     enum status status = digest_of_view(protobuf_view(disk.status->id), &id);
@@ -218,7 +218,7 @@ static enum exit_code blob_fetch(const struct client_context *client, const char
                                  const struct blob_place *place, const struct image_blob *blob,
                                  int target_fd)
 {
-    char path[IMAGE_PATH_SIZE], what[WHOSE_SIZE + sizeof "trust "];
+    char path[IMAGE_PATH_SIZE];
     struct refusal refusal;
     struct meter meter;
     enum status status;
@@ -241,8 +241,7 @@ static enum exit_code blob_fetch(const struct client_context *client, const char
         return image_fail_cancelled(client);
     }
     if (status == STATUS_REFUSED && refusal.code == REFUSAL_IMAGE_DIGEST) {
-        (void)snprintf(what, sizeof what, "trust %s", whose);
-        return client_refuse_with(client, what, &refusal, image_hint);
+        return client_refuse_with(client, phrase_of("trust %s", whose).text, &refusal, image_hint);
     }
     if (status == STATUS_REFUSED) {
         return client_fail(client, EXIT_FAILED,

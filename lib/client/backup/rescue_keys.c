@@ -20,10 +20,7 @@ static enum exit_code disk_refuse(const struct client_context *client,
                                   const struct rescued_disk *disk, struct refusal refusal,
                                   const char *hint)
 {
-    char what[IMAGE_PATH_SIZE];
-
-    (void)snprintf(what, sizeof what, "rescue %s", disk->directory);
-    return client_refuse_with(client, what, &refusal, hint);
+    return client_refuse_with(client, phrase_of("rescue %s", disk->directory).text, &refusal, hint);
 }
 
 enum exit_code rescued_disk_report_changed(const struct client_context *client,

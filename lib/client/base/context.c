@@ -12,6 +12,14 @@
 /* A note may list many items, or name several paths. */
 enum { NOTE_SIZE = 64 * 1024 };
 
+struct phrase phrase_of(const char *format, ...)
+{
+    struct phrase phrase;
+
+    FORMAT_ARGUMENTS(phrase.text, sizeof phrase.text, format);
+    return phrase;
+}
+
 enum exit_code exit_code_of(enum refusal_code code)
 {
     static const enum exit_code exit_codes[REFUSAL_CODE_COUNT] = {
@@ -130,10 +138,7 @@ enum exit_code client_fail_about(const struct client_context *client, const char
                                  const char *path, enum status status,
                                  const struct refusal *refusal)
 {
-    char what[CLIENT_TEXT_SIZE];
-
-    (void)snprintf(what, sizeof what, "%s %s", verb, path);
-    return client_fail_either(client, what, status, refusal);
+    return client_fail_either(client, phrase_of("%s %s", verb, path).text, status, refusal);
 }
 
 enum exit_code client_fail_errno(const struct client_context *client, const char *verb,

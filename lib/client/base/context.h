@@ -45,6 +45,12 @@ enum exit_code {
 
 enum { CLIENT_TEXT_SIZE = 1024 };
 
+/* A phrase, a hint or a sentence for people. What does not fit is cut off. */
+struct phrase {
+    char text[CLIENT_TEXT_SIZE];
+};
+PRINTF_LIKE(1, 2) struct phrase phrase_of(const char *format, ...);
+
 enum client_message_kind { CLIENT_FAILURE, CLIENT_WARNING, CLIENT_NOTE };
 
 /* The strings are valid during the call of the listener. */

@@ -57,7 +57,7 @@ enum exit_code disk_accept_review(const struct client_context *client, const cha
 {
     static const char what[] = "accept the disk";
     const struct listed_disk other = listed_disk_remarked(disk->vm);
-    char hint[3 * sizeof(struct disk_phrase) + sizeof(struct scoped_name)];
+    char hint[3 * sizeof(struct phrase) + sizeof(struct scoped_name)];
     struct refusal refusal;
 
     if (disk_state_of_message(disk->status->state, ret_remembered) &&

@@ -152,7 +152,7 @@ static enum exit_code taking_await(struct client_session *session, const struct 
                                    struct taking *taking)
 {
     char until[NAME_LENGTH_MAX + 32],
-        hint[sizeof(struct scoped_name) + sizeof(struct disk_phrase) + 128];
+        hint[sizeof(struct scoped_name) + sizeof(struct phrase) + 128];
 
     (void)snprintf(until, sizeof until, "has the snapshot %s", taking->name);
     (void)snprintf(

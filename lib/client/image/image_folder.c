@@ -217,10 +217,8 @@ enum exit_code image_folder_check_disk(const struct client_context *client,
                                        const struct image_folder *folder,
                                        const struct image_disk *disk, bool whole)
 {
-    char what[sizeof "data disk " + SECOND_DISK_NAME_LENGTH_MAX];
-
-    (void)snprintf(what, sizeof what, "data disk %s", disk->name);
-    return blob_check(client, folder, what, &disk->blob, whole);
+    return blob_check(client, folder, phrase_of("data disk %s", disk->name).text, &disk->blob,
+                      whole);
 }
 
 enum exit_code image_folder_check_blobs(const struct client_context *client,

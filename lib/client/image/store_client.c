@@ -145,14 +145,12 @@ enum status store_client_load(struct store_client *store, const char *directory,
 enum exit_code store_client_report(const struct store_client *store, const char *what,
                                    enum status status, const struct refusal *refusal)
 {
-    char whole[IMAGE_STORE_URL_LENGTH_MAX + 160];
-
     if (status == STATUS_OK) {
         return EXIT_DONE;
     }
     if (status == STATUS_CLOSED) {
         return image_fail_cancelled(store->client);
     }
-    (void)snprintf(whole, sizeof whole, "%s (%s)", what, store->config.url);
-    return client_fail_either(store->client, whole, status, refusal);
+    return client_fail_either(store->client, phrase_of("%s (%s)", what, store->config.url).text,
+                              status, refusal);
 }

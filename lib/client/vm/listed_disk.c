@@ -88,33 +88,22 @@ struct listed_disk listed_disk_remarked(const Tccp__VmStatus *vm)
 
 /* --- words --- */
 
-struct disk_phrase listed_disk_title(const struct listed_disk *disk)
+struct phrase listed_disk_title(const struct listed_disk *disk)
 {
-    struct disk_phrase words;
-
-    (void)snprintf(words.text, sizeof words.text, "the disk %s%sof %s", disk->name,
-                   *disk->name ? " " : "", disk->vm->name);
-    return words;
+    return phrase_of("the disk %s%sof %s", disk->name, *disk->name ? " " : "", disk->vm->name);
 }
 
-struct disk_phrase listed_disk_holder(const struct listed_disk *disk)
+struct phrase listed_disk_holder(const struct listed_disk *disk)
 {
-    struct disk_phrase words;
-
     if (*disk->name) {
         return listed_disk_title(disk);
     }
-    (void)snprintf(words.text, sizeof words.text, "%s", disk->vm->name);
-    return words;
+    return phrase_of("%s", disk->vm->name);
 }
 
-struct disk_phrase listed_disk_option(const struct listed_disk *disk)
+struct phrase listed_disk_option(const struct listed_disk *disk)
 {
-    struct disk_phrase words;
-
-    (void)snprintf(words.text, sizeof words.text, "%s%s", *disk->name ? " --disk " : "",
-                   disk->name);
-    return words;
+    return phrase_of("%s%s", *disk->name ? " --disk " : "", disk->name);
 }
 
 struct name_list second_disk_names_of(const Tccp__VmStatus *vm)

@@ -5,6 +5,7 @@
 #ifndef TCCP_CLIENT_LISTED_DISK_H
 #define TCCP_CLIENT_LISTED_DISK_H
 
+#include "lib/client/base/context.h"
 #include "lib/client/base/name_list.h"
 
 #include "proto/admin.pb-c.h"
@@ -32,15 +33,13 @@ bool listed_disk_again(const struct listed_disk *disk, const Tccp__VmStatus *vm,
 struct listed_disk listed_disk_remarked(const Tccp__VmStatus *vm);
 
 /* For people, of a disk that was listed with its VM. */
-struct disk_phrase {
-    char text[128];
-};
+
 /* "the disk of web", "the disk data of web". */
-struct disk_phrase listed_disk_title(const struct listed_disk *disk);
+struct phrase listed_disk_title(const struct listed_disk *disk);
 /* Whose its snapshots are: "web", "the disk data of web". */
-struct disk_phrase listed_disk_holder(const struct listed_disk *disk);
+struct phrase listed_disk_holder(const struct listed_disk *disk);
 /* For a command that is to follow: "", " --disk data". */
-struct disk_phrase listed_disk_option(const struct listed_disk *disk);
+struct phrase listed_disk_option(const struct listed_disk *disk);
 
 /* "data, logs"; "" where the VM has no data disk. */
 struct name_list second_disk_names_of(const Tccp__VmStatus *vm);

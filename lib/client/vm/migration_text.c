@@ -13,9 +13,8 @@ const Tccp__MigrationProgress *migration_progress_of(const Tccp__VmStatus *vm)
     return progress && progress->migration == vm->migration ? progress : NULL;
 }
 
-struct migration_text migration_progress_show(const Tccp__MigrationProgress *progress)
+struct phrase migration_progress_show(const Tccp__MigrationProgress *progress)
 {
-    struct migration_text shown;
     char guest[48] = "";
 
     if (progress->paused) {
@@ -24,31 +23,24 @@ struct migration_text migration_progress_show(const Tccp__MigrationProgress *pro
         (void)snprintf(guest, sizeof guest, ", guest throttled by %u%%",
                        progress->throttle_percent);
     }
-    (void)snprintf(shown.text, sizeof shown.text, "memory pass %u: %s of %s left at %s/s%s",
-                   progress->pass, size_show_rounded(progress->remaining_size).text,
-                   size_show_rounded(progress->memory_size).text,
-                   size_show_rounded(progress->bytes_per_s).text, guest);
-    return shown;
+    return phrase_of("memory pass %u: %s of %s left at %s/s%s", progress->pass,
+                     size_show_rounded(progress->remaining_size).text,
+                     size_show_rounded(progress->memory_size).text,
+                     size_show_rounded(progress->bytes_per_s).text, guest);
 }
 
-struct migration_text migration_failure_hint(const char *reason, const char *vm)
+struct phrase migration_failure_hint(const char *reason, const char *vm)
 {
-    struct migration_text hint;
-
     if (strstr(reason, MIGRATION_TOO_BUSY)) {
-        (void)snprintf(
-            hint.text, sizeof hint.text,
+        return phrase_of(
             "it stays on its node, at full speed; try again when it is less busy, or "
             "have an owner stop it and run `tccpctl vm policy set %s --max-pause DURATION`",
             vm);
-    } else {
-        (void)snprintf(hint.text, sizeof hint.text,
-                       "it stays on its node (see `tccpctl vm get %s`); %s, or choose another node "
-                       "with --node",
-                       vm,
-                       strstr(reason, MIGRATION_LINK_SLOW)
-                           ? "have the operator check the network between the nodes"
-                           : "try again");
     }
-    return hint;
+    return phrase_of("it stays on its node (see `tccpctl vm get %s`); %s, or choose another node "
+                     "with --node",
+                     vm,
+                     strstr(reason, MIGRATION_LINK_SLOW)
+                         ? "have the operator check the network between the nodes"
+                         : "try again");
 }

@@ -2,18 +2,16 @@
 #ifndef TCCP_CLIENT_MIGRATION_TEXT_H
 #define TCCP_CLIENT_MIGRATION_TEXT_H
 
-#include "proto/admin.pb-c.h"
+#include "lib/client/base/context.h"
 
-struct migration_text {
-    char text[512];
-};
+#include "proto/admin.pb-c.h"
 
 /* Of the VM's open migration. NULL if it has none, or its source has not reported. */
 const Tccp__MigrationProgress *migration_progress_of(const Tccp__VmStatus *vm);
 /* One line that fits into 80 columns. */
-struct migration_text migration_progress_show(const Tccp__MigrationProgress *progress);
+struct phrase migration_progress_show(const Tccp__MigrationProgress *progress);
 
 /* What to do after a migration has failed for this reason. `vm` names it on a command line. */
-struct migration_text migration_failure_hint(const char *reason, const char *vm);
+struct phrase migration_failure_hint(const char *reason, const char *vm);
 
 #endif

@@ -108,13 +108,10 @@ bool name_scope_matches(const struct name_scope *scope, const char *word, const 
     return scope->reach == REACH_ALL_IDS && begins_with(id, word, FOREIGN_PREFIX_LENGTH_MIN);
 }
 
-struct owner_text listed_owner_text(struct listed_owner owner)
+struct phrase listed_owner_text(struct listed_owner owner)
 {
-    struct owner_text shown;
-
-    (void)snprintf(shown.text, sizeof shown.text, "%s (key %s)",
-                   *owner.name ? owner.name : "a removed user", hex_short(owner.key_id).text);
-    return shown;
+    return phrase_of("%s (key %s)", *owner.name ? owner.name : "a removed user",
+                     hex_short(owner.key_id).text);
 }
 
 struct scoped_name scoped_name_of(const struct client_context *client, const char *name)
@@ -136,7 +133,7 @@ enum exit_code name_scope_report_other(const struct client_context *client, cons
                                        const char *word, struct listed_owner owner)
 {
     const char *given = client->owner;
-    char hint[sizeof(struct owner_text) + 160];
+    char hint[sizeof(struct phrase) + 160];
 
     (void)snprintf(hint, sizeof hint,
                    "%s has one of that name; if you know that key and mean its %s, use --owner %s",

@@ -9,6 +9,7 @@
 #define TCCP_CLIENT_NAME_SCOPE_H
 
 #include "lib/base/text.h"
+#include "lib/client/base/context.h"
 #include "lib/client/session/session.h"
 
 /* The first owner of a listed VM or disk. */
@@ -42,10 +43,7 @@ bool name_scope_matches(const struct name_scope *scope, const char *word, const 
                         struct view id, struct listed_owner owner);
 
 /* For people: "carol (key 0123456789abcdef)". Pure. */
-struct owner_text {
-    char text[NAME_LENGTH_MAX + 48];
-};
-struct owner_text listed_owner_text(struct listed_owner owner);
+struct phrase listed_owner_text(struct listed_owner owner);
 
 /*
  * How a suggested command has to name a VM or a data disk: "web", or "web --owner carol" if the

@@ -7,14 +7,6 @@
 
 #include <inttypes.h>
 
-PRINTF_LIKE(1, 2) static struct disk_text text_make(const char *format, ...)
-{
-    struct disk_text made;
-
-    FORMAT_ARGUMENTS(made.text, sizeof made.text, format);
-    return made;
-}
-
 static bool state_is(const struct listed_disk *disk, enum wire_vm_state state)
 {
     return disk->vm && wire_vm_state_of(disk->vm->state) == state;
@@ -36,65 +28,65 @@ bool disk_refusal(const struct listed_disk *disk, struct refusal *ret_refusal)
     return true;
 }
 
-static struct disk_text next_after(const struct listed_disk *disk, enum refusal_code code)
+static struct phrase next_after(const struct listed_disk *disk, enum refusal_code code)
 {
-    const struct disk_phrase option = listed_disk_option(disk);
+    const struct phrase option = listed_disk_option(disk);
 
     if (code == REFUSAL_DISK_OLDER) {
-        return text_make("have its latest files restored and `tccpctl vm start` it; only if they "
+        return phrase_of("have its latest files restored and `tccpctl vm start` it; only if they "
                          "are gone, `tccpctl vm disk accept%s`",
                          option.text);
     }
     if (code == REFUSAL_DISK_NEWER) {
-        return text_make("if the coordinator was recovered, `tccpctl vm disk accept%s`",
+        return phrase_of("if the coordinator was recovered, `tccpctl vm disk accept%s`",
                          option.text);
     }
-    return text_make("have its latest files restored%s, and `tccpctl vm start` it",
+    return phrase_of("have its latest files restored%s, and `tccpctl vm start` it",
                      *disk->name ? " or `tccpctl vm disk detach` that disk" : "");
 }
 
-struct disk_text disk_refusal_hint(const struct listed_disk *disk, enum refusal_code code)
+struct phrase disk_refusal_hint(const struct listed_disk *disk, enum refusal_code code)
 {
     if (*disk->status->restore) {
-        return text_make("these are a snapshot's files: have them restored and `tccpctl vm start` "
+        return phrase_of("these are a snapshot's files: have them restored and `tccpctl vm start` "
                          "it, restore another snapshot, or `tccpctl vm snapshot cancel-restore%s`",
                          listed_disk_option(disk).text);
     }
-    return *disk->name ? next_after(disk, code) : text_make("%s", refusal_hint(code));
+    return *disk->name ? next_after(disk, code) : phrase_of("%s", refusal_hint(code));
 }
 
 /* --- what is going on --- */
 
-struct disk_text disk_copying_show(uint64_t copied_size, uint64_t size)
+struct phrase disk_copying_show(uint64_t copied_size, uint64_t size)
 {
-    return text_make("%s of %s", size_show_rounded(copied_size).text,
+    return phrase_of("%s of %s", size_show_rounded(copied_size).text,
                      size_show_rounded(size > copied_size ? size : copied_size).text);
 }
 
 /* "`what`: 1G of 3G", where its node has said that. */
-static struct disk_text copying_remark(const struct listed_disk *disk, const char *what)
+static struct phrase copying_remark(const struct listed_disk *disk, const char *what)
 {
-    return disk->copy_size ? text_make("%s: %s", what,
+    return disk->copy_size ? phrase_of("%s: %s", what,
                                        disk_copying_show(disk->copied_size, disk->copy_size).text)
-                           : text_make("%s", what);
+                           : phrase_of("%s", what);
 }
 
 /* "its disk", "its disk data"; "it" where no VM is spoken of. */
-static struct disk_text subject_of(const struct listed_disk *disk)
+static struct phrase subject_of(const struct listed_disk *disk)
 {
-    return disk->vm ? text_make("its disk%s%s", *disk->name ? " " : "", disk->name)
-                    : text_make("it");
+    return disk->vm ? phrase_of("its disk%s%s", *disk->name ? " " : "", disk->name)
+                    : phrase_of("it");
 }
 
 /* Only who asks for one VM is told which snapshot it is. */
-static struct disk_text restore_remark(const struct listed_disk *disk)
+static struct phrase restore_remark(const struct listed_disk *disk)
 {
     const char *name = disk->status->restore;
-    const struct disk_text what = text_make("%s goes back to %s%s", subject_of(disk).text,
-                                            *name ? "the snapshot " : "a snapshot", name);
+    const struct phrase what = phrase_of("%s goes back to %s%s", subject_of(disk).text,
+                                         *name ? "the snapshot " : "a snapshot", name);
 
     return state_is(disk, WIRE_VM_LAUNCHING) ? copying_remark(disk, what.text)
-                                             : text_make("%s at its next start", what.text);
+                                             : phrase_of("%s at its next start", what.text);
 }
 
 static const char *next_after_node_gone(const struct listed_disk *disk)
@@ -106,50 +98,49 @@ static const char *next_after_node_gone(const struct listed_disk *disk)
 }
 
 /* Returns "" for a condition that this release does not know. */
-static struct disk_text condition_remark(const struct listed_disk *disk,
-                                         enum wire_disk_condition condition)
+static struct phrase condition_remark(const struct listed_disk *disk,
+                                      enum wire_disk_condition condition)
 {
     struct refusal refusal;
 
     switch (condition) {
     case WIRE_DISK_WAITS_FOR_DISK:
-        return text_make(
+        return phrase_of(
             "is paused: %s%s%s; it resumes automatically once an operator has fixed that",
             disk->name, *disk->name ? ": " : "", disk->problem);
     case WIRE_DISK_ERASING:
-        return text_make("its %sfiles are erased as soon as a node reaches them",
+        return phrase_of("its %sfiles are erased as soon as a node reaches them",
                          disk->vm ? "disk's " : "");
     case WIRE_DISK_MOVING:
         return copying_remark(disk, !disk->vm                  ? "it is being copied"
                                     : disk->vm->n_second_disks ? "its disks are being copied"
                                                                : "its disk is being copied");
     case WIRE_DISK_WAITS_FOR_NODE:
-        return text_make("waits for a node that reaches %s: an operator has to bring one back",
+        return phrase_of("waits for a node that reaches %s: an operator has to bring one back",
                          subject_of(disk).text);
     case WIRE_DISK_NODE_GONE:
-        return text_make("%s is on a node that has left the perimeter: %s", subject_of(disk).text,
+        return phrase_of("%s is on a node that has left the perimeter: %s", subject_of(disk).text,
                          next_after_node_gone(disk));
     case WIRE_DISK_ATTACHING:
-        return text_make("%s is being attached to the guest", subject_of(disk).text);
+        return phrase_of("%s is being attached to the guest", subject_of(disk).text);
     case WIRE_DISK_GROWING:
-        return text_make("%s is growing to %s", subject_of(disk).text, size_show(disk->size).text);
+        return phrase_of("%s is growing to %s", subject_of(disk).text, size_show(disk->size).text);
     case WIRE_DISK_TAKING_SNAPSHOT:
         return copying_remark(disk, "a snapshot is being taken");
     case WIRE_DISK_RESTORING:
         return restore_remark(disk);
     case WIRE_DISK_SNAPSHOT_FAILED:
-        return text_make("a snapshot has failed: see `tccpctl vm snapshot list%s`",
+        return phrase_of("a snapshot has failed: see `tccpctl vm snapshot list%s`",
                          listed_disk_option(disk).text);
     case WIRE_DISK_REFUSED:
-        return disk_refusal(disk, &refusal) ? next_after(disk, refusal.code)
-                                            : (struct disk_text){""};
+        return disk_refusal(disk, &refusal) ? next_after(disk, refusal.code) : (struct phrase){""};
     case WIRE_DISK_OTHER:
         break;
     }
-    return (struct disk_text){""};
+    return (struct phrase){""};
 }
 
-bool disk_remark(const struct listed_disk *disk, struct disk_text *ret_remark)
+bool disk_remark(const struct listed_disk *disk, struct phrase *ret_remark)
 {
     const enum wire_disk_condition condition = wire_disk_condition_of(disk->condition);
     const char *detail = disk->vm ? disk->vm->detail : disk->status->detail;
@@ -158,23 +149,23 @@ bool disk_remark(const struct listed_disk *disk, struct disk_text *ret_remark)
         condition == WIRE_DISK_WAITS_FOR_DISK || condition == WIRE_DISK_ERASING ||
         condition == WIRE_DISK_MOVING ||
         (condition == WIRE_DISK_RESTORING && !state_is(disk, WIRE_VM_LOST));
-    const struct disk_text remark = condition_remark(disk, condition);
+    const struct phrase remark = condition_remark(disk, condition);
 
     if (*remark.text && *detail && !replaces_detail) {
-        *ret_remark = text_make("%s; %s", detail, remark.text);
+        *ret_remark = phrase_of("%s; %s", detail, remark.text);
     } else {
-        *ret_remark = *remark.text || disk->vm ? remark : text_make("%s", detail);
+        *ret_remark = *remark.text || disk->vm ? remark : phrase_of("%s", detail);
     }
     return *ret_remark->text != '\0';
 }
 
-bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
+bool vm_disk_remark(const Tccp__VmStatus *vm, struct phrase *ret_remark)
 {
     const struct listed_disk disk = listed_disk_remarked(vm);
 
     /* The whole list has no room for what each one waits for. */
     if (!*disk.condition && vm->disk_lasts && !vm->disk && state_is(&disk, WIRE_VM_LOST)) {
-        *ret_remark = text_make("%s%s`tccpctl vm get` shows the next steps", vm->detail,
+        *ret_remark = phrase_of("%s%s`tccpctl vm get` shows the next steps", vm->detail,
                                 *vm->detail ? "; " : "");
         return true;
     }
@@ -183,36 +174,36 @@ bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
 
 /* --- states --- */
 
-struct disk_text disk_state_show(const struct disk_state *state)
+struct phrase disk_state_show(const struct disk_state *state)
 {
     if (state->sequence == 0) {
-        return text_make("nothing was written");
+        return phrase_of("nothing was written");
     }
-    return text_make("write %" PRIu64 " of generation %" PRIu64 ", %s, chain %s", state->sequence,
+    return phrase_of("write %" PRIu64 " of generation %" PRIu64 ", %s, chain %s", state->sequence,
                      state->writer, state->closed ? "closed" : "not closed",
                      hex_short(digest_view(&state->chain)).text);
 }
 
-struct disk_text disk_accept_price(const struct disk_state *remembered,
-                                   const struct disk_state *found, enum refusal_code refused_as)
+struct phrase disk_accept_price(const struct disk_state *remembered, const struct disk_state *found,
+                                enum refusal_code refused_as)
 {
     if (found->sequence < remembered->sequence) {
-        return text_make("These files lack the last writes (%s%" PRIu64 "). All that the guest "
+        return phrase_of("These files lack the last writes (%s%" PRIu64 "). All that the guest "
                          "saved in them is lost, changed passwords too.",
                          remembered->closed ? "" : "at least ",
                          remembered->sequence - found->sequence);
     }
     if (found->sequence == remembered->sequence &&
         digest_equal(&found->chain, &remembered->chain)) {
-        return text_make("These files have the remembered writes. Since then, a start that the "
+        return phrase_of("These files have the remembered writes. Since then, a start that the "
                          "coordinator does not remember has opened them.");
     }
     /* More writes are no sign of the later disk: a history that was given up may be the longer. */
     if (found->sequence == remembered->sequence || refused_as != REFUSAL_DISK_NEWER) {
-        return text_make("These files have a different history. All that the guest saved since the "
+        return phrase_of("These files have a different history. All that the guest saved since the "
                          "two diverged is lost, changed passwords too.");
     }
-    return text_make("These files have writes that the coordinator does not remember (%" PRIu64
+    return phrase_of("These files have writes that the coordinator does not remember (%" PRIu64
                      "). That is to be expected only after it was recovered, and nobody can tell "
                      "whether others are lost.",
                      found->sequence - remembered->sequence);

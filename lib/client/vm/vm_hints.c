@@ -29,18 +29,7 @@ static const struct {
     {ASKED(DISK_ATTACH), NEED_RUNNING_OR_STOPPED},
 };
 
-static const struct vm_hint no_hint;
-
-PRINTF_LIKE(1, 2) static struct vm_hint hint_make(const char *format, ...)
-{
-    struct vm_hint hint;
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(hint.text, sizeof hint.text, format, arguments);
-    va_end(arguments);
-    return hint;
-}
+static const struct phrase no_hint;
 
 /* Its files were refused, or no node reaches them. */
 static bool disk_prevents_start(const Tccp__VmStatus *vm)
@@ -51,41 +40,41 @@ static bool disk_prevents_start(const Tccp__VmStatus *vm)
            condition == WIRE_DISK_NODE_GONE;
 }
 
-struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
+struct phrase vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
 {
     if (vm_is_in(vm, WIRE_VM_DELETED)) {
         return no_hint;
     }
     if (vm_is_suspended(vm)) {
-        return hint_make("its health policy has suspended it: `tccpctl vm health %s` tells its "
+        return phrase_of("its health policy has suspended it: `tccpctl vm health %s` tells its "
                          "owner why, and `tccpctl vm resume %s` lets it run (--for 10m leaves "
                          "time to remove the cause)",
                          word, word);
     }
     if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
-        return hint_make("%s`tccpctl vm resume %s` resumes it, and `tccpctl vm stop %s` discards "
+        return phrase_of("%s`tccpctl vm resume %s` resumes it, and `tccpctl vm stop %s` discards "
                          "its saved memory",
                          disk_prevents_start(vm) ? "once the operator has brought its files back, "
                                                  : "",
                          word, word);
     }
     if (disk_prevents_start(vm)) {
-        return hint_make("it cannot start yet: `tccpctl vm get %s` says what its disk needs", word);
+        return phrase_of("it cannot start yet: `tccpctl vm get %s` says what its disk needs", word);
     }
     if (vm_has_ended(vm) || vm->stop_pending) {
-        return hint_make("`tccpctl vm start %s` starts it", word);
+        return phrase_of("`tccpctl vm start %s` starts it", word);
     }
     if (vm_is_in(vm, WIRE_VM_PAUSED)) {
-        return hint_make("it runs again when an operator has brought its node back; `tccpctl vm "
+        return phrase_of("it runs again when an operator has brought its node back; `tccpctl vm "
                          "get %s` says why it is paused",
                          word);
     }
     return vm_is_in(vm, WIRE_VM_RUNNING)
                ? no_hint
-               : hint_make("wait until `tccpctl vm get %s` shows it as running", word);
+               : phrase_of("wait until `tccpctl vm get %s` shows it as running", word);
 }
 
-struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
+struct phrase vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
 {
     if (vm_is_saved(vm)) {
         return vm_hint_to_run(vm, word);
@@ -95,21 +84,21 @@ struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
     }
     /* A lost VM accepts a stop only if it has a disk to keep. */
     if (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts) {
-        return hint_make("start it with `tccpctl vm start %s`, then stop it", word);
+        return phrase_of("start it with `tccpctl vm start %s`, then stop it", word);
     }
-    return hint_make("stop it first: `tccpctl vm stop %s --wait`%s", word,
+    return phrase_of("stop it first: `tccpctl vm stop %s --wait`%s", word,
                      !vm->disk_lasts                ? "; that discards all that it has written"
                      : vm_is_in(vm, WIRE_VM_PAUSED) ? "; that discards its memory"
                                                     : "");
 }
 
-struct vm_hint vm_hint_to_follow(const char *word)
+struct phrase vm_hint_to_follow(const char *word)
 {
-    return hint_make("the operation continues: `tccpctl vm get %s` shows its progress", word);
+    return phrase_of("the operation continues: `tccpctl vm get %s` shows its progress", word);
 }
 
-static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
-                                    Tccp__AdminRequest__KindCase asked)
+static struct phrase hint_of_state(const Tccp__VmStatus *vm, const char *word,
+                                   Tccp__AdminRequest__KindCase asked)
 {
     enum need need = NEED_NOTHING;
 
@@ -121,13 +110,13 @@ static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
         return no_hint;
     }
     if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
-        return hint_make("%s%s",
+        return phrase_of("%s%s",
                          asked == ASKED(SUSPEND) ? "with --if-needed, this is not an error; " : "",
                          vm_hint_to_run(vm, word).text);
     }
     if (asked == ASKED(RESUME) && vm_is_in(vm, WIRE_VM_RUNNING) && !vm->stop_pending &&
         !vm_is_suspended(vm)) {
-        return hint_make("it is already running; with --if-needed, this is not an error");
+        return phrase_of("it is already running; with --if-needed, this is not an error");
     }
     switch (need) {
     case NEED_RUNNING:
@@ -143,18 +132,18 @@ static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
 }
 
 /* The leader looks for a node before it looks at the VM's state. */
-static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *word,
-                                        Tccp__AdminRequest__KindCase asked, enum wire_cause cause)
+static struct phrase hint_of_placement(const Tccp__VmStatus *vm, const char *word,
+                                       Tccp__AdminRequest__KindCase asked, enum wire_cause cause)
 {
-    const struct vm_hint of_state = hint_of_state(vm, word, asked);
+    const struct phrase of_state = hint_of_state(vm, word, asked);
 
     if (cause == WIRE_CAUSE_MIGRATION_FORBIDDEN) {
-        return hint_make("an owner can allow it while the VM is stopped: `tccpctl vm policy set %s "
+        return phrase_of("an owner can allow it while the VM is stopped: `tccpctl vm policy set %s "
                          "--may-migrate`",
                          word);
     }
     if (cause == WIRE_CAUSE_RESTART_FORBIDDEN) {
-        return hint_make("its owner can start it");
+        return phrase_of("its owner can start it");
     }
     if (asked != ASKED(START) && asked != ASKED(MIGRATE)) {
         return no_hint;
@@ -166,23 +155,23 @@ static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *wo
         return vm_hint_to_run(vm, word);
     }
     if (cause == WIRE_CAUSE_CPU_LACKING) {
-        return hint_make("use a node that has the guest's CPU; it can boot on another one after "
+        return phrase_of("use a node that has the guest's CPU; it can boot on another one after "
                          "`tccpctl vm stop %s`, which discards its memory",
                          word);
     }
     if (asked == ASKED(START) && vm->policy_number > 0 && !vm_is_saved(vm)) {
-        return hint_make("try again when a suitable node is available, or review the requirements "
+        return phrase_of("try again when a suitable node is available, or review the requirements "
                          "and networks in `tccpctl vm policy show %s`",
                          word);
     }
-    return hint_make("try again when a suitable node is available");
+    return phrase_of("try again when a suitable node is available");
 }
 
-struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
-                                  Tccp__AdminRequest__KindCase asked, const struct refusal *refusal)
+struct phrase vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
+                                 Tccp__AdminRequest__KindCase asked, const struct refusal *refusal)
 {
     if (vm_is_in(vm, WIRE_VM_DELETED)) {
-        return asked == ASKED(DELETE) ? hint_make("with --if-needed, this is not an error")
+        return asked == ASKED(DELETE) ? phrase_of("with --if-needed, this is not an error")
                                       : no_hint;
     }
     if (refusal->code == REFUSAL_WRONG_STATE) {
@@ -191,7 +180,7 @@ struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
     if (refusal->code == REFUSAL_NO_PLACEMENT) {
         return hint_of_placement(vm, word, asked, wire_cause_of(refusal));
     }
-    return hint_make("%s", refusal_hint(refusal->code));
+    return phrase_of("%s", refusal_hint(refusal->code));
 }
 
 /* A script's next command can arrive before the nodes have cleaned up after its last one. The

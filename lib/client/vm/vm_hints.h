@@ -6,21 +6,17 @@
 #ifndef TCCP_CLIENT_VM_HINTS_H
 #define TCCP_CLIENT_VM_HINTS_H
 
+#include "lib/client/base/context.h"
 #include "lib/client/vm/vm_find.h"
 
-/* Empty where there is nothing useful to say. */
-struct vm_hint {
-    char text[2 * sizeof(struct scoped_name) + 256];
-};
-
-/* All three are pure. `word` names the VM in the suggested commands: see scoped_name_of(). */
-struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word);
-struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word);
+/* These are pure, and empty if there is nothing useful to say. `word` names the VM in the suggested
+ * commands: see scoped_name_of(). */
+struct phrase vm_hint_to_run(const Tccp__VmStatus *vm, const char *word);
+struct phrase vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word);
 /* For a wait that ends before its operation does. */
-struct vm_hint vm_hint_to_follow(const char *word);
-struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
-                                  Tccp__AdminRequest__KindCase asked,
-                                  const struct refusal *refusal);
+struct phrase vm_hint_to_follow(const char *word);
+struct phrase vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
+                                 Tccp__AdminRequest__KindCase asked, const struct refusal *refusal);
 
 /* session_ask() about the VM that `word` names. It retries a transient refusal for a
  * few seconds; any other gets the hint above. */

@@ -28,7 +28,7 @@ enum {
     PAUSE_PER_ANSWER = 4,
     PATIENCE_S = 600,
     STATE_SIZE = 32,
-    DETAIL_SIZE = sizeof(struct disk_text) + sizeof ": ",
+    DETAIL_SIZE = sizeof(struct phrase) + sizeof ": ",
 };
 
 /* What the coordinator said last. */
@@ -36,7 +36,7 @@ struct sight {
     char state[STATE_SIZE];
     char detail[DETAIL_SIZE]; /* ": why", or "" */
     struct scoped_name word;  /* names the VM in hints */
-    struct vm_hint follow;
+    struct phrase follow;
     struct progress progress;
     uint64_t copied_size, copy_size;
     struct copy_forecast forecast;
@@ -57,7 +57,7 @@ static void sight_update(const struct client_context *client, const struct vm_wa
                          const Tccp__VmStatus *vm, struct sight *sight)
 {
     bool is_new = strcmp(sight->state, vm_state_word(vm)) != 0;
-    struct disk_text remark;
+    struct phrase remark;
     const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
 
     if (vm->stop_pending && vm->disk_condition[0] == '\0') {
@@ -92,7 +92,6 @@ static enum exit_code end_report(const struct client_context *client, const char
                                  const Tccp__VmStatus *vm, const struct sight *sight)
 {
     const struct listed_disk disk = listed_disk_remarked(vm);
-    char what[REQUEST_NAME_LENGTH_MAX + sizeof "run "];
     struct refusal refusal;
 
     if (!disk_refusal(&disk, &refusal)) {
@@ -100,8 +99,7 @@ static enum exit_code end_report(const struct client_context *client, const char
                            vm_is_saved(vm) ? vm_hint_to_run(vm, sight->word.text).text : "",
                            "%s is %s%s", name, sight->state, sight->detail);
     }
-    (void)snprintf(what, sizeof what, "run %s", name);
-    return client_refuse_with(client, what, &refusal,
+    return client_refuse_with(client, phrase_of("run %s", name).text, &refusal,
                               vm_is_saved(vm) ? vm_hint_to_run(vm, sight->word.text).text
                                               : disk_refusal_hint(&disk, refusal.code).text);
 }

@@ -19,7 +19,7 @@ static Tccp__VmStatus vm_in(const char *state, const char *response)
 static const char *hint_of(const Tccp__VmStatus *vm, Tccp__AdminRequest__KindCase asked,
                            enum refusal_code code, const char *detail)
 {
-    static struct vm_hint hint;
+    static struct phrase hint;
     const struct refusal refusal = refusal_make(code, "%s", detail);
 
     hint = vm_hint_of_refusal(vm, "web", asked, &refusal);
