@@ -4,6 +4,7 @@
 
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/base/remember.h"
 #include "lib/transport/timer.h"
 
 #include <inttypes.h>
@@ -84,13 +85,10 @@ enum exit_code audit_report_unexpected(const struct cli *cli)
 static enum exit_code memory_path(const struct cli *cli, const char *suffix,
                                   char ret_path[PATH_MAX])
 {
-    char id_text[PERIMETER_ID_TEXT_SIZE], name[PERIMETER_ID_TEXT_SIZE + 64];
     struct digest perimeter_id;
 
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
-    perimeter_id_print(&perimeter_id, id_text);
-    (void)snprintf(name, sizeof name, "%s.audit%s", id_text, suffix);
-    if (!path_of_state(name, PATH_MAX, ret_path)) {
+    if (!remember_path(&cli->client, &perimeter_id, phrase_of(".audit%s", suffix).text, ret_path)) {
         return report(cli, EXIT_FAILED, "set HOME or XDG_STATE_HOME",
                       "there is no directory in which to record the audit log's head");
     }

@@ -48,9 +48,7 @@ enum exit_code key_store(const struct cli *cli, const char *path, const struct p
     OWN(secret) struct secret passphrase = {0}, pem = {0};
     char public_path[PATH_MAX];
 
-    if (snprintf(public_path, sizeof public_path, "%s.pub", path) >= (int)sizeof public_path) {
-        return report_usage(cli, "the path %s is too long", path);
-    }
+    CLI_TRY(path_extend(&cli->client, path, ".pub", public_path));
     /* Before anybody thinks of a passphrase. */
     if (file_exists(path) || file_exists(public_path)) {
         const char *taken = file_exists(path) ? path : public_path;

@@ -459,10 +459,8 @@ static enum exit_code outcome_show(const struct closed_review *review)
 
 enum exit_code closed_review_run(struct closed_review *review)
 {
-    if (snprintf(review->path, sizeof review->path, "%s" CLOSED_MEMBERS_SUFFIX, review->out_path) >=
-        (int)sizeof review->path) {
-        return report_usage(review->cli, "the path %s is too long", review->out_path);
-    }
+    CLI_TRY(
+        path_extend(&review->cli->client, review->out_path, CLOSED_MEMBERS_SUFFIX, review->path));
     CLI_TRY(history_load(review));
     CLI_TRY(policies_list(review));
     CLI_TRY(inputs_review(review));

@@ -183,10 +183,7 @@ enum exit_code ete_endorse(struct cli *cli)
     struct view challenge;
     enum status status;
 
-    if (snprintf(out_path, sizeof out_path, "%s%s", out ? out : path, out ? "" : ".endorsement") >=
-        (int)sizeof out_path) {
-        return report_usage(cli, "the path %s is too long", path);
-    }
+    CLI_TRY(path_extend(&cli->client, out ?: path, out ? "" : ".endorsement", out_path));
     CLI_TRY(challenge_option(cli, buffer, &challenge));
     CLI_TRY(file_load(&cli->client, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
     CLI_TRY(signing_begin(cli, &signing));

@@ -119,10 +119,7 @@ enum exit_code ete_recover(struct cli *cli)
     char out_path[PATH_MAX], *end = NULL;
     enum status status;
 
-    if (snprintf(out_path, sizeof out_path, "%s%s", out ? out : path, out ? "" : ".order") >=
-        (int)sizeof out_path) {
-        return report_usage(cli, "the path %s is too long", path);
-    }
+    CLI_TRY(path_extend(&cli->client, out ?: path, out ? "" : ".order", out_path));
     CLI_TRY(file_load(&cli->client, path, RECOVERY_REQUEST_SIZE_MAX, &bytes));
     CLI_TRY(signing_begin(cli, &signing));
     CLI_TRY(signing_manifest(cli, &signing, &manifest));

@@ -105,19 +105,11 @@ uint64_t ledger_highest(struct view text, enum ledger_kind kind)
     return highest;
 }
 
-static enum exit_code ledger_path(const struct cli *cli, const char *key_path,
-                                  char ret_path[PATH_MAX])
-{
-    return snprintf(ret_path, PATH_MAX, "%s.ledger", key_path) < PATH_MAX
-               ? EXIT_DONE
-               : report_usage(cli, "the path %s is too long", key_path);
-}
-
 enum exit_code ledger_load(const struct cli *cli, const char *key_path, struct bytes *ret_text)
 {
     char path[PATH_MAX];
 
-    CLI_TRY(ledger_path(cli, key_path, path));
+    CLI_TRY(path_extend(&cli->client, key_path, ".ledger", path));
     *ret_text = (struct bytes){0};
     return file_exists(path) ? file_load_text(&cli->client, path, LEDGER_SIZE_MAX, ret_text)
                              : EXIT_DONE;
@@ -132,7 +124,7 @@ enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum led
     struct reader reader;
     struct digest known;
 
-    CLI_TRY(ledger_path(cli, key_path, path));
+    CLI_TRY(path_extend(&cli->client, key_path, ".ledger", path));
     CLI_TRY(ledger_load(cli, key_path, &before));
     if (ledger_has(bytes_view(&before), kind, number, what)) {
         return EXIT_DONE;

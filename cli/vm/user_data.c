@@ -1,6 +1,7 @@
 #include "cli/vm/user_data.h"
 
 #include "lib/base/plain_text.h"
+#include "lib/client/base/files.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -15,15 +16,6 @@ enum {
     MIME_SEARCH_SIZE = 4096,
     GZIP_WINDOW = 15 + 16, /* The 16 selects the gzip framing. */
 };
-
-/* User data often holds passwords. */
-static void plain_free(struct bytes *bytes)
-{
-    if (bytes->size > 0) {
-        secret_wipe(bytes->data, bytes->size);
-    }
-    bytes_free(bytes);
-}
 
 static bool begins_with(struct view text, const char *start)
 {
@@ -72,7 +64,7 @@ static void first_line_quote(struct view text, struct user_data_verdict *verdict
 static enum status text_normalize(struct view saved, struct bytes *ret_text,
                                   struct user_data_verdict *verdict)
 {
-    struct bytes decoded = {0};
+    OWN(wiped_bytes) struct bytes decoded = {0};
     struct text_error error;
     struct view text;
     enum status status = STATUS_OK;
@@ -95,7 +87,6 @@ static enum status text_normalize(struct view saved, struct bytes *ret_text,
     } else if (!view_equal(text, saved)) {
         status = bytes_copy(text, ret_text);
     }
-    plain_free(&decoded);
     return status;
 }
 
@@ -144,7 +135,7 @@ static enum status gzip_pack(struct view plain, struct bytes *ret_packed)
 static enum status gzip_normalize(struct view packed, struct bytes *ret_packed,
                                   struct user_data_verdict *verdict)
 {
-    struct bytes plain = {0}, text = {0};
+    OWN(wiped_bytes) struct bytes plain = {0}, text = {0};
     enum status status = gzip_unpack(packed, &plain);
 
     if (status == STATUS_MALFORMED || status == STATUS_TOO_LARGE) {
@@ -156,24 +147,22 @@ static enum status gzip_normalize(struct view packed, struct bytes *ret_packed,
     if (status == STATUS_OK && text.size > 0) {
         status = gzip_pack(bytes_view(&text), ret_packed);
     }
-    plain_free(&plain);
-    plain_free(&text);
     return status;
 }
 
 enum status user_data_normalize(struct bytes *data, struct user_data_verdict *ret_verdict)
 {
     const struct view saved = bytes_view(data);
-    struct bytes replacement = {0};
+    /* User data often holds passwords. */
+    OWN(wiped_bytes) struct bytes replacement = {0};
     enum status status;
 
     *ret_verdict = (struct user_data_verdict){.kind = USER_DATA_KNOWN};
     status = view_begins_with(saved, "\x1f\x8b") ? gzip_normalize(saved, &replacement, ret_verdict)
                                                  : text_normalize(saved, &replacement, ret_verdict);
     if (status == STATUS_OK && replacement.size > 0) {
-        plain_free(data);
+        wiped_bytes_cleanup(data);
         *data = TAKE(replacement);
     }
-    plain_free(&replacement);
     return status;
 }

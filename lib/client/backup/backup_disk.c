@@ -1,6 +1,7 @@
 #include "lib/client/backup/backup_disk.h"
 
 #include "lib/base/arithmetic.h"
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
@@ -59,14 +60,8 @@ static void disk_sealing_free(struct disk_sealing *sealing)
     qcow2_reader_free(sealing->top);
     qcow2_reader_free(sealing->base);
     store_free(sealing->store);
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        if (sealing->store_fds[i] >= 0) {
-            (void)close(sealing->store_fds[i]);
-        }
-    }
-    if (sealing->target_fd >= 0) {
-        (void)close(sealing->target_fd);
-    }
+    fd_close_all(sealing->store_fds, STORE_FILE_COUNT);
+    fd_close(&sealing->target_fd);
 }
 DEFINE_OWN_VALUE(disk_sealing, disk_sealing_free)
 

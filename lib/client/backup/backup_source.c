@@ -1,5 +1,6 @@
 #include "lib/client/backup/backup_source.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
@@ -23,9 +24,7 @@ void backup_sources_free(struct backup_sources *sources)
     for (unsigned i = 0; i < sources->count; i++) {
         secret_free(&sources->at[i].key);
         disk_origin_free(&sources->at[i].origin);
-        if (sources->at[i].base_fd >= 0) {
-            (void)close(sources->at[i].base_fd);
-        }
+        fd_close(&sources->at[i].base_fd);
     }
 }
 
@@ -173,15 +172,10 @@ static enum status file_append(void *argument, struct view data)
 {
     const int *fd = argument;
 
-    while (data.size > 0) {
-        const ssize_t count = write(*fd, data.data, data.size);
-
-        if (count <= 0) {
-            return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
-        }
-        data = (struct view){data.data + count, data.size - (size_t)count};
+    if (fd_write_all(*fd, data)) {
+        return STATUS_OK;
     }
-    return STATUS_OK;
+    return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
 }
 
 static enum exit_code blob_download(const struct client_context *client, const char *whose,
@@ -256,22 +250,20 @@ static enum exit_code blob_keep(const struct client_context *client, const struc
                                 const struct image_blob *blob, const struct image_work *work)
 {
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(client, work->folder, hex_digest(&blob->digest).text, path);
-    int fd;
+    OWN(fd) int fd = -1;
 
-    if (exit_code != EXIT_DONE || blob->size == 0) {
-        return exit_code;
+    if (blob->size == 0) {
+        return EXIT_DONE;
     }
+    CLIENT_TRY(path_in(client, work->folder, hex_digest(&blob->digest).text, path));
     fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0) {
         return client_fail_errno(client, "write", path);
     }
-    exit_code = blob_fetch(client, image_words, place, blob, fd);
-    if (exit_code == EXIT_DONE && (fchmod(fd, IMAGE_BLOB_MODE) != 0 || fsync(fd) != 0)) {
-        exit_code = client_fail_errno(client, "write", path);
-    }
-    (void)close(fd);
-    return exit_code;
+    CLIENT_TRY(blob_fetch(client, image_words, place, blob, fd));
+    return fchmod(fd, IMAGE_BLOB_MODE) == 0 && fsync(fd) == 0
+               ? EXIT_DONE
+               : client_fail_errno(client, "write", path);
 }
 
 static enum exit_code base_fetch(const struct client_context *client, const char *whose,

@@ -40,20 +40,6 @@ enum exit_code rescued_disk_report_changed(const struct client_context *client,
 
 /* --- reading --- */
 
-/* STATUS_IO sets errno. */
-static enum status file_read(int directory, const char *name, size_t size_max,
-                             struct bytes *ret_content)
-{
-    OWN(writer) struct writer content = writer_new(size_max);
-    OWN(fd) int fd = fd_open_regular(directory, name, O_RDONLY);
-
-    if (fd < 0) {
-        return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
-    }
-    TRY(fd_read_rest(fd, &content));
-    return writer_take(&content, ret_content);
-}
-
 /* A record is renamed when another VM takes its name, so this goes by the id. */
 static bool record_find(struct rescued_disk *disk)
 {
@@ -71,7 +57,7 @@ static bool record_find(struct rescued_disk *disk)
 
         is_found =
             suffix && strcmp(suffix, LAUNCH_RECORD_SUFFIX) == 0 &&
-            file_read(dirfd(image), entry->d_name, LAUNCH_RECORD_SIZE_MAX, &file) == STATUS_OK &&
+            file_read_at(dirfd(image), entry->d_name, LAUNCH_RECORD_SIZE_MAX, &file) == STATUS_OK &&
             launch_record_parse(bytes_view(&file), &record) == STATUS_OK &&
             digest_equal(&record.vm, &disk->keys.vm);
         if (is_found) {
@@ -142,7 +128,7 @@ static enum exit_code keys_load(const struct client_context *client, struct resc
     if (directory < 0) {
         return client_fail_errno(client, "open", disk->directory);
     }
-    status = file_read(directory, DISK_KEYS_FILE, DISK_KEYS_SIZE_MAX, &disk->file);
+    status = file_read_at(directory, DISK_KEYS_FILE, DISK_KEYS_SIZE_MAX, &disk->file);
     if (status == STATUS_NOT_FOUND) {
         return keys_of_record(client, disk);
     }

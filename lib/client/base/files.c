@@ -89,6 +89,14 @@ bool file_exists(const char *path)
     return access(path, F_OK) == 0;
 }
 
+enum exit_code path_extend(const struct client_context *client, const char *path,
+                           const char *suffix, char ret_path[PATH_MAX])
+{
+    return snprintf(ret_path, PATH_MAX, "%s%s", path, suffix) < PATH_MAX
+               ? EXIT_DONE
+               : client_fail_usage(client, "the path %s is too long", path);
+}
+
 void path_beside(const char *path, const char *name, size_t size, char *ret_path)
 {
     const char *slash = strrchr(path, '/');
@@ -218,4 +226,17 @@ void folders_make(const char *path)
 int file_open_regular(const char *path)
 {
     return fd_open_regular(AT_FDCWD, path, O_RDONLY);
+}
+
+enum status file_read_at(int directory, const char *name, size_t size_max,
+                         struct bytes *ret_content)
+{
+    OWN(writer) struct writer content = writer_new(size_max);
+    OWN(fd) int fd = fd_open_regular(directory, name, O_RDONLY);
+
+    if (fd < 0) {
+        return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
+    }
+    TRY(fd_read_rest(fd, &content));
+    return writer_take(&content, ret_content);
 }

@@ -41,11 +41,17 @@ enum exit_code folder_make(const struct client_context *client, const char *path
 /* The folders in which the file is to lie; what goes wrong shows when it is written. */
 void folders_make(const char *path);
 
+/* The path and a suffix. Reports a result that is too long. */
+enum exit_code path_extend(const struct client_context *client, const char *path,
+                           const char *suffix, char ret_path[PATH_MAX]);
 /* "FOLDER/NAME", FOLDER being the one in which `path` lies. */
 void path_beside(const char *path, const char *name, size_t size, char *ret_path);
 
 /* For reading; -1 with errno. A pipe or a device of that name holds nobody up. Reports nothing. */
 int file_open_regular(const char *path);
+/* Reads such a file, as openat() finds it. STATUS_IO sets errno. */
+WARN_UNUSED enum status file_read_at(int directory, const char *name, size_t size_max,
+                                     struct bytes *ret_content);
 
 /* For OWN(wiped_bytes): what may hold secrets, but is too large for a struct secret. */
 static inline void wiped_bytes_cleanup(struct bytes *bytes)

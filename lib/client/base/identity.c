@@ -19,21 +19,13 @@ void identity_free(struct identity *identity)
     bytes_free(&identity->certificate);
 }
 
-static enum exit_code certificate_path(const struct client_context *client,
-                                       const struct identity *identity, char ret_path[PATH_MAX])
-{
-    return snprintf(ret_path, PATH_MAX, "%s.crt", identity->path) < PATH_MAX
-               ? EXIT_DONE
-               : client_fail_usage(client, "the path %s is too long", identity->path);
-}
-
 enum exit_code identity_locate(const struct client_context *client, const char *path, bool bare,
                                struct identity *ret_identity)
 {
     char certificate[PATH_MAX];
 
     (void)snprintf(ret_identity->path, sizeof ret_identity->path, "%s", path);
-    CLIENT_TRY(certificate_path(client, ret_identity, certificate));
+    CLIENT_TRY(path_extend(client, ret_identity->path, ".crt", certificate));
     if (!bare && file_exists(path) && !file_exists(certificate)) {
         return client_fail(client, EXIT_DENIED, "run `tccpctl user enroll`",
                            "no certificate was issued for %s yet", path);
@@ -46,7 +38,7 @@ enum exit_code identity_load_certificate(const struct client_context *client,
 {
     char path[PATH_MAX];
 
-    CLIENT_TRY(certificate_path(client, identity, path));
+    CLIENT_TRY(path_extend(client, identity->path, ".crt", path));
     return file_load(client, path, CERTIFICATE_SIZE_MAX, &identity->certificate);
 }
 
@@ -77,7 +69,7 @@ enum exit_code identity_store_certificate(const struct client_context *client,
 {
     char path[PATH_MAX];
 
-    CLIENT_TRY(certificate_path(client, identity, path));
+    CLIENT_TRY(path_extend(client, identity->path, ".crt", path));
     return file_store(client, path, 0644, certificate);
 }
 
@@ -88,7 +80,7 @@ void identity_renew_certificate(const struct client_context *client, struct iden
 
     bytes_free(&identity->certificate);
     identity->certificate = certificate;
-    if (certificate_path(client, identity, path) == EXIT_DONE &&
+    if (path_extend(client, identity->path, ".crt", path) == EXIT_DONE &&
         !file_try_store(path, 0644, bytes_view(&certificate))) {
         client_warn(client, "certificate-not-saved",
                     "cannot save the renewed certificate as %s (%s), so each command renews it "

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool path_with(const struct client_context *client, const struct digest *perimeter_id,
-                      const char *suffix, char ret_path[PATH_MAX])
+bool remember_path(const struct client_context *client, const struct digest *perimeter_id,
+                   const char *suffix, char ret_path[PATH_MAX])
 {
     char id[PERIMETER_ID_TEXT_SIZE], name[NAME_MAX];
 
@@ -25,8 +25,8 @@ struct memory_paths {
 static enum exit_code paths_find(const struct client_context *client,
                                  const struct digest *perimeter_id, struct memory_paths *ret_paths)
 {
-    if (!path_with(client, perimeter_id, ".seen", ret_paths->numbers) ||
-        !path_with(client, perimeter_id, SUCCESSION_FILE_SUFFIX, ret_paths->chain)) {
+    if (!remember_path(client, perimeter_id, ".seen", ret_paths->numbers) ||
+        !remember_path(client, perimeter_id, SUCCESSION_FILE_SUFFIX, ret_paths->chain)) {
         return client_fail(
             client, EXIT_FAILED, "set HOME or XDG_STATE_HOME",
             "there is no directory in which to record the perimeter's latest version");
@@ -122,7 +122,7 @@ void remember_closed(const struct client_context *client, const struct digest *p
 {
     char path[PATH_MAX];
 
-    if (!path_with(client, perimeter_id, ".closed", path) || file_exists(path)) {
+    if (!remember_path(client, perimeter_id, ".closed", path) || file_exists(path)) {
         return;
     }
     folders_make(path);
@@ -136,5 +136,5 @@ bool remember_was_closed(const struct client_context *client, const struct diges
 {
     char path[PATH_MAX];
 
-    return path_with(client, perimeter_id, ".closed", path) && file_exists(path);
+    return remember_path(client, perimeter_id, ".closed", path) && file_exists(path);
 }

@@ -28,4 +28,8 @@ enum exit_code remember(const struct client_context *client, const struct perime
 void remember_closed(const struct client_context *client, const struct digest *perimeter_id);
 bool remember_was_closed(const struct client_context *client, const struct digest *perimeter_id);
 
+/* The path of PERIMETER and a suffix in the state directory; see client_state_path(). */
+bool remember_path(const struct client_context *client, const struct digest *perimeter_id,
+                   const char *suffix, char ret_path[PATH_MAX]);
+
 #endif

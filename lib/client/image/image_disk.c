@@ -1,5 +1,6 @@
 #include "lib/client/image/image_disk.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/client/base/meter.h"
 #include "lib/client/image/image_unpack.h"
 #include "lib/image/luks_image.h"
@@ -25,10 +26,7 @@ static enum exit_code report_sealing(const struct client_context *client,
 
 void plain_disk_close(struct plain_disk *disk)
 {
-    if (disk->fd >= 0) {
-        (void)close(disk->fd);
-    }
-    disk->fd = -1;
+    fd_close(&disk->fd);
 }
 
 /* --- to raw bytes --- */

@@ -1,5 +1,6 @@
 #include "lib/client/image/image_folder.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/image/image_copy.h"
@@ -14,8 +15,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-enum { READ_SIZE = 64 * 1024 };
 
 void image_folder_free(struct image_folder *folder)
 {
@@ -45,19 +44,15 @@ enum exit_code image_folder_load(const struct client_context *client, const char
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
     struct refusal refusal = {.code = REFUSAL_NONE};
-    char *absolute = realpath(path, NULL);
     struct stat about;
     enum status status;
 
-    if (!absolute || strlen(absolute) >= sizeof folder.path) {
-        free(absolute);
+    if (!realpath(path, folder.path)) {
         return client_fail(
             client, EXIT_NOT_FOUND,
             "`tccpctl image seal` creates one from a disk, and `tccpctl vm export` from a VM",
             "there is no image directory %s: %s", path, strerror(errno));
     }
-    strcpy(folder.path, absolute);
-    free(absolute);
     if (stat(folder.path, &about) == 0 && !S_ISDIR(about.st_mode)) {
         return client_fail(client, EXIT_FAILED, "`tccpctl image seal` creates one from a disk",
                            "%s is a file, not the directory of a sealed image", path);
@@ -120,18 +115,16 @@ static enum exit_code blob_check(const struct client_context *client,
                                  const struct image_folder *folder, const char *what,
                                  const struct image_blob *blob, bool whole)
 {
-    char name[HEX_SIZE(SHA256_SIZE)], path[IMAGE_PATH_SIZE], sentence[64];
+    char path[IMAGE_PATH_SIZE];
     struct refusal refusal = {.code = REFUSAL_NONE};
     enum status status;
     uint64_t disk_size;
-    int fd;
+    OWN(fd) int fd = -1;
 
     if (blob->size == 0) {
         return EXIT_DONE;
     }
-    (void)snprintf(sentence, sizeof sentence, "trust the image's %s", what);
-    hex_encode(digest_view(&blob->digest), name);
-    CLIENT_TRY(path_in(client, folder->path, name, path));
+    CLIENT_TRY(path_in(client, folder->path, hex_digest(&blob->digest).text, path));
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return client_fail(client, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, "",
@@ -142,12 +135,12 @@ static enum exit_code blob_check(const struct client_context *client,
         blob != &folder->manifest.initrd) {
         status = luks_image_inspect(fd, &disk_size, &refusal);
     }
-    (void)close(fd);
     if (status == STATUS_REFUSED && refusal.code == REFUSAL_MALFORMED) {
         return client_fail(client, EXIT_UNTRUSTED, "seal the image again",
                            "cannot trust the image's %s: %s", what, refusal.detail);
     }
-    return client_check_either(client, sentence, status, &refusal);
+    return client_check_either(client, phrase_of("trust the image's %s", what).text, status,
+                               &refusal);
 }
 
 enum status image_profile_read(const char *folder, const struct digest *digest,
@@ -155,23 +148,15 @@ enum status image_profile_read(const char *folder, const struct digest *digest,
 {
     char path[IMAGE_PATH_SIZE + HEX_SIZE(SHA256_SIZE)];
     OWN(writer) struct writer file = writer_new(KERNEL_PROFILES_SIZE_MAX);
-    uint8_t chunk[READ_SIZE];
     struct digest found;
-    ssize_t size = 0;
-    int fd;
+    OWN(fd) int fd = -1;
 
     (void)snprintf(path, sizeof path, "%s/%s", folder, hex_digest(digest).text);
     fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0) {
         return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
     }
-    while (file.status == STATUS_OK && (size = read(fd, chunk, sizeof chunk)) > 0) {
-        writer_view(&file, (struct view){chunk, (size_t)size});
-    }
-    (void)close(fd);
-    if (size < 0) {
-        return STATUS_IO;
-    }
+    TRY(fd_read_rest(fd, &file));
     found = sha256((struct view){file.data, file.size});
     return digest_equal(&found, digest) ? writer_take(&file, ret_file) : STATUS_UNTRUSTED;
 }
@@ -240,19 +225,12 @@ uint64_t image_folder_disk_size(const struct image_folder *folder)
     char path[IMAGE_PATH_SIZE + HEX_SIZE(SHA256_SIZE)];
     struct refusal refusal;
     uint64_t size;
-    int fd;
+    OWN(fd) int fd = -1;
 
     (void)snprintf(path, sizeof path, "%s/%s", folder->path,
                    hex_digest(&folder->manifest.disk.digest).text);
     fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    if (fd < 0) {
-        return 0;
-    }
-    if (luks_image_inspect(fd, &size, &refusal) != STATUS_OK) {
-        size = 0;
-    }
-    (void)close(fd);
-    return size;
+    return fd >= 0 && luks_image_inspect(fd, &size, &refusal) == STATUS_OK ? size : 0;
 }
 
 /* --- the key --- */

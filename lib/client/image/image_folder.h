@@ -25,7 +25,7 @@
 #define IMAGE_KEY_FILE "vm.key"
 #define IMAGE_SETTINGS_FILE "settings"
 
-enum { IMAGE_PATH_SIZE = 4096 };
+enum { IMAGE_PATH_SIZE = PATH_MAX };
 
 struct image_folder {
     char path[IMAGE_PATH_SIZE]; /* absolute */

@@ -5,6 +5,7 @@
 #include "lib/client/base/launch_record.h"
 #include "lib/protocol/disk/backup_settings.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -59,17 +60,10 @@ void image_protection_store(const struct client_context *client, const struct im
 static enum status file_read(const char *directory, const char *name, size_t size_max,
                              struct bytes *ret_content)
 {
-    OWN(writer) struct writer content = writer_new(size_max);
     char path[IMAGE_PATH_SIZE + NAME_MAX + 1];
-    OWN(fd) int fd = -1;
 
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
-    fd = file_open_regular(path);
-    if (fd < 0) {
-        return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
-    }
-    TRY(fd_read_rest(fd, &content));
-    return writer_take(&content, ret_content);
+    return file_read_at(AT_FDCWD, path, size_max, ret_content);
 }
 
 static enum image_protection stricter(enum image_protection one, enum image_protection other)

@@ -1,5 +1,6 @@
 #include "lib/client/image/image_work.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
@@ -51,7 +52,7 @@ static enum exit_code folder_begin(const struct client_context *client, const ch
                                    const char *out, struct image_work *work)
 {
     const char *key_file = work->key_file;
-    char parent[IMAGE_PATH_SIZE], beside[IMAGE_PATH_SIZE], *absolute, *name;
+    char parent[IMAGE_PATH_SIZE], beside[IMAGE_PATH_SIZE], *name;
     size_t length;
 
     (void)snprintf(work->out, sizeof work->out, "%s", out);
@@ -67,13 +68,10 @@ static enum exit_code folder_begin(const struct client_context *client, const ch
                            "cannot %s: %s exists already", what, key_file);
     }
     path_beside(work->out, ".", sizeof beside, beside);
-    absolute = realpath(beside, NULL);
-    if (!absolute) {
+    if (!realpath(beside, parent)) {
         return client_fail(client, EXIT_NOT_FOUND, "", "cannot open the directory %s: %s", beside,
                            strerror(errno));
     }
-    (void)snprintf(parent, sizeof parent, "%s", absolute);
-    free(absolute);
     name = strrchr(work->out, '/');
     (void)snprintf(beside, sizeof beside, "%s", name ? name + 1 : work->out);
     if (snprintf(work->out, sizeof work->out, "%s/%s", parent, beside) >= (int)sizeof work->out ||
@@ -98,13 +96,8 @@ enum exit_code image_work_begin(const struct client_context *client, const char 
 
     CLIENT_TRY(folder_begin(client, what, out, work));
     CLIENT_TRY(path_in(client, work->folder, "disk", work->disk_path));
-    if (!key_file) {
-        CLIENT_TRY(path_in(client, work->out, IMAGE_KEY_FILE, work->key_path));
-    }
-    if (key_file && snprintf(work->key_path, sizeof work->key_path, "%s", key_file) >=
-                        (int)sizeof work->key_path) {
-        return client_fail_usage(client, "the path %s is too long", key_file);
-    }
+    CLIENT_TRY(key_file ? path_extend(client, key_file, "", work->key_path)
+                        : path_in(client, work->out, IMAGE_KEY_FILE, work->key_path));
     CLIENT_TRY(client_check(client, "make a key", secret_new(VM_KEY_SIZE, &work->key)));
     entropy_fill(work->key.data, work->key.size);
     return EXIT_DONE;
@@ -145,8 +138,7 @@ enum exit_code image_work_store_blob(const struct client_context *client,
 static enum exit_code sealed_hash(const struct client_context *client, const char *path,
                                   struct image_blob *ret_blob)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    enum exit_code exit_code = EXIT_DONE;
+    OWN(fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct meter meter;
     enum status status;
 
@@ -158,14 +150,10 @@ static enum exit_code sealed_hash(const struct client_context *client, const cha
         image_digest_showing(fd, meter_begin(client, &meter), &ret_blob->digest, &ret_blob->size);
     meter_end(&meter);
     if (status == STATUS_CLOSED) {
-        exit_code = image_fail_cancelled(client);
-    } else if (status != STATUS_OK) {
-        exit_code = client_fail_status(client, "read the encrypted disk", status);
-    } else if (fsync(fd) != 0) {
-        exit_code = client_fail_errno(client, "write", path);
+        return image_fail_cancelled(client);
     }
-    (void)close(fd);
-    return exit_code;
+    CLIENT_TRY(client_check(client, "read the encrypted disk", status));
+    return fsync(fd) == 0 ? EXIT_DONE : client_fail_errno(client, "write", path);
 }
 
 enum exit_code image_work_take_disk(const struct client_context *client,
@@ -201,14 +189,12 @@ static enum exit_code key_write(const struct client_context *client, struct imag
 {
     const bool is_elsewhere = work->key_file != NULL;
     char inside[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(client, work->folder, IMAGE_KEY_FILE, inside);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_create(client, is_elsewhere ? work->key_path : inside, 0600,
-                                secret_view(&work->key));
-    }
-    work->has_key_elsewhere = is_elsewhere && exit_code == EXIT_DONE;
-    return exit_code;
+    CLIENT_TRY(path_in(client, work->folder, IMAGE_KEY_FILE, inside));
+    CLIENT_TRY(
+        file_create(client, is_elsewhere ? work->key_path : inside, 0600, secret_view(&work->key)));
+    work->has_key_elsewhere = is_elsewhere;
+    return EXIT_DONE;
 }
 
 /* Its owner may delete what it was made of next. */

@@ -2,23 +2,12 @@
 
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/base/remember.h"
 #include "lib/protocol/audit/audit_head.h"
 
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
-
-enum { SUFFIX_SIZE = 32 };
-
-static bool path_of(const struct client_context *client, const struct digest *perimeter_id,
-                    const char *suffix, char ret_path[PATH_MAX])
-{
-    char id_text[PERIMETER_ID_TEXT_SIZE], name[PERIMETER_ID_TEXT_SIZE + SUFFIX_SIZE];
-
-    perimeter_id_print(perimeter_id, id_text);
-    (void)snprintf(name, sizeof name, "%s.%s", id_text, suffix);
-    return client_state_path(client, name, ret_path);
-}
 
 static bool store(const char *path, struct view content)
 {
@@ -29,11 +18,10 @@ static bool store(const char *path, struct view content)
 void rollback_warn_of_suspicion(const struct client_context *client,
                                 const struct digest *perimeter_id, uint64_t suspected_at_s)
 {
-    char suffix[SUFFIX_SIZE], path[PATH_MAX];
-    bool has_path;
+    char path[PATH_MAX];
+    const bool has_path = remember_path(client, perimeter_id,
+                                        phrase_of(".rollback-%" PRIu64, suspected_at_s).text, path);
 
-    (void)snprintf(suffix, sizeof suffix, "rollback-%" PRIu64, suspected_at_s);
-    has_path = path_of(client, perimeter_id, suffix, path);
     if (suspected_at_s == 0 || (has_path && file_exists(path))) {
         return;
     }
@@ -100,8 +88,8 @@ void rollback_check_head(const struct digest *perimeter_id, struct client_sessio
     const struct client_context *client = session_context(session);
     char path[PATH_MAX], lost_path[PATH_MAX];
 
-    if (path_of(client, perimeter_id, "head", path) &&
-        path_of(client, perimeter_id, "head.lost", lost_path) &&
+    if (remember_path(client, perimeter_id, ".head", path) &&
+        remember_path(client, perimeter_id, ".head.lost", lost_path) &&
         (head_follow(perimeter_id, session, path, lost_path) || file_exists(lost_path))) {
         client_alert(client, "audit-entries-lost",
                      "the audit log has lost entries that this machine has seen, so "
