@@ -38,6 +38,7 @@ cli_libcli_a_SOURCES = \
 	%D%/common/output.c %D%/common/output.h \
 	%D%/common/passphrase.c %D%/common/passphrase.h \
 	%D%/common/settings.c %D%/common/settings.h \
+	%D%/common/spec_text.c %D%/common/spec_text.h \
 	%D%/common/table.c %D%/common/table.h \
 	%D%/common/terminal.c \
 	%D%/common/value.c %D%/common/value.h \
@@ -146,7 +147,6 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \
 	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
 	%D%/vm/spec_reader.c %D%/vm/spec_reader.h \
-	%D%/vm/spec_text.c %D%/vm/spec_text.h \
 	%D%/vm/user_data.c %D%/vm/user_data.h \
 	%D%/vm/vm.c \
 	%D%/vm/vm_change.c \

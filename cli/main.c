@@ -237,6 +237,6 @@ int main(int argc, char **argv)
     settings_early(&cli, argc, argv);
     exit_code = run(&cli, &words);
     cli_release_events(&cli);
-    settings_free(&cli);
+    config_file_cleanup(&cli.context);
     return (int)exit_code;
 }

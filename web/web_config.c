@@ -226,7 +226,5 @@ enum exit_code web_config_load(struct web_config *config)
 void web_config_free(struct web_config *config)
 {
     private_key_free(config->settings.unlocked_key);
-    if (config->settings.file) {
-        config_file_free(config->settings.file);
-    }
+    config_file_cleanup(&config->settings.file);
 }

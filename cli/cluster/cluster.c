@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <uv.h>
 
 enum { POLL_MS = 100 };
 
@@ -187,7 +188,6 @@ static bool level_is_rising(const Tccp__StatusReply *status)
  */
 static enum exit_code running_wait(const struct cli *cli)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
     bool is_running = false;
 
     for (uint64_t waited_ms = 0; waited_ms < cli->client.timeout_s * UINT64_C(1000);
@@ -199,7 +199,7 @@ static enum exit_code running_wait(const struct cli *cli)
         if (is_running && !level_is_rising(response->status)) {
             break;
         }
-        (void)nanosleep(&pause, NULL);
+        uv_sleep(POLL_MS);
     }
     return is_running
                ? EXIT_DONE

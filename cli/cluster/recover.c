@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <uv.h>
 
 enum { POLL_MS = 100 };
 
@@ -71,7 +72,6 @@ static enum exit_code request_get(const struct cli *cli, const char *out)
 /* The member starts again meanwhile, and reads its whole log. */
 static enum exit_code era_wait(const struct cli *cli, const struct recovery *order)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
     OWN(client_session) struct client_session *session = NULL;
     enum exit_code exit_code = EXIT_DONE;
 
@@ -81,7 +81,7 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
     while (exit_code == EXIT_DONE || exit_code == EXIT_NOT_READY) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-        (void)nanosleep(&pause, NULL);
+        uv_sleep(POLL_MS);
         exit_code = session_ask_status(session, &response);
         if (exit_code == EXIT_DONE && response->status->era >= order->era &&
             *response->status->leader) {

@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <uv.h>
 
 #define HINT_REPEAT "check `tccpctl cluster members`, and run the same command again"
 #define HINT_RAISE                                                                                 \
@@ -44,11 +45,6 @@ static void rotate_free(struct rotate *rotate)
 }
 DEFINE_OWN_VALUE(rotate, rotate_free)
 
-static void pause_briefly(void)
-{
-    (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000L * 1000}, NULL);
-}
-
 /* Asks until the member is ready, or --timeout is over. */
 static enum exit_code ask_patiently(struct client_session *session, const char *what,
                                     Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
@@ -62,7 +58,7 @@ static enum exit_code ask_patiently(struct client_session *session, const char *
     while ((exit_code = session_ask(session, SESSION_READ, what, request, ret_response)) ==
                EXIT_NOT_READY &&
            session_refusal(session) == REFUSAL_NOT_READY) {
-        pause_briefly();
+        uv_sleep(POLL_MS);
     }
     session_set_waiting(session, NULL, NULL);
     return exit_code;
@@ -173,7 +169,7 @@ static enum exit_code epoch_await(const struct rotate *rotate, struct client_ses
     session_restart_timeout(session);
     session_set_waiting(session, "the rotation is decided, but the new epoch has no leader yet",
                         "`tccpctl cluster status` on each member shows its progress");
-    for (;; pause_briefly()) {
+    for (;; uv_sleep(POLL_MS)) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
         const enum exit_code exit_code = session_ask_status(session, &response);
         const struct cluster_trust *trust = session_trust(session);

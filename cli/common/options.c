@@ -1,4 +1,5 @@
 #include "cli/common/cli.h"
+#include "cli/common/spec_text.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/size_text.h"
@@ -13,22 +14,16 @@ const char *argument_at(const struct cli *cli, size_t index)
 
 const char *option_value_at(const struct cli *cli, const char *name, size_t index)
 {
-    for (size_t i = 0; i < cli->option_count; i++) {
-        if (strcmp(cli->options[i].spec->name, name) == 0 && index-- == 0) {
-            return cli->options[i].value;
-        }
-    }
-    return NULL;
+    const struct spec_text given = spec_text_of_options(cli);
+
+    return spec_text_at(&given, name, index);
 }
 
 const char *option_value(const struct cli *cli, const char *name)
 {
-    for (size_t i = cli->option_count; i-- > 0;) {
-        if (strcmp(cli->options[i].spec->name, name) == 0) {
-            return cli->options[i].value;
-        }
-    }
-    return NULL;
+    const struct spec_text given = spec_text_of_options(cli);
+
+    return spec_text_value(&given, name);
 }
 
 size_t option_values(const struct cli *cli, const char *name,
@@ -44,12 +39,9 @@ size_t option_values(const struct cli *cli, const char *name,
 
 bool option_is_set(const struct cli *cli, const char *name)
 {
-    for (size_t i = 0; i < cli->option_count; i++) {
-        if (strcmp(cli->options[i].spec->name, name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    const struct spec_text given = spec_text_of_options(cli);
+
+    return spec_text_has(&given, name);
 }
 
 enum exit_code option_duration(const struct cli *cli, const char *name, uint64_t max_s,

@@ -116,13 +116,6 @@ enum exit_code settings_read(struct cli *cli)
     return timeout_read(cli);
 }
 
-void settings_free(struct cli *cli)
-{
-    if (cli->context) {
-        config_file_free(cli->context);
-    }
-}
-
 enum exit_code config_run(struct cli *cli)
 {
     static const struct column columns[] = {

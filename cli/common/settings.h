@@ -9,7 +9,6 @@
 /* The form of error messages, found before the command line is read for real. */
 void settings_early(struct cli *cli, int argc, char **argv);
 enum exit_code settings_read(struct cli *cli);
-void settings_free(struct cli *cli);
 
 struct user_settings cli_settings(const struct cli *cli);
 /* A pointer to them, which is valid in the enclosing block. */

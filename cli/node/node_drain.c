@@ -22,10 +22,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <uv.h>
 
 enum {
     MOVING_MAX = 4, /* at once */
-    PAUSE_NS = 300 * 1000 * 1000,
+    PAUSE_MS = 300,
     TIMEOUT_S = 60 * 60, /* without --timeout, after the last progress of a disk */
     NAMES_SIZE = 512,
 };
@@ -287,8 +288,6 @@ static enum exit_code move_some(struct drain *drain)
 
 static enum exit_code drain_run(struct drain *drain)
 {
-    const struct timespec pause = {.tv_nsec = PAUSE_NS};
-
     for (bool is_first = true;; is_first = false) {
         CLI_TRY(look(drain));
         tell(drain, is_first);
@@ -297,7 +296,7 @@ static enum exit_code drain_run(struct drain *drain)
             (drain->held == 0 || count_of(drain, DRAIN_LEFT) > 0)) {
             return EXIT_DONE;
         }
-        (void)nanosleep(&pause, NULL);
+        uv_sleep(PAUSE_MS);
     }
 }
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
+#include <uv.h>
 
 enum { POLL_MS = 100 };
 
@@ -108,7 +109,7 @@ static bool piece_add(struct writer *file, struct digest *id, const Tccp__Backup
     struct digest shown;
 
     if (digest_of_view(protobuf_view(piece->id), &shown) != STATUS_OK) {
-        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000L * 1000}, NULL);
+        uv_sleep(POLL_MS);
         return false;
     }
     if (!digest_equal(&shown, id)) {

@@ -16,6 +16,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <time.h>
+#include <uv.h>
 
 /* What the coordinator shows is verified like a file of a stranger's. Over the local socket of a
  * machine of one's own the id may be unknown yet: then it is what is shown. */
@@ -185,7 +186,7 @@ static enum exit_code level_await(const struct cli *cli)
         }
         session_set_waiting(session, "the command level is still too low for closed members",
                             "`tccpctl cluster members` shows which member is behind or holds it");
-        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
+        uv_sleep(PAUSE_MS);
     }
 }
 

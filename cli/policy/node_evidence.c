@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 enum {
     EVIDENCE_SIZE_MAX = 40 << 20,
@@ -154,13 +155,6 @@ static enum exit_code pull_step(const struct cli *cli, struct client_session *se
     return exit_code;
 }
 
-static void rest(void)
-{
-    const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000 * 1000};
-
-    (void)nanosleep(&pause, NULL);
-}
-
 /* For people who look at a terminal. */
 static void progress(const struct cli *cli, size_t done, size_t count)
 {
@@ -225,7 +219,7 @@ enum exit_code nodes_evidence_fetch(const struct cli *cli, struct client_session
             }
         }
         if (!moved_any && done < count && !ends_all(session, exit_code)) {
-            rest();
+            uv_sleep(PAUSE_MS);
         }
     }
     session_set_waiting(session, NULL, NULL);

@@ -23,7 +23,7 @@
 #ifndef TCCP_CLI_POLICY_OPTIONS_H
 #define TCCP_CLI_POLICY_OPTIONS_H
 
-#include "cli/vm/spec_text.h"
+#include "cli/common/spec_text.h"
 
 #include "lib/protocol/vm/launch_policy.h"
 

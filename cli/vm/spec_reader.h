@@ -6,7 +6,7 @@
 #ifndef TCCP_CLI_SPEC_READER_H
 #define TCCP_CLI_SPEC_READER_H
 
-#include "cli/vm/spec_text.h"
+#include "cli/common/spec_text.h"
 
 #include "lib/client/launch/launch_job.h"
 

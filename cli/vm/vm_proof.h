@@ -3,7 +3,7 @@
 #define TCCP_CLI_VM_PROOF_H
 
 #include "cli/common/cli.h"
-#include "cli/vm/spec_text.h"
+#include "cli/common/spec_text.h"
 
 #include "lib/client/vm/vm_proof.h"
 

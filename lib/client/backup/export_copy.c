@@ -13,6 +13,7 @@
 
 #include <stdio.h>
 #include <time.h>
+#include <uv.h>
 
 enum { NAME_ENTROPY_SIZE = 4, ATTEMPT_COUNT_MAX = 3, PAUSE_MS = 150, WAITS_FOR_SIZE = 100 };
 
@@ -264,14 +265,11 @@ static enum exit_code snapshots_take(struct client_session *session, struct expo
     struct awaiting awaiting = {client, copies, .generation = copies->at[0].disk->vm->generation};
 
     for (unsigned attempt = 0; attempt < ATTEMPT_COUNT_MAX; attempt++) {
-        enum exit_code exit_code = snapshots_ask(session, copies);
-
+        CLIENT_TRY(snapshots_ask(session, copies));
         awaiting.first_generation = awaiting.generation;
-        if (exit_code == EXIT_DONE) {
-            exit_code = snapshots_await(session, &awaiting);
-        }
-        if (exit_code != EXIT_DONE || copies->count == 1) {
-            return exit_code;
+        CLIENT_TRY(snapshots_await(session, &awaiting));
+        if (copies->count == 1) {
+            return EXIT_DONE;
         }
         if (copies->why_first_alone[0]) {
             continue;
@@ -381,7 +379,7 @@ enum exit_code export_copy_get(struct client_session *session, const struct expo
     copy->is_asked_for = true;
     while ((exit_code = look_for_files(session, copies, copy, &sight)) == EXIT_DONE &&
            !copy->folder[0] && copy->stored_size == 0) {
-        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
+        uv_sleep(PAUSE_MS);
     }
     progress_hide(&sight.progress);
     session_keep_refusals(session, false);

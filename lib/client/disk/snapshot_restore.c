@@ -38,9 +38,8 @@ static enum exit_code restore_ask(struct snapshot_restore *restore, struct clien
         Tccp__VmSnapshotRestore message = message_of(restore, i);
 
         tccp__admin_response__free_unpacked(TAKE(restore->response), NULL);
-        exit_code = vm_change_listed(session, what, restore->word, restore->disk.vm,
-                                     ADMIN_REQUEST(vm_snapshot_restore, &message), &message.vm,
-                                     &restore->subject, &restore->response);
+        exit_code = vm_ask(session, SESSION_CHANGE, what, restore->word, restore->disk.vm,
+                           ADMIN_REQUEST(vm_snapshot_restore, &message), &restore->response);
         if (exit_code != EXIT_DONE && i > 0) {
             client_note(
                 session_context(session),
@@ -109,10 +108,10 @@ static enum exit_code stop_by_force(struct snapshot_restore *restore,
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
     enum exit_code exit_code;
 
+    stop.vm = restore->disk.vm->vm;
     session_keep_refusals(session, true);
-    exit_code =
-        vm_change_listed(session, "stop the VM", restore->word, restore->disk.vm,
-                         ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &restore->subject, &response);
+    exit_code = vm_ask(session, SESSION_CHANGE, "stop the VM", restore->word, restore->disk.vm,
+                       ADMIN_REQUEST(vm_stop, &stop), &response);
     session_keep_refusals(session, false);
     /* It has ended since the last look; if not, the restore is refused. */
     if (session_refusal(session) == REFUSAL_WRONG_STATE) {
@@ -136,9 +135,9 @@ static enum exit_code start_again(struct snapshot_restore *restore, struct clien
     Tccp__VmStart start = TCCP__VM_START__INIT;
     enum exit_code exit_code;
 
-    exit_code =
-        vm_change_listed(session, "start the VM", restore->word, restore->disk.vm,
-                         ADMIN_REQUEST(vm_start, &start), &start.vm, &restore->subject, &response);
+    start.vm = restore->disk.vm->vm;
+    exit_code = vm_ask(session, SESSION_CHANGE, "start the VM", restore->word, restore->disk.vm,
+                       ADMIN_REQUEST(vm_start, &start), &response);
     if (exit_code != EXIT_DONE) {
         client_note(client, "%s is stopped, and will be restored to %s by `tccpctl vm start %s`",
                     restore->disk.vm->name, restore->snapshot->name,

@@ -66,9 +66,7 @@ void launch_job_free(struct launch_job *launch)
     secret_free(&launch->key);
     launch_record_free(&launch->record);
     launch_request_free(&launch->recorded);
-    if (launch->bundle) {
-        bundle_free(launch->bundle);
-    }
+    bundle_cleanup(&launch->bundle);
 }
 
 static enum exit_code host_facts_resolve(struct launch_job *launch)
@@ -122,13 +120,12 @@ static enum exit_code location_resolve(struct launch_job *launch)
     if (!given) {
         return EXIT_DONE;
     }
-    if (given[0] == '/' || strstr(given, "://")) {
-        length = snprintf(launch->location, sizeof launch->location, "%s%s",
-                          given[0] == '/' ? "file://" : "", given);
-    } else {
+    if (given[0] != '/' && !strstr(given, "://")) {
         return client_fail_usage(launch->client,
                                  "--location takes a URL or an absolute path, not %s", given);
     }
+    length = snprintf(launch->location, sizeof launch->location, "%s%s",
+                      given[0] == '/' ? "file://" : "", given);
     return length < (int)sizeof launch->location &&
                    protocol_text_good(launch->location, REQUEST_LOCATION_LENGTH_MAX)
                ? EXIT_DONE

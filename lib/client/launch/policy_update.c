@@ -79,17 +79,6 @@ enum exit_code policy_update_check(const struct client_context *client, const st
     return EXIT_DONE;
 }
 
-/* The default hint of this code is about launches. */
-static enum exit_code refusal_show(const struct client_context *client,
-                                   const struct refusal *refusal)
-{
-    return refusal->code == REFUSAL_NO_PLACEMENT
-               ? client_refuse_with(client, what, refusal,
-                                    "ask the operator to upgrade the node while the VM is "
-                                    "stopped, and repeat the command")
-               : client_refuse(client, what, refusal);
-}
-
 enum exit_code policy_update_send(struct client_session *session, const struct owned_vm *vm,
                                   const struct policy_update *update, struct policy_change *change)
 {
@@ -113,8 +102,14 @@ enum exit_code policy_update_send(struct client_session *session, const struct o
     request.change = protobuf_data(bytes_view(&change->bytes));
     exit_code = session_try(session, SESSION_CHANGE, what, ADMIN_REQUEST(vm_policy_set, &request),
                             &response);
+    /* The default hint of this code is about launches. */
+    if (session_refusal(session) == REFUSAL_NO_PLACEMENT) {
+        return client_refuse_with(client, what, session_refusal_said(session),
+                                  "ask the operator to upgrade the node while the VM is "
+                                  "stopped, and repeat the command");
+    }
     if (session_refusal(session) != REFUSAL_NONE) {
-        return refusal_show(client, session_refusal_said(session));
+        return client_refuse(client, what, session_refusal_said(session));
     }
     if (exit_code == EXIT_DONE && !policy_memory_raise(session, change)) {
         client_alert(client, "policy-not-remembered",

@@ -75,26 +75,20 @@ enum exit_code policy_store_download(struct client_session *session, const struc
                                      struct bytes *ret_content)
 {
     OWN(writer) struct writer content = writer_new(MANIFEST_REFERENCE_SIZE_MAX);
-    enum exit_code exit_code = EXIT_DONE;
     uint64_t size = 1;
     struct digest seen;
 
-    while (exit_code == EXIT_DONE && content.size < size) {
-        exit_code = piece_get(session, digest, &content, &size);
+    while (content.size < size) {
+        CLIENT_TRY(piece_get(session, digest, &content, &size));
         CLIENT_TRY(
             client_check(session_context(session), "read the reference set", content.status));
-        if (exit_code == EXIT_DONE) {
-            image_progress_tell(progress, content.size, size);
-        }
+        image_progress_tell(progress, content.size, size);
     }
-    CLIENT_TRY(exit_code);
     seen = sha256((struct view){content.data, content.size});
     if (!digest_equal(&seen, digest)) {
         return client_fail(session_context(session), EXIT_UNTRUSTED, "",
                            "the coordinator sent data that does not match this digest");
     }
-    return writer_take(&content, ret_content) == STATUS_OK
-               ? EXIT_DONE
-               : client_fail_status(session_context(session), "read the reference set",
-                                    STATUS_NO_MEMORY);
+    return client_check(session_context(session), "read the reference set",
+                        writer_take(&content, ret_content));
 }

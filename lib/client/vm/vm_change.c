@@ -8,6 +8,8 @@
 #include "lib/client/vm/vm_proof.h"
 #include "lib/client/vm/vm_tpm.h"
 
+enum { GRACE_LEVEL = 7 };
+
 /* What a wait needs to report a failure with a hint. */
 struct named_vm {
     const struct client_context *client;
@@ -15,13 +17,6 @@ struct named_vm {
 };
 
 /* --- stop, reboot and suspend --- */
-
-static enum exit_code look_for_end(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
-{
-    (void)argument;
-    *ret_is_over = vm_has_ended(vm);
-    return EXIT_DONE;
-}
 
 /* Stopping a lost VM with a persistent disk does change something: it no longer restarts. */
 static bool is_stopped(const Tccp__VmStatus *vm, UNUSED const void *argument)
@@ -33,7 +28,7 @@ static bool is_stopped(const Tccp__VmStatus *vm, UNUSED const void *argument)
 enum exit_code client_vm_stop(struct client_session *session, const struct vm_target *target,
                               uint64_t grace_ms, struct vm_result *result)
 {
-    const struct vm_wait wait = {.until = "has ended", .look = look_for_end, .takes_end = true};
+    const struct vm_wait wait = {.until = "has ended", .is_over = vm_has_ended, .takes_end = true};
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
     const struct vm_goal goal = {"stop the VM", ADMIN_REQUEST(vm_stop, &stop), &stop.vm, is_stopped,
                                  NULL};
@@ -47,17 +42,15 @@ enum exit_code client_vm_stop(struct client_session *session, const struct vm_ta
     return result->response ? vm_target_await(session, target, result, wait) : EXIT_DONE;
 }
 
-static enum exit_code look_for_reset(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+static bool was_reset(const Tccp__VmStatus *vm)
 {
-    (void)argument;
-    *ret_is_over = !vm->reboot_pending;
-    return EXIT_DONE;
+    return !vm->reboot_pending;
 }
 
 enum exit_code client_vm_reboot(struct client_session *session, const struct vm_target *target,
                                 uint64_t grace_ms, struct vm_result *result)
 {
-    const struct vm_wait wait = {.until = "was reset", .look = look_for_reset};
+    const struct vm_wait wait = {.until = "was reset", .is_over = was_reset};
     Tccp__VmReboot reboot = TCCP__VM_REBOOT__INIT;
     const struct vm_goal goal = {"reboot the VM", ADMIN_REQUEST(vm_reboot, &reboot), &reboot.vm,
                                  NULL, NULL};
@@ -218,15 +211,6 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
                : EXIT_DONE;
 }
 
-/* A leader of an earlier release would ignore the grace period, and resume the VM without it. */
-static enum exit_code grace_check_level(struct client_session *session)
-{
-    enum { GRACE_LEVEL = 7 };
-
-    return session_require_level(session, "resume the VM", GRACE_LEVEL, "--for needs",
-                                 "`tccpctl vm resume` works without it");
-}
-
 static enum exit_code unpause(struct client_session *session, const struct vm_target *target,
                               uint32_t grace_s, struct vm_result *result)
 {
@@ -239,8 +223,10 @@ static enum exit_code unpause(struct client_session *session, const struct vm_ta
                                  NULL, NULL};
 
     resume.grace_s = grace_s;
+    /* A leader of an earlier release would ignore the grace period. */
     if (grace_s > 0) {
-        CLIENT_TRY(grace_check_level(session));
+        CLIENT_TRY(session_require_level(session, goal.what, GRACE_LEVEL, "--for needs",
+                                         "`tccpctl vm resume` works without it"));
     }
     CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     if (grace_s > 0) {
@@ -279,18 +265,16 @@ enum exit_code client_vm_resume(struct client_session *session, const struct vm_
 
 /* --- settings and deletion --- */
 
-static enum exit_code look_for_rules(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+static bool has_its_rules(const Tccp__VmStatus *vm)
 {
-    (void)argument;
-    *ret_is_over = !vm->allow_pending;
-    return EXIT_DONE;
+    return !vm->allow_pending;
 }
 
 enum exit_code client_vm_allow(struct client_session *session, const struct vm_target *target,
                                const struct firewall *firewall, struct vm_result *result)
 {
     const struct vm_wait wait = {
-        .until = "has the rules", .look = look_for_rules, .takes_end = true};
+        .until = "has the rules", .is_over = has_its_rules, .takes_end = true};
     Tccp__VmAllow allow = TCCP__VM_ALLOW__INIT;
     const struct vm_goal goal = {"change the VM's firewall rules", ADMIN_REQUEST(vm_allow, &allow),
                                  &allow.vm, NULL, NULL};

@@ -24,9 +24,11 @@ enum exit_code vm_goal_reach(struct client_session *session, const struct vm_tar
     enum exit_code exit_code;
     struct refusal refusal;
 
+    CLIENT_TRY(vm_subject_of(client, goal->what, result->vm, &result->subject));
+    *goal->id = result->vm->vm;
     session_keep_refusals(session, checks_again);
-    exit_code = vm_change_listed(session, goal->what, target->word, result->vm, goal->request,
-                                 goal->id, &result->subject, &result->response);
+    exit_code = vm_ask(session, SESSION_CHANGE, goal->what, target->word, result->vm, goal->request,
+                       &result->response);
     session_keep_refusals(session, false);
     if (!checks_again || session_refusal(session) == REFUSAL_NONE) {
         return exit_code;

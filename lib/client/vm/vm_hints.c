@@ -225,13 +225,3 @@ enum exit_code vm_ask(struct client_session *session, enum session_kind kind, co
         vm_hint_of_refusal(vm, scoped_name_of(client, word).text, request->kind_case, refusal)
             .text);
 }
-
-enum exit_code vm_change_listed(struct client_session *session, const char *what, const char *word,
-                                const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
-                                ProtobufCBinaryData *id, struct vm_subject *ret_subject,
-                                Tccp__AdminResponse **ret_response)
-{
-    CLIENT_TRY(vm_subject_of(session_context(session), what, vm, ret_subject));
-    *id = protobuf_data(digest_view(&ret_subject->vm));
-    return vm_ask(session, SESSION_CHANGE, what, word, vm, request, ret_response);
-}

@@ -24,11 +24,4 @@ enum exit_code vm_ask(struct client_session *session, enum session_kind kind, co
                       const char *word, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
                       Tccp__AdminResponse **ret_response);
 
-/* Changes a VM that has been looked up. `request` is whole but for the VM's id, which goes
- * to `id`, a field of it. The response is Done. */
-enum exit_code vm_change_listed(struct client_session *session, const char *what, const char *word,
-                                const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
-                                ProtobufCBinaryData *id, struct vm_subject *ret_subject,
-                                Tccp__AdminResponse **ret_response);
-
 #endif

@@ -142,14 +142,14 @@ static enum exit_code commit(struct client_session *session, const char *word,
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__VmProfileSet set = TCCP__VM_PROFILE_SET__INIT;
-    struct vm_subject subject;
     struct digest mac;
 
     CLIENT_TRY(mac_make(session, owned, digest, &mac));
     set.profile = protobuf_data(digest_view(digest));
     set.mac = protobuf_data(digest_view(&mac));
-    return vm_change_listed(session, what, word, owned->status, ADMIN_REQUEST(vm_profile_set, &set),
-                            &set.vm, &subject, &response);
+    set.vm = owned->status->vm;
+    return vm_ask(session, SESSION_CHANGE, what, word, owned->status,
+                  ADMIN_REQUEST(vm_profile_set, &set), &response);
 }
 
 enum exit_code vm_profile_add(struct client_session *session, const char *word, struct view added,

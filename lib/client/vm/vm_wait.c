@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <uv.h>
 
 /*
  * Whoever has waited long does not mind to wait a little longer: the pause between two questions
@@ -130,7 +131,11 @@ static enum exit_code look(struct client_session *session, const struct vm_wait 
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(client, name, vm, sight);
     }
-    CLIENT_TRY(wait->look(wait->argument, vm, ret_is_over));
+    if (wait->look) {
+        CLIENT_TRY(wait->look(wait->argument, vm, ret_is_over));
+    } else {
+        *ret_is_over = wait->is_over(vm);
+    }
     /* Nothing but its owner ends a suspension, and that is who waits here. */
     if (!*ret_is_over && vm_is_suspended(vm) && !wait->takes_suspension) {
         progress_hide(&sight->progress);
@@ -148,10 +153,8 @@ static void rest(struct sight *sight, uint64_t passed_ms, uint64_t answer_ms)
                                    ? PAUSE_SWITCHING_MS
                                    : max_u64(PAUSE_MIN_MS, distance_ms / PASSED_PER_PAUSE);
     uint64_t pause_ms = max_u64(wanted_ms, answer_ms * PAUSE_PER_ANSWER);
-    struct timespec pause = {0};
 
-    pause.tv_nsec = (long)(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS) * 1000 * 1000;
-    (void)nanosleep(&pause, NULL);
+    uv_sleep(pause_ms < PAUSE_MAX_MS ? (unsigned)pause_ms : PAUSE_MAX_MS);
 }
 
 void vm_wait_patiently(struct client_session *session)
@@ -195,11 +198,9 @@ enum exit_code vm_wait(struct client_session *session, const struct vm_wait *wai
 }
 
 /* Somebody else may have started it between two looks. */
-static enum exit_code look_for_stop(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+static bool stop_is_over(const Tccp__VmStatus *vm)
 {
-    (void)argument;
-    *ret_is_over = vm_has_ended(vm) || !vm->stop_pending;
-    return EXIT_DONE;
+    return vm_has_ended(vm) || !vm->stop_pending;
 }
 
 enum exit_code vm_wait_for_stop(struct client_session *session, const struct vm_subject *subject,
@@ -210,16 +211,14 @@ enum exit_code vm_wait_for_stop(struct client_session *session, const struct vm_
                                 .subject = subject,
                                 .until = "has ended",
                                 .hint = hint,
-                                .look = look_for_stop,
+                                .is_over = stop_is_over,
                                 .takes_end = true,
                             });
 }
 
-static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+static bool start_is_over(const Tccp__VmStatus *vm)
 {
-    (void)argument;
-    *ret_is_over = !vm_is_in(vm, WIRE_VM_LAUNCHING);
-    return EXIT_DONE;
+    return !vm_is_in(vm, WIRE_VM_LAUNCHING);
 }
 
 enum exit_code vm_wait_for_start(struct client_session *session, const struct vm_subject *subject,
@@ -229,7 +228,7 @@ enum exit_code vm_wait_for_start(struct client_session *session, const struct vm
     return vm_wait(session, &(struct vm_wait){.subject = subject,
                                               .until = "runs",
                                               .hint = hint,
-                                              .look = look_for_run,
+                                              .is_over = start_is_over,
                                               .outlasts_restart = true});
 }
 

@@ -18,8 +18,9 @@ struct vm_wait {
      * whatever is not EXIT_DONE ends the waiting. */
     enum exit_code (*look)(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over);
     void *argument;
-    bool takes_end;        /* a VM that has ended is looked at like any other */
-    bool outlasts_restart; /* it can still happen after an automatic restart */
+    bool (*is_over)(const Tccp__VmStatus *vm); /* instead of look(), if the state alone decides */
+    bool takes_end;                            /* a VM that has ended is looked at like any other */
+    bool outlasts_restart;                     /* it can still happen after an automatic restart */
     bool takes_suspension; /* it can happen while the VM is suspended for its health */
 };
 

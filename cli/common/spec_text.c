@@ -1,4 +1,4 @@
-#include "cli/vm/spec_text.h"
+#include "cli/common/spec_text.h"
 
 #include <string.h>
 

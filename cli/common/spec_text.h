@@ -1,4 +1,4 @@
-/* A VM's settings as a person wrote them, as options or in a `vm apply` file. It owns nothing. */
+/* Settings as a person wrote them, as options or in a `vm apply` file. It owns nothing. */
 #ifndef TCCP_CLI_SPEC_TEXT_H
 #define TCCP_CLI_SPEC_TEXT_H
 
