@@ -6,7 +6,6 @@
 #include "lib/base/format.h"
 #include "lib/base/time_text.h"
 #include "lib/client/vm/health_text.h"
-#include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cluster/member_status.h"
 

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 static bool is_stale(const Tccp__VmHealth *health, const char *property)
 {

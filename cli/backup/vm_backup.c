@@ -7,7 +7,6 @@
 #include "cli/vm/vm_launch.h"
 
 #include "lib/client/backup/backup.h"
-#include "lib/client/disk/disk_find.h"
 
 struct export_command {
     struct client_session *session;

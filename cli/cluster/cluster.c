@@ -11,14 +11,11 @@
 #include "cli/perimeter/cluster_backup.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/wire.h"
 #include "lib/perimeter/endorsement_request.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <time.h>
 #include <uv.h>
 
 enum { POLL_MS = 100 };

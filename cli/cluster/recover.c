@@ -3,7 +3,6 @@
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/unlock.h"
 #include "cli/common/connect.h"
-#include "cli/common/output.h"
 #include "cli/perimeter/cluster_backup.h"
 #include "cli/perimeter/perimeter_commands.h"
 
@@ -12,9 +11,6 @@
 #include "lib/perimeter/restore_order.h"
 #include "lib/protocol/cluster/member_status.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <time.h>
 #include <uv.h>
 
 enum { POLL_MS = 100 };

@@ -4,7 +4,6 @@
 #include "cli/cluster/unlock.h"
 #include "cli/common/documents.h"
 #include "cli/common/output.h"
-#include "cli/common/settings.h"
 #include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/cluster_backup.h"
 
@@ -17,7 +16,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <uv.h>
 
 #define HINT_REPEAT "check `tccpctl cluster members`, and run the same command again"

@@ -1,6 +1,5 @@
 #include "cli/common/known_hosts.h"
 
-#include "cli/common/output.h"
 #include "cli/common/settings.h"
 
 #include "lib/appliance/host_access.h"

@@ -1,10 +1,8 @@
 #include "cli/common/cli.h"
 #include "cli/common/spec_text.h"
 
-#include "lib/base/text.h"
 #include "lib/client/base/size_text.h"
 
-#include <stdio.h>
 #include <string.h>
 
 const char *argument_at(const struct cli *cli, size_t index)

@@ -4,9 +4,6 @@
 
 #include "lib/base/format.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
 enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
                                const Tccp__VmStatus **ret_vm)
 {

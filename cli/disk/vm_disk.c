@@ -10,8 +10,6 @@
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/client/vm/vm_tpm.h"
 
-#include <stdio.h>
-
 /* --- resize --- */
 
 static enum exit_code vm_disk_resize(struct cli *cli)

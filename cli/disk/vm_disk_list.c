@@ -8,8 +8,6 @@
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/protocol/disk/disk_message.h"
 
-#include <stdio.h>
-
 /* Keys `prefix`writer and so on; null where there is no such state. */
 static void state_set(struct value *object, const char *prefix, const Tccp__DiskState *message)
 {

@@ -7,8 +7,6 @@
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/client/vm/vm_tpm.h"
 
-#include <stdio.h>
-
 static enum exit_code request_read(const struct cli *cli, struct snapshot_request *ret_request)
 {
     *ret_request =

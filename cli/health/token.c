@@ -5,7 +5,6 @@
 #include "cli/perimeter/perimeter.h"
 
 #include "lib/client/base/files.h"
-#include "lib/client/base/remember.h"
 #include "lib/client/session/trust.h"
 #include "lib/client/vm/vm_owner.h"
 #include "lib/crypto/jwt.h"

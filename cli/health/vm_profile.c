@@ -4,7 +4,6 @@
 #include "cli/image/image.h"
 
 #include "lib/client/image/image_profile.h"
-#include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_profile.h"
 
 static const struct column columns[] = {

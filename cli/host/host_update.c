@@ -4,7 +4,6 @@
 #include "cli/host/update_job.h"
 
 #include "lib/appliance/init_link.h"
-#include "lib/client/session/progress.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

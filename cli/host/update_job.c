@@ -1,13 +1,11 @@
 #include "cli/host/update_job.h"
 
-#include "cli/common/settings.h"
 #include "cli/host/drive_format.h"
 #include "cli/host/update_boot.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
-#include "lib/client/session/progress.h"
 #include "lib/transport/timer.h"
 
 #include <glob.h>

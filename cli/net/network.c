@@ -9,7 +9,6 @@
 #include "lib/protocol/net/guest_card.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 

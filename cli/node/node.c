@@ -12,7 +12,6 @@
 #include "lib/client/base/size_text.h"
 
 #include <stdio.h>
-#include <string.h>
 
 static const struct column columns[] = {
     {"NAME", "name", 0},

@@ -15,13 +15,11 @@
 #include "lib/client/vm/migration_text.h"
 #include "lib/client/vm/vm_migrate.h"
 #include "lib/client/vm/vm_state.h"
-#include "lib/transport/timer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <uv.h>
 
 enum {

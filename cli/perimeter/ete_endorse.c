@@ -19,7 +19,6 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 
 static const struct column columns[] = {
     {"FILE", "file", 0},         {"SIGNATURES", "signatures", 0},   {"THRESHOLD", "threshold", 0},

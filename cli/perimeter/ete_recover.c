@@ -8,10 +8,8 @@
 
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
-#include "lib/perimeter/restore_order.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum exit_code recovery_show(const struct cli *cli, struct value *object,

@@ -7,7 +7,6 @@
 #include "cli/policy/policy_review.h"
 
 #include "lib/base/text.h"
-#include "lib/client/base/files.h"
 #include "lib/perimeter/manifest_diff.h"
 
 #include <inttypes.h>

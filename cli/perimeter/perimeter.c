@@ -7,16 +7,9 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
-#include "lib/client/base/remember.h"
 #include "lib/client/session/trust.h"
 #include "lib/perimeter/manifest_diff.h"
 #include "lib/perimeter/manifest_text.h"
-
-#include <inttypes.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 static const struct column columns[] = {
     {"PERIMETER", "perimeter", 0},

@@ -1,5 +1,4 @@
 /* `perimeter show` and `perimeter apply`: what is in force in a running cluster. */
-#include "cli/common/answer.h"
 #include "cli/common/connect.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/closed_review.h"
@@ -15,7 +14,6 @@
 
 #include <limits.h>
 #include <stdio.h>
-#include <time.h>
 #include <uv.h>
 
 /* What the coordinator shows is verified like a file of a stranger's. Over the local socket of a

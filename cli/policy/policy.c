@@ -5,7 +5,6 @@
 
 #include "lib/attest/host_profile.h"
 #include "lib/client/base/files.h"
-#include "lib/policy/policy_lint.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -3,7 +3,6 @@
 #include "cli/policy/file_measurements.h"
 #include "cli/policy/library_index.h"
 #include "cli/policy/policy_commands.h"
-#include "cli/policy/policy_file.h"
 #include "cli/policy/policy_make.h"
 
 #include "lib/client/base/files.h"

@@ -6,7 +6,6 @@
 #include "lib/base/time_text.h"
 #include "lib/policy/policy_lint.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { SHOWN_COUNT_MAX = 64 };

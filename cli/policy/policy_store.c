@@ -12,13 +12,10 @@
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
-#include "lib/perimeter/manifest.h"
 
 #include "proto/policy.pb-c.h"
 
-#include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 enum { PIECE_SIZE = 256 * 1024 };

@@ -3,7 +3,6 @@
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
-#include "cli/common/settings.h"
 #include "cli/tenant/tenant_commands.h"
 #include "cli/tenant/user_remove.h"
 

@@ -3,8 +3,6 @@
 #include "lib/base/cpu_description.h"
 #include "lib/base/protobuf.h"
 
-#include <stdio.h>
-
 static struct value *name_value(struct view name)
 {
     return value_format("%.*s", (int)name.size, (const char *)name.data);

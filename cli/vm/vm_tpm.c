@@ -9,8 +9,6 @@
 #include "lib/client/base/remember.h"
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/crypto/x509.h"
-#include "lib/perimeter/cluster_trust.h"
-#include "lib/protocol/vm/vtpm.h"
 
 static enum exit_code vm_tpm_ca(struct cli *cli)
 {

@@ -12,7 +12,6 @@
 #include "lib/protocol/disk/disk_message.h"
 
 #include <stdio.h>
-#include <time.h>
 #include <uv.h>
 
 enum { NAME_ENTROPY_SIZE = 4, ATTEMPT_COUNT_MAX = 3, PAUSE_MS = 150, WAITS_FOR_SIZE = 100 };

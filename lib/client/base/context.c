@@ -4,7 +4,6 @@
 #include "lib/client/base/wire.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

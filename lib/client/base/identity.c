@@ -1,7 +1,6 @@
 #include "lib/client/base/identity.h"
 
 #include "lib/client/base/files.h"
-#include "lib/crypto/x509.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -3,7 +3,6 @@
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_profile.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 static enum exit_code report_sealing(const struct client_context *client,
                                      const struct seal_request *request, enum status status,

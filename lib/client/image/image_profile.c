@@ -7,12 +7,8 @@
 #include "lib/predict/pe_image.h"
 #include "lib/profile/profile_maker.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 static const char *const gap_texts[KERNEL_GAP_COUNT] = {
 #define X(name, text) text,

@@ -1,13 +1,11 @@
 #include "lib/client/session/session.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/client/base/remember.h"
 #include "lib/client/base/wire.h"
 #include "lib/client/session/rollback_memory.h"
 #include "lib/crypto/x509.h"
 #include "lib/transport/client.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,6 @@
 #include "lib/client/vm/health_text.h"
 
 #include "lib/base/time_text.h"
-#include "lib/client/vm/vm_hints.h"
 #include "lib/health/verdict.h"
 
 #include <inttypes.h>

@@ -2,7 +2,6 @@
 
 #include "lib/base/protobuf.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static struct listed_disk disk_of(const Tccp__VmStatus *vm, const Tccp__LastingDisk *status)

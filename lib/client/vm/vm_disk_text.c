@@ -1,6 +1,5 @@
 #include "lib/client/vm/vm_disk_text.h"
 
-#include "lib/base/format.h"
 #include "lib/base/text.h"
 #include "lib/client/base/size_text.h"
 #include "lib/client/base/wire.h"

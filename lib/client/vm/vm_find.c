@@ -1,11 +1,9 @@
 #include "lib/client/vm/vm_find.h"
 
-#include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* --- asking --- */
 

@@ -2,8 +2,6 @@
 
 #include "lib/client/base/wire.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #define ASKED(kind) TCCP__ADMIN_REQUEST__KIND_VM_##kind

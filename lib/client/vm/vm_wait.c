@@ -6,13 +6,11 @@
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/migration_text.h"
 #include "lib/client/vm/vm_disk_text.h"
-#include "lib/client/vm/vm_find.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <uv.h>
 
 /*
