@@ -39,7 +39,7 @@ static enum exit_code public_key_store(const struct cli *cli, const char *path, 
     char text[BASE64_SIZE(SPKI_SIZE_MAX) + 1];
 
     base64_encode(spki, text);
-    (void)strcat(text, "\n");
+    memcpy(text + strlen(text), "\n", sizeof "\n");
     return file_create(&cli->client, path, 0644, view_string(text));
 }
 

@@ -68,7 +68,7 @@ enum exit_code file_load_secret(const struct client_context *client, const char 
 {
     OWN(fd) int file = file_open(path);
     OWN(secret) struct secret content = {0}, exact = {0};
-    size_t size;
+    size_t size = 0;
 
     if (file < 0) {
         return client_fail_errno(client, "open", path);
