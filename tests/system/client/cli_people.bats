@@ -126,7 +126,7 @@ results() {
     says 64 "--output has two dashes" config -output json
     says 64 "a typographic dash" vm list –all
     says 64 "--out is empty" user new bob --out ""
-    says 64 "All verbs: launch" vm create
+    says 64 "All verbs: launch" vm run
     says 64 "not 1x" ete succeed --key ete/key-1.pem --threshold 1x
 }
 
