@@ -240,6 +240,7 @@ static enum exit_code item_advance(struct cli *cli, struct apply_job *job, struc
         value_add(item->actions, value_string(action.text));
         /* Only a launch has more to say than that line. */
         cli->client.quiet |= plan.actions[0].verb != APPLY_LAUNCH;
+        session_wait_for_members(session);
         return apply_step_run(cli, session, &survey, plan.actions[0]);
     }
     if (survey.difference.power == APPLY_RUNNING) {

@@ -492,6 +492,11 @@ bool session_timeout_is_fixed(const struct client_session *session)
     return session->timeout_is_fixed;
 }
 
+void session_wait_for_members(struct client_session *session)
+{
+    session->waits_for_members = true;
+}
+
 void session_begin_anew(struct client_session *session)
 {
     session->server_session = session->number = 0;

@@ -112,6 +112,9 @@ enum refusal_code session_refusal(const struct client_session *session);
 /* With its detail, where there is one. */
 const struct refusal *session_refusal_said(const struct client_session *session);
 
+/* Turns on `waits_for_members`, for work that must not be left half done. */
+void session_wait_for_members(struct client_session *session);
+
 /* Starts the timeout again. */
 void session_restart_timeout(struct client_session *session);
 

@@ -111,10 +111,9 @@ enum status renewal_appraise(const struct renewal_binding *binding, struct view 
                              struct appraisal *ret_appraisal, struct refusal *ret_refusal)
 {
     OWN(message)
-    Tccp__RenewEvidence *message =
-        (Tccp__RenewEvidence *)protobuf_unpack_within(&tccp__renew_evidence__descriptor, evidence,
-                                                      EVIDENCE_MESSAGE_SIZE_MAX,
-                                                      evidence.size + EVIDENCE_OVERHEAD_MAX);
+    Tccp__RenewEvidence *message = (Tccp__RenewEvidence *)protobuf_unpack_within(
+        &tccp__renew_evidence__descriptor, evidence, EVIDENCE_MESSAGE_SIZE_MAX,
+        evidence.size + EVIDENCE_OVERHEAD_MAX);
     struct digest qualifying = renewal_quote_input(binding);
     struct evidence_view view;
 
