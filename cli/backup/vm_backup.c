@@ -144,7 +144,7 @@ static enum exit_code vm_copy(struct cli *cli)
     CLI_TRY(export_write(cli, &command));
     note(cli,
          "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can continue "
-         "from it",
+         "from it, if you repeat the VM's options",
          out, name);
     session_restart_timeout(command.session);
     return vm_launch_backup(cli, command.session, out, name);

@@ -101,6 +101,24 @@ enum exit_code vm_launch_run(struct cli *cli)
     return launch_run(cli, NULL, &source);
 }
 
+/* A backup does not say which of these its VM had, and the importer may not have seen the export.
+ */
+static void absent_settings_note(const struct cli *cli)
+{
+    OWN(writer) struct writer options = writer_new(SIZE_MAX);
+
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if ((field->lost_on & VM_PATH_IMPORT) && field->loss && field->argument &&
+            !option_is_set(cli, field->key)) {
+            writer_format(&options, " --%s", field->key);
+        }
+    }
+    if (options.size > 0) {
+        note(cli, "a backup never has these settings, which only the import can set:%.*s",
+             (int)options.size, (const char *)options.data);
+    }
+}
+
 enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
                                 const char *directory, const char *copy_name)
 {
@@ -108,6 +126,9 @@ enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
     struct launch_source source = {.key_file = option_value(cli, "key-file"), .is_backup = true};
 
     CLI_TRY(launch_source_open(&cli->client, directory, &source));
+    if (!copy_name && !option_is_set(cli, "again")) {
+        absent_settings_note(cli);
+    }
     (void)snprintf(source.spec.settings.name, sizeof source.spec.settings.name, "%s",
                    copy_name ?: "");
     return launch_run(cli, session, &source);

@@ -88,7 +88,9 @@ static void losses_warn(const struct backup_export *backup)
         const char *loss = vm_field_loss(&vm_fields[i], &backup->spec, path);
 
         if (loss && !backup->request->copy_sets[i]) {
-            client_warn(session_context(backup->session), "setting-not-carried", "%s", loss);
+            /* A nightly export loses nothing yet, but a copy cannot get these later. */
+            (path == VM_PATH_COPY ? client_alert : client_warn)(session_context(backup->session),
+                                                                "setting-not-carried", "%s", loss);
         }
     }
 }

@@ -8,6 +8,7 @@
 #include "lib/client/launch/launch_seal.h"
 #include "lib/client/vm/vm_wait.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 static enum exit_code name_check(struct client_session *session, const char *name)
@@ -30,6 +31,20 @@ static enum exit_code name_check(struct client_session *session, const char *nam
     return EXIT_DONE;
 }
 
+static void unused_settings_warn(const struct launch_job *launch)
+{
+    const char *directory = launch->source->image.path;
+    char path[IMAGE_PATH_SIZE + sizeof IMAGE_SETTINGS_FILE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", directory, IMAGE_SETTINGS_FILE);
+    if (!launch->source->is_backup && !launch->request->is_repeat && file_exists(path)) {
+        client_warn(launch->client, "backup-settings-unused",
+                    "%s is a backup, and only `tccpctl vm import` keeps the policy, networks and "
+                    "devices of its VM",
+                    directory);
+    }
+}
+
 static enum exit_code begin(struct client_session *session, struct launch_job *launch,
                             bool is_dry_run)
 {
@@ -50,6 +65,7 @@ static enum exit_code begin(struct client_session *session, struct launch_job *l
     }
     CLIENT_TRY(image_folder_check_signature(launch->client, &launch->source->image,
                                             &launch->bundle->root.id, cust_sign));
+    unused_settings_warn(launch);
     return launch_hosts_announce(launch, is_dry_run);
 }
 

@@ -61,12 +61,15 @@ is_like_web() {
     [[ $output == *"has no user data"*--hostname*"the vTPM is NOT in the backup"* ]]
     [[ $output != *--second-key* ]]
     [ "$(kernels_of backup)" = "6.1.2-fake 6.1.1-fake" ]
-    customer vm import backup --name imported --wait
+    run -0 customer vm launch backup --name plain --dry-run
+    [[ $output == *"backup is a backup"*"vm import"* ]]
+    run -0 customer vm import backup --name imported --hostname shop --wait
+    [[ $output == *"only the import can set: --ssh-key --user-data --second-key"* ]]
     is_like_web imported backup
 }
 
 @test "a copy has them too, and is not warned of what it replaces" {
-    run -0 customer vm copy web twin --user-data user-data --wait
+    run -0 customer vm copy web twin --user-data user-data --wait -q
     [[ $output == *--hostname*"does NOT have the keys of the original's vTPM"* ]]
     [[ $output != *"has no user data"* ]]
     [ "$(kernels_of twin)" = "6.1.2-fake 6.1.1-fake" ]
