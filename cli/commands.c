@@ -207,18 +207,24 @@ bool group_exists(const char *noun, const char *group)
     return false;
 }
 
+/* Each verb on the left is accepted for the first one on its right that the noun has. */
+static const char *const aliases[][4] = {
+    {"show", "get", "inspect", "status"},
+    {"get", "show", "inspect", "status"},
+    {"delete", "remove"},
+    {"remove", "delete"},
+    {"create", "add", "launch"},
+    {"add", "create", "launch"},
+};
+
+const char *command_alias_at(size_t index)
+{
+    return index < ARRAY_SIZE(aliases) ? aliases[index][0] : NULL;
+}
+
 const struct cli_command *command_find_in_group(const char *noun, const char *group,
                                                 const char *word)
 {
-    /* Each verb on the left is accepted for the first one on its right that the noun has. */
-    static const char *const aliases[][4] = {
-        {"show", "get", "inspect", "status"},
-        {"get", "show", "inspect", "status"},
-        {"delete", "remove"},
-        {"remove", "delete"},
-        {"create", "add", "launch"},
-        {"add", "create", "launch"},
-    };
     const char *const only[ARRAY_SIZE(aliases[0])] = {word};
     const char *const *verbs = only;
     const struct cli_command *command = NULL;

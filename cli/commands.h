@@ -29,6 +29,8 @@ const struct cli_command *command_find(const char *noun, const char *verb);
 const char *command_in_group(const struct cli_command *command, const char *noun,
                              const char *group);
 bool group_exists(const char *noun, const char *group);
+/* The verbs that can stand for others, and then NULL. */
+const char *command_alias_at(size_t index);
 /* Also accepts the aliases of a verb. `group` may be NULL. Returns NULL if there is none. */
 const struct cli_command *command_find_in_group(const char *noun, const char *group,
                                                 const char *word);

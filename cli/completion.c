@@ -62,6 +62,25 @@ static void options_print(const struct option_spec *options, FILE *file)
     }
 }
 
+/* Prints a pattern of `case` for each other verb that selects this command. */
+static void bash_aliases_print(const struct cli_command *command, FILE *file)
+{
+    const char *end = group_end(command);
+    char group[32] = "";
+
+    if (end) {
+        (void)snprintf(group, sizeof group, "%.*s", (int)(end - command->verb), command->verb);
+    }
+    for (size_t i = 0; command_alias_at(i); i++) {
+        const char *alias = command_alias_at(i);
+
+        if (command_find_in_group(command->noun, end ? group : NULL, alias) == command &&
+            strcmp(alias, end ? end + 1 : command->verb) != 0) {
+            (void)fprintf(file, "\"%s %s%s%s\"* | ", command->noun, group, end ? " " : "", alias);
+        }
+    }
+}
+
 /* zsh runs it too, through bashcompinit. */
 static void bash_print(FILE *file)
 {
@@ -72,7 +91,9 @@ static void bash_print(FILE *file)
     (void)fprintf(file, "\"\n        case \"$noun $verb ${COMP_WORDS[3]-}\" in\n");
     for (size_t i = 0; command_at(i); i++) {
         if (command_at(i)->options || command_noun_options(command_at(i))) {
-            (void)fprintf(file, "        \"%s %s\"*) words+=\"", command_at(i)->noun,
+            (void)fputs("        ", file);
+            bash_aliases_print(command_at(i), file);
+            (void)fprintf(file, "\"%s %s\"*) words+=\"", command_at(i)->noun,
                           command_at(i)->verb ? command_at(i)->verb : "");
             options_print(command_at(i)->options, file);
             options_print(command_noun_options(command_at(i)), file);

@@ -152,6 +152,11 @@ static enum exit_code report_verb(const struct cli *cli, const struct words *wor
 static enum exit_code word_read(struct cli *cli, struct words *words, const char *word)
 {
     if (cli->command) {
+        /* These two have no verbs, but people expect one. */
+        if ((strcmp(words->noun, "config") == 0 || strcmp(words->noun, "status") == 0) &&
+            (strcmp(word, "show") == 0 || strcmp(word, "get") == 0)) {
+            return EXIT_DONE;
+        }
         if (cli->argument_count == cli->command->argument_max ||
             cli->argument_count == ARGUMENT_COUNT_MAX) {
             return report_surplus(cli, word);
@@ -160,6 +165,10 @@ static enum exit_code word_read(struct cli *cli, struct words *words, const char
         return EXIT_DONE;
     }
     if (!words->noun) {
+        if (!noun_exists(word) && (group_exists("vm", word) || command_find("vm", word))) {
+            return report_usage(cli, "unknown command %s: did you mean `tccpctl vm %s`?", word,
+                                word);
+        }
         if (!noun_exists(word)) {
             return report_usage(cli, "unknown command %s", word);
         }

@@ -80,7 +80,8 @@ static enum exit_code user_add(struct cli *cli)
     const char *role = option_value(cli, "role"), *path = option_value(cli, "public-key");
 
     if (!role || !path) {
-        return report_usage(cli, "--role and --public-key are needed");
+        return report_usage(cli,
+                            "--role and --public-key are needed; `tccpctl user new` creates a key");
     }
     if (wire_user_role_of(role) == ROLE_NONE) {
         return report_usage(cli, "--role takes customer, operator or auditor, not %s", role);

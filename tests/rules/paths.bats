@@ -8,7 +8,7 @@ setup() {
 }
 
 @test "the guest builders and the lab run from their released paths" {
-    run -64 "$TOP_SRCDIR/tests/guest/build-guest"
+    run -64 "$TOP_SRCDIR/tests/guest/build-guest" --help
     [[ $output == 'usage: build-guest '* ]]
     run -64 "$TOP_SRCDIR/tests/guest/build-cloud-image"
     [[ $output == *'usage: build-cloud-image '* ]]

@@ -147,6 +147,10 @@ perimeter_signed() {
         contains "$output" "usage: tccpctl $command "
     done
     perimeter_make
+    t config show
+    expect 0
+    t disk list
+    contains "$errors" "tccpctl vm disk"
     t ete get ete -o name
     [ "$output" = "$id" ]
 }
@@ -188,6 +192,8 @@ perimeter_signed() {
     [ "$(completed vm disk '')" = "list add attach detach remove resize accept" ]
     [ "$(completed vm snapshot '')" = "create list restore cancel-restore delete" ]
     [ "$(completed vm launch image --e)" = --ephemeral ]
+    [ "$(completed vm create image --wat)" = --watchdog ]
+    [ "$(completed vm disk delete data --er)" = --erase-now ]
     t help vm disk
     contains "$output" "vm disk accept NAME|ID"
     t help vm disk resize
