@@ -50,9 +50,9 @@ struct tcd {
     struct in_force *founding;
     struct split_bundle founding_parts; /* Of it, or of the kept documents after a restart. */
     bool is_sealing; /* the host makes a seed ours, or shows it: it takes no other task */
+    bool is_proposing_recovery;  /* survivor.c */
     struct registrar *registrar; /* while it joins */
     struct restore *restore;     /* once it has been sent a backup */
-    bool is_proposing_recovery;  /* survivor.c */
 
     uint64_t expiry_poll_due_ms; /* expiry.c */
     enum refusal_code expiry_logged;
@@ -75,12 +75,12 @@ struct tcd {
     struct audit_log audit;
     struct reference_sets *reference_sets;
     struct staged_verdicts *staged_verdicts;
-    bool has_set_aside;                /* set_aside.h */
     struct state_keeper *state_keeper; /* with the replica */
     struct peers peers;                /* what the other members say about themselves */
     struct own_pcrs own_pcrs;
     struct leadership leadership;
     struct levels levels;
+    bool has_set_aside;        /* set_aside.h */
     bool is_superseded;        /* the coordinator was recovered without it (survivor.h) */
     uint64_t manifest_version; /* that it began with; older ones pass by while the log is read */
     uint64_t ek_not_after_s;   /* ek_ends_own_s() by the manifest in force */

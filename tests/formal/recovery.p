@@ -88,7 +88,7 @@ fof(restore, axiom, ![Tpm, Order, Seed, Writer, Saved, Content, Ek, Ak, Policy]:
     & has(seal(pk(recipient(Tpm)), released(Order), Seed)) )
     => (has(stored(Policy, Seed)) & restored(Seed, Content)))).
 
-% --- One survivor continues alone (tcd/server/survivor.c, cli/cluster/recover.c) ---
+% --- One survivor continues alone (tcd/server/survivor.c, cli/perimeter/ete_recover.c) ---
 
 % No seed moves. What matters is that the holders are shown the true age of the survivor's state.
 fof(survivor_asks, axiom, ![Tpm]: has(sign(ak(Tpm), quote(closed_member, continue(true_age))))).
