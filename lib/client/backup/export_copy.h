@@ -37,7 +37,7 @@ struct export_copies {
 };
 
 /* Waits for the snapshots called `name` or, if that is NULL, takes some of one instant. Where that
- * is refused for the second disks' sake, it warns and lowers `count` to 1. */
+ * is refused because of the data disks, it warns and lowers `count` to 1. */
 enum exit_code export_copies_begin(struct client_session *session, const char *name,
                                    struct export_copies *copies);
 /* Then for the files of one. */

@@ -9,18 +9,18 @@
 enum exit_code vm_disk_choose(const struct client_context *client, const char *what,
                               const Tccp__VmStatus *vm, const char *name,
                               struct listed_disk *ret_disk);
-/* Its second disk of that name. */
+/* Its data disk of that name. */
 enum exit_code vm_disk_named(const struct client_context *client, const Tccp__VmStatus *vm,
                              const char *name, struct listed_disk *ret_disk);
 /* For who waits: the same disk in a later answer. It is a failure that the VM has it no more. */
 enum exit_code vm_disk_again(const struct client_context *client, const struct listed_disk *disk,
                              const Tccp__VmStatus *vm, struct listed_disk *ret_disk);
 
-/* An error of usage unless a second disk can be called so. `what`: "DISK". */
+/* A usage error unless it is a valid name for a data disk. `what`: "DISK". */
 enum exit_code disk_name_check(const struct client_context *client, const char *what,
                                const char *name);
 
-/* Second disks that the caller may see: all, or those that the word may name. */
+/* Data disks that the caller may see: all, or those that the word may name. */
 enum exit_code disks_ask(struct client_session *session, const char *word,
                          Tccp__AdminResponse **ret_response);
 /* The one that a name, or the beginning of an id, means: among those of the VM's first owner, or

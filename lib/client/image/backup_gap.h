@@ -1,5 +1,5 @@
 /*
- * The second disks that a backup was made without. Who imports it is told so, even
+ * The data disks that a backup was made without. The importer is told so, even
  * with -q: their names are a box (vm_box.h) in its folder.
  */
 #ifndef TCCP_CLIENT_BACKUP_GAP_H

@@ -1,4 +1,4 @@
-/* What people are told about lasting disks, from what the coordinator lists. Pure. */
+/* What people are told about persistent disks, from what the coordinator lists. Pure. */
 #ifndef TCCP_CLIENT_VM_DISK_TEXT_H
 #define TCCP_CLIENT_VM_DISK_TEXT_H
 
