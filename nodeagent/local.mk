@@ -216,8 +216,10 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/health/switch_recorder.c %D%/health/switch_recorder.h \
 	%D%/health/token_port.c %D%/health/token_port.h \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
+	%D%/host/disk_disposal.c %D%/host/disk_disposal.h \
 	%D%/host/disk_folder.c %D%/host/disk_folder.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
+	%D%/host/kept_directory.c %D%/host/kept_directory.h \
 	%D%/host/resources.c %D%/host/resources.h \
 	%D%/host/storage_mark.c %D%/host/storage_mark.h \
 	%D%/host/storage_watch.c %D%/host/storage_watch.h \

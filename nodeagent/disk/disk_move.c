@@ -18,6 +18,7 @@ struct opening {
     struct disk_place place;
     struct disk_order order;
     enum disk_opening how;
+    uint64_t generation;
     /* The thread's, until it is done. */
     enum status status;
     struct refusal refusal;
@@ -152,6 +153,7 @@ static void work_open(void *argument)
 {
     struct opening *opening = argument;
 
+    disk_mark_moving(&opening->place, opening->generation);
     opening->status = STATUS_OK;
     while (opening->status == STATUS_OK && opening->count < opening->order.snapshot_count) {
         opening->status =
@@ -213,7 +215,8 @@ static enum status opening_start(struct part *part)
         .part = part,
         .place = {set->folder, part->disk->id},
         .order = part->disk->order,
-        .how = part->move->config.side == SIDE_SOURCE ? DISK_FILES_EXISTING : DISK_FILES_EMPTY,
+        .how = part->move->config.side == SIDE_SOURCE ? DISK_FILES_EXISTING : DISK_FILES_NEW,
+        .generation = part->move->config.generation,
         .status = STATUS_CLOSED,
     };
     status = worker_submit(set->service->config.worker, work_open, done_open, opening);

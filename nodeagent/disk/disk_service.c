@@ -131,6 +131,27 @@ static bool task_read(const Tccp__VmCommand *command, struct disk_task *task,
            command->action != TCCP__VM_ACTION__VM_ACTION_ERASE;
 }
 
+static bool grounds_read(const struct disk_service *service, const Tccp__VmCommand *command,
+                         struct disposal_grounds *ret_grounds)
+{
+    const Tccp__DeletedSnapshots *deleted = command->deleted_snapshots;
+    struct registrant_identity identity;
+
+    if (uplink_identity(service->config.uplink, &identity) != STATUS_OK ||
+        (deleted && deleted->n_numbers > DISK_SNAPSHOT_COUNT_MAX)) {
+        return false;
+    }
+    *ret_grounds = (struct disposal_grounds){.era = era_of(identity.registration_id),
+                                             .generation = command->generation,
+                                             .is_deleted = command->deleted || command->keep_files,
+                                             .keeps_files = command->keep_files,
+                                             .lists_deleted_snapshots = deleted != NULL};
+    for (size_t i = 0; deleted && i < deleted->n_numbers; i++) {
+        ret_grounds->deleted_snapshots[ret_grounds->deleted_count++] = deleted->numbers[i];
+    }
+    return true;
+}
+
 static void store_export(struct disk_service *service, const struct disk_task *task,
                          const Tccp__VmCommand *command)
 {
@@ -150,13 +171,12 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
     struct disk_task task = {.vm = *vm,
                              .generation = command->generation,
                              .number = command->number,
-                             .joint_count = command->joint_count,
-                             .keeps_files = command->keep_files};
+                             .joint_count = command->joint_count};
     const struct digest *id = &task.place.disk;
     struct second_disk_orders data;
     struct attached_disk *disk;
 
-    if (!task_read(command, &task, &data)) {
+    if (!task_read(command, &task, &data) || !grounds_read(service, command, &task.grounds)) {
         log_event(LOG_WARNING, "command-malformed", "vm=%s", hex_short(digest_view(vm)).text);
         return false;
     }
@@ -209,6 +229,11 @@ static void on_snapshot_files(void *argument, const struct disk_task *task, enum
     if (disk) {
         disk_snapshot_begin(disk, task->number, status, refusal, files);
     }
+}
+
+bool disk_service_claim_detached(struct disk_service *service, const struct digest *disk)
+{
+    return disk_try_claim(service, disk);
 }
 
 bool disk_service_claim(struct disk_service *service, const struct launch_order *order)

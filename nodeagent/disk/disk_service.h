@@ -43,6 +43,8 @@ WARN_UNUSED bool disk_service_command(struct disk_service *service, const struct
 /* Returns whether the disks of a VM that is to start can be opened now. Cancels the tasks that are
  * in the way, so that they can be when the order comes again. */
 bool disk_service_claim(struct disk_service *service, const struct launch_order *order);
+/* The same for a data disk that is to move without a VM. */
+bool disk_service_claim_detached(struct disk_service *service, const struct digest *disk);
 /* Flushes the disks of all VMs, and sends the checkpoints that the coordinator does not have. */
 void disk_service_checkpoint(struct disk_service *service, bool is_new_connection);
 /* Returns true if the coordinator was recovered, and on_labels() will run. */

@@ -241,7 +241,8 @@ void disk_order_files(const struct attached_disk *disk, struct image_order *orde
     order->vm = disk->id;
     order->disk_folder = set->folder;
     if (is_incoming(disk)) {
-        order->disk_opening = set->is_shared ? DISK_FILES_EXISTING : DISK_FILES_EMPTY;
+        order->disk_opening = set->is_shared ? DISK_FILES_EXISTING : DISK_FILES_NEW;
+        order->move_generation = set->is_shared ? 0 : set->record->generation;
     } else {
         order->disk_opening =
             disk->order.state.sequence == 0 ? DISK_FILES_ANY : DISK_FILES_EXISTING;

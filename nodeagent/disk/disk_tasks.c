@@ -5,7 +5,6 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/table.h"
 #include "lib/base/text.h"
-#include "nodeagent/disk/kept_disks.h"
 #include "nodeagent/disk/label_file.h"
 
 #include <stdio.h>
@@ -84,15 +83,7 @@ static enum status erase_do(struct disk_job *job)
 {
     const struct disk_place *place = &job->task.place;
 
-    if (job->task.keeps_files) {
-        const enum status status = kept_disks_add(place, &job->refusal);
-
-        /* On a full file system the move can fail, and then erasing is what frees space. */
-        if (status != STATUS_FULL) {
-            return status;
-        }
-    }
-    TRY(disk_folder_erase(place, &job->refusal));
+    TRY(disk_dispose(place, &job->task.order, &job->task.grounds, &job->refusal));
     label_file_remove(place);
     return STATUS_OK;
 }
@@ -105,7 +96,8 @@ static enum status task_do(struct disk_job *job)
     case DISK_TASK_ERASE:
         return erase_do(job);
     case DISK_TASK_TIDY:
-        return disk_folder_tidy(&task->place, task->number, &task->order, &job->refusal);
+        return disk_dispose_snapshots(&task->place, task->number, &task->order, &task->grounds,
+                                      &job->refusal);
     case DISK_TASK_SNAPSHOT:
         return snapshot_do(job);
     case DISK_TASK_MAKE_FILES:

@@ -12,15 +12,15 @@
 
 #include "lib/daemon/worker.h"
 #include "nodeagent/common/uplink.h"
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/host/disk_disposal.h"
 
 /* One command of the coordinator about a disk's files. */
 struct disk_task {
     struct disk_place place; /* has no folder if this node does not reach the files */
     struct digest vm;        /* the VM that the command names, and that reports are about */
     uint64_t generation, number;
-    unsigned joint_count; /* of a snapshot, as in a VmCommand */
-    bool keeps_files;     /* an erasure only moves them aside (kept_disks.h) */
+    unsigned joint_count;            /* of a snapshot, as in a VmCommand */
+    struct disposal_grounds grounds; /* of an erasure, or of a removal of snapshots */
     struct disk_order order;
 };
 

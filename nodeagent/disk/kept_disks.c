@@ -2,18 +2,14 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
-#include "lib/base/text.h"
 #include "lib/daemon/worker.h"
 #include "lib/protocol/disk/disk_retention.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/host/storage_mark.h"
+#include "nodeagent/host/kept_directory.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/statvfs.h>
 #include <time.h>
-
-#define KEPT_DIRECTORY "deleted"
 
 enum {
     SWEEP_EVERY_MS = 1000,
@@ -32,123 +28,27 @@ struct kept_disks {
     struct kept_sweep last;
 };
 
-static int subdirectory_open(int parent, const char *name)
+static bool disk_erase(int all, const struct kept_disk *disk, uint64_t *freed_size)
 {
-    return parent < 0 ? -1 : openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-}
+    OWN(fd) int parent = kept_directory_open_parent(all, KEPT_DELETED, disk->copy);
 
-static bool disk_erase(int deleted, const struct digest *disk, uint64_t *freed_size)
-{
-    OWN(fd) int own = subdirectory_open(deleted, hex_digest(disk).text);
-    DIR *files = own < 0 ? NULL : fd_open_listing(own);
-    const struct dirent *file;
-
-    if (!files) {
-        return false;
-    }
-    while ((file = readdir(files))) {
-        struct stat info;
-
-        if (fstatat(own, file->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
-            unlinkat(own, file->d_name, 0) == 0) {
-            *freed_size += (uint64_t)info.st_blocks * S_BLKSIZE;
-        }
-    }
-    (void)closedir(files);
-    return unlinkat(deleted, hex_digest(disk).text, AT_REMOVEDIR) == 0;
-}
-
-/* Sets errno if it fails. */
-static bool directory_move(int all, int own, const char *name)
-{
-    OWN(fd) int deleted = -1;
-
-    if (mkdirat(all, KEPT_DIRECTORY, 0700) != 0 && errno != EEXIST) {
-        return false;
-    }
-    deleted = subdirectory_open(all, KEPT_DIRECTORY);
-    return deleted >= 0 && futimens(own, NULL) == 0 && renameat(all, name, deleted, name) == 0 &&
-           fsync(deleted) == 0 && fsync(all) == 0;
-}
-
-enum status kept_disks_add(const struct disk_place *place, struct refusal *ret_refusal)
-{
-    OWN(fd) int all = -1, own = -1;
-    char name[HEX_SIZE(SHA256_SIZE)];
-
-    TRY(storage_open(place->folder, "the node's directory for disks",
-                     &(struct known_file){.id = place->disk}, &all, ret_refusal));
-    hex_encode(digest_view(&place->disk), name);
-    own = subdirectory_open(all, name);
-    if (own < 0 ? errno == ENOENT || errno == ENOTDIR : directory_move(all, own, name)) {
-        return STATUS_OK;
-    }
-    if (errno == ENOSPC || errno == EDQUOT) {
-        return STATUS_FULL;
-    }
-    return refuse(ret_refusal, REFUSAL_DISK_MISSING,
-                  "cannot move the disk's directory into " KEPT_DIRECTORY "/: %s", strerror(errno));
-}
-
-/* --- sweeping --- */
-
-struct kept_disk {
-    struct digest id;
-    time_t deleted_s;
-};
-
-static int compare_ages(const void *left, const void *right)
-{
-    const struct kept_disk *one = left, *other = right;
-
-    return (one->deleted_s > other->deleted_s) - (one->deleted_s < other->deleted_s);
-}
-
-/* Returns how many there are. The caller frees *disks, in which the oldest comes first. */
-static size_t disks_list(int deleted, struct kept_disk **disks)
-{
-    DIR *listing = fd_open_listing(deleted);
-    const struct dirent *entry;
-    size_t count = 0;
-
-    if (!listing) {
-        return 0;
-    }
-    while ((entry = readdir(listing))) {
-        struct kept_disk *longer;
-        struct digest id;
-        struct stat info;
-
-        if (hex_decode(entry->d_name, id.bytes, sizeof id.bytes) != STATUS_OK ||
-            fstatat(deleted, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
-            continue;
-        }
-        longer = reallocarray(*disks, count + 1, sizeof *longer);
-        ASSERT(longer);
-        longer[count++] = (struct kept_disk){id, info.st_mtime};
-        *disks = longer;
-    }
-    (void)closedir(listing);
-    if (count > 0) {
-        qsort(*disks, count, sizeof **disks, compare_ages);
-    }
-    return count;
+    return kept_directory_erase(parent, &disk->id, freed_size);
 }
 
 /* XFS, Btrfs and ZFS report freed space only later, so this counts what it has erased. Asking the
  * file system after each disk would erase them all. */
-struct kept_sweep kept_disks_sweep(int deleted, time_t now_s, uint64_t needed_size)
+struct kept_sweep kept_disks_sweep(int all, time_t now_s, uint64_t needed_size)
 {
     struct kept_disk *disks = NULL;
-    const size_t count = disks_list(deleted, &disks);
+    const size_t count = kept_directory_list(all, KEPT_DELETED, &disks);
     struct kept_sweep sweep = {0};
     uint64_t freed_size = 0;
 
     for (size_t i = 0; i < count; i++) {
-        if (disks[i].deleted_s <= now_s - KEPT_S) {
-            sweep.expired_count += disk_erase(deleted, &disks[i].id, &freed_size);
+        if (disks[i].since_s <= now_s - KEPT_S) {
+            sweep.expired_count += disk_erase(all, &disks[i], &freed_size);
         } else if (freed_size < needed_size) {
-            sweep.displaced_count += disk_erase(deleted, &disks[i].id, &freed_size);
+            sweep.displaced_count += disk_erase(all, &disks[i], &freed_size);
         }
     }
     free(disks);
@@ -169,7 +69,7 @@ static void sweep_work(void *argument)
 {
     struct kept_disks *kept = argument;
     OWN(fd) int all = open(kept->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    OWN(fd) int deleted = subdirectory_open(all, KEPT_DIRECTORY);
+    OWN(fd) int deleted = kept_directory_open_parent(all, KEPT_DELETED, 0);
     const time_t now_s = time(NULL);
     uint64_t needed_size;
 
@@ -179,7 +79,7 @@ static void sweep_work(void *argument)
     needed_size = space_needed(deleted);
     if (needed_size > 0 || llabs(now_s - kept->listed_s) >= LIST_EVERY_S) {
         kept->listed_s = now_s;
-        kept->last = kept_disks_sweep(deleted, now_s, needed_size);
+        kept->last = kept_disks_sweep(all, now_s, needed_size);
     }
 }
 

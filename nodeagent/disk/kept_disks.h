@@ -3,8 +3,8 @@
  * their owners can still rescue them (ADR 164).
  *
  * Invariants:
- * - One rename moves a disk there. The directory's modification time is the time of the deletion,
- *   so there is no other state, and all nodes of a shared storage can sweep it.
+ * - The directories are the only state (kept_directory.h), so all nodes of a shared storage can
+ *   sweep it. Disks that were set aside are never swept.
  * - Kept disks give way to live ones: while less than an eighth of the file system is free, they
  *   are erased, oldest first.
  * - Others may be able to write there, so no link is followed.
@@ -16,17 +16,13 @@
 
 struct uv_loop_s;
 
-/* Moves the disk's directory aside durably, if it exists. Returns STATUS_FULL if there is no space
- * for that, and refuses after any other error. Blocks. */
-WARN_UNUSED enum status kept_disks_add(const struct disk_place *place, struct refusal *ret_refusal);
-
 struct kept_sweep {
     unsigned expired_count, displaced_count;
 };
 
-/* Erases the expired disks in the open directory `deleted`, and then the oldest ones until
+/* Erases the expired disks below the open directory of all disks, and then the oldest ones until
  * needed_size bytes have been freed. Blocks. */
-struct kept_sweep kept_disks_sweep(int deleted, time_t now_s, uint64_t needed_size);
+struct kept_sweep kept_disks_sweep(int all, time_t now_s, uint64_t needed_size);
 
 /* Sweeps one directory of disks every second, on a thread of its own. */
 struct kept_disks;

@@ -18,6 +18,7 @@
 
 /* Behind the name of a snapshot's tree, until all its files are whole. */
 #define UNFINISHED ".new"
+#define MOVE_MARK "moved."
 
 enum { PIECE_SIZE = 16 << 20 }; /* bytes */
 /* Who may enter the folder of exports may read them. */
@@ -37,17 +38,53 @@ static void disk_folders_close(struct disk_folders *folders)
 }
 DEFINE_OWN_VALUE(disk_folders, disk_folders_close)
 
-struct file_name {
-    char text[40];
-};
-
-static struct file_name name_of(uint64_t number, enum store_file file, const char *suffix)
+static struct disk_file_name name_of(uint64_t number, enum store_file file, const char *suffix)
 {
-    struct file_name name;
+    struct disk_file_name name;
 
     (void)snprintf(name.text, sizeof name.text, "%" PRIu64 ".%s%s", number, store_file_name(file),
                    suffix);
     return name;
+}
+
+struct disk_file_name disk_file_name(uint64_t number, enum store_file file)
+{
+    return name_of(number, file, "");
+}
+
+struct disk_file_name disk_move_mark_name(uint64_t generation)
+{
+    struct disk_file_name name;
+
+    (void)snprintf(name.text, sizeof name.text, MOVE_MARK "%" PRIu64, generation);
+    return name;
+}
+
+bool disk_move_mark_generation(const char *name, uint64_t *ret_generation)
+{
+    if (!view_begins_with(view_string(name), MOVE_MARK)) {
+        return false;
+    }
+    *ret_generation = strtoull(name + strlen(MOVE_MARK), NULL, 10);
+    return strcmp(name, disk_move_mark_name(*ret_generation).text) == 0;
+}
+
+bool disk_move_mark_create(int directory, uint64_t generation)
+{
+    OWN(fd)
+    int fd = fd_open_regular(directory, disk_move_mark_name(generation).text,
+                             O_WRONLY | O_CREAT | O_NOFOLLOW);
+
+    return fd >= 0 && fsync(directory) == 0;
+}
+
+int disk_subdirectory_open(int parent, const char *name, bool may_create)
+{
+    if (parent < 0 ||
+        (may_create && (mkdirat(parent, name, 0700) == 0 ? fsync(parent) != 0 : errno != EEXIST))) {
+        return -1;
+    }
+    return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
 /* Customers read this: it names no path of the host. */
@@ -76,19 +113,30 @@ static enum status all_open(const struct disk_place *place, struct disk_folders 
 
 static bool own_open(struct disk_folders *folders)
 {
-    folders->own =
-        openat(folders->all, folders->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    folders->own = disk_subdirectory_open(folders->all, folders->name, false);
     return folders->own >= 0;
 }
 
+enum status disk_folder_find(const struct disk_place *place, int *ret_all, int *ret_own,
+                             struct refusal *ret_refusal)
+{
+    OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
+
+    TRY(all_open(place, &folders, ret_refusal));
+    if (!own_open(&folders) && errno != ENOENT && errno != ENOTDIR) {
+        return missing(own_words(&folders), ret_refusal);
+    }
+    *ret_all = fd_take(&folders.all);
+    *ret_own = fd_take(&folders.own);
+    return STATUS_OK;
+}
+
 /* A pipe of that name must not hold us up. */
-static enum status file_open(int folder, struct file_name name, enum disk_opening opening,
+static enum status file_open(int folder, struct disk_file_name name, enum disk_opening opening,
                              int *ret_fd, struct refusal *ret_refusal)
 {
-    static const int flags[] = {[DISK_FILES_EXISTING] = 0,
-                                [DISK_FILES_ANY] = O_CREAT,
-                                [DISK_FILES_EMPTY] = O_CREAT | O_TRUNC,
-                                [DISK_FILES_NEW] = O_CREAT | O_EXCL};
+    static const int flags[] = {
+        [DISK_FILES_EXISTING] = 0, [DISK_FILES_ANY] = O_CREAT, [DISK_FILES_NEW] = O_CREAT | O_EXCL};
 
     *ret_fd = fd_open_regular(folder, name.text, O_RDWR | O_NOFOLLOW | flags[opening]);
     if (*ret_fd < 0 && errno == EINVAL) {
@@ -161,7 +209,7 @@ enum status disk_folder_open(const struct disk_place *place, uint64_t number,
 /* --- removing --- */
 
 /* Only what would be written just so is ours. */
-static bool number_of_name(const char *name, uint64_t *ret_number)
+bool disk_file_number(const char *name, uint64_t *ret_number)
 {
     *ret_number = strtoull(name, NULL, 10);
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
@@ -185,9 +233,14 @@ static enum status files_remove(const struct disk_folders *folders, uint64_t fir
         return missing(own_words(folders), ret_refusal);
     }
     while (status == STATUS_OK && (file = readdir(files))) {
-        if (number_of_name(file->d_name, &number) && number >= first && number <= last &&
-            !(kept && disk_order_has_snapshot(kept, number)) &&
-            unlinkat(folders->own, file->d_name, 0) != 0 && errno != ENOENT && errno != EISDIR) {
+        const bool is_meant = disk_file_number(file->d_name, &number)
+                                  ? number >= first && number <= last &&
+                                        !(kept && disk_order_has_snapshot(kept, number))
+                                  : first == 0 && last == UINT64_MAX &&
+                                        disk_move_mark_generation(file->d_name, &number);
+
+        if (is_meant && unlinkat(folders->own, file->d_name, 0) != 0 && errno != ENOENT &&
+            errno != EISDIR) {
             status = missing(file->d_name, ret_refusal);
         }
     }
@@ -326,7 +379,7 @@ static enum status whole_copy(const struct disk_folders *source, uint64_t from_n
                               const struct disk_folders *target, uint64_t number,
                               struct disk_copying *copying, struct refusal *ret_refusal)
 {
-    const struct file_name tree = name_of(number, STORE_FILE_TREE, "");
+    const struct disk_file_name tree = name_of(number, STORE_FILE_TREE, "");
 
     TRY(set_copy(source, from_number, target, number, UNFINISHED, copying, ret_refusal));
     return renameat(target->own, name_of(number, STORE_FILE_TREE, UNFINISHED).text, target->own,

@@ -20,12 +20,31 @@ struct disk_place {
     struct digest disk; /* its id; that of a VM's first disk is the VM's */
 };
 
+struct disk_file_name {
+    char text[40];
+};
+/* number: of a snapshot, or 0 for the disk itself. */
+struct disk_file_name disk_file_name(uint64_t number, enum store_file file);
+/* Returns false unless a file of the disk or of a snapshot has this name. */
+bool disk_file_number(const char *name, uint64_t *ret_number);
+
+/* The empty file `moved.<generation>` says that the directory took part in that move. */
+struct disk_file_name disk_move_mark_name(uint64_t generation);
+bool disk_move_mark_generation(const char *name, uint64_t *ret_generation);
+bool disk_move_mark_create(int directory, uint64_t generation);
+
+/* Follows no link, and creates durably. Returns -1 after an error, or if `parent` is -1. */
+int disk_subdirectory_open(int parent, const char *name, bool may_create);
+/* Opens the directory of all disks and the disk's own, which is -1 if it does not exist.
+ * Refusals: DISK_MISSING. */
+WARN_UNUSED enum status disk_folder_find(const struct disk_place *place, int *ret_all, int *ret_own,
+                                         struct refusal *ret_refusal);
+
 /* What is made has its name for good when the call returns. */
 enum disk_opening {
     DISK_FILES_EXISTING,
-    DISK_FILES_ANY,   /* what is missing is made */
-    DISK_FILES_EMPTY, /* likewise, and what is there is emptied */
-    DISK_FILES_NEW,   /* none is there yet */
+    DISK_FILES_ANY, /* what is missing is made */
+    DISK_FILES_NEW, /* none is there yet */
 };
 
 /* To read and write. number: of a snapshot; 0: the disk itself. Refusals: DISK_MISSING. */
@@ -34,7 +53,7 @@ WARN_UNUSED enum status disk_folder_open(const struct disk_place *place, uint64_
                                          struct refusal *ret_refusal);
 
 /* Fine where nothing is there. Files that are not the disk's stay, and their folder with them.
- * Refusals: DISK_MISSING. */
+ * Only disk_disposal.h decides on this. Refusals: DISK_MISSING. */
 WARN_UNUSED enum status disk_folder_erase(const struct disk_place *place,
                                           struct refusal *ret_refusal);
 /* Likewise, of the snapshots below `bound` that are not those of `kept`. */

@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
+#include "nodeagent/host/disk_disposal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -122,6 +123,9 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
 {
     const struct disk_place place = {order->disk_folder, order->vm};
 
+    if (order->move_generation != 0) {
+        TRY(disk_make_way(&place, ret_refusal));
+    }
     if (order->restore != 0) {
         const enum status status =
             disk_folder_restore(&place, order->restore, order->restoring, ret_refusal);
@@ -132,7 +136,9 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
         }
         TRY(status);
     }
-    return disk_folder_open(&place, 0, order->disk_opening, set->store, ret_refusal);
+    TRY(disk_folder_open(&place, 0, order->disk_opening, set->store, ret_refusal));
+    disk_mark_moving(&place, order->move_generation);
+    return STATUS_OK;
 }
 
 /* They lose their names at once, so the kernel frees them however the VM or its host ends. */

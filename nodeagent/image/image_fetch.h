@@ -41,7 +41,8 @@ struct image_order {
     bool has_ephemeral_store;  /* The disk engine gets new files without names in `folder`. */
     const char *disk_folder;   /* of a disk that lasts; NULL: it is ephemeral */
     enum disk_opening disk_opening;
-    uint64_t restore; /* the snapshot whose files take the disk's place first; 0: none */
+    uint64_t move_generation; /* of the migration that will fill the new files; 0: none */
+    uint64_t restore;         /* the snapshot whose files take the disk's place first; 0: none */
     struct disk_copying *restoring; /* of that */
     /* Not NULL: only the kernel profile with this digest is fetched, by location and image_key. */
     const struct digest *profile;

@@ -1,6 +1,5 @@
 #include "tcd/core/disk/disk_erasure.h"
 
-#include "lib/health/host_trait.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/level.h"
 #include "tcd/core/disk/disk_heirs.h"
@@ -52,10 +51,7 @@ static bool would_erase(const struct disk *disk, const struct node *node)
 
 bool disk_can_be_kept(const struct registry *registry, const struct disk *disk)
 {
-    const struct node *node = node_find(registry, disk->node);
-
-    /* Nobody can copy a file from a closed node's volume. */
-    if (disk_is_local(disk) && (!node || (node_traits(node) >> TRAIT_HOST_PROFILE & 1))) {
+    if (disk_is_local(disk) && !node_find(registry, disk->node)) {
         return false;
     }
     return registry_level(registry) >= LEVEL_DISK_RESCUE && !disk_is_deleted(disk) &&

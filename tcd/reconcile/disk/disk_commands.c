@@ -85,8 +85,8 @@ static enum status send_command(struct reconcile_context *context, const struct 
     message.number = command->number;
     message.joint_count = command->joint_count;
     if (command->disk) {
-        /* A stale copy is of no use for a rescue. */
-        message.keep_files = command->disk->keeps_files && !leftover_on(command->disk, node->id);
+        message.deleted = command->disk->is_to_erase && !leftover_on(command->disk, node->id);
+        message.keep_files = message.deleted && command->disk->keeps_files;
         order = disk_order_of(command->disk);
         message.disk = disk_order_to_message(&order, &room);
     }

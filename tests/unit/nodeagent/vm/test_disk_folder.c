@@ -5,7 +5,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "nodeagent/disk/kept_disks.h"
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/host/kept_directory.h"
 #include "nodeagent/host/storage_mark.h"
 
 #include <stdio.h>
@@ -97,8 +97,6 @@ TEST(files_that_are_missing_are_made_only_for_a_new_disk)
     assert_missing(fixture, try_open(fixture, 0, DISK_FILES_NEW));
     assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
     assert_true(holds(fixture, "grep -q first $vm/0.tree"));
-    assert_ok(try_open(fixture, 0, DISK_FILES_EMPTY));
-    assert_true(holds(fixture, "test ! -s $vm/0.tree"));
 }
 
 TEST(no_link_is_followed_and_no_pipe_is_waited_for)
@@ -106,7 +104,7 @@ TEST(no_link_is_followed_and_no_pipe_is_waited_for)
     struct fixture *fixture = *state;
 
     assert_true(holds(fixture, "echo kept >other && ln -sf ../other $vm/0.log"));
-    assert_missing(fixture, try_open(fixture, 0, DISK_FILES_EMPTY));
+    assert_missing(fixture, try_open(fixture, 0, DISK_FILES_ANY));
     assert_true(holds(fixture, "grep -q kept other && rm $vm/0.log && mkfifo $vm/0.log"));
     assert_missing(fixture, try_open(fixture, 0, DISK_FILES_EXISTING));
     assert_true(holds(fixture, "rm $vm/0.log && mv $vm elsewhere && ln -s elsewhere $vm"));
@@ -190,7 +188,7 @@ TEST(nothing_is_made_missed_or_erased_in_a_directory_without_its_own_mark)
     assert_ok(storage_mark(other.marked_path));
     fixture->place.folder = directory.marked_path;
     assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_ANY));
-    assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_EMPTY));
+    assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_ANY));
     assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_EXISTING));
     assert_unavailable(fixture, snapshot(fixture, 1));
     assert_unavailable(fixture, restore(fixture, 1));
@@ -265,20 +263,21 @@ TEST(a_disk_that_cannot_be_moved_aside_stays_for_the_next_attempt)
     struct fixture *fixture = *state;
 
     assert_true(holds(fixture, "mkdir other && ln -s other deleted"));
-    assert_missing(fixture, kept_disks_add(&fixture->place, &fixture->refusal));
+    assert_missing(fixture, kept_directory_add(&fixture->place, KEPT_DELETED, &fixture->refusal));
     assert_true(holds(fixture, "test -e $vm/0.log && rm deleted"));
-    assert_ok(kept_disks_add(&fixture->place, &fixture->refusal));
-    assert_ok(kept_disks_add(&fixture->place, &fixture->refusal));
+    assert_ok(kept_directory_add(&fixture->place, KEPT_DELETED, &fixture->refusal));
+    assert_ok(kept_directory_add(&fixture->place, KEPT_DELETED, &fixture->refusal));
     assert_true(holds(fixture, "test ! -e $vm -a -e deleted/$vm/0.log"));
 }
 
 TEST(a_sweep_erases_no_more_kept_disks_than_the_space_requires)
 {
     struct fixture *fixture = *state;
-    OWN(fd) int deleted = open(fixture->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    OWN(fd) int all = open(fixture->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    assert_true(holds(fixture, "cp -r $vm $(printf %064d 1) && touch -d yesterday $vm"));
-    assert_int_equal(kept_disks_sweep(deleted, time(NULL), 0).displaced_count, 0);
-    assert_int_equal(kept_disks_sweep(deleted, time(NULL), 1).displaced_count, 1);
-    assert_true(holds(fixture, "test ! -e $vm -a -e $(printf %064d 1)/0.log"));
+    assert_true(holds(fixture, "mkdir deleted && mv $vm deleted && cd deleted && "
+                               "cp -r $vm $(printf %064d 1) && touch -d yesterday $vm"));
+    assert_int_equal(kept_disks_sweep(all, time(NULL), 0).displaced_count, 0);
+    assert_int_equal(kept_disks_sweep(all, time(NULL), 1).displaced_count, 1);
+    assert_true(holds(fixture, "cd deleted && test ! -e $vm -a -e $(printf %064d 1)/0.log"));
 }

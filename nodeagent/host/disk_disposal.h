@@ -1,0 +1,45 @@
+/*
+ * Decides whether a disk's files may be destroyed (ADR 190). A recovered coordinator has forgotten
+ * a part of the earlier eras, so its order alone does not prove that. These functions block.
+ *
+ * Invariants:
+ * - Files are erased or replaced only with proof that they are obsolete. Without proof they are set
+ *   aside (kept_directory.h), and if that fails, so does the operation.
+ * - An incoming copy is never written over existing files.
+ */
+#ifndef TCCP_NODEAGENT_DISK_DISPOSAL_H
+#define TCCP_NODEAGENT_DISK_DISPOSAL_H
+
+#include "nodeagent/host/disk_folder.h"
+
+/* Why the coordinator wants files to be removed. */
+struct disposal_grounds {
+    uint64_t era;        /* of this node's registration */
+    uint64_t generation; /* of the command */
+    bool is_deleted;     /* An owner has deleted the disk. Otherwise this may be a stale copy. */
+    bool keeps_files;    /* The deleted disk is kept for some days. */
+    /* The snapshots of earlier eras that owners have deleted. Older coordinators do not say. */
+    bool lists_deleted_snapshots;
+    unsigned deleted_count;
+    uint64_t deleted_snapshots[DISK_SNAPSHOT_COUNT_MAX];
+};
+
+/* Erases the disk's files, keeps them or sets them aside. `recorded` is what the coordinator knows
+ * of the disk. STATUS_FULL, or the refusals of disk_folder.h. */
+WARN_UNUSED enum status disk_dispose(const struct disk_place *place,
+                                     const struct disk_order *recorded,
+                                     const struct disposal_grounds *grounds,
+                                     struct refusal *ret_refusal);
+/* The same for the snapshots below `bound` that are not recorded. */
+WARN_UNUSED enum status disk_dispose_snapshots(const struct disk_place *place, uint64_t bound,
+                                               const struct disk_order *recorded,
+                                               const struct disposal_grounds *grounds,
+                                               struct refusal *ret_refusal);
+/* Sets aside whatever lies where a copy of the disk is about to arrive. */
+WARN_UNUSED enum status disk_make_way(const struct disk_place *place, struct refusal *ret_refusal);
+
+/* Records that these files are one of the two copies of the move at this generation, so that the
+ * coordinator of its era knows them. After a failure they are set aside instead of erased. */
+void disk_mark_moving(const struct disk_place *place, uint64_t generation);
+
+#endif

@@ -1,0 +1,202 @@
+#include "nodeagent/host/kept_directory.h"
+
+#include "lib/base/descriptor.h"
+#include "lib/base/text.h"
+#include "lib/protocol/disk/disk_keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { COPY_COUNT_MAX = 1000 };
+
+static const char *reason_name(enum kept_reason reason)
+{
+    return reason == KEPT_DELETED ? "deleted" : "set-aside";
+}
+
+struct kept_parent kept_directory_parent(enum kept_reason reason, unsigned copy)
+{
+    struct kept_parent parent;
+
+    if (copy == 0) {
+        (void)snprintf(parent.text, sizeof parent.text, "%s", reason_name(reason));
+    } else {
+        (void)snprintf(parent.text, sizeof parent.text, "%s/%u", reason_name(reason), copy);
+    }
+    return parent;
+}
+
+static int parent_open(int all, enum kept_reason reason, unsigned copy, bool may_create)
+{
+    OWN(fd) int top = disk_subdirectory_open(all, reason_name(reason), may_create);
+    char name[16];
+
+    (void)snprintf(name, sizeof name, "%u", copy);
+    return copy == 0 ? fd_take(&top) : disk_subdirectory_open(top, name, may_create);
+}
+
+int kept_directory_open_parent(int all, enum kept_reason reason, unsigned copy)
+{
+    return parent_open(all, reason, copy, false);
+}
+
+/* --- listing --- */
+
+struct kept_list {
+    struct kept_disk *disks;
+    size_t count;
+    unsigned last_copy; /* the highest that has a directory */
+};
+
+static void parent_list(int all, struct kept_disk disk, struct kept_list *list)
+{
+    OWN(fd) int parent = parent_open(all, disk.reason, disk.copy, false);
+    DIR *listing = parent < 0 ? NULL : fd_open_listing(parent);
+    const struct dirent *entry;
+
+    if (!listing) {
+        return;
+    }
+    while ((entry = readdir(listing))) {
+        const unsigned long copy = strtoul(entry->d_name, NULL, 10);
+        struct stat info;
+
+        if (hex_decode(entry->d_name, disk.id.bytes, sizeof disk.id.bytes) != STATUS_OK) {
+            if (copy > list->last_copy && copy < COPY_COUNT_MAX) {
+                list->last_copy = (unsigned)copy;
+            }
+        } else if (fstatat(parent, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+                   S_ISDIR(info.st_mode)) {
+            struct kept_disk *longer = reallocarray(list->disks, list->count + 1, sizeof *longer);
+
+            ASSERT(longer);
+            disk.since_s = info.st_mtime;
+            longer[list->count++] = disk;
+            list->disks = longer;
+        }
+    }
+    (void)closedir(listing);
+}
+
+static int compare_ages(const void *left, const void *right)
+{
+    const struct kept_disk *one = left, *other = right;
+
+    return (one->since_s > other->since_s) - (one->since_s < other->since_s);
+}
+
+size_t kept_directory_list(int all, enum kept_reason reason, struct kept_disk **ret_disks)
+{
+    struct kept_list list = {0};
+
+    for (unsigned copy = 0; copy <= list.last_copy; copy++) {
+        parent_list(all, (struct kept_disk){.reason = reason, .copy = copy}, &list);
+    }
+    if (list.count > 0) {
+        qsort(list.disks, list.count, sizeof *list.disks, compare_ages);
+    }
+    *ret_disks = list.disks;
+    return list.count;
+}
+
+/* --- adding and erasing --- */
+
+/* Opens the first parent that has no copy of this disk. Sets errno if it fails. */
+static int free_parent_open(int all, enum kept_reason reason, const struct digest *disk)
+{
+    for (unsigned copy = 0; copy < COPY_COUNT_MAX; copy++) {
+        OWN(fd) int parent = parent_open(all, reason, copy, true);
+
+        if (parent < 0 ||
+            faccessat(parent, hex_digest(disk).text, F_OK, AT_SYMLINK_NOFOLLOW) != 0) {
+            return fd_take(&parent);
+        }
+    }
+    errno = EEXIST;
+    return -1;
+}
+
+static enum status not_kept(enum kept_reason reason, struct refusal *ret_refusal)
+{
+    if (errno == ENOSPC || errno == EDQUOT) {
+        return STATUS_FULL;
+    }
+    return refuse(ret_refusal, REFUSAL_DISK_MISSING, "cannot move the disk's files into %s/: %s",
+                  reason_name(reason), strerror(errno));
+}
+
+enum status kept_directory_add(const struct disk_place *place, enum kept_reason reason,
+                               struct refusal *ret_refusal)
+{
+    OWN(fd) int all = -1, own = -1, parent = -1;
+    char name[HEX_SIZE(SHA256_SIZE)];
+
+    TRY(disk_folder_find(place, &all, &own, ret_refusal));
+    if (own < 0) {
+        return STATUS_OK;
+    }
+    hex_encode(digest_view(&place->disk), name);
+    parent = free_parent_open(all, reason, &place->disk);
+    return parent >= 0 && futimens(own, NULL) == 0 && renameat(all, name, parent, name) == 0 &&
+                   fsync(parent) == 0 && fsync(all) == 0
+               ? STATUS_OK
+               : not_kept(reason, ret_refusal);
+}
+
+/* Whatever is missing cannot be saved, and must not keep the rest from being saved. */
+static bool link_if_there(int from, const char *name, int to, const char *new_name)
+{
+    return linkat(from, name, to, new_name, 0) == 0 || errno == ENOENT;
+}
+
+static bool snapshot_link(int own, uint64_t number, int target)
+{
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (!link_if_there(own, disk_file_name(number, (enum store_file)i).text, target,
+                           disk_file_name(0, (enum store_file)i).text)) {
+            return false;
+        }
+    }
+    return link_if_there(own, DISK_KEYS_FILE, target, DISK_KEYS_FILE) && fsync(target) == 0;
+}
+
+enum status kept_directory_add_snapshot(const struct disk_place *place, uint64_t number,
+                                        struct refusal *ret_refusal)
+{
+    OWN(fd) int all = -1, own = -1, parent = -1, target = -1;
+    enum status status;
+
+    TRY(disk_folder_find(place, &all, &own, ret_refusal));
+    parent = free_parent_open(all, KEPT_SET_ASIDE, &place->disk);
+    if (parent < 0 || mkdirat(parent, hex_digest(&place->disk).text, 0700) != 0) {
+        return not_kept(KEPT_SET_ASIDE, ret_refusal);
+    }
+    target = disk_subdirectory_open(parent, hex_digest(&place->disk).text, false);
+    if (target >= 0 && snapshot_link(own, number, target) && fsync(parent) == 0) {
+        return STATUS_OK;
+    }
+    status = not_kept(KEPT_SET_ASIDE, ret_refusal);
+    (void)kept_directory_erase(parent, &place->disk, &(uint64_t){0});
+    return status;
+}
+
+bool kept_directory_erase(int parent, const struct digest *disk, uint64_t *freed_size)
+{
+    OWN(fd) int own = disk_subdirectory_open(parent, hex_digest(disk).text, false);
+    DIR *files = own < 0 ? NULL : fd_open_listing(own);
+    const struct dirent *file;
+
+    if (!files) {
+        return false;
+    }
+    while ((file = readdir(files))) {
+        struct stat info;
+
+        if (fstatat(own, file->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+            unlinkat(own, file->d_name, 0) == 0) {
+            *freed_size += (uint64_t)info.st_blocks * S_BLKSIZE;
+        }
+    }
+    (void)closedir(files);
+    return unlinkat(parent, hex_digest(disk).text, AT_REMOVEDIR) == 0;
+}

@@ -1,0 +1,50 @@
+/*
+ * Directories of disks that are out of use, but whose owners can still rescue them. They lie below
+ * the directory of all disks, as `deleted/<id>` or `set-aside/<id>`. Further copies of one disk are
+ * `deleted/1/<id>`, `deleted/2/<id>` and so on. These functions block.
+ *
+ * Invariants:
+ * - One rename moves a disk there, and it never replaces another copy.
+ * - The directory's modification time says since when it is kept. There is no other state.
+ * - Others may be able to write there, so no link is followed.
+ */
+#ifndef TCCP_NODEAGENT_KEPT_DIRECTORY_H
+#define TCCP_NODEAGENT_KEPT_DIRECTORY_H
+
+#include "nodeagent/host/disk_folder.h"
+
+enum kept_reason {
+    KEPT_DELETED,   /* It is erased after DISK_KEPT_DAYS, or when space is short. */
+    KEPT_SET_ASIDE, /* It may be the only copy, so the node never erases it by itself. */
+};
+
+struct kept_disk {
+    struct digest id;
+    enum kept_reason reason;
+    unsigned copy; /* tells the copies with one id and reason apart; the first is 0 */
+    time_t since_s;
+};
+
+/* The directory that holds the disk's directory, relative to that of all disks. */
+struct kept_parent {
+    char text[24];
+};
+struct kept_parent kept_directory_parent(enum kept_reason reason, unsigned copy);
+/* Opens it, given the open directory of all disks. Returns -1 if that fails. */
+int kept_directory_open_parent(int all, enum kept_reason reason, unsigned copy);
+
+/* Returns how many there are. The caller frees *ret_disks, in which the oldest comes first. */
+size_t kept_directory_list(int all, enum kept_reason reason, struct kept_disk **ret_disks);
+
+/* Moves the disk's directory there durably, if it exists. Returns STATUS_FULL if there is no space
+ * for that, and refuses after any other error. */
+WARN_UNUSED enum status kept_directory_add(const struct disk_place *place, enum kept_reason reason,
+                                           struct refusal *ret_refusal);
+/* Sets a snapshot aside as a disk of its own. Its files also stay where they are, as hard links. */
+WARN_UNUSED enum status kept_directory_add_snapshot(const struct disk_place *place, uint64_t number,
+                                                    struct refusal *ret_refusal);
+/* Removes a disk's directory in `parent` with all files in it, and adds their bytes to *freed_size.
+ * Returns whether it has done so. */
+bool kept_directory_erase(int parent, const struct digest *disk, uint64_t *freed_size);
+
+#endif
