@@ -198,6 +198,8 @@ LONG_TESTS += %D%/attestation/reappraisal.bats
 # The manual, on machines that are namespaces.
 TESTS += %D%/operations/operations.bats
 
+# Sequences of operations, against a model of what each disk must hold.
+TESTS += %D%/sequences/sequences.bats
 TESTS += %D%/recovery/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/recovery/cluster_backup.bats

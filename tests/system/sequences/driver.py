@@ -1,0 +1,193 @@
+"""Carries out steps, and compares what the guests read with the model.
+
+A step that is refused is repeated for a while, because the hosts may be recovering from the step before. A disk with
+the wrong content fails the sequence at once.
+"""
+import time
+
+from cloud import Failure, NotYet, patiently
+from generator import NODES
+from model import Model
+from owner import WAIT, Owner
+
+SKIPPED = "skipped"
+
+
+def compare(what, found, expected):
+    if found != expected:
+        raise Failure(f"{what} holds {found}, but must hold {expected}")
+
+
+class Driver:
+    def __init__(self, cloud):
+        self.cloud = cloud
+        self.model = Model()
+        self.owner = Owner(cloud, self.model)
+        self.ids = self.owner.ids
+        self.position = None
+        self.has_member = True
+
+    def run(self, steps):
+        self.perform("the start", ("create",))
+        for number, step in enumerate(steps, 1):
+            self.perform(f"step {number}", step)
+        for step in self.read_back():
+            self.perform("the read-back", step)
+
+    def perform(self, phase, step):
+        self.position = f"{phase} ({' '.join(step)})"
+        self.cloud.log(f"--- {self.position}")
+        if patiently(getattr(self, "on_" + step[0]), *step[1:]) != SKIPPED:
+            self.model.apply(step)
+        if step[0] in ("write", "restore"):
+            patiently(self.on_start, self.model.disks[step[1]].vm)
+
+    def read_back(self):
+        """Yields steps that read every disk, snapshot and export."""
+        for vm in self.model.vms():
+            yield "start", vm
+        if self.model.disks_of(None):
+            yield "launch", "reader", NODES[0]
+        for name, disk in self.model.disks.items():
+            restores = [("restore", name, snapshot) for snapshot in disk.snapshots]
+            if disk.is_deleted:
+                yield "rescue", name
+            elif disk.vm:
+                yield from restores
+            else:
+                yield from [("attach", "reader", name), ("start", "reader"), *restores, ("detach", name)]
+        for export in self.model.exports:
+            yield "unseal", export
+
+    def on_rescue(self, name):
+        disk = self.model.disks[name]
+        compare(name, self.cloud.unseal(self.owner.rescue(name)).get(disk.serial), disk.blocks)
+
+    def on_unseal(self, export):
+        compare(export, self.cloud.unseal(export), self.model.exports[export])
+
+    def on_start(self, vm):
+        self.owner.start(vm)
+        compare(vm, self.cloud.guest(self.ids[vm]), self.model.contents(vm))
+        self.owner.unchecked -= self.model.disks_of(vm).keys()
+
+    def settle(self, vm):
+        """Leaves the VM either running or stopped, with the right disks. Returns its id."""
+        if (self.owner.unchecked & self.model.disks_of(vm).keys()
+                or self.owner.status(vm)["state"] not in ("running", "stopped")):
+            self.on_start(vm)
+        return self.ids[vm]
+
+    def on_launch(self, vm, node):
+        self.owner.launch(vm, "launch", "image", vm, f"--node {node}")
+
+    def on_write(self, name, block, stamp):
+        disk = self.model.disks[name]
+        self.on_start(disk.vm)
+        patiently(self.cloud.guest, self.ids[disk.vm], disk.serial, block, stamp)
+
+    def on_stop(self, vm):
+        self.owner.power_off(self.settle(vm))
+
+    def on_migrate(self, vm):
+        self.on_start(vm)
+        self.cloud.operator(f"vm migrate {self.ids[vm]} {WAIT}")
+
+    def on_suspend(self, vm):
+        self.on_start(vm)
+        self.cloud.customer(f"vm suspend {self.ids[vm]} {WAIT}")
+
+    def on_snapshot(self, vm, snapshot):
+        self.cloud.customer(f"vm snapshot create {self.settle(vm)} {snapshot} --all-disks {WAIT}")
+
+    def on_restore(self, name, snapshot):
+        disk = self.model.disks[name]
+        option = "" if disk.serial == "boot" else f"--disk {disk.serial}"
+        vm_id = self.settle(disk.vm)
+        if (name, snapshot) in self.owner.lost_snapshots:
+            return SKIPPED
+        return self.cloud.customer(f"vm snapshot restore {vm_id} {snapshot} {option} --yes {WAIT}")
+
+    def on_add(self, vm, disk):
+        self.ids[disk] = self.cloud.customer(f"vm disk add {self.settle(vm)} {disk} 1M {WAIT}")["disk_id"]
+
+    def on_attach(self, vm, disk):
+        self.settle(vm)
+        self.owner.attach(vm, disk)
+
+    def on_detach(self, disk):
+        self.settle(self.model.disks[disk].vm)
+        self.owner.detach(disk)
+
+    def on_policy(self, vm):
+        self.on_stop(vm)
+        change = "--unset may-suspend" if self.owner.status(vm)["may_suspend"] else "--may-suspend"
+        self.cloud.customer(f"vm policy set {self.ids[vm]} {change}")
+
+    def on_export(self, vm, export):
+        self.cloud.customer(f"vm export {self.settle(vm)} {export} --complete {WAIT}")
+
+    def on_import(self, export, vm):
+        self.owner.restore_backup(export, vm, vm)
+
+    def on_delete(self, vm):
+        self.on_stop(vm)
+        self.cloud.customer(f"vm delete {self.ids[vm]} --yes")
+
+    def on_remove(self, disk):
+        self.owner.detach(disk)
+        self.cloud.customer(f"vm disk remove {self.ids[disk]} --yes")
+
+    # The remaining steps are the operator's, or nobody's.
+
+    def registrations(self):
+        return {node["name"]: node["registration"] for node in self.cloud.operator(f"node list {WAIT}")
+                if node["state"] == "live" and node["guest_version"]}
+
+    def expect_nodes(self, outdated=()):
+        current = self.registrations()
+        if len(current) < len(NODES) or current.items() & outdated:
+            raise NotYet("a node has not registered")
+
+    def on_create(self):
+        self.cloud.hosts("create")
+        patiently(self.expect_nodes)
+
+    def on_drain(self, node):
+        self.owner.end_unknown_vms(lambda vm: vm["node"] == node)
+        self.cloud.operator(f"node drain {node} {WAIT}")
+        self.cloud.operator(f"node uncordon {node}")
+
+    def on_rotate(self):
+        before = self.registrations()
+        self.cloud.hosts("rotate")
+        patiently(self.expect_nodes, before.items())
+
+    def on_backup(self, backup):
+        self.cloud.hosts("backup", backup)
+
+    def on_lose(self):
+        self.cloud.hosts("lose")
+        self.has_member = False
+
+    def on_recover(self, backup):
+        self.owner.unchecked = set(self.model.disks)
+        if self.cloud.epoch(backup) != self.cloud.epoch():
+            self.owner.stranded = set(self.model.disks)
+        self.cloud.hosts("recover", backup)
+        self.has_member = True
+        patiently(self.expect_nodes)
+        patiently(self.owner.latest_copies, self.model.disks)
+
+    def on_kill(self, victim, *node):
+        before = self.registrations() if self.has_member and victim in ("host", "agent") else {}
+        self.cloud.hosts("kill", victim, *node)
+        if self.has_member:
+            patiently(self.expect_nodes, {(name, before.get(name)) for name in node})
+
+    def on_interrupt(self, verb, vm, delay_ms, *victim):
+        """Kills something during a migration or suspension, which may then end either way."""
+        self.on_start(vm)
+        self.cloud.customer(f"vm {verb} {self.ids[vm]}")
+        time.sleep(int(delay_ms) / 1000)
+        self.on_kill(*victim)

@@ -1,0 +1,134 @@
+"""An owner who brings VMs into a wanted state, as the manual and the hints say.
+
+After a recovery, the owner repairs a VM only when a step needs it. Other steps therefore meet what the coordinator has
+forgotten. Every method can be repeated after it has raised NotYet.
+"""
+from cloud import PATIENCE_S, NotYet, Refused
+
+WAIT = f"--wait --timeout {PATIENCE_S}s"
+
+
+class Owner:
+    def __init__(self, cloud, model):
+        self.cloud = cloud
+        self.run = cloud.customer
+        self.model = model
+        self.ids = {}  # Maps the model's names of VMs and disks to the product's ids.
+        self.launches = {}  # The options that repeat each VM's launch.
+        self.images = {}  # The image that each boot disk or imported disk is based on.
+        self.unchecked = set()  # No guest has read these disks since a recovery. Only they may need repair.
+        self.stranded = set()  # These disks have outlived a lost epoch. Only they may need a rescue.
+        self.lost_snapshots = set()
+        self.rescue_count = 0
+
+    def launch(self, vm, verb, image, name, options=""):
+        self.launches[vm] = f"{image} --name {name}"
+        self.ids[vm] = self.run(f"vm {verb} {self.launches[vm]} --may-migrate {options} {WAIT}")["vm"]
+        self.images[vm] = image
+
+    def restore_backup(self, backup, vm, name):
+        self.launch(vm, "import", backup, name)
+        for disk in self.run(f"vm disk list {name}")[1:]:
+            self.ids[f"{vm}.{disk['disk']}"] = disk["disk_id"]
+            self.images[f"{vm}.{disk['disk']}"] = backup
+
+    def latest_copies(self, disks):
+        copies = sorted(self.run("vm disk copies"), key=lambda copy: (copy["writer"] or 0, copy["sequence"] or 0))
+        latest = {copy["disk_id"]: copy["copy"] for copy in copies}
+        if missing := [disk for disk in disks if self.ids[disk] not in latest]:
+            raise NotYet(f"no node lists a copy of {missing}")
+        return [latest[self.ids[disk]] for disk in disks]
+
+    def rescue(self, disk):
+        """Returns the directory of a backup of that disk."""
+        self.rescue_count += 1
+        backup = f"rescued{self.rescue_count}"
+        self.run(f"vm rescue --from-nodes {self.latest_copies([disk])[0]} --out {backup} "
+                 f"--image {self.images.get(disk, 'image')}")
+        return backup
+
+    def replace(self, name):
+        """Replaces a disk of a lost epoch by a rescued copy, which has no snapshots."""
+        disk = self.model.disks[name]
+        backup = self.rescue(name)
+        if disk.serial == "boot":
+            self.restore_backup(backup, name, backup)
+        else:
+            self.restore_backup(backup, backup, backup)
+            self.ids[name], self.images[name] = self.ids[f"{backup}.{disk.serial}"], backup
+        self.lost_snapshots |= {(name, snapshot) for snapshot in disk.snapshots}
+
+    def end_unknown_vms(self, is_wanted):
+        for vm in self.cloud.operator("vm list"):
+            if vm["state"] == "unknown" and is_wanted(vm):
+                self.cloud.operator(f"vm delete {vm['vm']} --yes {WAIT}")
+
+    def status(self, vm):
+        try:
+            return self.run(f"vm get {self.ids[vm]}")
+        except Refused as refusal:
+            if refusal.code != "not-found" or vm not in self.unchecked:
+                raise
+        self.end_unknown_vms(lambda unknown: unknown["vm"] == self.ids[vm])
+        if vm in self.stranded:
+            self.replace(vm)
+        else:
+            self.run(f"vm launch {self.launches[vm]} --again {WAIT}")
+        return self.status(vm)
+
+    def power_off(self, vm_id):
+        self.run(f"vm stop {vm_id} --force --yes --if-needed {WAIT}")
+
+    def listed(self, disk):
+        for each in self.run("vm disk list"):
+            if each["disk_id"] == self.ids[disk]:
+                return each
+        self.end_unknown_vms(lambda _: True)
+        if disk in self.stranded:
+            self.replace(disk)
+        raise NotYet(f"the disk {disk} is not listed")
+
+    def detach(self, disk):
+        listed = self.listed(disk)
+        if listed["name"]:
+            self.power_off(listed["name"])
+            self.run(f"vm disk detach {listed['name']} {listed['disk']} {WAIT}")
+
+    def attach(self, vm, disk):
+        self.detach(disk)
+        if self.status(vm)["state"] != "running":
+            self.power_off(self.ids[vm])
+        self.run(f"vm disk attach {self.ids[vm]} {self.ids[disk]} {WAIT}")
+
+    def repair(self, vm):
+        """Repeats what a recovered coordinator has forgotten, and accepts the files that a start has found."""
+        vm_id = self.ids[vm]
+        try:
+            self.run(f"vm policy show {vm_id}")
+        except Refused as refusal:
+            if refusal.code != "policy-outdated":
+                raise
+            self.power_off(vm_id)
+            self.run(f"vm policy set {vm_id}")
+        wanted = {self.ids[name]: name for name in self.model.disks_of(vm)}
+        for disk in self.run(f"vm disk list {vm_id}"):
+            if not wanted.pop(disk["disk_id"], None):
+                self.power_off(vm_id)
+                self.run(f"vm disk detach {vm_id} {disk['disk']} {WAIT}")
+            elif disk["condition"] in ("disk-newer", "disk-older"):
+                self.power_off(vm_id)
+                self.run(f"vm disk accept {vm_id} --yes " + (f"--disk {disk['disk']}" if disk["disk"] else ""))
+        for name in wanted.values():
+            self.attach(vm, name)
+
+    def start(self, vm):
+        status = self.status(vm)
+        if self.unchecked & self.model.disks_of(vm).keys():
+            self.repair(vm)
+            status = self.status(vm)
+        if status["state"] == "suspended":
+            self.run(f"vm resume {self.ids[vm]} --accept-replay --yes {WAIT}")
+        elif status["state"] in ("stopped", "lost"):
+            self.run(f"vm start {self.ids[vm]} {WAIT}")
+        elif status["state"] != "running":
+            raise NotYet(f"{vm} is {status['state']}: {status['detail']}")
