@@ -34,6 +34,7 @@ static enum exit_code export_open(const struct cli *cli, struct export_command *
     request->from = option_value(cli, "from");
     request->image = option_value(cli, "image");
     request->perimeter_id = other ? &command->perimeter_id : NULL;
+    request->must_be_complete = option_is_set(cli, "complete");
     request->left_out = command->left_out;
     request->left_out_count = option_values(cli, "leave-out", command->left_out);
     if (other && perimeter_id_parse(other, &command->perimeter_id) != STATUS_OK) {
@@ -238,13 +239,14 @@ const struct cli_command vm_backup_commands[] = {
      "seals them under a new key into the new directory DIR. No plaintext is written. The "
      "backup depends on neither the VM nor its image afterwards.\n"
      "If the VM requires the host profile, the backup is reserved for closed hosts.\n"
-     "A data disk that cannot be exported is skipped with a warning, even with -q. A vTPM is never "
+     "A data disk that cannot be exported is skipped with a warning, even with -q, unless you pass "
+     "--complete. A vTPM is never "
      "exported.\n"
      "The command exits with status 3 if the files are older or newer than expected, or were "
      "changed. It exits with status 6 if a snapshot or its files do not arrive within "
      "--timeout (default: 10m after the last progress).\n"
      "Example:\n"
-     "  tccpctl vm export web backup",
+     "  tccpctl vm export web backup --complete",
      vm_export_options, vm_export},
     {"vm", "import", "DIR", 1, 1, "launch a new VM from a backup",
      "This command works like `vm launch`, but the new VM inherits the policy, networks and "
@@ -253,6 +255,8 @@ const struct cli_command vm_backup_commands[] = {
      "The new VM has its own key, addresses and SSH host key. It inherits neither the user "
      "data nor the second key. It gets new data disks with the names and contents of those in "
      "the backup.\n"
+     "Both owners of the exported VM can import the backup. Any other identity names its signer "
+     "with --signed-by.\n"
      "DIR becomes the VM's image and is uploaded to the image store. If there is no image "
      "store, DIR must remain accessible to the nodes for as long as any of the VM's disks "
      "exists.\n"

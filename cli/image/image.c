@@ -7,15 +7,24 @@
 #include "cli/image/image_platform.h"
 
 #include "lib/client/image/image_profile.h"
+#include "lib/client/image/image_unseal.h"
 
 #include <stdio.h>
 #include <string.h>
 
 static const struct column columns[] = {
     {"IMAGE", "image", 0},
+    {"BACKUP OF", "name", 0},
+    {"VM", "vm", 0},
+    {"TAKEN", "taken_at", 0},
+    {"RESCUED", "rescued_at", 0},
+    {"SIGNED BY", "signed_by", 0},
     {"DISK", "disk", 0},
     {"DISK SIZE", "disk_size", COLUMN_WIDE | COLUMN_BYTES},
     {"DATA DISKS", "second_disks", 0},
+    {"LEFT OUT", "left_out", 0},
+    {"ALL DISKS", "has_all_disks", 0},
+    {"LACKS", "lacks", 0},
     {"KERNEL", "kernel", 0},
     {"INITRD", "initrd", 0},
     {"COMMAND LINE", "command_line", 0},
@@ -87,6 +96,49 @@ void image_profile_describe(struct view file, struct value *object)
     }
 }
 
+static struct value *omissions_value(unsigned flags)
+{
+    struct value *list = value_list();
+
+    if (flags & BACKUP_LACKS_BOOT_DISK) {
+        value_add(list, value_string("boot-disk"));
+    }
+    if (flags & BACKUP_LACKS_VTPM) {
+        value_add(list, value_string("vtpm"));
+    }
+    if (flags & BACKUP_LACKS_KERNEL_PROFILE) {
+        value_add(list, value_string("kernel-profile"));
+    }
+    if (flags & BACKUP_IS_RESCUE) {
+        value_add(list, value_string("settings"));
+    }
+    return list;
+}
+
+static void backup_describe(const struct backup_info *info, struct value *object)
+{
+    const struct backup_description *description = &info->description;
+    const struct digest signer = sha256(description->signer);
+    const bool is_rescue = description->flags & BACKUP_IS_RESCUE;
+    const bool lacks_disks = description->left_out_count > 0 || info->lacks_unnamed_disks ||
+                             (description->flags & BACKUP_LACKS_BOOT_DISK);
+    const bool is_known = lacks_disks || (backup_info_is_described(info) && !is_rescue);
+    OWN(value) struct value *left_out = value_list();
+
+    for (unsigned i = 0; i < description->left_out_count; i++) {
+        value_add(left_out, value_string(description->left_out[i]));
+    }
+    value_set(object, "left_out", info->lacks_unnamed_disks ? value_null() : TAKE(left_out));
+    value_set(object, "has_all_disks", is_known ? value_bool(!lacks_disks) : value_null());
+    if (backup_info_is_described(info)) {
+        value_set(object, "lacks", omissions_value(description->flags));
+        value_set_string(object, "name", description->name);
+        value_set_hex(object, "vm", digest_view(&description->vm));
+        value_set_time(object, is_rescue ? "rescued_at" : "taken_at", description->time_s);
+        value_set_hex(object, "signed_by", digest_view(&signer));
+    }
+}
+
 static struct value *summary_value(const struct image_summary *summary)
 {
     const struct image_manifest *manifest = &summary->manifest;
@@ -111,6 +163,9 @@ static struct value *summary_value(const struct image_summary *summary)
     value_set_string(object, "firmware", guest_firmware_name(manifest->platform.firmware));
     value_set_string(object, "cpu", cpu_level_name(manifest->platform.cpu));
     value_set_string(object, "machine", board_type_name(manifest->platform.board));
+    if (summary->backup.is_backup) {
+        backup_describe(&summary->backup, object);
+    }
     return object;
 }
 
@@ -196,35 +251,116 @@ static enum exit_code inspect_command(struct cli *cli)
     return output_object(cli, object, columns);
 }
 
-/* --public-key, or what lies beside the identity: the private key is not needed. */
-static enum exit_code signer_load(const struct cli *cli, struct public_key **ret_key)
+/* The caller's public key lies beside the identity, so no passphrase is needed. */
+static enum exit_code trust_read(const struct cli *cli, const char *signed_by,
+                                 struct public_key **ret_caller, struct image_trust *ret_trust)
 {
-    const char *path = option_value(cli, "public-key"), *identity = setting_identity(cli);
+    const char *identity = setting_identity(cli);
     char beside[IMAGE_PATH_SIZE];
 
-    if (!path && !identity) {
-        return report_usage(cli,
-                            "--public-key or --identity is missing: the key of the image's signer");
+    *ret_trust = (struct image_trust){.signed_by = signed_by, .has_consent = cli->assume_yes};
+    CLI_TRY(setting_perimeter_id(cli, &ret_trust->perimeter_id));
+    if (signed_by) {
+        return EXIT_DONE;
     }
-    if (!path && snprintf(beside, sizeof beside, "%s.pub", identity) >= (int)sizeof beside) {
+    if (!identity) {
+        return report_usage(cli,
+                            "--signed-by or --identity is missing: the key of the image's signer");
+    }
+    if (snprintf(beside, sizeof beside, "%s.pub", identity) >= (int)sizeof beside) {
         return report_usage(cli, "the path %s is too long", identity);
     }
-    return public_key_load(&cli->client, path ? path : beside, ret_key);
+    CLI_TRY(public_key_load(&cli->client, beside, ret_caller));
+    ret_trust->caller = *ret_caller;
+    return EXIT_DONE;
 }
 
 static enum exit_code verify_command(struct cli *cli)
 {
+    const char *signed_by = option_value(cli, "signed-by") ?: option_value(cli, "public-key");
     OWN(image_summary) struct image_summary summary = {0};
-    OWN(public_key) struct public_key *key = NULL;
+    OWN(public_key) struct public_key *caller = NULL;
     OWN(value) struct value *object = NULL;
-    struct digest perimeter_id;
+    struct image_trust trust;
 
-    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
-    CLI_TRY(signer_load(cli, &key));
-    CLI_TRY(image_verify(&cli->client, argument_at(cli, 0), &perimeter_id, key, &summary));
+    CLI_TRY(trust_read(cli, signed_by, &caller, &trust));
+    CLI_TRY(image_verify(&cli->client, argument_at(cli, 0), option_value(cli, "key-file"), &trust,
+                         &summary));
     object = summary_value(&summary);
     value_set_bool(object, "verified", true);
     return output_object(cli, object, columns);
+}
+
+/* --- image unseal --- */
+
+/* A customer who has left may have neither an identity nor the perimeter's id any more. */
+static enum exit_code manifest_authenticate(const struct cli *cli, const struct image_folder *image,
+                                            struct view key)
+{
+    const char *signed_by = option_value(cli, "signed-by");
+    OWN(backup_info) struct backup_info info = {0};
+    OWN(public_key) struct public_key *caller = NULL;
+    struct image_trust trust;
+
+    CLI_TRY(backup_info_load(&cli->client, image, key, &info));
+    backup_info_warn(&cli->client, &info);
+    if (!signed_by && backup_is_sealed_with(image, key)) {
+        return EXIT_DONE;
+    }
+    if (!signed_by && info.is_backup) {
+        return report(cli, EXIT_UNTRUSTED,
+                      "name the backup's own key with --key-file; if that file is damaged, "
+                      "--signed-by does without it",
+                      "the key does not open %s/%s", image->path, IMAGE_SETTINGS_FILE);
+    }
+    CLI_TRY(trust_read(cli, signed_by, &caller, &trust));
+    return image_trust_check(&cli->client, &trust, image, &info, key);
+}
+
+static enum exit_code unseal_and_show(const struct cli *cli, const struct unseal_request *request)
+{
+    static const struct column file_columns[] = {
+        {"FILE", "file", 0}, {"SIZE", "size", COLUMN_BYTES}, {NULL, NULL, 0}};
+    OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
+    OWN(value) struct value *list = value_list();
+    struct unseal_result result;
+
+    CLI_TRY(image_unseal(&cli->client, request, &result));
+    for (unsigned i = 0; i < result.count; i++) {
+        struct value *row = value_object();
+
+        value_set(row, "file", value_format("%s/%s", result.directory, result.files[i].name));
+        value_set_number(row, "size", result.files[i].size);
+        value_add(list, row);
+    }
+    note(cli, "the files in %s are not encrypted", result.directory);
+    return output_list(cli, list, file_columns);
+}
+
+static enum exit_code unseal_command(struct cli *cli)
+{
+    const char *format = option_value(cli, "format") ?: "qcow2";
+    OWN(image_folder) struct image_folder image = {.path = ""};
+    OWN(secret) struct secret key = {0};
+    struct unseal_request request = {
+        .image = &image,
+        .out = option_value(cli, "out") ?: "",
+        .is_raw = strcasecmp(format, "raw") == 0,
+        .wants_boot_disk = option_is_set(cli, "boot-disk"),
+        .data_disk = option_value(cli, "disk"),
+    };
+
+    if (!*request.out) {
+        return report_usage(cli, "--out is missing: the directory to create for the disks");
+    }
+    if (!request.is_raw && strcasecmp(format, "qcow2") != 0) {
+        return report_usage(cli, "--format takes qcow2 or raw, not %s", format);
+    }
+    CLI_TRY(image_folder_load(&cli->client, argument_at(cli, 0), &image));
+    CLI_TRY(vm_key_load(&cli->client, image.path, option_value(cli, "key-file"), &key));
+    request.key = secret_view(&key);
+    CLI_TRY(manifest_authenticate(cli, &image, request.key));
+    return unseal_and_show(cli, &request);
 }
 
 /* --- the commands --- */
@@ -253,8 +389,18 @@ OPTIONS(image_seal_options) = {
     OPTIONS_END,
 };
 OPTIONS(image_verify_options) = {
-    {"public-key", 0, "FILE",
-     "the public key of the customer who signed the image (default: your own)"},
+    SIGNED_BY_OPTION,
+    {"public-key", 0, "FILE", "the same as --signed-by"},
+    {"key-file", 0, "FILE", "check this key of a backup (default: DIR/vm.key, if it is there)"},
+    OPTIONS_END,
+};
+OPTIONS(image_unseal_options) = {
+    {"out", 0, "DIR", "the directory to create (required)"},
+    {"format", 0, "FORMAT", "qcow2 or raw (default: qcow2)"},
+    {"boot-disk", 0, NULL, "write only the boot disk"},
+    {"disk", 0, "DISK", "write only this data disk"},
+    {"key-file", 0, "FILE", "the image's key (default: vm.key in the image's directory)"},
+    SIGNED_BY_OPTION,
     OPTIONS_END,
 };
 
@@ -278,10 +424,21 @@ const struct cli_command image_commands[] = {
      "  tccpctl image seal disk.raw --out web --vcpu 2 --memory 1G",
      image_seal_options, seal_command},
     {"image", "inspect", "DIR", 1, 1, "show the manifest of a sealed image",
-     "The command verifies neither the signature nor the files. Use `image verify` for that.", NULL,
-     inspect_command},
+     "For a backup, it also shows the VM, the time, the signer and what was left out.\n"
+     "The command verifies neither the signature nor the files. Use `image verify` for that.",
+     NULL, inspect_command},
     {"image", "verify", "DIR", 1, 1, "verify a sealed image's signature and files",
-     "The command works offline. It exits with status 3 if the verification fails.",
+     "The command works offline. It exits with status 3 if the verification fails. A backup that "
+     "lacks disks of its VM passes, with a warning that names them.",
      image_verify_options, verify_command},
+    {"image", "unseal", "DIR", 1, 1, "decrypt the disks of a backup or a sealed image",
+     "The command works offline. It verifies the disks, and writes them unencrypted as boot.FORMAT "
+     "and data-NAME.FORMAT, together with any kernel and initrd. Only you can read the new "
+     "directory.\n"
+     "A backup needs nothing but its key. For another image, the signature is verified as by "
+     "`image verify`. The command exits with status 3 if a file was changed or the key is wrong.\n"
+     "Example:\n"
+     "  tccpctl image unseal backup --out plain --format raw",
+     image_unseal_options, unseal_command},
     {0},
 };

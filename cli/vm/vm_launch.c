@@ -1,6 +1,7 @@
 #include "cli/vm/vm_launch.h"
 
 #include "cli/common/output.h"
+#include "cli/image/image.h"
 #include "cli/vm/policy_options.h"
 #include "cli/vm/spec_reader.h"
 #include "cli/vm/vm_commands.h"
@@ -174,6 +175,7 @@ static const struct option_spec run_options[] = {
      "launch nothing, but show how many nodes could run the VM, and why the others could not"},
     {"again", 0, NULL, "repeat the launch that DIR/NAME.launch records, with its settings"},
     KEY_FILE_OPTION,
+    SIGNED_BY_OPTION,
 };
 static const struct option_spec copy_options[] = {
     {"out", 0, "DIR",

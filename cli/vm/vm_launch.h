@@ -22,6 +22,8 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
 #define EXPORT_OPTIONS                                                                             \
     {"snapshot", 0, "SNAPSHOT",                                                                    \
      "export this snapshot of each disk (default: take temporary snapshots)"},                     \
+    {"complete", 0, NULL,                                                                          \
+     "fail rather than skip a kernel profile, or a data disk that --leave-out does not name"},     \
     {"from", 0, "DIR",                                                                             \
      "where the nodes' export directory is mounted on this machine (default: the same path as "    \
      "on the nodes)"},                                                                             \

@@ -29,7 +29,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/disk/disk_key.c %D%/disk/disk_key.h \
 	%D%/disk/snapshot.c %D%/disk/snapshot.h \
 	%D%/disk/snapshot_restore.c %D%/disk/snapshot_restore.h \
-	%D%/image/backup_gap.c %D%/image/backup_gap.h \
+	%D%/image/backup_info.c %D%/image/backup_info.h \
 	%D%/image/image_delivery.c %D%/image/image_delivery.h \
 	%D%/image/image_disk.c %D%/image/image_disk.h \
 	%D%/image/image_folder.c %D%/image/image_folder.h \
@@ -38,6 +38,8 @@ lib_client_libclient_a_SOURCES = \
 	%D%/image/image_protection.c %D%/image/image_protection.h \
 	%D%/image/image_seal.c %D%/image/image_seal.h \
 	%D%/image/image_unpack.c %D%/image/image_unpack.h \
+	%D%/image/image_trust.c %D%/image/image_trust.h \
+	%D%/image/image_unseal.c %D%/image/image_unseal.h \
 	%D%/image/image_work.c %D%/image/image_work.h \
 	%D%/image/store_client.c %D%/image/store_client.h \
 	%D%/launch/host_choice.c %D%/launch/host_choice.h \

@@ -53,11 +53,20 @@ static enum status head_write(struct flat_image *image)
     const struct qcow2_flattening *job = image->job;
     OWN(bytes) struct bytes head = {0};
     struct qcow2_header header;
-    uint64_t size;
+    uint64_t size = 0;
 
-    TRY(qcow2_format(job->disk_size, job->passphrase, job->entropy, &head, &size));
+    switch (job->form) {
+    case FLAT_SEALED:
+        TRY(qcow2_format(job->disk_size, job->passphrase, job->entropy, &head, &size));
+        TRY(luks1_cipher_new(job->entropy->volume_key, true, &image->cipher));
+        break;
+    case FLAT_PLAIN_QCOW2:
+        TRY(qcow2_lay_out(job->disk_size, (struct view){0}, &head, &size));
+        break;
+    case FLAT_PLAIN_RAW:
+        return STATUS_OK;
+    }
     TRY(qcow2_header_parse(bytes_view(&head), &header, image->refusal));
-    TRY(luks1_cipher_new(job->entropy->volume_key, true, &image->cipher));
     image->l1_offset = header.l1_offset;
     image->cluster_count = size / QCOW2_CLUSTER_SIZE;
     TRY(job->write(job->argument, 0, bytes_view(&head)));
@@ -92,11 +101,16 @@ static enum status cluster_copy(struct flat_image *image, uint64_t cluster)
     if (!has_data) {
         return STATUS_OK;
     }
+    if (image->job->form == FLAT_PLAIN_RAW) {
+        return cluster_write(image, cluster * QCOW2_CLUSTER_SIZE, image->data);
+    }
     offset = cluster_take(image);
     big_endian_put(image->table + cluster % QCOW2_SPAN_CLUSTERS * QCOW2_ENTRY_SIZE,
                    QCOW2_ENTRY_SIZE, offset | QCOW2_ENTRY_COPIED);
-    TRY(luks1_cipher_apply(image->cipher, offset / LUKS1_SECTOR_SIZE, image->data,
-                           sizeof image->data));
+    if (image->job->form == FLAT_SEALED) {
+        TRY(luks1_cipher_apply(image->cipher, offset / LUKS1_SECTOR_SIZE, image->data,
+                               sizeof image->data));
+    }
     return cluster_write(image, offset, image->data);
 }
 
@@ -173,5 +187,5 @@ enum status qcow2_flatten(const struct qcow2_flattening *job, struct refusal *re
             TRY(span_copy(image, span, done++, total));
         }
     }
-    return refcounts_write(image);
+    return job->form == FLAT_PLAIN_RAW ? STATUS_OK : refcounts_write(image);
 }

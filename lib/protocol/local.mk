@@ -12,6 +12,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/audit/audit_head.c %D%/audit/audit_head.h \
 	%D%/audit/audit_slice.c %D%/audit/audit_slice.h \
 	%D%/audit/audit_verifier.c %D%/audit/audit_verifier.h \
+	%D%/disk/backup_description.c %D%/disk/backup_description.h \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
 	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \
 	%D%/disk/disk_retention.h \

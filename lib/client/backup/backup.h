@@ -3,6 +3,7 @@
  * Invariants:
  * - Every block is verified before it is sealed under a fresh key. No plaintext is written.
  * - An export carries the VM's specification, and warns of each part that it leaves behind.
+ * - A lack of room never leaves a disk out, and the backup records each disk that it lacks.
  * - A backup keeps the vTPM as a setting, and never its state.
  * - Work that fails or is cancelled leaves no directory behind.
  */
@@ -33,6 +34,7 @@ struct export_request {
     const struct digest *perimeter_id; /* another perimeter to sign for */
     const char *const *left_out;       /* names of data disks */
     size_t left_out_count;
+    bool must_be_complete; /* Fails rather than skip another data disk, or a kernel profile. */
     /* If the backup is for a copy: */
     bool is_copy, copy_is_ephemeral;
     bool copy_sets[VM_FIELD_COUNT_MAX]; /* the rows of vm_fields that it does not need */

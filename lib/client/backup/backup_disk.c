@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
+#include "lib/client/image/backup_info.h"
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store_archive.h"
@@ -401,6 +402,8 @@ enum exit_code backup_seal_rescued(const struct client_context *client,
     char name[sizeof "0.leaves"], path[IMAGE_PATH_SIZE];
     struct phrase title;
 
+    work->description.flags |= BACKUP_IS_RESCUE | (disk ? 0 : BACKUP_LACKS_BOOT_DISK);
+    work->description.time_s = now_s();
     if (!disk) {
         return seal(client, "the image's disk, in place of a boot disk", &sealing, work);
     }
@@ -416,6 +419,38 @@ enum exit_code backup_seal_rescued(const struct client_context *client,
     (void)snprintf(title.text, sizeof title.text, "the %s%s of %s",
                    disk->keys.name[0] ? "disk " : "boot disk", disk->keys.name, disk->vm.name);
     return seal(client, title.text, &sealing, work);
+}
+
+static enum exit_code description_store(const struct client_context *client,
+                                        const struct owned_vm *vm, const struct vm_spec *spec,
+                                        struct view settings, const struct image_work *work)
+{
+    const struct scope of_launch = {vm->scope.perimeter_id, vm->epoch ?: vm->scope.epoch};
+    struct backup_description description = work->description;
+    OWN(bytes) struct bytes owners = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+
+    if (vm->request.guest->owner_count > 1) {
+        entropy_fill(nonce, sizeof nonce);
+        CLIENT_TRY(
+            client_check(client, "record the VM's owners",
+                         backup_owners_seal(&vm->request, &of_launch, secret_view(&work->key),
+                                            &work->image, nonce, &owners)));
+    }
+    description.image = work->image;
+    description.settings = sha256(settings);
+    description.vm = vm->id;
+    description.flags |= spec->machine.options & MACHINE_VTPM ? BACKUP_LACKS_VTPM : 0;
+    description.signer = private_key_spki(work->signer);
+    description.owners = bytes_view(&owners);
+    (void)snprintf(description.name, sizeof description.name, "%s", vm->name);
+    for (unsigned i = 0; i < spec->disk_count; i++) {
+        if (!image_manifest_disk(&work->manifest, spec->disks[i].name)) {
+            memcpy(description.left_out[description.left_out_count++], spec->disks[i].name,
+                   sizeof spec->disks[i].name);
+        }
+    }
+    return backup_info_store(client, work, &description);
 }
 
 enum exit_code backup_finish(const struct client_context *client, const struct owned_vm *vm,
@@ -440,5 +475,6 @@ enum exit_code backup_finish(const struct client_context *client, const struct o
         client_check(client, "seal the VM's settings",
                      backup_spec_seal(spec, secret_view(&work->key), &work->image, nonce, &box)));
     CLIENT_TRY(image_work_store(client, work, IMAGE_SETTINGS_FILE, bytes_view(&box)));
+    CLIENT_TRY(description_store(client, vm, spec, bytes_view(&box), work));
     return image_work_end(client, work);
 }

@@ -1,7 +1,6 @@
 /* Exports a VM through its coordinator and its node (backup.h). */
 #include "lib/client/backup/backup_disk.h"
 #include "lib/client/base/files.h"
-#include "lib/client/image/backup_gap.h"
 #include "lib/client/image/image_protection.h"
 #include "lib/client/vm/vm_profile.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
@@ -17,6 +16,7 @@ struct backup_export {
     struct backup_sources sources;
     struct vm_spec spec;
     struct bytes boot_data; /* The specification points into it. */
+    bool lacks_added_profile;
 };
 
 void backup_export_free(struct backup_export *backup)
@@ -48,6 +48,7 @@ static enum exit_code spec_read(struct backup_export *backup)
     }
     CLIENT_TRY(vm_profile_find(backup->session, what, vm, &spec->kernel_profile, &trust));
     if (trust != PROFILE_AUTHENTIC) {
+        backup->lacks_added_profile = true;
         spec->kernel_profile = vm->request.manifest.kernel_profile;
         client_alert(
             client, "no-kernel-profile",
@@ -102,6 +103,12 @@ static enum exit_code disks_write(struct backup_export *backup, struct export_co
 
     CLIENT_TRY(
         backup_sources_fetch(client, &backup->vm, backup->request->image, &backup->sources, work));
+    work->description.flags |= backup->lacks_added_profile ? BACKUP_LACKS_KERNEL_PROFILE : 0;
+    if (backup->request->must_be_complete &&
+        (work->description.flags & BACKUP_LACKS_KERNEL_PROFILE)) {
+        return client_fail(client, EXIT_FAILED, "drop --complete to do without it",
+                           "the backup would lack a kernel profile of the VM");
+    }
     CLIENT_TRY(export_copies_begin(backup->session, backup->request->snapshot, copies));
     for (unsigned i = 0; i < copies->count; i++) {
         CLIENT_TRY(export_copy_get(backup->session, copies, &copies->at[i]));
@@ -132,14 +139,14 @@ static enum exit_code directory_write(struct backup_export *backup, struct expor
     CLIENT_TRY(disks_write(backup, copies, &work));
     CLIENT_TRY(
         image_work_sign(client, &work, session_identity(backup->session)->key, &perimeter_id));
-    CLIENT_TRY(backup_gap_store(client, backup->vm.status, &work));
+    work.description.time_s = copies->at[0].taken_at_s;
     losses_warn(backup);
     return backup_finish(client, &backup->vm, &backup->spec, &work, ret_result);
 }
 
 enum exit_code backup_export_write(struct backup_export *backup, struct backup_result *ret_result)
 {
-    struct export_copies copies = {.word = backup->request->word, .count = backup->sources.count};
+    struct export_copies copies = {.request = backup->request, .count = backup->sources.count};
     enum exit_code exit_code;
 
     for (unsigned i = 0; i < copies.count; i++) {

@@ -8,7 +8,6 @@
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/disk/disk_key.h"
 #include "lib/client/disk/snapshot.h"
-#include "lib/client/image/backup_gap.h"
 #include "lib/client/image/image_profile.h"
 #include "lib/image/image_copy.h"
 
@@ -26,6 +25,19 @@ void backup_sources_free(struct backup_sources *sources)
         disk_origin_free(&sources->at[i].origin);
         fd_close(&sources->at[i].base_fd);
     }
+}
+
+enum exit_code backup_skip_disk(const struct client_context *client,
+                                const struct export_request *request, const char *name,
+                                const char *why)
+{
+    if (request->must_be_complete) {
+        return client_fail(client, EXIT_FAILED,
+                           phrase_of("pass --leave-out %s to do without it", name).text,
+                           "the backup would lack the data disk %s: %s", name, why);
+    }
+    client_alert(client, "disk-left-out", "the data disk %s is NOT in the backup: %s", name, why);
+    return EXIT_DONE;
 }
 
 /* --- their keys --- */
@@ -65,7 +77,8 @@ static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingD
 }
 
 static enum exit_code second_open(struct client_session *session, const struct owned_vm *vm,
-                                  struct listed_disk disk, struct backup_sources *sources)
+                                  const struct export_request *request, struct listed_disk disk,
+                                  struct backup_sources *sources)
 {
     const struct client_context *client = session_context(session);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -77,8 +90,7 @@ static enum exit_code second_open(struct client_session *session, const struct o
     if (status == STATUS_OK) {
         CLIENT_TRY(disks_ask(session, hex_digest(&id).text, &response));
         if (response->disks->n_disks != 1) {
-            backup_gap_warn(client, disk.name, "only its owners can read it");
-            return EXIT_DONE;
+            return backup_skip_disk(client, request, disk.name, "only its owners can read it");
         }
         status = second_unlock(vm, response->disks->disks[0], source_add(sources, disk), &refusal);
     }
@@ -124,11 +136,13 @@ enum exit_code backup_sources_open(struct client_session *session, const struct 
             continue;
         }
         if (request->copy_is_ephemeral) {
-            backup_gap_warn(client, disk.name, "an --ephemeral copy cannot have data disks");
+            CLIENT_TRY(backup_skip_disk(client, request, disk.name,
+                                        "an --ephemeral copy cannot have data disks"));
         } else if (snapshot && !snapshot_find(disk.status, snapshot)) {
-            backup_gap_warn(client, disk.name, "it has no snapshot of that name");
+            CLIENT_TRY(
+                backup_skip_disk(client, request, disk.name, "it has no snapshot of that name"));
         } else {
-            CLIENT_TRY(second_open(session, vm, disk, sources));
+            CLIENT_TRY(second_open(session, vm, request, disk, sources));
         }
     }
     return EXIT_DONE;
@@ -296,6 +310,7 @@ static enum exit_code profile_keep(const struct client_context *client,
                      "the %s kernel profile is missing or damaged, and is left out; run `tccpctl "
                      "vm profile add` after an import",
                      was_added ? "added" : "image's");
+        work->description.flags |= BACKUP_LACKS_KERNEL_PROFILE;
         *digest = was_added ? *of_image : (struct digest){{0}};
     }
     return EXIT_DONE;

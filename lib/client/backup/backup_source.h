@@ -28,6 +28,11 @@ struct backup_sources {
 };
 void backup_sources_free(struct backup_sources *sources);
 
+/* Warns that a data disk cannot be exported, or fails if the backup must be complete. */
+enum exit_code backup_skip_disk(const struct client_context *client,
+                                const struct export_request *request, const char *name,
+                                const char *why);
+
 /* All disks of the VM but those left out and, with a warning, those that cannot come
  * along. *sources: zeroes, and to be freed in either case. */
 enum exit_code backup_sources_open(struct client_session *session, const struct owned_vm *vm,

@@ -2,9 +2,9 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/backup/backup_source.h"
 #include "lib/client/base/wire.h"
 #include "lib/client/disk/snapshot.h"
-#include "lib/client/image/backup_gap.h"
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/vm_state.h"
 #include "lib/client/vm/vm_wait.h"
@@ -101,32 +101,49 @@ static enum exit_code own_snapshots_create(struct client_session *session,
     for (unsigned i = 0; i < copies->count; i++) {
         set.disks[i] = *copies->at[i].disk;
     }
-    exit_code = snapshots_create(session, what, copies->word, &set, copies->snapshot);
+    exit_code = snapshots_create(session, what, copies->request->word, &set, copies->snapshot);
     copies->owns_snapshots = session_refusal(session) == REFUSAL_NONE;
     return exit_code;
 }
 
-/* Where members or node are of an earlier release, or there is room for no more, a backup of the
- * first disk is better than none. */
-static void seconds_give_up(const struct client_context *client, struct export_copies *copies,
-                            const char *why)
+/* If the members or the node are too old for more, a backup of the boot disk is better than none.
+ */
+static enum exit_code data_disks_skip(const struct client_context *client,
+                                      struct export_copies *copies, const char *why)
 {
     for (unsigned i = 1; i < copies->count; i++) {
-        backup_gap_warn(client, copies->at[i].disk->name, why);
+        CLIENT_TRY(backup_skip_disk(client, copies->request, copies->at[i].disk->name, why));
     }
     copies->count = 1;
+    return EXIT_DONE;
 }
 
-static bool may_be_for_seconds(enum refusal_code code)
+static struct phrase refusal_advice(const struct client_context *client,
+                                    const struct export_copies *copies, enum refusal_code code)
 {
-    return code == REFUSAL_LEVEL || code == REFUSAL_VERSION || code == REFUSAL_NO_PLACEMENT ||
-           code == REFUSAL_QUOTA || code == REFUSAL_LIMIT;
+    static const char existing[] = "use --snapshot to export an existing snapshot instead";
+    const struct scoped_name vm = scoped_name_of(client, copies->request->word);
+
+    for (unsigned i = 0; code == REFUSAL_LIMIT && i < copies->count; i++) {
+        const struct listed_disk *disk = copies->at[i].disk;
+
+        if (disk->status->n_snapshots == DISK_SNAPSHOT_COUNT_MAX) {
+            return phrase_of("delete one that `tccpctl vm snapshot list %s%s` shows, or %s",
+                             vm.text, listed_disk_option(disk).text, existing);
+        }
+    }
+    return phrase_of("%s%s: `tccpctl vm snapshot list %s` shows them",
+                     code == REFUSAL_QUOTA || code == REFUSAL_NO_PLACEMENT
+                         ? "ask the operator for room for a snapshot of each disk, or "
+                         : "",
+                     existing, vm.text);
 }
 
 static enum exit_code snapshots_ask(struct client_session *session, struct export_copies *copies)
 {
     const struct client_context *client = session_context(session);
     enum exit_code exit_code = EXIT_DONE;
+    enum exit_code skipping = EXIT_DONE;
     enum refusal_code code;
 
     session_keep_refusals(session, true);
@@ -138,16 +155,18 @@ static enum exit_code snapshots_ask(struct client_session *session, struct expor
         }
     }
     if (exit_code == EXIT_DONE && copies->why_first_alone[0]) {
-        seconds_give_up(client, copies, copies->why_first_alone);
+        exit_code = skipping = data_disks_skip(client, copies, copies->why_first_alone);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = own_snapshots_create(session, copies);
-        if (copies->count > 1 && may_be_for_seconds(session_refusal(session))) {
-            seconds_give_up(client, copies, session_refusal_said(session)->detail);
-            exit_code = own_snapshots_create(session, copies);
+        if (copies->count > 1 && session_refusal(session) != REFUSAL_NONE &&
+            wire_refuses_joint_snapshots(session_refusal_said(session))) {
+            skipping = data_disks_skip(client, copies, session_refusal_said(session)->detail);
+            exit_code = skipping == EXIT_DONE ? own_snapshots_create(session, copies) : skipping;
         }
     }
     session_keep_refusals(session, false);
+    CLIENT_TRY(skipping);
     code = session_refusal(session);
     if (exit_code == EXIT_DONE || code == REFUSAL_NONE) {
         return exit_code;
@@ -162,14 +181,13 @@ static enum exit_code snapshots_ask(struct client_session *session, struct expor
         (void)snprintf(
             hint, sizeof hint,
             "run `tccpctl vm resume %s` first, or export an existing snapshot with --snapshot",
-            scoped_name_of(client, copies->word).text);
+            scoped_name_of(client, copies->request->word).text);
         return client_refuse_with(client, "take a snapshot for the export",
                                   session_refusal_said(session), hint);
     }
     return client_refuse_with(client, "take a snapshot for the export",
                               session_refusal_said(session),
-                              "use --snapshot to export an existing snapshot instead: `tccpctl vm "
-                              "snapshot list` shows them");
+                              refusal_advice(client, copies, code).text);
 }
 
 static enum exit_code report_deleted(const struct client_context *client,

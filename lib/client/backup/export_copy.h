@@ -3,12 +3,10 @@
 #ifndef TCCP_CLIENT_EXPORT_COPY_H
 #define TCCP_CLIENT_EXPORT_COPY_H
 
+#include "lib/client/backup/backup.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/protocol/disk/disk_export.h"
 #include "lib/protocol/types/disk_state.h"
-
-/* How the names of the snapshots begin that exports take for themselves. */
-#define EXPORT_SNAPSHOT_PREFIX "tccpctl-export-"
 
 struct export_copy {
     const struct listed_disk *disk;
@@ -26,9 +24,9 @@ struct export_copy {
     struct launch_policy policy;
 };
 
-/* Begins as zeroes but for the word and the disks, of which the VM's first stands first. */
+/* Begins as zeroes but for the request and the disks, of which the VM's first stands first. */
 struct export_copies {
-    const char *word;                          /* names the VM in hints */
+    const struct export_request *request;
     char snapshot[NAME_LENGTH_MAX + 1];        /* of each of them */
     bool owns_snapshots;                       /* they were asked for here, and may exist */
     char why_first_alone[REFUSAL_DETAIL_SIZE]; /* the node has failed to take them together */
@@ -37,7 +35,7 @@ struct export_copies {
 };
 
 /* Waits for the snapshots called `name` or, if that is NULL, takes some of one instant. Where that
- * is refused because of the data disks, it warns and lowers `count` to 1. */
+ * is beyond the release of members or node, it skips the data disks and lowers `count` to 1. */
 enum exit_code export_copies_begin(struct client_session *session, const char *name,
                                    struct export_copies *copies);
 /* Then for the files of one. */

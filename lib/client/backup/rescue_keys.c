@@ -217,6 +217,7 @@ enum exit_code rescued_disk_unlock(const struct client_context *client, struct r
     }
     disk->vm.id = disk->keys.vm;
     disk->vm.name = request->name;
+    disk->vm.scope = disk->keys.scope;
     if (is_owner(request->guest, 0, own) ||
         (first && is_owner(request->guest, 0, public_key_spki(first)) &&
          is_owner(request->guest, 1, own))) {

@@ -215,6 +215,13 @@ bool wire_lacks_joint_snapshots(const Tccp__SnapshotStatus *snapshot)
            strstr(snapshot->detail, DISK_NO_JOINT_SNAPSHOTS);
 }
 
+bool wire_refuses_joint_snapshots(const struct refusal *refusal)
+{
+    return refusal->code == REFUSAL_LEVEL || refusal->code == REFUSAL_VERSION ||
+           (refusal->code == REFUSAL_NO_PLACEMENT &&
+            strstr(refusal->detail, DISK_NO_JOINT_SNAPSHOTS));
+}
+
 struct refusal wire_refusal_of(const Tccp__Failure *failure, Tccp__AdminRequest__KindCase asked)
 {
     struct refusal refusal = {.code = refusal_of_name(failure->reason)};

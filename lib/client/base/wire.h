@@ -133,6 +133,8 @@ const char *wire_disk_refusal_words(const char *detail, const char *condition);
 
 /* Whether a snapshot failed because its node is too old to snapshot several disks at once. */
 bool wire_lacks_joint_snapshots(const Tccp__SnapshotStatus *snapshot);
+/* Whether snapshots of several disks were refused because the members or the node are too old. */
+bool wire_refuses_joint_snapshots(const struct refusal *refusal);
 
 /*
  * The refusal that a Failure stands for, with the code that a current member would have sent in

@@ -80,7 +80,8 @@ enum exit_code image_folder_check_signature(const struct client_context *client,
     if (status == STATUS_REFUSED) {
         return client_refuse_with(client, "trust the image's manifest", &refusal,
                                   "it was changed, or sealed with another identity or for another "
-                                  "perimeter: `tccpctl config` shows the ones in use");
+                                  "perimeter: `tccpctl config` shows the ones in use; to launch, "
+                                  "import, verify or unseal it, name its signer with --signed-by");
     }
     return client_check_either(client, "trust the image's manifest", status, &refusal);
 }

@@ -6,7 +6,8 @@
  *     HEX             blobs, named by their SHA-256: disk, kernel, initrd, kernel profile,
  *                     and a backup's second disks
  *     settings        of a backup only (lib/protocol/disk/backup_settings.h)
- *     left-out        of a backup that lacks data disks (lib/client/image/backup_gap.h)
+ *     description     of a backup only (lib/protocol/disk/backup_description.h)
+ *     left-out        of a backup that lacks data disks (lib/client/image/backup_info.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
  *                     own key is derived from it
  *     vm.key.closed   reserves the image for closed hosts (lib/client/image/image_protection.h)

@@ -144,41 +144,59 @@ enum exit_code image_seal(const struct client_context *client, const struct seal
     CLIENT_TRY(disk_seal(client, request, bytes_view(&kernel), &work, &profile));
     CLIENT_TRY(image_work_sign(client, &work, request->signer, &request->perimeter_id));
     CLIENT_TRY(image_work_end(client, &work));
-    *ret_summary = (struct image_summary){work.image, work.manifest, TAKE(profile), ""};
+    *ret_summary = (struct image_summary){
+        .image = work.image, .manifest = work.manifest, .profile = TAKE(profile)};
     memcpy(ret_summary->key_path, work.key_path, sizeof work.key_path);
     return EXIT_DONE;
 }
 
-static struct image_summary summary_of(const struct image_folder *folder)
+static enum exit_code summary_load(const struct client_context *client,
+                                   const struct image_folder *folder, const char *key_file,
+                                   struct secret *key, struct image_summary *summary)
 {
-    struct image_summary summary = {.image = folder->image, .manifest = folder->manifest};
+    struct client_context silent = *client;
+    struct client_failure ignored;
     struct bytes profile;
 
+    summary->image = folder->image;
+    summary->manifest = folder->manifest;
     if (image_profile_read(folder->path, &folder->manifest.kernel_profile, &profile) == STATUS_OK) {
-        summary.profile = profile;
+        summary->profile = profile;
     }
-    return summary;
+    silent.failure = &ignored;
+    if (key_file) {
+        CLIENT_TRY(vm_key_load(client, folder->path, key_file, key));
+    } else {
+        (void)vm_key_load(&silent, folder->path, NULL, key);
+    }
+    return backup_info_load(client, folder, secret_view(key), &summary->backup);
 }
 
 enum exit_code image_inspect(const struct client_context *client, const char *directory,
-                             struct image_summary *ret_summary)
+                             struct image_summary *summary)
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
+    OWN(secret) struct secret key = {0};
 
     CLIENT_TRY(image_folder_load(client, directory, &folder));
-    *ret_summary = summary_of(&folder);
-    return EXIT_DONE;
+    return summary_load(client, &folder, NULL, &key, summary);
 }
 
 enum exit_code image_verify(const struct client_context *client, const char *directory,
-                            const struct digest *perimeter_id, const struct public_key *signer,
-                            struct image_summary *ret_summary)
+                            const char *key_file, const struct image_trust *trust,
+                            struct image_summary *summary)
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
+    OWN(secret) struct secret key = {0};
 
     CLIENT_TRY(image_folder_load(client, directory, &folder));
-    CLIENT_TRY(image_folder_check_signature(client, &folder, perimeter_id, signer));
+    CLIENT_TRY(summary_load(client, &folder, key_file, &key, summary));
+    CLIENT_TRY(image_trust_check(client, trust, &folder, &summary->backup, secret_view(&key)));
+    CLIENT_TRY(backup_settings_verify(client, &folder, &summary->backup, secret_view(&key)));
     CLIENT_TRY(image_folder_check_blobs(client, &folder, true));
-    *ret_summary = summary_of(&folder);
+    if (summary->backup.is_backup && key.size == 0) {
+        client_note(client, "the backup's key was not checked: name it with --key-file");
+    }
+    backup_info_warn(client, &summary->backup);
     return EXIT_DONE;
 }

@@ -6,7 +6,7 @@
 #ifndef TCCP_CLIENT_IMAGE_SEAL_H
 #define TCCP_CLIENT_IMAGE_SEAL_H
 
-#include "lib/client/image/image_folder.h"
+#include "lib/client/image/image_trust.h"
 
 struct seal_request {
     const char *disk, *out;
@@ -27,21 +27,25 @@ struct image_summary {
     struct image_manifest manifest;
     struct bytes profile;           /* empty if it is missing or damaged */
     char key_path[IMAGE_PATH_SIZE]; /* only of a new image */
+    struct backup_info backup;
 };
 static inline void image_summary_cleanup(struct image_summary *summary)
 {
     bytes_free(&summary->profile);
+    backup_info_free(&summary->backup);
 }
 
 /* Creates the directory request->out. */
 enum exit_code image_seal(const struct client_context *client, const struct seal_request *request,
                           struct image_summary *ret_summary);
-/* Verifies neither the signature nor the files. */
+/* Verifies neither the signature nor the files. In both functions, *summary starts as zeroes, and
+ * must be freed in either case. */
 enum exit_code image_inspect(const struct client_context *client, const char *directory,
-                             struct image_summary *ret_summary);
-/* EXIT_UNTRUSTED unless that key has signed exactly these files for that perimeter. */
+                             struct image_summary *summary);
+/* EXIT_UNTRUSTED unless a trusted key has signed exactly these files. It warns of disks that a
+ * backup lacks. If `key_file` is NULL, it uses the directory's key, or else does without. */
 enum exit_code image_verify(const struct client_context *client, const char *directory,
-                            const struct digest *perimeter_id, const struct public_key *signer,
-                            struct image_summary *ret_summary);
+                            const char *key_file, const struct image_trust *trust,
+                            struct image_summary *summary);
 
 #endif

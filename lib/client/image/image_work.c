@@ -180,6 +180,8 @@ enum exit_code image_work_sign(const struct client_context *client, struct image
         status = image_manifest_sign(bytes_view(&document), perimeter_id, &signer, &signature);
     }
     CLIENT_TRY(client_check(client, "make the image's manifest", status));
+    work->signer = key;
+    work->perimeter_id = *perimeter_id;
     work->image = image_manifest_digest(bytes_view(&document));
     CLIENT_TRY(image_work_store(client, work, IMAGE_SIGNATURE_FILE, bytes_view(&signature)));
     return image_work_store(client, work, IMAGE_MANIFEST_FILE, bytes_view(&document));
@@ -211,19 +213,26 @@ static void name_sync(const char *path)
     }
 }
 
-enum exit_code image_work_end(const struct client_context *client, struct image_work *work)
+enum exit_code image_work_publish(const struct client_context *client, struct image_work *work,
+                                  unsigned mode)
 {
-    CLIENT_TRY(key_write(client, work));
     if (client_is_cancelled(client)) {
         return image_fail_cancelled(client);
     }
     /* rename() would take the place of an empty folder, and of nothing else. */
-    if (chmod(work->folder, FOLDER_MODE) != 0 || rename(work->folder, work->out) != 0) {
+    if (chmod(work->folder, mode) != 0 || rename(work->folder, work->out) != 0) {
         return client_fail(client, EXIT_FAILED, "", "cannot make %s: %s", work->out,
                            strerror(errno));
     }
     work->folder[0] = '\0';
     name_sync(work->out);
+    return EXIT_DONE;
+}
+
+enum exit_code image_work_end(const struct client_context *client, struct image_work *work)
+{
+    CLIENT_TRY(key_write(client, work));
+    CLIENT_TRY(image_work_publish(client, work, FOLDER_MODE));
     client_note(
         client,
         "keep %s secret and back it up, because whoever has it can read the image; publish only "

@@ -7,6 +7,7 @@
 #define TCCP_CLIENT_IMAGE_WORK_H
 
 #include "lib/client/image/image_folder.h"
+#include "lib/protocol/disk/backup_description.h"
 
 enum { IMAGE_BLOB_MODE = 0644 };
 
@@ -19,7 +20,12 @@ struct image_work {
     struct secret key;                                  /* the image's */
     bool had_vtpm; /* the files from which a backup is made hold one */
     struct image_manifest manifest;
-    struct digest image; /* H(manifest), once it is signed */
+    struct backup_description description; /* of a backup: its time, and what it lacks */
+
+    /* Once it is signed: */
+    struct digest image; /* H(manifest) */
+    struct digest perimeter_id;
+    const struct private_key *signer;
 };
 /* Whatever was not finished goes away. */
 void image_work_free(struct image_work *work);
@@ -43,6 +49,9 @@ enum exit_code image_work_take_disk(const struct client_context *client,
                                     const struct image_work *work, struct image_blob *ret_blob);
 enum exit_code image_work_sign(const struct client_context *client, struct image_work *work,
                                const struct private_key *key, const struct digest *perimeter_id);
+/* Gives the directory its name and this mode, without a key. */
+enum exit_code image_work_publish(const struct client_context *client, struct image_work *work,
+                                  unsigned mode);
 /* Writes the key, and gives the folder its name. */
 enum exit_code image_work_end(const struct client_context *client, struct image_work *work);
 

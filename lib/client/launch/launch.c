@@ -45,6 +45,21 @@ static void unused_settings_warn(const struct launch_job *launch)
     }
 }
 
+static enum exit_code signer_check(const struct launch_job *launch, const struct public_key *caller)
+{
+    const struct launch_source *source = launch->source;
+    const struct image_trust trust = {launch->bundle->root.id, launch->request->signed_by, caller,
+                                      launch->request->trusts_first_owner};
+
+    CLIENT_TRY(image_trust_check(launch->client, &trust, &source->image, &source->info,
+                                 secret_view(&source->key)));
+    /* A person may have taken long to answer. */
+    if (client_can_ask(launch->client)) {
+        session_restart_timeout(launch->session);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code begin(struct client_session *session, struct launch_job *launch,
                             bool is_dry_run)
 {
@@ -63,8 +78,7 @@ static enum exit_code begin(struct client_session *session, struct launch_job *l
     if (view_equal(launch->request->spec.second_key, public_key_spki(cust_sign))) {
         return client_fail_usage(launch->client, "--second-key is your own key: name another one");
     }
-    CLIENT_TRY(image_folder_check_signature(launch->client, &launch->source->image,
-                                            &launch->bundle->root.id, cust_sign));
+    CLIENT_TRY(signer_check(launch, cust_sign));
     unused_settings_warn(launch);
     return launch_hosts_announce(launch, is_dry_run);
 }

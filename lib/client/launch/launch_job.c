@@ -2,7 +2,6 @@
 
 #include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
-#include "lib/client/image/backup_gap.h"
 #include "lib/client/launch/launch_repeat.h"
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/protocol/disk/backup_settings.h"
@@ -17,6 +16,7 @@ void launch_source_free(struct launch_source *source)
 {
     image_folder_free(&source->image);
     secret_free(&source->key);
+    backup_info_free(&source->info);
 }
 
 static enum exit_code backup_open(const struct client_context *client, const char *directory,
@@ -41,7 +41,6 @@ static enum exit_code backup_open(const struct client_context *client, const cha
             "key is another image's",
             path);
     }
-    CLIENT_TRY(backup_gap_tell(client, &source->image, secret_view(&source->key)));
     if (source->spec.machine.options & MACHINE_VTPM) {
         vm_tpm_warn(client, VTPM_NOT_IMPORTED);
     }
@@ -58,7 +57,12 @@ enum exit_code launch_source_open(const struct client_context *client, const cha
     source->disk_size = image_folder_disk_size(&source->image);
     source->spec = vm_spec_of_image(&source->image.manifest);
     source->spec.settings.policy.after_ms = POLICY_AFTER_MS_DEFAULT;
-    return source->is_backup ? backup_open(client, directory, source) : EXIT_DONE;
+    if (source->is_backup) {
+        CLIENT_TRY(backup_open(client, directory, source));
+    }
+    CLIENT_TRY(backup_info_load(client, &source->image, secret_view(&source->key), &source->info));
+    backup_info_warn(client, &source->info);
+    return EXIT_DONE;
 }
 
 void launch_job_free(struct launch_job *launch)

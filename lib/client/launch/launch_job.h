@@ -10,7 +10,7 @@
 #define TCCP_CLIENT_LAUNCH_JOB_H
 
 #include "lib/client/base/launch_record.h"
-#include "lib/client/image/image_folder.h"
+#include "lib/client/image/image_trust.h"
 #include "lib/client/launch/host_choice.h"
 #include "lib/client/session/session.h"
 #include "lib/client/vm/vm_proof.h"
@@ -24,7 +24,8 @@ struct launch_source {
     enum image_protection protection;
     uint64_t disk_size; /* bytes; 0 if the disk is not in the directory */
     bool is_backup;
-    struct vm_spec spec; /* what a VM inherits from it */
+    struct backup_info info; /* not verified yet */
+    struct vm_spec spec;     /* what a VM inherits from it */
 };
 void launch_source_free(struct launch_source *source);
 DEFINE_OWN_VALUE(launch_source, launch_source_free)
@@ -45,6 +46,10 @@ struct vm_launch_request {
     const char *node;     /* NULL: the coordinator chooses */
     const char *location; /* a URL or an absolute path; NULL: the image store or the directory */
     uint64_t validity_s;  /* of the ticket; 0: a day */
+
+    /* For an image that another identity has signed (image_trust.h). */
+    const char *signed_by;
+    bool trusts_first_owner;
 };
 _Static_assert(VM_FIELD_COUNT_MAX <= 32, "named_fields has a bit for each row");
 

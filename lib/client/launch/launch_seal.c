@@ -88,7 +88,7 @@ static enum status record_make(struct launch_job *launch)
     const struct signer signer = signer_of_key(key);
     const struct scope scope = bundle_scope(launch->bundle);
     struct launch_record *record = &launch->record;
-    OWN(bytes) struct bytes ticket = {0};
+    OWN(bytes) struct bytes ticket = {0}, image_signature = {0};
     OWN(guest_setup) struct guest_setup *setup = NULL;
     const struct bytes bundle = TAKE(record->bundle), statement = TAKE(record->closed_members);
 
@@ -114,11 +114,14 @@ static enum status record_make(struct launch_job *launch)
         TRY(setup_make(launch, &scope, &setup));
     }
     TRY(ticket_make(launch, private_key_spki(key), &ticket));
+    /* Members and nodes accept only the launcher's signature, whoever has sealed the image. */
+    TRY(image_manifest_sign(bytes_view(&record->image_manifest), &scope.perimeter_id, &signer,
+                            &image_signature));
     return launch_request_make(
         &(struct launch_request_content){
             .name = record->name,
             .image_manifest = bytes_view(&launch->source->image.manifest_bytes),
-            .image_signature = bytes_view(&launch->source->image.signature),
+            .image_signature = bytes_view(&image_signature),
             .ticket = bytes_view(&ticket),
             .image_location = launch->location,
             .guest = setup,

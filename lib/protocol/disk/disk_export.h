@@ -10,6 +10,9 @@
  * done to an export meets a disk, even where both lie in one folder. */
 #define DISK_EXPORT_SUFFIX ".export"
 
+/* How the names of the snapshots begin that exports take for themselves. */
+#define EXPORT_SNAPSHOT_PREFIX "tccpctl-export-"
+
 enum { DISK_EXPORT_PATH_LENGTH_MAX = 255 };
 
 static inline bool disk_export_path_is_good(const char *path)

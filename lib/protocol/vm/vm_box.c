@@ -6,10 +6,15 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
                        struct secret *ret_box_key)
 {
     static const char *const tags[] = {
-        [BOX_IMAGE_KEY] = "tccp-box-image-key",   [BOX_BOOT_DATA] = "tccp-box-boot-data",
-        [BOX_LAST_WORDS] = "tccp-box-last-words", [BOX_BACKUP] = "tccp-box-backup",
-        [BOX_BACKUP_GAP] = "tccp-box-backup-gap", [BOX_DISK_KEY] = "tccp-box-disk-key",
-        [BOX_HEALTH] = "tccp-box-health",         [BOX_DISK_ORIGIN] = "tccp-box-disk-origin",
+        [BOX_IMAGE_KEY] = "tccp-box-image-key",
+        [BOX_BOOT_DATA] = "tccp-box-boot-data",
+        [BOX_LAST_WORDS] = "tccp-box-last-words",
+        [BOX_BACKUP] = "tccp-box-backup",
+        [BOX_BACKUP_GAP] = "tccp-box-backup-gap",
+        [BOX_DISK_KEY] = "tccp-box-disk-key",
+        [BOX_HEALTH] = "tccp-box-health",
+        [BOX_DISK_ORIGIN] = "tccp-box-disk-origin",
+        [BOX_BACKUP_OWNERS] = "tccp-box-backup-owners",
     };
 
     return vm_subkey(key, tags[kind], vm, ret_box_key);

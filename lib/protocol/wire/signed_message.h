@@ -18,6 +18,7 @@
 /* kind, tag, name for people, who signs */
 #define SIGNED_KIND_LIST(X)                                                                        \
     X(IMAGE_MANIFEST, "tccp-image-manifest", "image manifest")             /* cust_sign */         \
+    X(BACKUP_DESCRIPTION, "tccp-backup-description", "backup description") /* cust_sign */         \
     X(LAUNCH_REQUEST, "tccp-launch-request", "launch request")             /* cust_sign */         \
     X(POLICY_CHANGE, "tccp-policy-change", "policy change")                /* an owner */          \
     X(DISK_DEED, "tccp-disk-deed", "key grant of a disk")                  /* its maker */         \

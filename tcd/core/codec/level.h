@@ -35,6 +35,8 @@ enum {
     LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
     LEVEL_ROLLBACKS = 8,      /* closed members record that they may have been rolled back */
     LEVEL_INTEGRITY = 8,      /* VMs of format 4 */
+    LEVEL_EXPORT_QUOTA = 8,   /* the snapshots of an export may exceed the quota */
+    LEVEL_STOPPED_LAUNCH = 8, /* a VM can be created without starting it */
     LEVEL_CPU_RECORDS = 8,    /* the CPU features of nodes and guests */
     LEVEL_NODE_VERSIONS = 8,  /* the version and commit of each agent */
     LEVEL_SEAL_COUNTER = 8,   /* closed members retire old copies of the seed */

@@ -1,6 +1,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 
 #include "lib/perimeter/era.h"
+#include "lib/protocol/disk/disk_export.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
@@ -291,11 +292,30 @@ static enum refusal_code check_request(struct registry *registry, const struct d
     return REFUSAL_NONE;
 }
 
+static bool is_for_export(const char *name)
+{
+    return view_begins_with(view_string(name), EXPORT_SNAPSHOT_PREFIX);
+}
+
+/* A full quota must not prevent a backup. Each disk gets only one such snapshot, which still counts
+ * as used, so a customer cannot hold more than twice the quota. */
+static bool may_exceed_quota(const struct registry *registry, const struct disk *disk,
+                             const char *name)
+{
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (is_for_export(disk->snapshots.items[i].name.text)) {
+            return false;
+        }
+    }
+    return registry_level(registry) >= LEVEL_EXPORT_QUOTA && is_for_export(name);
+}
+
 /* Of disks of one VM, which are all different. */
 static enum refusal_code check_requests(struct registry *registry, struct disk *const *disks,
                                         unsigned count, const char *name)
 {
     uint64_t snapshot_count = registry->disk_snapshot_count, size = 0;
+    bool is_exempt = true;
 
     for (unsigned i = 0; i < count; i++) {
         const struct vm_snapshot *namesake = find_named(disks[i], name);
@@ -307,8 +327,10 @@ static enum refusal_code check_requests(struct registry *registry, struct disk *
                                 CORE_DISK_SNAPSHOT_COUNT_MAX);
         }
         size += disks[i]->size;
+        is_exempt &= may_exceed_quota(registry, disks[i], name);
     }
-    return disk_check_space(registry, disks[0]->vm, size);
+    return is_exempt ? disk_check_node_space(registry, disks[0]->vm, size)
+                     : disk_check_space(registry, disks[0]->vm, size);
 }
 
 static void request(struct registry *registry, struct disk *disk, const struct core_name *name)

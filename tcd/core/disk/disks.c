@@ -447,6 +447,12 @@ enum refusal_code disk_check_space(struct registry *registry, const struct vm *v
     if (quota_check_growth(registry, vm, more, &refusal) != STATUS_OK) {
         return state_refuse_as(registry, &refusal);
     }
+    return disk_check_node_space(registry, vm, more);
+}
+
+enum refusal_code disk_check_node_space(struct registry *registry, const struct vm *vm,
+                                        uint64_t more)
+{
     if (vm_disk_is_local(vm)) {
         const uint64_t left = placement_disk_space_left(node_find(registry, vm->disk.node));
 

@@ -78,6 +78,9 @@ enum refusal_code disk_check_owners_word(struct registry *registry, const struct
 enum refusal_code disk_check_size(struct registry *registry, uint64_t size);
 /* Its customer's quota, and the node of a local one, leave room for so many bytes more. */
 enum refusal_code disk_check_space(struct registry *registry, const struct vm *vm, uint64_t more);
+/* The same without the quota. */
+enum refusal_code disk_check_node_space(struct registry *registry, const struct vm *vm,
+                                        uint64_t more);
 /* Refuses while a snapshot is being taken or a disk is being attached. */
 enum refusal_code disks_check_at_rest(struct registry *registry, const struct vm *vm);
 

@@ -98,6 +98,9 @@ plant() {
     run -1 customer vm export web backup
     [[ $output == *"exists already"* ]]
     refute grep -rlaF $MARK backup tc? n? run
+    customer image unseal backup --out plain
+    grep -qaF $MARK plain/boot.qcow2
+    rm -r plain
 }
 
 @test "exported files that are older, newer or changed are refused by name" {
@@ -174,7 +177,7 @@ plant() {
     customer vm stop web4 --force --wait
 }
 
-@test "without quota or with 16 snapshots only one that is there is exported" {
+@test "with 16 snapshots only an existing one is exported, and the quota is no obstacle" {
     local number
 
     only_with_all
@@ -184,7 +187,7 @@ plant() {
     refused 1 '--snapshot to export an existing' web3
     customer vm snapshot delete web3 s1 --yes
     perimeter_ctl quota set carol --disk 1G
-    refused 5 '--snapshot to export an existing' web3
+    customer vm export web3 beyond-quota
     customer vm export web3 of-a-snapshot --snapshot s16
     perimeter_ctl quota remove carol --yes
 }

@@ -408,7 +408,7 @@ has_no_snapshots() {
     survives db restart n1
 }
 
-@test "a disk is detached, goes to no VM on another node, and is erased when it is removed" {
+@test "a disk is detached, and is erased when it is removed" {
     local folder
 
     only_with_all
@@ -416,10 +416,6 @@ has_no_snapshots() {
     customer vm stop db --force
     customer vm disk detach db spare
     customer vm disk detach db late
-    launch far n2
-    refused 1 node vm disk attach far spare
-    stop far
-    customer vm delete far --yes
     run -5 perimeter_ctl vm disk remove spare --yes
     customer vm disk remove spare --yes
     eventually 30 n1 tc1 tc2 tc3 -- [ ! -e "$folder" ]
@@ -623,19 +619,6 @@ has_no_snapshots() {
     refused 3 left-out vm import partial --name other
     customer vm snapshot delete db tuesday --yes
     customer vm snapshot delete db tuesday --disk data --yes
-}
-
-@test "an export that has no room for snapshots of second disks takes the first, and says so" {
-    local used first
-
-    only_with_all
-    used=$(customer quota list -o json | jq '.[0].disk.used')
-    first=$(perimeter_json .disk_size vm get db)
-    perimeter_ctl quota set carol --disk $(((used + first) / 1048576 + 1))M
-    customer vm export db alone -q -o json >made 2>warned
-    perimeter_ctl quota remove carol
-    [ "$(jq -c '[.second_disks, .left_out]' made)" = '[[],["data","logs"]]' ]
-    grep -q 'data disk data is NOT in the backup' warned
 }
 
 @test "a backup is whole and of one instant, whichever party is killed in its export and in its import" {

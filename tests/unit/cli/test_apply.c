@@ -110,7 +110,7 @@ static bool is_in_table(const char *name)
 TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 {
     static const char launch_only[] = " again dry-run key-file leave-out location node validity "
-                                      "allow-ordinary-hosts ";
+                                      "allow-ordinary-hosts signed-by ";
 
     for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
          spec++) {

@@ -74,9 +74,9 @@ static enum status flatten(struct fixture *fixture, uint64_t disk_size)
 
     TRY(reader_open(fixture, &fixture->top_fd, "", &fixture->top));
     TRY(reader_open(fixture, &fixture->base_fd, BASE_KEY, &fixture->base));
-    return qcow2_flatten(&(struct qcow2_flattening){fixture->top, fixture->base, disk_size,
-                                                    view_string(FLAT_KEY), &entropy, file_write,
-                                                    &fixture->flat_fd, NULL},
+    return qcow2_flatten(&(struct qcow2_flattening){FLAT_SEALED, fixture->top, fixture->base,
+                                                    disk_size, view_string(FLAT_KEY), &entropy,
+                                                    file_write, &fixture->flat_fd, NULL},
                          &fixture->refusal);
 }
 

@@ -121,6 +121,18 @@ TEST(each_counts_against_the_quota_until_it_fails_or_is_deleted)
     assert_int_equal(disks_used(), 1);
 }
 
+TEST(only_one_snapshot_of_an_export_may_exceed_the_quota)
+{
+    run_on(SHARING);
+    assert_done(fixture_quota(&fixture, FIXTURE_ALICE, BOUND_DISK, FIXTURE_DISK_SIZE));
+    assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "a"), "quota");
+    fixture.registry->level = LEVEL_EXPORT_QUOTA - 1;
+    assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "tccpctl-export-00000001"), "quota");
+    fixture.registry->level = LEVEL_EXPORT_QUOTA;
+    take("tccpctl-export-00000001", SHARING);
+    assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "tccpctl-export-00000002"), "quota");
+}
+
 TEST(those_of_a_local_disk_take_the_space_of_its_node_until_the_vm_is_deleted)
 {
     run_on(ALONE);
