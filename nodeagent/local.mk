@@ -134,6 +134,7 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/helpers/fetch/fetch_filter.c %D%/helpers/fetch/fetch_filter.h \
 	%D%/helpers/fetch/main.c \
 	%D%/image/reach.c %D%/image/reach.h \
+	%D%/helpers/fetch/store_link.c %D%/helpers/fetch/store_link.h \
 	%D%/helpers/fetch/upload.c %D%/helpers/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
 nodeagent_tccp_fetch_LDADD = $(VERSION_STAMP) lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a $(LINK_PROTO) \
@@ -231,6 +232,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/image/image_overlay.c %D%/image/image_overlay.h \
 	%D%/image/verity.c %D%/image/verity.h \
 	%D%/image/image_shelf.c %D%/image/image_shelf.h \
+	%D%/image/transfer_watch.c %D%/image/transfer_watch.h \
 	%D%/image/image_source.c %D%/image/image_source.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \
 	%D%/vm/vm_guest.c \

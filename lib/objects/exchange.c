@@ -17,7 +17,8 @@ enum {
     BUFFER_SIZE = 512 * 1024,
     BYTES_PER_S_MIN = 1024,        /* slower is as good as silent */
     PROGRESS_SIZE_MIN = 64 * 1024, /* that renews the patience */
-    BARE_ATTEMPTS_MAX = 3,         /* with a server that has never answered */
+    /* A server may take this many times the patience to store an upload that it has received. */
+    STORING_PATIENCE_FACTOR = 10,
     PAUSE_MS_FIRST = 100,
     PAUSE_MS_MAX = 3200,
 };
@@ -44,7 +45,11 @@ struct http_transfer {
 
     /* Of the attempt under way. */
     uint64_t position;
-    bool is_answered, was_turned_away;
+    uint64_t window_size; /* bytes that had been sent and received at window_s */
+    time_t window_s;
+    curl_off_t retry_after_s;
+    bool is_sent; /* The whole body of the request has left. */
+    bool is_answered, was_turned_away, was_let_through;
 };
 
 static time_t seconds_now(void)
@@ -63,6 +68,25 @@ static bool is_success(long code)
 void exchange_free(struct http_exchange *exchange)
 {
     writer_free(&exchange->body);
+}
+
+/* S3's name for an error, or "". It may come with the status 200, at the end of a long POST. */
+struct error_name {
+    char text[48];
+};
+
+static struct error_name error_name_of(const struct http_exchange *exchange)
+{
+    static const char alphanumeric[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    struct error_name name;
+
+    if (!xml_has(exchange_body(exchange), "Error") ||
+        !xml_text(exchange_body(exchange), "Code", sizeof name.text, name.text) ||
+        name.text[strspn(name.text, alphanumeric)]) {
+        name.text[0] = '\0';
+    }
+    return name;
 }
 
 /* --- callbacks --- */
@@ -86,7 +110,6 @@ static void answer_note(struct http_transfer *transfer)
     (void)curl_easy_getinfo(transfer->objects->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     exchange->length = length < 0 ? UINT64_MAX : (uint64_t)length;
     (void)snprintf(exchange->etag, sizeof exchange->etag, "%s", header_of(transfer, "ETag"));
-    transfer->objects->has_answered |= exchange->code >= EXCHANGE_OK;
 }
 
 /* False: the answer is not the range that was asked for. */
@@ -168,6 +191,10 @@ static int on_seek(void *argument, curl_off_t offset, int origin)
 {
     struct http_transfer *transfer = argument;
 
+    /* The server may have stored all of it, which attempt_settle() finds out. */
+    if (transfer->is_sent) {
+        return CURL_SEEKFUNC_FAIL;
+    }
     transfer->position = 0;
     return offset == 0 && origin == SEEK_SET ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_FAIL;
 }
@@ -189,10 +216,30 @@ static bool progress_tell(struct http_transfer *transfer)
     return transfer->failure == STATUS_OK;
 }
 
-static int on_progress(void *argument, UNUSED curl_off_t to_receive, UNUSED curl_off_t received,
-                       UNUSED curl_off_t to_send, UNUSED curl_off_t sent)
+/* Half of the patience, so that a connection which has fallen silent is followed by another. */
+static long silence_max_s(const struct objects_config *config)
 {
-    return progress_tell(argument) ? 0 : 1;
+    return (config->patience_s + 1) / 2;
+}
+
+/* libcurl's own limit on the speed cannot tell a stalled transfer from a server that is storing. */
+static int on_progress(void *argument, UNUSED curl_off_t to_receive, curl_off_t received,
+                       UNUSED curl_off_t to_send, curl_off_t sent)
+{
+    struct http_transfer *transfer = argument;
+    const struct objects_config *config = &transfer->objects->config;
+    const uint64_t size = (uint64_t)(received + sent);
+    const time_t now_s = seconds_now();
+
+    transfer->is_sent = sent > 0 && (uint64_t)sent == transfer->exchange->size;
+    if (size >= transfer->window_size + (uint64_t)silence_max_s(config) * BYTES_PER_S_MIN) {
+        transfer->window_size = size;
+        transfer->window_s = now_s;
+    }
+    return !progress_tell(transfer) ||
+           now_s - transfer->window_s > (transfer->is_sent
+                                             ? (long)config->patience_s * STORING_PATIENCE_FACTOR
+                                             : silence_max_s(config));
 }
 
 static curl_socket_t on_socket(void *argument, UNUSED curlsocktype purpose,
@@ -205,6 +252,7 @@ static curl_socket_t on_socket(void *argument, UNUSED curlsocktype purpose,
         transfer->was_turned_away = true;
         return CURL_SOCKET_BAD;
     }
+    transfer->was_let_through = true;
     return socket(peer->family, peer->socktype | SOCK_CLOEXEC, peer->protocol);
 }
 
@@ -215,8 +263,6 @@ static bool connection_options_set(struct http_transfer *transfer)
     const struct objects_config *config = &transfer->objects->config;
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): libcurl only copies it, but has no const. */
     struct curl_blob ca = {(void *)(uintptr_t)config->ca.data, config->ca.size, CURL_BLOB_COPY};
-    /* Half, so that a connection which has fallen silent is followed by another. */
-    const long silence_s = (config->patience_s + 1) / 2;
     CURL *curl = transfer->objects->curl;
 
     return !curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https") &&
@@ -229,9 +275,8 @@ static bool connection_options_set(struct http_transfer *transfer)
            (ca.len == 0 || !curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &ca)) &&
            (!config->ca_path || !curl_easy_setopt(curl, CURLOPT_CAINFO, config->ca_path)) &&
            ((ca.len == 0 && !config->ca_path) || !curl_easy_setopt(curl, CURLOPT_CAPATH, NULL)) &&
-           !curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, silence_s) &&
-           !curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, silence_s) &&
-           !curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long)BYTES_PER_S_MIN) &&
+           !curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, silence_max_s(config)) &&
+           !curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L) &&
            !curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, (long)BUFFER_SIZE) &&
            !curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, (long)BUFFER_SIZE) &&
            !curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) &&
@@ -269,9 +314,12 @@ static bool login_options_set(const struct objects *objects, struct curl_slist *
 {
     const struct image_store *store = objects->config.store;
     char provider[sizeof "aws:amz::s3" + IMAGE_STORE_REGION_LENGTH_MAX];
+    char token[sizeof "x-amz-security-token: " + IMAGE_STORE_TOKEN_LENGTH_MAX];
 
+    (void)snprintf(token, sizeof token, "x-amz-security-token: %s", store->token);
     (void)snprintf(provider, sizeof provider, "aws:amz:%s:s3", store->region);
     return !curl_easy_setopt(objects->curl, CURLOPT_USERPWD, store->login) &&
+           (!*store->token || header_add(headers, token)) &&
            (!*store->region || (!curl_easy_setopt(objects->curl, CURLOPT_AWS_SIGV4, provider) &&
                                 header_add(headers, "x-amz-content-sha256: UNSIGNED-PAYLOAD")));
 }
@@ -280,12 +328,12 @@ static bool options_set(struct http_transfer *transfer, struct curl_slist **head
 {
     const struct http_exchange *exchange = transfer->exchange;
     const struct image_store *store = transfer->objects->config.store;
-    char *url = curl_maprintf("%s/%s%s%s", store->url, exchange->path, exchange->query ? "?" : "",
-                              exchange->query ?: "");
+    char *url =
+        curl_maprintf("%.*s/%s%s%s", (int)(exchange->url_length ?: strlen(store->url)), store->url,
+                      exchange->path, exchange->query ? "?" : "", exchange->query ?: "");
     CURL *curl = transfer->objects->curl;
     bool is_set;
 
-    curl_easy_reset(curl);
     is_set = url && !curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_free(url);
     return is_set && connection_options_set(transfer) &&
@@ -305,39 +353,86 @@ static CURLcode attempt_run(struct http_transfer *transfer)
     struct http_exchange *exchange = transfer->exchange;
     const bool asks_range = exchange->sink && transfer->furthest > 0 && !transfer->avoids_range;
     CURL *curl = transfer->objects->curl;
+    struct curl_slist *headers = NULL;
+    CURLcode error = CURLE_NOT_BUILT_IN;
     char range[32];
-    CURLcode error;
 
-    transfer->position = 0;
-    transfer->is_answered = transfer->was_turned_away = false;
+    transfer->position = transfer->window_size = 0;
+    transfer->window_s = seconds_now();
+    transfer->is_sent = transfer->is_answered = false;
+    transfer->was_turned_away = transfer->was_let_through = false;
     writer_free(&exchange->body);
     exchange->body = writer_new(BODY_SIZE_MAX);
     (void)snprintf(range, sizeof range, "%" PRIu64 "-", transfer->furthest);
-    error = curl_easy_setopt(curl, CURLOPT_RANGE, asks_range ? range : NULL);
-    if (error == CURLE_OK) {
+    if (options_set(transfer, &headers) &&
+        !curl_easy_setopt(curl, CURLOPT_RANGE, asks_range ? range : NULL)) {
         error = curl_easy_perform(curl);
     }
     answer_note(transfer);
+    (void)curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &transfer->retry_after_s);
+    /* The handle must keep no pointer to what ends here. */
+    curl_easy_reset(curl);
+    curl_slist_free_all(headers);
     /* A server that refuses an upload may close the connection while it is being sent. */
-    return exchange->code >= CODE_BAD_REQUEST ? CURLE_OK : error;
+    if (exchange->code >= CODE_BAD_REQUEST) {
+        return CURLE_OK;
+    }
+    if (error == CURLE_SEND_FAIL_REWIND) {
+        return CURLE_GOT_NOTHING;
+    }
+    return error == CURLE_ABORTED_BY_CALLBACK ? CURLE_OPERATION_TIMEDOUT : error;
 }
 
-static bool may_pass(CURLcode error, long code)
+bool exchange_finds(struct objects *objects, const char *path, uint64_t size)
+{
+    OWN(http_exchange) struct http_exchange head = {.method = "HEAD", .path = path};
+
+    return attempt_run(&(struct http_transfer){.objects = objects, .exchange = &head}) ==
+               CURLE_OK &&
+           head.code == EXCHANGE_OK && head.length == size;
+}
+
+enum objects_failure objects_failure_of(long http_status)
+{
+    if (http_status == CODE_TIMEOUT || http_status == CODE_TOO_MANY ||
+        (http_status >= CODE_SERVER_ERROR && http_status != CODE_NOT_IMPLEMENTED &&
+         http_status != CODE_FULL)) {
+        return OBJECTS_UNAVAILABLE;
+    }
+    /* S3 answers 400 for a token that has expired. */
+    return http_status == CODE_BAD_REQUEST || http_status == CODE_UNAUTHORIZED ||
+                   http_status == EXCHANGE_FORBIDDEN
+               ? OBJECTS_DENIED
+               : OBJECTS_OTHER;
+}
+
+static enum objects_failure failure_of(const struct http_transfer *transfer, CURLcode error)
 {
     static const CURLcode passing[] = {
         CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_CONNECT, CURLE_OPERATION_TIMEDOUT,
         CURLE_SSL_CONNECT_ERROR,    CURLE_GOT_NOTHING,     CURLE_SEND_ERROR,
         CURLE_RECV_ERROR,           CURLE_PARTIAL_FILE,    CURLE_WRITE_ERROR,
     };
+    static const char *const passing_names[] = {"RequestTimeout",   "InternalError",
+                                                "SlowDown",         "ServiceUnavailable",
+                                                "OperationAborted", "IncompleteBody"};
+    const struct error_name name = error_name_of(transfer->exchange);
 
+    if (transfer->failure != STATUS_OK ||
+        (transfer->was_turned_away && !transfer->was_let_through)) {
+        return OBJECTS_OTHER;
+    }
     for (size_t i = 0; i < ARRAY_SIZE(passing); i++) {
         if (error == passing[i]) {
-            return true;
+            return OBJECTS_UNAVAILABLE;
         }
     }
-    return error == CURLE_OK &&
-           (code == CODE_TIMEOUT || code == CODE_TOO_MANY ||
-            (code >= CODE_SERVER_ERROR && code != CODE_NOT_IMPLEMENTED && code != CODE_FULL));
+    for (size_t i = 0; i < ARRAY_SIZE(passing_names); i++) {
+        if (strcmp(name.text, passing_names[i]) == 0) {
+            return OBJECTS_UNAVAILABLE;
+        }
+    }
+    return error == CURLE_OK ? objects_failure_of(transfer->exchange->code) : OBJECTS_OTHER;
 }
 
 static bool pause_for(struct http_transfer *transfer, uint64_t pause_ms)
@@ -354,40 +449,54 @@ static bool pause_for(struct http_transfer *transfer, uint64_t pause_ms)
 static void retry_announce(const struct http_transfer *transfer, CURLcode error)
 {
     const struct objects_config *config = &transfer->objects->config;
-    char reason[64];
+    const struct error_name name = error_name_of(transfer->exchange);
+    char reason[96];
 
-    (void)snprintf(reason, sizeof reason, "HTTP status %ld", transfer->exchange->code);
+    (void)snprintf(reason, sizeof reason, "HTTP status %ld%s%s", transfer->exchange->code,
+                   *name.text ? " " : "", name.text);
     if (config->on_retry) {
         config->on_retry(config->argument, error == CURLE_OK ? reason : curl_easy_strerror(error));
     }
 }
 
-static bool is_worth_waiting(const struct http_transfer *transfer)
+/* Also deals with a login that has expired, and with the lost answer to a successful upload. */
+static CURLcode attempt_settle(struct http_transfer *transfer)
 {
-    return transfer->objects->has_answered ||
-           (transfer->objects->config.awaits_first_answer && !transfer->was_turned_away);
+    const struct objects_config *config = &transfer->objects->config;
+    struct http_exchange *exchange = transfer->exchange;
+    CURLcode error = attempt_run(transfer);
+
+    if (failure_of(transfer, error) == OBJECTS_DENIED && !exchange->is_anonymous &&
+        *config->store->token && config->renew_login && config->renew_login(config->argument)) {
+        error = attempt_run(transfer);
+    }
+    if (failure_of(transfer, error) == OBJECTS_UNAVAILABLE && exchange->final_size > 0 &&
+        transfer->furthest == exchange->size &&
+        exchange_finds(transfer->objects, exchange->path, exchange->final_size)) {
+        exchange->code = EXCHANGE_OK;
+        exchange->body.size = 0;
+        return CURLE_OK;
+    }
+    return error;
 }
 
 static CURLcode attempts_run(struct http_transfer *transfer)
 {
     const struct objects *objects = transfer->objects;
-    uint64_t mark = 0, pause_ms = PAUSE_MS_FIRST;
+    uint64_t mark = transfer->furthest, pause_ms = PAUSE_MS_FIRST;
     time_t marked_s = seconds_now();
 
-    for (unsigned attempts = 1;; attempts++) {
-        const CURLcode error = attempt_run(transfer);
-        curl_off_t wait_s = 0;
+    for (;;) {
+        const CURLcode error = attempt_settle(transfer);
+        const curl_off_t wait_s = transfer->retry_after_s > 0 ? transfer->retry_after_s : 0;
 
         if (transfer->furthest - mark >= PROGRESS_SIZE_MIN) {
             mark = transfer->furthest;
             marked_s = seconds_now();
             pause_ms = PAUSE_MS_FIRST;
         }
-        (void)curl_easy_getinfo(objects->curl, CURLINFO_RETRY_AFTER, &wait_s);
-        wait_s = wait_s > 0 ? wait_s : 0;
-        if (transfer->failure != STATUS_OK || !may_pass(error, transfer->exchange->code) ||
-            wait_s > objects->config.patience_s - (seconds_now() - marked_s) ||
-            (!is_worth_waiting(transfer) && attempts >= BARE_ATTEMPTS_MAX)) {
+        if (failure_of(transfer, error) != OBJECTS_UNAVAILABLE ||
+            wait_s > objects->config.patience_s - (seconds_now() - marked_s)) {
             return error;
         }
         if (pause_ms == PAUSE_MS_FIRST) {
@@ -403,14 +512,12 @@ static CURLcode attempts_run(struct http_transfer *transfer)
 enum status exchange_run(struct objects *objects, struct http_exchange *exchange,
                          struct refusal *ret_refusal)
 {
-    struct http_transfer transfer = {.objects = objects, .exchange = exchange};
-    struct curl_slist *headers = NULL;
-    const CURLcode error =
-        options_set(&transfer, &headers) ? attempts_run(&transfer) : CURLE_NOT_BUILT_IN;
+    struct http_transfer transfer = {
+        .objects = objects, .exchange = exchange, .furthest = exchange->present};
+    const CURLcode error = attempts_run(&transfer);
 
-    /* The handle must keep no pointer to what ends here. */
-    curl_easy_reset(objects->curl);
-    curl_slist_free_all(headers);
+    exchange->present = exchange->sink ? transfer.furthest : 0;
+    objects->last_failure = failure_of(&transfer, error);
     if (exchange->body.status == STATUS_TOO_LARGE) {
         return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "its answer to %s is too long",
                       exchange->method);
@@ -424,15 +531,39 @@ enum status exchange_run(struct objects *objects, struct http_exchange *exchange
         return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "%s", curl_easy_strerror(error));
     }
     /* The patience is used up. A caller that ignores this answer would wait as long again. */
-    return may_pass(error, exchange->code) ? exchange_check(exchange, ret_refusal) : STATUS_OK;
+    return objects->last_failure == OBJECTS_UNAVAILABLE ? exchange_check(exchange, ret_refusal)
+                                                        : STATUS_OK;
 }
 
 /* --- the answer --- */
 
 static const char *meaning_of(const struct http_exchange *exchange)
 {
+    static const char region[] = ": the operator has to check image-store-region";
+    static const char token[] = ": the login's session token is wrong or has expired";
+    static const char *const meanings[][2] = {
+        {"RequestTimeTooSkewed", ": this machine's clock and the store's differ too much"},
+        {"AuthorizationHeaderMalformed", region},
+        {"IllegalLocationConstraintException", region},
+        {"InvalidRegion", region},
+        {"PermanentRedirect",
+         ": the bucket is in another region than image-store and image-store-region say"},
+        {"NoSuchBucket", ": the bucket that image-store names does not exist"},
+        {"ExpiredToken", token},
+        {"InvalidToken", token},
+        {"InvalidTokenId", token},
+        {"InvalidAccessKeyId", ": the login's access key is unknown or has expired"},
+        {"SignatureDoesNotMatch", ": the login's secret is wrong, or a proxy changes the request"},
+    };
+    const struct error_name name = error_name_of(exchange);
+
+    for (size_t i = 0; i < ARRAY_SIZE(meanings); i++) {
+        if (strcmp(name.text, meanings[i][0]) == 0) {
+            return meanings[i][1];
+        }
+    }
     if (exchange->code == CODE_UNAUTHORIZED || exchange->code == EXCHANGE_FORBIDDEN) {
-        return exchange->is_anonymous ? ": it has to allow downloads without a login"
+        return exchange->is_anonymous ? ": it is private, so customers and nodes need logins"
                                       : ": it does not accept the login for that";
     }
     if (exchange->code == CODE_TOO_LARGE) {
@@ -448,21 +579,14 @@ static const char *meaning_of(const struct http_exchange *exchange)
 
 enum status exchange_check(const struct http_exchange *exchange, struct refusal *ret_refusal)
 {
-    static const char alphanumeric[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    /* S3 reports the failure of a long POST after it has sent the status 200. */
-    const bool has_error = xml_has(exchange_body(exchange), "Error");
-    char name[48];
+    const struct error_name name = error_name_of(exchange);
 
-    if (is_success(exchange->code) && !has_error) {
+    if (is_success(exchange->code) && !xml_has(exchange_body(exchange), "Error")) {
         return STATUS_OK;
     }
-    if (!has_error || !xml_text(exchange_body(exchange), "Code", sizeof name, name) ||
-        name[strspn(name, alphanumeric)]) {
-        name[0] = '\0';
-    }
     return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "it answers %s with HTTP status %ld%s%s%s",
-                  exchange->method, exchange->code, *name ? " " : "", name, meaning_of(exchange));
+                  exchange->method, exchange->code, *name.text ? " " : "", name.text,
+                  meaning_of(exchange));
 }
 
 enum status exchange_demand(struct objects *objects, struct http_exchange *exchange,

@@ -14,8 +14,9 @@ enum {
 
 struct objects {
     struct objects_config config;
-    void *curl;        /* keeps the connection from one request to the next */
-    bool has_answered; /* the server has, at least once */
+    void *curl; /* keeps the connection from one request to the next */
+    enum objects_failure last_failure;
+    size_t bucket_length; /* of the part of the store's URL that names an S3 bucket; 0: not known */
 };
 
 struct http_exchange {
@@ -23,10 +24,14 @@ struct http_exchange {
     const char *query;  /* NULL: none. Encoded, and sorted as S3's signature needs it */
     const char *header; /* NULL, or one more */
     bool is_anonymous;
+    size_t url_length; /* Only so much of the store's URL precedes the path; 0: all of it. */
+    /* The request is not repeated if its object turns out to have this size; 0: do not check. */
+    uint64_t final_size;
     /* The request's body is `size` bytes of the source, from `offset` on. NULL: it has none. */
     const struct object_source *source;
     uint64_t offset, size;
     const struct object_sink *sink; /* takes a successful answer's body; NULL: `body` does */
+    uint64_t present;               /* bytes that the sink has already */
 
     /* The answer. */
     long code;
@@ -46,6 +51,15 @@ WARN_UNUSED enum status exchange_check(const struct http_exchange *exchange,
 /* Both in turn. */
 WARN_UNUSED enum status exchange_demand(struct objects *objects, struct http_exchange *exchange,
                                         struct refusal *ret_refusal);
+
+/* The final_size of an upload. An object that is being replaced may have had that size before. */
+static inline uint64_t exchange_final_size(const struct objects *objects,
+                                           const struct object_source *source)
+{
+    return objects->config.replaces ? 0 : source->size;
+}
+/* Asks once whether the object exists with that size. */
+bool exchange_finds(struct objects *objects, const char *path, uint64_t size);
 
 static inline struct view exchange_body(const struct http_exchange *exchange)
 {

@@ -98,11 +98,30 @@ enum status objects_get(struct objects *objects, const char *path, const struct 
     struct http_exchange get = {.method = "GET", .path = path, .is_anonymous = true, .sink = sink};
 
     TRY(exchange_run(objects, &get, ret_refusal));
+    /* The login comes second, because in a public store it may be limited to its own directory. */
+    if (objects->last_failure == OBJECTS_DENIED && *objects->config.store->login) {
+        get.is_anonymous = false;
+        TRY(exchange_run(objects, &get, ret_refusal));
+    }
     if (get.code == EXCHANGE_NOT_FOUND ||
         (get.code == EXCHANGE_FORBIDDEN && listing_lacks(objects, path))) {
         return STATUS_NOT_FOUND;
     }
     return exchange_check(&get, ret_refusal);
+}
+
+enum status objects_get_rest(struct objects *objects, const char *path, uint64_t offset,
+                             const struct object_sink *sink, struct refusal *ret_refusal)
+{
+    OWN(http_exchange)
+    struct http_exchange get = {.method = "GET", .path = path, .sink = sink, .present = offset};
+
+    return exchange_demand(objects, &get, ret_refusal);
+}
+
+enum objects_failure objects_last_failure(const struct objects *objects)
+{
+    return objects->last_failure;
 }
 
 enum status objects_check_public(struct objects *objects, const char *path,

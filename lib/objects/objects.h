@@ -26,8 +26,6 @@ struct objects_config {
     const char *ca_path;
     unsigned patience_s; /* with a request that gets no further */
     bool replaces;       /* an object that is there is uploaded again */
-    /* Be patient even if the store has not answered yet, unless may_connect forbids it. */
-    bool awaits_first_answer;
     /* NULL: any address, and the proxy that the environment names. */
     bool (*may_connect)(void *argument, const struct sockaddr *address);
     /* Called at least once a second with the bytes of the object that is under way; false ends the
@@ -35,6 +33,9 @@ struct objects_config {
     bool (*on_progress)(void *argument, uint64_t done, uint64_t total);
     /* Called once when a request has failed and is going to be repeated. May be NULL. */
     void (*on_retry)(void *argument, const char *reason);
+    /* Called when a temporary login is refused. Returns true if it has put another one into
+     * *store. May be NULL. */
+    bool (*renew_login)(void *argument);
     void *argument;
 };
 
@@ -66,10 +67,14 @@ struct object_sink {
 WARN_UNUSED enum status objects_put(struct objects *objects, const char *path,
                                     const struct object_source *source, bool *ret_was_sent,
                                     struct refusal *ret_refusal);
-/* Downloads without the login, as nodes do, and resumes when a connection breaks.
+/* Downloads, with the login only if the store demands one, and resumes when a connection breaks.
  * STATUS_NOT_FOUND; STATUS_TOO_LARGE. */
 WARN_UNUSED enum status objects_get(struct objects *objects, const char *path,
                                     const struct object_sink *sink, struct refusal *ret_refusal);
+/* Downloads with the login what follows the first `offset` bytes. STATUS_TOO_LARGE. */
+WARN_UNUSED enum status objects_get_rest(struct objects *objects, const char *path, uint64_t offset,
+                                         const struct object_sink *sink,
+                                         struct refusal *ret_refusal);
 /* Refuses unless the object can be read without the login. */
 WARN_UNUSED enum status objects_check_public(struct objects *objects, const char *path,
                                              struct refusal *ret_refusal);
@@ -79,6 +84,12 @@ WARN_UNUSED enum status objects_remove(struct objects *objects, const char *path
 /* The same for a directory that has no subdirectories, and all in it. */
 WARN_UNUSED enum status objects_remove_directory(struct objects *objects, const char *path,
                                                  struct refusal *ret_refusal);
+
+enum objects_failure { OBJECTS_OTHER, OBJECTS_UNAVAILABLE, OBJECTS_DENIED };
+/* Classifies the outcome of the last request. */
+enum objects_failure objects_last_failure(const struct objects *objects);
+/* Classifies an HTTP status. */
+enum objects_failure objects_failure_of(long http_status);
 
 enum { OBJECT_NAME_SIZE = 96, OBJECT_LIST_COUNT_MAX = 20000 };
 

@@ -48,51 +48,159 @@ static enum status refuse_answer(const char *what, struct refusal *ret_refusal)
     return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "it does not answer as S3 does: %s", what);
 }
 
+/* --- requests to the bucket --- */
+
+struct s3_key {
+    char text[IMAGE_STORE_URL_LENGTH_MAX + 1 + EXCHANGE_PATH_SIZE];
+};
+
+/* What the store's URL has after the bucket is the beginning of every key. */
+static struct s3_key key_of(const struct objects *objects, size_t bucket_length, const char *path)
+{
+    const char *rest = objects->config.store->url + bucket_length;
+    struct s3_key key;
+
+    (void)snprintf(key.text, sizeof key.text, "%s%s%s", *rest ? rest + 1 : "", *rest ? "/" : "",
+                   path);
+    return key;
+}
+
+struct bucket_listing {
+    const char *path;
+    const char *before, *after; /* the parts of the query around its prefix */
+    const char *element;        /* that a proper answer has */
+};
+
+/*
+ * A URL does not show where its bucket ends: https://HOST/a is either the bucket a, or a directory
+ * of a bucket that HOST names. So this tries ever shorter URLs until one answers with a listing.
+ * If none does, *page has the most telling answer. It is zeroes at first.
+ */
+static enum status bucket_ask(struct objects *objects, const struct bucket_listing *listing,
+                              struct http_exchange *page, struct refusal *ret_refusal)
+{
+    const char *url = objects->config.store->url, *host = strstr(url, "//") + 2;
+    const char *end = url + (objects->bucket_length ?: strlen(url));
+
+    do {
+        char query[2 * QUERY_SIZE];
+        OWN(http_exchange)
+        struct http_exchange get = {
+            .method = "GET", .path = "", .query = query, .url_length = (size_t)(end - url)};
+
+        (void)snprintf(query, sizeof query, "%sprefix=%s%s", listing->before,
+                       value_of(key_of(objects, get.url_length, listing->path).text).text,
+                       listing->after);
+        TRY(exchange_run(objects, &get, ret_refusal));
+        get.query = NULL;
+        if (xml_has(exchange_body(&get), listing->element)) {
+            objects->bucket_length = get.url_length;
+        }
+        if (objects->bucket_length > 0 || page->code == 0 ||
+            (page->code == EXCHANGE_NOT_FOUND &&
+             !view_contains(exchange_body(page), "NoSuchBucket"))) {
+            exchange_free(page);
+            *page = TAKE(get);
+        }
+        end = memrchr(host, '/', (size_t)(end - host));
+    } while (end && objects->bucket_length == 0);
+    return STATUS_OK;
+}
+
 /* --- unfinished uploads --- */
 
-/* *page: zeroes. */
+/*
+ * The id of an unfinished upload is kept in a small object beside its target, because the right to
+ * list uploads cannot be limited to a prefix. The listing is still used where it is allowed, since
+ * earlier releases wrote no such marker.
+ */
+static struct s3_key marker_of(const char *path)
+{
+    struct s3_key marker;
+
+    (void)snprintf(marker.text, sizeof marker.text, "%s.upload", path);
+    return marker;
+}
+
+/* ret_id is "" if there is no marker. */
+static enum status marker_read(struct objects *objects, const char *path, char ret_id[TOKEN_SIZE],
+                               struct refusal *ret_refusal)
+{
+    const struct s3_key marker = marker_of(path);
+    OWN(http_exchange) struct http_exchange get = {.method = "GET", .path = marker.text};
+
+    TRY(exchange_run(objects, &get, ret_refusal));
+    if (get.code != EXCHANGE_OK || !xml_text(exchange_body(&get), "UploadId", TOKEN_SIZE, ret_id)) {
+        ret_id[0] = '\0';
+    }
+    return STATUS_OK;
+}
+
+/* A marker holds the answer with which the server began the upload. */
+static enum status marker_write(struct objects *objects, const char *path, struct view answer,
+                                struct refusal *ret_refusal)
+{
+    const struct s3_key marker = marker_of(path);
+    const struct object_source source = object_source_of_view(&answer);
+    OWN(http_exchange)
+    struct http_exchange put = {
+        .method = "PUT", .path = marker.text, .source = &source, .size = source.size};
+
+    return exchange_demand(objects, &put, ret_refusal);
+}
+
 static enum status uploads_ask(struct objects *objects, const char *path,
                                struct http_exchange *page, struct refusal *ret_refusal)
 {
-    char query[QUERY_SIZE];
-    enum status status;
+    const struct bucket_listing listing = {path, "", "&uploads=", "ListMultipartUploadsResult"};
 
-    (void)snprintf(query, sizeof query, "prefix=%s&uploads=", value_of(path).text);
-    *page = (struct http_exchange){.method = "GET", .path = "", .query = query};
-    status = exchange_run(objects, page, ret_refusal);
-    page->query = NULL;
-    return status;
+    return bucket_ask(objects, &listing, page, ret_refusal);
 }
 
 /* The next one of that object, or in that directory. */
-static bool upload_next(struct view *rest, const char *path, char ret_key[EXCHANGE_PATH_SIZE],
-                        char ret_id[TOKEN_SIZE])
+static bool upload_next(const struct objects *objects, struct view *rest, const char *path,
+                        char ret_path[EXCHANGE_PATH_SIZE], char ret_id[TOKEN_SIZE])
 {
-    const size_t length = strlen(path);
+    const struct s3_key wanted = key_of(objects, objects->bucket_length, path);
+    const size_t length = strlen(wanted.text);
+    struct s3_key key;
+    const char *name = key.text + length;
     struct view upload;
 
     while (xml_next(rest, "Upload", &upload)) {
-        if (xml_text(upload, "Key", EXCHANGE_PATH_SIZE, ret_key) &&
+        if (xml_text(upload, "Key", sizeof key.text, key.text) &&
             xml_text(upload, "UploadId", TOKEN_SIZE, ret_id) &&
-            strncmp(ret_key, path, length) == 0 &&
-            (!ret_key[length] ||
-             (path[length - 1] == '/' &&
-              strspn(ret_key + length, "0123456789abcdef") == strlen(ret_key + length)))) {
+            strncmp(key.text, wanted.text, length) == 0 &&
+            (!*name || (name[-1] == '/' && !name[strspn(name, "0123456789abcdef")])) &&
+            snprintf(ret_path, EXCHANGE_PATH_SIZE, "%s%s", path, name) < (int)EXCHANGE_PATH_SIZE) {
             return true;
         }
     }
     return false;
 }
 
+static enum status upload_abort(struct objects *objects, const char *path, const char *id,
+                                struct refusal *ret_refusal)
+{
+    char query[QUERY_SIZE];
+
+    (void)snprintf(query, sizeof query, "uploadId=%s", value_of(id).text);
+    return exchange_delete(objects, path, query, ret_refusal);
+}
+
 enum status s3_abort_uploads(struct objects *objects, const char *path, struct refusal *ret_refusal)
 {
     OWN(http_exchange) struct http_exchange page = {0};
-    char key[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE], query[QUERY_SIZE];
+    char found[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE];
 
+    TRY(marker_read(objects, path, id, ret_refusal));
+    if (*id) {
+        TRY(upload_abort(objects, path, id, ret_refusal));
+        TRY(exchange_delete(objects, marker_of(path).text, NULL, ret_refusal));
+    }
     TRY(uploads_ask(objects, path, &page, ret_refusal));
-    for (struct view rest = exchange_body(&page); upload_next(&rest, path, key, id);) {
-        (void)snprintf(query, sizeof query, "uploadId=%s", value_of(id).text);
-        TRY(exchange_delete(objects, key, query, ret_refusal));
+    for (struct view rest = exchange_body(&page); upload_next(objects, &rest, path, found, id);) {
+        TRY(upload_abort(objects, found, id, ret_refusal));
     }
     return STATUS_OK;
 }
@@ -148,7 +256,7 @@ static void parts_note(struct multipart *upload, struct view rest)
     }
 }
 
-/* Parts that the server does not list are sent again. */
+/* Parts that the server does not list are sent again. STATUS_NOT_FOUND: the upload is gone. */
 static enum status parts_ask(struct multipart *upload, struct refusal *ret_refusal)
 {
     uint64_t marker = 0;
@@ -161,6 +269,9 @@ static enum status parts_ask(struct multipart *upload, struct refusal *ret_refus
         (void)snprintf(query, sizeof query, "part-number-marker=%" PRIu64 "&uploadId=%s", marker,
                        upload->id.text);
         TRY(exchange_run(upload->objects, &page, ret_refusal));
+        if (pages == 0 && page.code == EXCHANGE_NOT_FOUND) {
+            return STATUS_NOT_FOUND;
+        }
         parts_note(upload, exchange_body(&page));
         if (!is_truncated(&page) ||
             !xml_number(exchange_body(&page), "NextPartNumberMarker", &marker)) {
@@ -170,30 +281,44 @@ static enum status parts_ask(struct multipart *upload, struct refusal *ret_refus
     return STATUS_OK;
 }
 
-/* A login that may not list uploads cannot resume them, and begins a new one. */
+/* STATUS_NOT_FOUND: there is none to resume. */
+static enum status upload_resume(struct multipart *upload, struct refusal *ret_refusal)
+{
+    OWN(http_exchange) struct http_exchange page = {0};
+    char found[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE];
+    struct view rest;
+
+    TRY(marker_read(upload->objects, upload->path, id, ret_refusal));
+    if (!*id) {
+        TRY(uploads_ask(upload->objects, upload->path, &page, ret_refusal));
+        rest = exchange_body(&page);
+        if (!upload_next(upload->objects, &rest, upload->path, found, id)) {
+            return STATUS_NOT_FOUND;
+        }
+    }
+    upload->id = value_of(id);
+    return parts_ask(upload, ret_refusal);
+}
+
 static enum status upload_begin(struct multipart *upload, struct refusal *ret_refusal)
 {
     struct view empty = {0};
     const struct object_source nothing = object_source_of_view(&empty);
-    OWN(http_exchange) struct http_exchange page = {0};
     OWN(http_exchange)
     struct http_exchange create = {
         .method = "POST", .path = upload->path, .query = "uploads=", .source = &nothing};
-    char key[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE];
-    struct view rest;
+    const enum status status = upload_resume(upload, ret_refusal);
+    char id[TOKEN_SIZE];
 
-    TRY(uploads_ask(upload->objects, upload->path, &page, ret_refusal));
-    rest = exchange_body(&page);
-    if (upload_next(&rest, upload->path, key, id)) {
-        upload->id = value_of(id);
-        return parts_ask(upload, ret_refusal);
+    if (status != STATUS_NOT_FOUND) {
+        return status;
     }
     TRY(exchange_demand(upload->objects, &create, ret_refusal));
     if (!xml_text(exchange_body(&create), "UploadId", sizeof id, id)) {
         return refuse_answer("an upload has no id", ret_refusal);
     }
     upload->id = value_of(id);
-    return STATUS_OK;
+    return marker_write(upload->objects, upload->path, exchange_body(&create), ret_refusal);
 }
 
 static enum status part_send(struct multipart *upload, size_t index, struct refusal *ret_refusal)
@@ -224,6 +349,7 @@ static enum status upload_complete(const struct multipart *upload, struct refusa
                                  .path = upload->path,
                                  .query = query,
                                  .header = "Content-Type: application/xml",
+                                 .final_size = exchange_final_size(upload->objects, upload->source),
                                  .source = &source};
 
     writer_format(&xml, "<CompleteMultipartUpload>");
@@ -237,7 +363,13 @@ static enum status upload_complete(const struct multipart *upload, struct refusa
     source = object_source_of_view(&text);
     post.size = source.size;
     (void)snprintf(query, sizeof query, "uploadId=%s", upload->id.text);
-    return exchange_demand(upload->objects, &post, ret_refusal);
+    TRY(exchange_run(upload->objects, &post, ret_refusal));
+    /* A server forgets an upload that it has completed, even if its answer was lost. */
+    if (post.code != EXCHANGE_NOT_FOUND ||
+        !exchange_finds(upload->objects, upload->path, upload->source->size)) {
+        TRY(exchange_check(&post, ret_refusal));
+    }
+    return exchange_delete(upload->objects, marker_of(upload->path).text, NULL, ret_refusal);
 }
 
 static uint64_t divide_up(uint64_t dividend, uint64_t divisor)
@@ -250,8 +382,11 @@ enum status s3_put(struct objects *objects, const char *path, const struct objec
 {
     OWN(multipart) struct multipart upload = {.objects = objects, .path = path, .source = source};
     OWN(http_exchange)
-    struct http_exchange put = {
-        .method = "PUT", .path = path, .source = source, .size = source->size};
+    struct http_exchange put = {.method = "PUT",
+                                .path = path,
+                                .source = source,
+                                .size = source->size,
+                                .final_size = exchange_final_size(objects, source)};
 
     if (source->size <= PART_SIZE_STEP) {
         return exchange_demand(objects, &put, ret_refusal);
@@ -278,7 +413,7 @@ enum status s3_put(struct objects *objects, const char *path, const struct objec
 static enum status entries_add(struct view xml, const char *directory, struct object_list *list,
                                struct refusal *ret_refusal)
 {
-    char key[EXCHANGE_PATH_SIZE];
+    char key[sizeof(struct s3_key)];
     struct view entry;
     uint64_t size;
 
@@ -303,17 +438,20 @@ enum status s3_list(struct objects *objects, const char *directory, struct objec
 
     for (unsigned pages = 0; pages < PAGE_COUNT_MAX; pages++) {
         char query[QUERY_SIZE];
-        OWN(http_exchange)
-        struct http_exchange page = {.method = "GET", .path = "", .query = query};
+        const struct bucket_listing listing = {directory, query, "", "ListBucketResult"};
+        OWN(http_exchange) struct http_exchange page = {0};
 
-        (void)snprintf(query, sizeof query, "%s%s%sdelimiter=%%2F&list-type=2&prefix=%s",
-                       *token ? "continuation-token=" : "", value_of(token).text, *token ? "&" : "",
-                       value_of(directory).text);
-        TRY(exchange_demand(objects, &page, ret_refusal));
-        if (!xml_has(exchange_body(&page), "ListBucketResult")) {
+        (void)snprintf(query, sizeof query, "%s%s%sdelimiter=%%2F&list-type=2&",
+                       *token ? "continuation-token=" : "", value_of(token).text,
+                       *token ? "&" : "");
+        TRY(bucket_ask(objects, &listing, &page, ret_refusal));
+        TRY(exchange_check(&page, ret_refusal));
+        if (!xml_has(exchange_body(&page), listing.element)) {
             return refuse_answer("a listing is missing", ret_refusal);
         }
-        TRY(entries_add(exchange_body(&page), directory, list, ret_refusal));
+        TRY(entries_add(exchange_body(&page),
+                        key_of(objects, objects->bucket_length, directory).text, list,
+                        ret_refusal));
         if (!is_truncated(&page)) {
             return STATUS_OK;
         }

@@ -1,5 +1,5 @@
-/* Inside lib/objects: what is particular to S3. The store's URL is that of a bucket, and a
- * directory is a prefix that ends with a slash. */
+/* Inside lib/objects: what is particular to S3. The store's URL is that of a bucket or of a
+ * directory in one. A directory is a prefix that ends with a slash. */
 #ifndef TCCP_OBJECTS_S3_H
 #define TCCP_OBJECTS_S3_H
 

@@ -23,8 +23,11 @@ enum status webdav_put(struct objects *objects, const char *path,
                        const struct object_source *source, struct refusal *ret_refusal)
 {
     OWN(http_exchange)
-    struct http_exchange put = {
-        .method = "PUT", .path = path, .source = source, .size = source->size};
+    struct http_exchange put = {.method = "PUT",
+                                .path = path,
+                                .source = source,
+                                .size = source->size,
+                                .final_size = exchange_final_size(objects, source)};
 
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
         TRY(directory_make(objects, path, (size_t)(slash + 1 - path), ret_refusal));

@@ -290,6 +290,7 @@ static enum status fetch(struct attached_disk *disk)
 
     disk_order_files(disk, &order);
     TRY(image_job_start(disk->set->config.image_jobs, &order, on_fetched, disk, &disk->fetch));
+    image_job_set_vm(disk->fetch, disk->set->record);
     disk->set->job_count++;
     disk_restore_follow(disk);
     return STATUS_OK;

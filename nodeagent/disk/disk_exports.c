@@ -46,6 +46,7 @@ struct export_job {
     struct export_removal removal, next_removal;
     atomic_bool is_cancelled;
     struct disk_copying copying;
+    struct transfer_watch watch;
     /* The thread owns these until the job is done. */
     enum status status;
     struct refusal refusal;
@@ -82,9 +83,11 @@ static void export_fail(const struct disk_exports *exports, const struct disk_ta
 static void report_progress(struct export_job *job, const struct disk_task *task)
 {
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+    const struct wait_reason reason = transfer_watch_reason(&job->watch);
 
     job->task.generation = task->generation;
     report.event = TCCP__VM_EVENT__VM_EVENT_EXPORTING;
+    report.detail = protobuf_string(reason.text);
     report.copied_size = atomic_load(&job->copying.copied_size);
     report.copy_size = atomic_load(&job->copying.size);
     disk_task_report(job->exports->config.uplink, task, &report);
@@ -122,7 +125,7 @@ static void work_job(void *argument)
     const struct disk_task *task = &job->task;
     const struct export_removal *removal = &job->removal;
     const struct export_target target = {job->exports->config.download, &job->store, task->place,
-                                         task->number};
+                                         task->number, &job->watch};
 
     if (!job->directory) {
         job->status = (job->is_removal ? export_upload_remove
@@ -172,6 +175,7 @@ static void job_start(struct disk_exports *exports, const struct disk_task *task
     ASSERT(job);
     job->task = *task;
     job->exports = exports;
+    job->watch = TRANSFER_WATCH_INIT;
     job->copying.is_cancelled = &job->is_cancelled;
     job->status = STATUS_CLOSED;
     if (store) {
@@ -288,6 +292,11 @@ void disk_exports_use_store(struct disk_exports *exports, const struct disk_task
         /* Nobody wants this upload any more, nor what has arrived of it. */
         atomic_store(&job->is_cancelled, true);
         job->next_removal = removal_of(job->task.number);
+    } else if (!job->is_removal && !image_store_has_same_login(&job->store, store)) {
+        /* The old login may expire soon. The next command resumes the upload with the new one. */
+        log_event(LOG_NOTICE, "export-restarts", "vm=%s reason=\"the login has changed\"",
+                  hex_short(digest_view(&task->vm)).text);
+        atomic_store(&job->is_cancelled, true);
     } else if (!job->is_removal) {
         report_progress(job, task);
     }

@@ -26,12 +26,8 @@ DEFINE_OWN_VALUE(upload_files, upload_files_free)
 static enum status files_open(const struct image_store *store, struct upload_files *files)
 {
     files->progress = memfd_create("progress", MFD_CLOEXEC);
-    files->inputs[0] = memfd_create("store", MFD_CLOEXEC);
-    return files->progress >= 0 && files->inputs[0] >= 0 &&
-                   dprintf(files->inputs[0], "%s\n%s\n%s\n", store->url, store->region,
-                           store->login) > 0
-               ? STATUS_OK
-               : STATUS_IO;
+    files->inputs[0] = image_source_store_input(store);
+    return files->progress >= 0 && files->inputs[0] >= 0 ? STATUS_OK : STATUS_IO;
 }
 
 /* tccp-fetch talks to a server, so it gets no descriptor that can write to the snapshot. */
@@ -68,7 +64,7 @@ static enum status helper_run(const struct export_target *target, const char *mo
                               struct refusal *ret_refusal)
 {
     const struct object_path path = image_store_export_path(&target->place.disk, target->number);
-    const struct image_interest interest = {progress_take, files};
+    const struct image_interest interest = {progress_take, files, target->watch};
     const struct fetcher_call call = {.name = path.text,
                                       .mode = mode,
                                       .output_fd = files->progress,

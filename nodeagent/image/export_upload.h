@@ -12,7 +12,8 @@ struct export_target {
     const struct download_settings *settings;
     const struct image_store *store;
     struct disk_place place;
-    uint64_t number; /* of the snapshot */
+    uint64_t number;              /* of the snapshot */
+    struct transfer_watch *watch; /* may be NULL */
 };
 
 /* On success copying->size is the size of the object. STATUS_CLOSED: cancelled. */

@@ -8,8 +8,12 @@
 /* Not an argument, which everybody on the host could read: a location may hold a password. */
 #define FETCH_LOCATION_ENVIRONMENT "TCCP_FETCH_LOCATION"
 
-/* With --export and --unexport, the first input has three lines: the store's URL, region and login.
- * With --export the four files of the snapshot follow. */
+/* With --notify, a line on standard error that begins like this says why the transfer is waiting.
+ * Without a reason it says that the transfer is moving. */
+#define FETCH_WAITING_PREFIX "waiting:"
+
+/* With --export, --unexport and --store, the first input has three lines: the store's URL, region
+ * and login. With --export the four files of the snapshot follow. */
 enum { FETCH_INPUT_FD = 3, FETCH_INPUT_COUNT = 5 };
 /* What --export keeps at the beginning of its output, in bytes. */
 struct fetch_progress {
@@ -20,6 +24,9 @@ enum fetch_exit {
     FETCH_WHOLE = 0,
     FETCH_FAILED = 1,     /* what was written is worth going on from */
     FETCH_OTHER_SIZE = 3, /* the server's file is not the blob */
+    /* Without --notify, these two are FETCH_FAILED. */
+    FETCH_UNAVAILABLE = 4, /* the outage has outlasted the patience */
+    FETCH_DENIED = 5,      /* the server wants a login, or another one */
     FETCH_USAGE = 64,
 };
 

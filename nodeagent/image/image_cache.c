@@ -131,7 +131,7 @@ static int file_open(const struct errand *errand, const struct shelf_file *file,
 /* The rest of the part. Only a descriptor that cannot read leaves this process. */
 static enum status part_extend(struct errand *errand, struct refusal *ret_refusal)
 {
-    const struct image_interest interest = {download_is_needed, errand};
+    const struct image_interest interest = {download_is_needed, errand, errand->request->watch};
     OWN(fd) int fd = file_open(errand, errand->part, O_WRONLY | O_CREAT);
 
     /* A part that fs-verity protects is complete. Only its hashing was interrupted. */
@@ -266,6 +266,7 @@ static enum status part_fetch(struct errand *errand, struct refusal *ret_refusal
     enum status status;
 
     TRY(shelf_reserve(shelf, part, image_blob_size_max(blob), ret_refusal));
+    part->watch = errand->request->watch;
     claim_begin(errand->cache, part);
     status = part_complete(errand, goes_on, &hashed, ret_refusal);
     /* The fault may lie in the beginning: a power cut, or a file that has been replaced since. */
@@ -273,6 +274,7 @@ static enum status part_fetch(struct errand *errand, struct refusal *ret_refusal
         status = part_complete(errand, false, &hashed, ret_refusal);
     }
     claim_end(errand->cache, part);
+    part->watch = NULL;
     if (status == STATUS_OK && !errand->whole->exists) {
         status = part_promote(errand, &hashed);
     }
@@ -288,6 +290,7 @@ static enum status errand_run(struct errand *errand, int *ret_fd, struct refusal
 {
     struct shelf_file *whole = errand->whole, *part = errand->part;
     const unsigned failure_count = part->failure_count;
+    struct transfer_watch *watch = errand->request->watch;
     bool has_fetched = false;
 
     while (!errand_is_cancelled(errand)) {
@@ -304,12 +307,18 @@ static enum status errand_run(struct errand *errand, int *ret_fd, struct refusal
             const enum status status = part_fetch(errand, ret_refusal);
 
             has_fetched = status == STATUS_OK;
+            /* Another user may be willing to wait longer for the server. */
+            if (status == STATUS_REFUSED && watch && !atomic_load(&watch->is_vital) &&
+                !whole->exists) {
+                return status;
+            }
             if (status != STATUS_OK && status != STATUS_CLOSED) {
                 part->failure_count++;
                 part->failure = status;
                 part->refusal = *ret_refusal;
             }
         } else {
+            transfer_watch_set_reason(watch, transfer_watch_reason(part->watch).text);
             /* Who cancels is the loop, which takes no lock to tell. */
             (void)uv_cond_timedwait(&errand->cache->claim_ended, &errand->cache->mutex,
                                     WAIT_STEP_NS);
@@ -333,6 +342,7 @@ enum status image_cache_get(struct image_cache *cache, const struct blob_request
     if (errand.whole && errand.part) {
         status = errand_run(&errand, ret_fd, ret_refusal);
     }
+    transfer_watch_set_reason(request->watch, "");
     if (errand.part) {
         shelf_leave(&cache->shelf, errand.part);
     }

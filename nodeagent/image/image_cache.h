@@ -39,6 +39,7 @@ struct blob_request {
     struct view image_key;
     const char *location;            /* a folder or a URL; not asked where the blob is here */
     const atomic_bool *is_cancelled; /* by another thread; may be NULL */
+    struct transfer_watch *watch;    /* may be NULL */
 };
 
 /*

@@ -33,7 +33,7 @@ static enum status blob_get(const struct image_order *order, const char *what,
                             const struct image_blob *blob, int *ret_fd, struct refusal *ret_refusal)
 {
     const struct blob_request request = {blob, order->image_key, order->location,
-                                         order->is_cancelled};
+                                         order->is_cancelled, order->watch};
     struct refusal refusal;
     const enum status status = image_cache_get(order->cache, &request, ret_fd, &refusal);
 

@@ -46,6 +46,7 @@ struct image_order {
     struct disk_copying *restoring; /* of that */
     /* Not NULL: only the kernel profile with this digest is fetched, by location and image_key. */
     const struct digest *profile;
+    struct transfer_watch *watch; /* may be NULL */
 };
 
 /*

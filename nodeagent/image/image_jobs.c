@@ -1,11 +1,16 @@
 #include "nodeagent/image/image_jobs.h"
 
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "lib/transport/timer.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <uv.h>
 
 /* The agent's memory is locked, so a stack costs all of its size. */
 enum { STACK_SIZE = 512 * 1024 };
+enum { WATCH_MS = 100, REPORT_AGAIN_MS = 1000 };
 
 struct image_job {
     struct image_job *next;
@@ -14,6 +19,10 @@ struct image_job {
     struct image_order order;
     atomic_bool is_cancelled, is_over;
     struct disk_copying restoring;
+    struct transfer_watch watch;
+    const struct vm_record *record; /* NULL: no VM waits for it */
+    uint64_t reported_ms;           /* 0: it has nothing to report */
+    bool was_waiting;
     struct image_result result; /* the thread's, until is_over */
     void (*done)(void *argument, struct image_result *result);
     void *argument;
@@ -22,6 +31,8 @@ struct image_job {
 struct image_jobs {
     uv_async_t over_signal;
     struct image_cache *cache;
+    const struct uplink *uplink;
+    struct timer *watch_timer;
     struct image_job *first;
     unsigned count, profile_count;
     bool is_closing;
@@ -34,6 +45,65 @@ static void job_work(void *argument)
     job->result.status = image_fetch(&job->order, &job->result.set, &job->result.refusal);
     atomic_store(&job->is_over, true);
     (void)uv_async_send(&job->jobs->over_signal);
+}
+
+static void job_report(struct image_job *job)
+{
+    const struct wait_reason reason = transfer_watch_reason(&job->watch);
+    const struct digest vm = job->record ? job->record->vm : (struct digest){{0}};
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    if (*reason.text && !job->was_waiting) {
+        log_event(LOG_WARNING, "download-waits", "vm=%s detail=\"%s\"",
+                  hex_short(digest_view(&vm)).text, reason.text);
+    }
+    job->was_waiting = *reason.text;
+    report.event = TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS;
+    report.detail = protobuf_string(reason.text);
+    report.asks_for_store = atomic_load(&job->watch.asks_for_store);
+    if (!*reason.text && !report.asks_for_store) {
+        job->reported_ms = 0;
+    } else if (time_boot_ms() - job->reported_ms >= REPORT_AGAIN_MS) {
+        job->reported_ms = time_boot_ms();
+        uplink_report(job->jobs->uplink, &vm, job->record ? job->record->generation : 0, &report);
+    }
+}
+
+static void on_watch(void *argument)
+{
+    struct image_jobs *jobs = argument;
+
+    for (struct image_job *job = jobs->first; job; job = job->next) {
+        job_report(job);
+    }
+    if (jobs->first) {
+        timer_start(jobs->watch_timer, WATCH_MS);
+    }
+}
+
+enum status image_jobs_connect(struct image_jobs *jobs, const struct uplink *uplink)
+{
+    TRY(timer_new(jobs->over_signal.loop, on_watch, jobs, &jobs->watch_timer));
+    jobs->uplink = uplink;
+    return STATUS_OK;
+}
+
+void image_jobs_receive_store(struct image_jobs *jobs, const Tccp__ImageStore *message)
+{
+    OWN(image_store) struct image_store store = {.url = ""};
+
+    if (jobs && image_store_of_message(message, &store)) {
+        for (struct image_job *job = jobs->first; job; job = job->next) {
+            transfer_watch_answer(&job->watch, &store);
+        }
+    }
+}
+
+void image_job_set_vm(struct image_job *job, const struct vm_record *record)
+{
+    job->record = record;
+    /* If a migration or an attachment fails, the VM keeps running. */
+    atomic_store(&job->watch.is_vital, record->migration == 0 && !record->is_whole);
 }
 
 static unsigned *count_of(struct image_jobs *jobs, const struct image_order *order)
@@ -59,6 +129,7 @@ static void job_finish(struct image_jobs *jobs, struct image_job **place)
                                       ? job->result.refusal.detail
                                       : status_text(job->result.status));
     job->done(job->argument, &job->result);
+    image_store_wipe(&job->watch.store);
     free(job);
 }
 
@@ -95,18 +166,23 @@ enum status image_job_start(struct image_jobs *jobs, const struct image_order *o
     *job = (struct image_job){.next = jobs->first,
                               .jobs = jobs,
                               .order = *order,
+                              .watch = TRANSFER_WATCH_INIT,
                               .result.set = IMAGE_SET_NONE,
                               .done = done,
                               .argument = argument};
     job->order.cache = jobs->cache;
     job->order.is_cancelled = job->restoring.is_cancelled = &job->is_cancelled;
     job->order.restoring = &job->restoring;
+    job->order.watch = jobs->uplink ? &job->watch : NULL;
     if (uv_thread_create_ex(&job->thread, &options, job_work, job) != 0) {
         free(job);
         return STATUS_NO_MEMORY;
     }
     jobs->first = *ret_job = job;
     ++*count_of(jobs, order);
+    if (jobs->uplink && !timer_is_running(jobs->watch_timer)) {
+        timer_start(jobs->watch_timer, WATCH_MS);
+    }
     return STATUS_OK;
 }
 
@@ -158,5 +234,6 @@ void image_jobs_close(struct image_jobs *jobs)
         job_finish(jobs, &jobs->first);
     }
     image_cache_close(jobs->cache);
+    timer_free(jobs->watch_timer);
     uv_close((uv_handle_t *)&jobs->over_signal, on_closed);
 }

@@ -38,7 +38,8 @@ struct shelf_file {
     bool is_claimed; /* one user works on it, without the lock */
     bool is_hashed;  /* by this process, when it was as `hashed` says */
     struct hashed_file hashed;
-    unsigned failure_count; /* of its downloads; the last one's words follow */
+    struct transfer_watch *watch; /* of the user that is downloading it, or NULL */
+    unsigned failure_count;       /* of its downloads; the last one's words follow */
     enum status failure;
     struct refusal refusal;
 };

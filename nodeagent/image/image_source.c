@@ -17,12 +17,17 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 enum { COPY_STEP_SIZE = 4 << 20, INTEREST_POLL_MS = 100, WORDS_SIZE = 200 };
+enum {
+    ANSWER_WAIT_MS = 30000, /* A leader of an earlier release never names its store. */
+    STORE_RETRY_MS = 3000,
+};
 
 const char *image_location_folder(const char *location)
 {
@@ -138,12 +143,33 @@ static int fetcher_start(const char *const *arguments, const struct fetcher_call
     return error;
 }
 
-/* Keeps the first line, made printable, until the pipe is closed; false if the interest ends. */
-static bool fetcher_listen(int fd, const struct image_interest *interest,
-                           char ret_words[WORDS_SIZE])
+struct fetcher_output {
+    char line[WORDS_SIZE], error[WORDS_SIZE];
+    size_t length;
+};
+
+/* Passes the notifications on, and keeps the first other line. */
+static void output_add(struct fetcher_output *output, char byte, struct transfer_watch *watch)
 {
-    bool is_line_over = false;
-    size_t length = 0;
+    if (byte != '\n') {
+        if (output->length < WORDS_SIZE - 1) {
+            output->line[output->length++] = (char)(byte >= ' ' && byte <= '~' ? byte : '?');
+        }
+        return;
+    }
+    output->line[TAKE(output->length)] = '\0';
+    if (view_begins_with(view_string(output->line), FETCH_WAITING_PREFIX)) {
+        transfer_watch_set_reason(watch, output->line + strlen(FETCH_WAITING_PREFIX));
+    } else if (!*output->error) {
+        memcpy(output->error, output->line, WORDS_SIZE);
+    }
+}
+
+/* Reads until the pipe is closed; false if the interest ends. */
+static bool fetcher_listen(int fd, const struct image_interest *interest,
+                           struct fetcher_output *output)
+{
+    struct transfer_watch *watch = interest ? interest->watch : NULL;
 
     while (!interest || interest->lasts(interest->argument)) {
         char chunk[WORDS_SIZE];
@@ -154,24 +180,21 @@ static bool fetcher_listen(int fd, const struct image_interest *interest,
         }
         size = read(fd, chunk, sizeof chunk);
         if (size <= 0) {
+            output_add(output, '\n', watch);
             return true;
         }
-        for (ssize_t i = 0; i < size && !is_line_over; i++) {
-            is_line_over = chunk[i] == '\n' || length == WORDS_SIZE - 1;
-            if (!is_line_over) {
-                ret_words[length++] = (char)(chunk[i] >= ' ' && chunk[i] <= '~' ? chunk[i] : '?');
-                ret_words[length] = '\0';
-            }
+        for (ssize_t i = 0; i < size; i++) {
+            output_add(output, chunk[i], watch);
         }
     }
     return false;
 }
 
-/* With an output_fd of -1, the output goes with its words. */
+/* With an output_fd of -1, the output goes with its words. *exit_status is set if it fails. */
 static enum status fetcher_run(const char *const *arguments, const struct fetcher_call *call,
-                               struct refusal *ret_refusal)
+                               int *exit_status, struct refusal *ret_refusal)
 {
-    char words[WORDS_SIZE] = FETCH_PROGRAM " has ended without a word";
+    struct fetcher_output output = {.length = 0};
     int ends[2], error, wait_status = -1;
     bool has_ended;
     pid_t pid = 0;
@@ -186,7 +209,7 @@ static enum status fetcher_run(const char *const *arguments, const struct fetche
         return refuse(ret_refusal, REFUSAL_IMAGE_SOURCE, "this node cannot run %.120s: %s",
                       arguments[0], strerror(error));
     }
-    has_ended = fetcher_listen(ends[0], call->interest, words);
+    has_ended = fetcher_listen(ends[0], call->interest, &output);
     (void)close(ends[0]);
     /* One that is on its way out has its status already; one that has only closed the pipe must
      * not keep us waiting, nor write when the file has been hashed. */
@@ -196,35 +219,113 @@ static enum status fetcher_run(const char *const *arguments, const struct fetche
     if (!has_ended || wait_status == 0) {
         return has_ended ? STATUS_OK : STATUS_CLOSED;
     }
+    *exit_status = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : FETCH_FAILED;
     return refuse(ret_refusal,
-                  WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == FETCH_OTHER_SIZE
-                      ? REFUSAL_IMAGE_DIGEST
-                      : REFUSAL_IMAGE_SOURCE,
-                  "%s", words);
+                  *exit_status == FETCH_OTHER_SIZE ? REFUSAL_IMAGE_DIGEST : REFUSAL_IMAGE_SOURCE,
+                  "%s", *output.error ? output.error : FETCH_PROGRAM " has ended without a word");
 }
 
-enum status image_source_call(const struct download_settings *settings,
-                              const struct fetcher_call *call, struct refusal *ret_refusal)
+static enum status fetcher_call_run(const struct download_settings *settings,
+                                    const struct fetcher_call *call, int *exit_status,
+                                    struct refusal *ret_refusal)
 {
     char patience[32];
-    const char *const arguments[] = {
-        settings->program,
-        call->name,
-        call->mode,
-        patience,
-        "--networks",
-        settings->networks,
-        settings->ca_path ? "--ca" : NULL,
-        settings->ca_path,
-        NULL,
-    };
+    const char *arguments[11] = {settings->program, call->name,   call->mode,        patience,
+                                 "--notify",        "--networks", settings->networks};
+    size_t count = 7;
 
+    if (settings->ca_path) {
+        arguments[count++] = "--ca";
+        arguments[count++] = settings->ca_path;
+    }
+    arguments[count] = call->option;
     if (settings->networks[0] == '\0') {
         return refuse(ret_refusal, REFUSAL_IMAGE_SOURCE,
                       "this node fetches from no server: its image-networks is empty");
     }
     (void)snprintf(patience, sizeof patience, "--patience=%u", settings->patience_s);
-    return fetcher_run(arguments, call, ret_refusal);
+    return fetcher_run(arguments, call, exit_status, ret_refusal);
+}
+
+enum status image_source_call(const struct download_settings *settings,
+                              const struct fetcher_call *call, struct refusal *ret_refusal)
+{
+    return fetcher_call_run(settings, call, &(int){0}, ret_refusal);
+}
+
+int image_source_store_input(const struct image_store *store)
+{
+    OWN(fd) int fd = memfd_create("store", MFD_CLOEXEC);
+
+    return fd >= 0 && dprintf(fd, "%s\n%s\n%s %s\n", store->url, store->region, store->login,
+                              store->token) > 0
+               ? fd_take(&fd)
+               : -1;
+}
+
+/* --- downloads, with the image store's outages and logins --- */
+
+/* Waits for so long, or until *flag is cleared. flag may be NULL. */
+static enum status wait_while(const atomic_bool *flag, unsigned limit_ms,
+                              const struct image_interest *interest)
+{
+    for (unsigned ms = 0; ms < limit_ms && (!flag || atomic_load(flag)); ms += INTEREST_POLL_MS) {
+        if (!interest->lasts(interest->argument)) {
+            return STATUS_CLOSED;
+        }
+        (void)poll(NULL, 0, INTEREST_POLL_MS);
+    }
+    return STATUS_OK;
+}
+
+/* Returns STATUS_OK when a download that was refused is to be repeated, with *login if that has
+ * one. Only the image store gets another attempt, since any other URL may simply be wrong. */
+static enum status retry_prepare(const char *location, bool is_denied,
+                                 const struct image_interest *interest, struct image_store *login,
+                                 struct refusal *refusal)
+{
+    struct transfer_watch *watch = interest->watch;
+    OWN(image_store) struct image_store store = {.url = ""};
+
+    atomic_store(&watch->asks_for_store, true);
+    TRY(wait_while(&watch->asks_for_store, ANSWER_WAIT_MS, interest));
+    transfer_watch_store(watch, &store);
+    if (!image_store_directory(&store, location)) {
+        return STATUS_REFUSED;
+    }
+    if (is_denied && !*store.login) {
+        return refuse(refusal, REFUSAL_IMAGE_SOURCE,
+                      "the image store lacks the file, or is private and image-store-logins has no "
+                      "file `nodes`");
+    }
+    if (is_denied && !image_store_has_same_login(&store, login)) {
+        *login = store;
+        return STATUS_OK;
+    }
+    /* A temporary login that is renewed too late is an outage like any other. */
+    if (!atomic_load(&watch->is_vital) || (is_denied && !*store.token)) {
+        return STATUS_REFUSED;
+    }
+    transfer_watch_set_reason(watch, refusal->detail);
+    return wait_while(NULL, STORE_RETRY_MS, interest);
+}
+
+static enum status download_attempt(const struct download_settings *settings,
+                                    struct fetcher_call call, const struct image_store *login,
+                                    int *exit_status, struct refusal *ret_refusal)
+{
+    OWN(fd) int input = -1;
+
+    if (*login->login) {
+        input = image_source_store_input(login);
+        if (input < 0) {
+            return STATUS_IO;
+        }
+        call.option = "--store";
+        call.input_fds = &input;
+        call.input_count = 1;
+    }
+    return fetcher_call_run(settings, &call, exit_status, ret_refusal);
 }
 
 static enum status server_read(const struct download_settings *settings, const char *location,
@@ -235,6 +336,7 @@ static enum status server_read(const struct download_settings *settings, const c
     char size[40];
     char variable[sizeof FETCH_LOCATION_ENVIRONMENT "=" + REQUEST_LOCATION_LENGTH_MAX];
     const struct fetcher_call call = {name.text, size, variable, fd, .interest = interest};
+    OWN(image_store) struct image_store login = {.url = ""};
 
     if (lseek(fd, 0, SEEK_END) < 0) {
         return STATUS_IO;
@@ -242,7 +344,16 @@ static enum status server_read(const struct download_settings *settings, const c
     (void)snprintf(size, sizeof size, "--%s=%" PRIu64, blob->size != 0 ? "size" : "size-max",
                    image_blob_size_max(blob));
     (void)snprintf(variable, sizeof variable, FETCH_LOCATION_ENVIRONMENT "=%s", location);
-    return image_source_call(settings, &call, ret_refusal);
+    for (;;) {
+        int exit_status = FETCH_FAILED;
+        const enum status status =
+            download_attempt(settings, call, &login, &exit_status, ret_refusal);
+
+        if (!interest->watch || (exit_status != FETCH_DENIED && exit_status != FETCH_UNAVAILABLE)) {
+            return status;
+        }
+        TRY(retry_prepare(location, exit_status == FETCH_DENIED, interest, &login, ret_refusal));
+    }
 }
 
 enum status image_source_read(const struct download_settings *settings, const char *location,
@@ -261,7 +372,7 @@ void image_source_rehearse(const struct download_settings *settings)
 
     if (settings->networks[0] != '\0' &&
         fetcher_run((const char *const[]){settings->program, "--version", NULL},
-                    &(struct fetcher_call){.output_fd = -1}, &refusal) != STATUS_OK) {
+                    &(struct fetcher_call){.output_fd = -1}, &(int){0}, &refusal) != STATUS_OK) {
         log_event(LOG_WARNING, "no-downloads", "detail=\"%s\"", refusal.detail);
     }
 }

@@ -7,6 +7,7 @@
 
 #include "lib/profile/kernel_profile.h"
 #include "lib/protocol/image/image_manifest.h"
+#include "nodeagent/image/transfer_watch.h"
 
 /* A manifest states no size of its kernel profile, which is asked for as a blob of the size 0. */
 static inline uint64_t image_blob_size_max(const struct image_blob *blob)
@@ -26,6 +27,7 @@ struct download_settings {
 struct image_interest {
     bool (*lasts)(void *argument);
     void *argument;
+    struct transfer_watch *watch; /* NULL: nobody is told of an outage, and no login is used */
 };
 
 /* The folder that a location names, or NULL; whether it names a server. */
@@ -47,10 +49,13 @@ struct fetcher_call {
     const char *name, *mode; /* its argument, and the option that says what to do */
     char *variable;          /* all of its environment; may be NULL */
     int output_fd;
+    const char *option; /* another one, or NULL */
     const int *input_fds;
     size_t input_count;
     const struct image_interest *interest; /* NULL: it lasts */
 };
+/* Returns the first input of a call that uses the login, or -1. */
+int image_source_store_input(const struct image_store *store);
 /* Results as of image_source_read(). */
 WARN_UNUSED enum status image_source_call(const struct download_settings *settings,
                                           const struct fetcher_call *call,

@@ -642,6 +642,7 @@ static enum status fetch_start(struct vm_entry *entry)
         disk_set_add_boot_files(entry->disks, &order);
     }
     TRY(image_job_start(entry->vms->image_jobs, &order, done_fetch, entry, &entry->fetch));
+    image_job_set_vm(entry->fetch, &entry->record);
     entry->calls++;
     if (entry->disks) {
         disk_set_fetch(entry->disks, entry->fetch);

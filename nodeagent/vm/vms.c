@@ -219,6 +219,9 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_FIND_FILE:
         file_searches_start(vms->searches, vm, command->path);
         break;
+    case TCCP__VM_ACTION__VM_ACTION_STORE:
+        image_jobs_receive_store(vms->image_jobs, command->store);
+        break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
     case _TCCP__VM_ACTION_IS_INT_SIZE:
         break;
@@ -605,6 +608,7 @@ static enum status launcher_open(struct vms *vms, char *ret_error)
     }
     TRY(folder_empty(vms->folder));
     TRY(images_open(vms, ret_error));
+    TRY(image_jobs_connect(vms->image_jobs, &vms->uplink));
     if (vms->config.port_fd >= 0) {
         TRY(port_client_new(vms->config.loop, vms->config.port_fd, &vms->cards));
     }

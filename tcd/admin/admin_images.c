@@ -10,7 +10,7 @@
 void admin_image_store_get(struct admin_call *call)
 {
     const struct admin *admin = call->session->admin;
-    OWN(image_store) struct image_store store = {.url = ""};
+    OWN(image_store) struct image_store store = {.url = ""}, of_nodes = {.url = ""};
     Tccp__ImageStore message;
     struct refusal refusal;
 
@@ -20,6 +20,9 @@ void admin_image_store_get(struct admin_call *call)
         return;
     }
     (void)image_store_to_message(&store, &message);
+    message.nodes_have_login =
+        store_logins_of_nodes(&admin->store_logins, &of_nodes, NULL) == STATUS_OK &&
+        *of_nodes.login;
     message.ca = protobuf_data(admin->image_store_ca);
     admin_answer(call, &message.base);
 }

@@ -14,6 +14,7 @@
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/fence/fencing.h"
+#include "tcd/reconcile/image/download_waits.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/migration/migrations.h"
 #include "tcd/reconcile/vm/guest_control.h"
@@ -91,6 +92,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
         registry_user_by_key(admin_registry(session->admin), &vm->customer);
     const struct vm_observed observed =
         vm_observe(admin_registry(session->admin), vm, time_wall_s());
+    const char *download = download_waits_detail(session->admin->reconciler->downloads, vm);
 
     tccp__vm_status__init(item);
     item->vm = protobuf_data(digest_view(&vm->id));
@@ -107,6 +109,10 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->changed_at_s = vm->changed_at_s;
     item->detail = protobuf_string(observed.detail);
     item->cause = protobuf_string(*item->detail ? cause_name(REFUSAL_NONE, item->detail) : "");
+    if (download) {
+        item->detail = protobuf_string(download);
+        item->cause = protobuf_string(CAUSE_IMAGE_UNAVAILABLE);
+    }
     item->migration = vm->migration;
     item->migration_progress = migrations_progress(session->admin->reconciler->migrations, vm);
     item->last_migration = vm->last_migration;

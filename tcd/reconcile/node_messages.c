@@ -15,6 +15,7 @@
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/health/health_checks.h"
 #include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/image/download_waits.h"
 #include "tcd/reconcile/image/image_search.h"
 #include "tcd/reconcile/inventory/listed_copies.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
@@ -165,6 +166,7 @@ static bool handle_event(struct reconciler *reconciler, const struct vm *vm,
         export_jobs_receive(reconciler->exports, disk, node, report, detail);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED: /* of a disk, which may have no VM */
+    case TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS:
     case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
     case _TCCP__VM_EVENT_IS_INT_SIZE:
         break;
@@ -195,6 +197,8 @@ static void handle_vm_report(struct reconciler *reconciler, const struct node *n
     if (disk && report->event == TCCP__VM_EVENT__VM_EVENT_DISK_ERASED &&
         report->generation == disk_generation(disk)) {
         disk_cleanup_erased(reconciler->cleanup, disk, node);
+    } else if (report && report->event == TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS) {
+        download_waits_receive(reconciler->downloads, vm, node, report);
     } else if (!vm || report->generation != vm->generation ||
                !handle_event(reconciler, vm, node, report)) {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);

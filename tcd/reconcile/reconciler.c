@@ -18,6 +18,7 @@
 #include "tcd/reconcile/fence/fencing.h"
 #include "tcd/reconcile/health/health_checks.h"
 #include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/image/download_waits.h"
 #include "tcd/reconcile/image/image_search.h"
 #include "tcd/reconcile/inventory/listed_copies.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
@@ -103,7 +104,10 @@ static void carry_out(struct reconciler *reconciler, const struct pending *pendi
         grants_issue(reconciler->grants, vm, node);
         break;
     case PENDING_LAUNCH:
-        grants_launch(reconciler->grants, vm, node);
+        /* A node that waits for the image has the key. Each further release is an audit entry. */
+        if (!download_waits_detail(reconciler->downloads, vm)) {
+            grants_launch(reconciler->grants, vm, node);
+        }
         break;
     case PENDING_RESUME:
         grants_resume(reconciler->grants, vm, node);
@@ -330,6 +334,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->copies = listed_copies_new(context, self->unknown);
     self->search = vm_search_new(context, self->copies);
     self->images = image_searches_new(context);
+    self->downloads = download_waits_new(context, config->store_logins);
     self->labels = found_labels_new(context, self->search);
     self->exports = export_jobs_new(context, config->store_logins);
     self->snapshots = snapshot_jobs_new(context, self->labels, self->exports);

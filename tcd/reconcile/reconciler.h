@@ -38,6 +38,7 @@ struct reconciler {
     struct listed_copies *copies;
     struct vm_search *search;
     struct image_searches *images;
+    struct download_waits *downloads;
     struct found_labels *labels;
     struct export_jobs *exports;
     struct snapshot_jobs *snapshots;

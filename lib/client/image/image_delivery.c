@@ -112,7 +112,9 @@ static enum status image_manifest_upload(const struct image_upload *upload,
     (void)snprintf(path, sizeof path, "%s/" IMAGE_MANIFEST_FILE, upload->directory.text);
     TRY(store_client_save(upload->store, NULL, path, bytes_view(&upload->image->manifest_bytes),
                           ret_refusal));
-    return objects_check_public(upload->store->objects, path, ret_refusal);
+    return upload->store->nodes_have_login
+               ? STATUS_OK
+               : objects_check_public(upload->store->objects, path, ret_refusal);
 }
 
 enum exit_code image_delivery_upload(struct store_client *store, const struct image_folder *image,

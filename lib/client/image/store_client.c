@@ -31,11 +31,31 @@ static void on_retry(void *argument, const char *reason)
     client_note(store->client, "the image store is not available (%s): trying again ...", reason);
 }
 
+/* A long transfer can outlast a temporary login, which the operator replaces on the members. */
+static bool renew_login(void *argument)
+{
+    struct store_client *store = argument;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(image_store) struct image_store fresh = {.url = ""};
+
+    session_begin_anew(store->session);
+    if (session_ask_if_known(store->session, "renew the login to the image store",
+                             ADMIN_EMPTY(image_store_get), &response) != EXIT_DONE ||
+        !response || !image_store_of_message(response->image_store, &fresh) ||
+        strcmp(fresh.url, store->config.url) != 0 ||
+        image_store_has_same_login(&fresh, &store->config)) {
+        return false;
+    }
+    store->config = fresh;
+    return true;
+}
+
 static enum status answer_take(struct store_client *store, Tccp__AdminResponse *response)
 {
     if (!image_store_of_message(response->image_store, &store->config)) {
         return STATUS_MALFORMED;
     }
+    store->nodes_have_login = response->image_store->nodes_have_login;
     store->ca = protobuf_take(&response->image_store->ca);
     return !*store->config.url ? STATUS_OK
                                : objects_open(&(struct objects_config){.store = &store->config,
@@ -44,6 +64,7 @@ static enum status answer_take(struct store_client *store, Tccp__AdminResponse *
                                                                        .replaces = store->replaces,
                                                                        .on_progress = on_progress,
                                                                        .on_retry = on_retry,
+                                                                       .renew_login = renew_login,
                                                                        .argument = store},
                                               &store->objects);
 }
@@ -53,6 +74,7 @@ enum exit_code store_client_open(struct client_session *session, struct store_cl
     static const char what[] = "ask for the image store";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
+    store->session = session;
     store->client = session_context(session);
     CLIENT_TRY(session_ask_if_known(session, what, ADMIN_EMPTY(image_store_get), &response));
     if (!response) {
@@ -64,18 +86,7 @@ enum exit_code store_client_open(struct client_session *session, struct store_cl
 
 const char *store_client_directory(const struct store_client *store, const char *location)
 {
-    const size_t length = strlen(store->config.url);
-    const char *directory;
-
-    if (!store->objects || strncmp(location, store->config.url, length) != 0 ||
-        location[length] != '/') {
-        return NULL;
-    }
-    directory = location + length + 1;
-    return strlen(directory) < sizeof(struct object_path) &&
-                   directory[strspn(directory, "0123456789abcdef/")] == '\0'
-               ? directory
-               : NULL;
+    return image_store_directory(&store->config, location);
 }
 
 static void transfer_begin(struct store_client *store, const char *directory, const char *name,

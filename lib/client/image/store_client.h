@@ -7,9 +7,11 @@
 #include "lib/client/session/session.h"
 #include "lib/objects/objects.h"
 
-/* Must not be moved once it is open. */
+/* Must not be moved once it is open. Its session has to outlast its transfers. */
 struct store_client {
     const struct client_context *client;
+    struct client_session *session;
+    bool nodes_have_login;
     bool replaces; /* Uploads overwrite what the store has. */
     struct image_store config;
     struct digest customer;

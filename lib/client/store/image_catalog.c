@@ -2,6 +2,7 @@
 
 #include "lib/client/base/name_list.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -193,6 +194,40 @@ static enum exit_code unused_check(struct client_session *session, const char *l
                                         "cannot remove the image: it is needed by %s", names.text);
 }
 
+static enum status blob_remove(struct store_client *store, const struct object_path *directory,
+                               const struct image_blob *blob, struct refusal *ret_refusal)
+{
+    char path[sizeof *directory + OBJECT_NAME_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", directory->text, hex_digest(&blob->digest).text);
+    return blob->size > 0 ? objects_remove(store->objects, path, ret_refusal) : STATUS_OK;
+}
+
+/* Some servers find an unfinished upload only by its exact name, which the manifest has. */
+static enum status files_remove(struct store_client *store, const struct digest *image,
+                                struct refusal *ret_refusal)
+{
+    const struct object_path directory = image_store_image_path(&store->customer, image);
+    OWN(bytes) struct bytes document = {0};
+    struct image_manifest manifest;
+    const enum status status = store_client_load(store, directory.text, IMAGE_MANIFEST_FILE, image,
+                                                 IMAGE_MANIFEST_SIZE_MAX, &document, ret_refusal);
+
+    if (status == STATUS_REFUSED || status == STATUS_CLOSED) {
+        return status;
+    }
+    if (status == STATUS_OK &&
+        image_manifest_parse(bytes_view(&document), &manifest, ret_refusal) == STATUS_OK) {
+        TRY(blob_remove(store, &directory, &manifest.kernel, ret_refusal));
+        TRY(blob_remove(store, &directory, &manifest.initrd, ret_refusal));
+        TRY(blob_remove(store, &directory, &manifest.disk, ret_refusal));
+        for (unsigned i = 0; i < manifest.second_disk_count; i++) {
+            TRY(blob_remove(store, &directory, &manifest.second_disks[i].blob, ret_refusal));
+        }
+    }
+    return objects_remove_directory(store->objects, directory.text, ret_refusal);
+}
+
 enum exit_code image_remove(struct client_session *session, const char *prefix,
                             struct digest *ret_image)
 {
@@ -205,7 +240,6 @@ enum exit_code image_remove(struct client_session *session, const char *prefix,
     CLIENT_TRY(image_find(&store, prefix, ret_image));
     image_delivery_location(&store, ret_image, location);
     CLIENT_TRY(unused_check(session, location));
-    status = objects_remove_directory(
-        store.objects, image_store_image_path(&store.customer, ret_image).text, &refusal);
+    status = files_remove(&store, ret_image, &refusal);
     return store_client_report(&store, "remove the image", status, &refusal);
 }

@@ -11,6 +11,7 @@
 void image_store_wipe(struct image_store *store)
 {
     secret_wipe(store->login, sizeof store->login);
+    secret_wipe(store->token, sizeof store->token);
 }
 
 /* punctuation: what may occur beside letters and digits; NULL for all that is visible. */
@@ -46,10 +47,52 @@ bool image_store_set_region(struct image_store *store, struct view region)
     return text_take(region, "-_", IMAGE_STORE_REGION_LENGTH_MAX, store->region);
 }
 
+static bool login_set(struct image_store *store, struct view login, struct view token)
+{
+    OWN(image_store) struct image_store changed = *store;
+
+    if ((login.size + token.size > 0 && !view_contains(login, ":")) ||
+        !text_take(login, NULL, IMAGE_STORE_LOGIN_LENGTH_MAX, changed.login) ||
+        !text_take(token, NULL, IMAGE_STORE_TOKEN_LENGTH_MAX, changed.token) ||
+        (token.size > 0 && !*store->region)) {
+        return false;
+    }
+    *store = changed;
+    return true;
+}
+
 bool image_store_set_login(struct image_store *store, struct view login)
 {
-    return (login.size == 0 || view_contains(login, ":")) &&
-           text_take(login, NULL, IMAGE_STORE_LOGIN_LENGTH_MAX, store->login);
+    struct view token = login;
+
+    for (; token.size > 0 && token.data[0] > ' '; token.size--) {
+        token.data++;
+    }
+    login.size -= token.size;
+    for (; token.size > 0 && token.data[0] <= ' '; token.size--) {
+        token.data++;
+    }
+    return login_set(store, login, token);
+}
+
+bool image_store_has_same_login(const struct image_store *store, const struct image_store *other)
+{
+    return strcmp(store->login, other->login) == 0 && strcmp(store->token, other->token) == 0;
+}
+
+const char *image_store_directory(const struct image_store *store, const char *location)
+{
+    const size_t length = strlen(store->url);
+    const char *directory;
+
+    if (length == 0 || strncmp(location, store->url, length) != 0 || location[length] != '/') {
+        return NULL;
+    }
+    directory = location + length + 1;
+    return strlen(directory) < sizeof(struct object_path) &&
+                   directory[strspn(directory, "0123456789abcdef/")] == '\0'
+               ? directory
+               : NULL;
 }
 
 bool image_store_of_message(const Tccp__ImageStore *message, struct image_store *ret_store)
@@ -58,7 +101,7 @@ bool image_store_of_message(const Tccp__ImageStore *message, struct image_store 
     return !message || !*message->url ||
            (image_store_set_url(ret_store, view_string(message->url)) &&
             image_store_set_region(ret_store, view_string(message->region)) &&
-            image_store_set_login(ret_store, view_string(message->login)));
+            login_set(ret_store, view_string(message->login), view_string(message->session_token)));
 }
 
 Tccp__ImageStore *image_store_to_message(const struct image_store *store, Tccp__ImageStore *room)
@@ -67,6 +110,7 @@ Tccp__ImageStore *image_store_to_message(const struct image_store *store, Tccp__
     room->url = protobuf_string(store->url);
     room->region = protobuf_string(store->region);
     room->login = protobuf_string(store->login);
+    room->session_token = protobuf_string(store->token);
     return room;
 }
 

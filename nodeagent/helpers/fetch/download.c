@@ -1,6 +1,7 @@
 #include "nodeagent/helpers/fetch/download.h"
 
 #include "lib/base/format.h"
+#include "lib/objects/objects.h"
 
 #include <config.h>
 
@@ -19,7 +20,6 @@ enum {
     REDIRECT_COUNT_MAX = 5,
     BYTES_PER_S_MIN = 1024,        /* slower is as good as silent */
     PROGRESS_SIZE_MIN = 64 * 1024, /* that renews the patience */
-    BARE_ATTEMPTS_MAX = 3,         /* with a server that has never sent a byte */
     PAUSE_MS_FIRST = 100,
     PAUSE_MS_MAX = 3200,
     RECEIVE_BUFFER_SIZE = 512 * 1024,
@@ -27,14 +27,18 @@ enum {
 enum {
     HTTP_OK = 200,
     HTTP_PARTIAL_CONTENT = 206,
-    HTTP_REQUEST_TIMEOUT = 408,
     HTTP_RANGE_NOT_SATISFIABLE = 416,
-    HTTP_TOO_MANY_REQUESTS = 429,
-    HTTP_SERVER_ERROR = 500,
 };
 #define PROTOCOLS "http,https"
 
-enum outcome { OUTCOME_OPEN, OUTCOME_WHOLE, OUTCOME_AGAIN, OUTCOME_FAILED, OUTCOME_OTHER_SIZE };
+enum outcome {
+    OUTCOME_OPEN,
+    OUTCOME_WHOLE,
+    OUTCOME_AGAIN,
+    OUTCOME_FAILED,
+    OUTCOME_DENIED,
+    OUTCOME_OTHER_SIZE
+};
 
 struct download {
     const struct download_order *order;
@@ -58,6 +62,13 @@ static time_t seconds_now(void)
 
     (void)clock_gettime(CLOCK_MONOTONIC, &now);
     return now.tv_sec;
+}
+
+void download_notify(const struct download_order *order, const char *reason)
+{
+    if (order->notifies) {
+        (void)fprintf(stderr, FETCH_WAITING_PREFIX "%s\n", reason);
+    }
 }
 
 /* The first reason counts. */
@@ -180,8 +191,8 @@ static void answer_examine(struct download *download)
         download->avoids_range = true;
         attempt_end(download, OUTCOME_AGAIN, "the server does not send the rest");
     } else {
-        const bool may_pass = code == HTTP_REQUEST_TIMEOUT || code == HTTP_TOO_MANY_REQUESTS ||
-                              code >= HTTP_SERVER_ERROR;
+        const enum objects_failure failure = objects_failure_of(code);
+        const bool may_pass = failure == OBJECTS_UNAVAILABLE;
         curl_off_t retry_after_s = 0;
 
         (void)curl_easy_getinfo(download->curl, CURLINFO_RETRY_AFTER, &retry_after_s);
@@ -191,8 +202,14 @@ static void answer_examine(struct download *download)
                         "the server answers with HTTP status %ld, and asks to wait %jd s", code,
                         (intmax_t)retry_after_s);
         }
-        attempt_end(download, may_pass ? OUTCOME_AGAIN : OUTCOME_FAILED,
+        attempt_end(download,
+                    may_pass                    ? OUTCOME_AGAIN
+                    : failure == OBJECTS_DENIED ? OUTCOME_DENIED
+                                                : OUTCOME_FAILED,
                     "the server answers with HTTP status %ld", code);
+    }
+    if (download->outcome == OUTCOME_OPEN) {
+        download_notify(download->order, "");
     }
 }
 
@@ -229,7 +246,7 @@ static int on_progress(void *argument, UNUSED curl_off_t to_receive, UNUSED curl
     struct download *download = argument;
 
     if (seconds_now() - download->moved_s > (time_t)download->order->patience_s) {
-        attempt_end(download, OUTCOME_FAILED, "the server has sent nothing of the file for %u s",
+        attempt_end(download, OUTCOME_AGAIN, "the server has sent nothing of the file for %u s",
                     download->order->patience_s);
         return 1;
     }
@@ -313,7 +330,7 @@ static void attempts_run(struct download *download)
     time_t marked_s = seconds_now();
     unsigned pause_ms = PAUSE_MS_FIRST;
 
-    for (unsigned bare_attempts = 0;;) {
+    for (;;) {
         attempt_run(download);
         if (download->present - mark >= PROGRESS_SIZE_MIN) {
             mark = download->present;
@@ -322,11 +339,10 @@ static void attempts_run(struct download *download)
         }
         if (download->outcome != OUTCOME_AGAIN ||
             download->retry_after_s >
-                (time_t)download->order->patience_s - (seconds_now() - marked_s) ||
-            (download->present == 0 && download->retry_after_s == 0 &&
-             ++bare_attempts == BARE_ATTEMPTS_MAX)) {
+                (time_t)download->order->patience_s - (seconds_now() - marked_s)) {
             return;
         }
+        download_notify(download->order, download->why);
         (void)sleep((unsigned)download->retry_after_s);
         (void)usleep(pause_ms * 1000);
         pause_ms = pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : pause_ms;
@@ -405,5 +421,7 @@ enum fetch_exit download_run(const struct download_order *order, char ret_why[DO
     curl_url_cleanup(url);
     return download.outcome == OUTCOME_WHOLE        ? FETCH_WHOLE
            : download.outcome == OUTCOME_OTHER_SIZE ? FETCH_OTHER_SIZE
+           : download.outcome == OUTCOME_AGAIN      ? FETCH_UNAVAILABLE
+           : download.outcome == OUTCOME_DENIED     ? FETCH_DENIED
                                                     : FETCH_FAILED;
 }

@@ -17,7 +17,11 @@ struct download_order {
     struct reach reach;
     const char *ca_path; /* NULL: the system's */
     unsigned patience_s; /* with a download that gets no further */
+    bool notifies;
 };
+
+/* Tells the agent why the transfer is waiting, or with "" that it is moving. */
+void download_notify(const struct download_order *order, const char *reason);
 
 struct sockaddr;
 /* Whether `reach` allows the address, given the addresses that this host has now. */

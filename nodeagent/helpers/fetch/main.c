@@ -2,6 +2,7 @@
  * docs/man/tccp-fetch.8 */
 #include "nodeagent/helpers/fetch/download.h"
 #include "nodeagent/helpers/fetch/fetch_filter.h"
+#include "nodeagent/helpers/fetch/store_link.h"
 #include "nodeagent/helpers/fetch/upload.h"
 
 #include <config.h>
@@ -21,7 +22,7 @@ enum { PATIENCE_S_DEFAULT = 60 };
 
 struct fetch_job {
     struct download_order order;
-    bool exports, unexports;
+    bool exports, unexports, uses_store;
 };
 
 static const struct argp_option option_list[] = {
@@ -29,6 +30,8 @@ static const struct argp_option option_list[] = {
     {"size-max", 'm', "BYTES", 0, "Instead, where only a bound is known", 0},
     {"export", 'e', NULL, 0, "Instead, upload a snapshot to the image store as NAME", 0},
     {"unexport", 'u', NULL, 0, "Instead, remove NAME from the image store", 0},
+    {"store", 'l', NULL, 0, "Download with a login to the image store", 0},
+    {"notify", 'w', NULL, 0, "Say why the transfer is waiting, and classify its failure", 0},
     {"networks", 'n', "LIST", 0, "Addresses that may be connected to (default: none)", 0},
     {"ca", 'c', "FILE", 0, "Trust these CAs, and not the system's", 0},
     {"patience", 'p', "SECONDS", 0, "Give up after so long without progress (default 60)", 0},
@@ -41,7 +44,7 @@ static uint64_t number_of(struct argp_state *state, const char *text, uint64_t m
     const uint64_t number = strtoull(text, &end, 10);
 
     if (text[0] < '1' || text[0] > '9' || *end || number > max) {
-        argp_error(state, "%s is no number that fits here", text);
+        argp_error(state, "a number is malformed or out of range");
     }
     return number;
 }
@@ -63,9 +66,15 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
         order->size = sizeof(struct fetch_progress);
         order->location = "";
         return 0;
+    case 'l':
+        job->uses_store = true;
+        return 0;
+    case 'w':
+        order->notifies = true;
+        return 0;
     case 'n':
         if (!reach_parse(view_string(value), &order->reach)) {
-            argp_error(state, "%s is no list of networks", value);
+            argp_error(state, "--networks needs a list of networks");
         }
         return 0;
     case 'c':
@@ -115,7 +124,9 @@ static enum fetch_exit run(struct fetch_job *job, char ret_why[DOWNLOAD_WHY_SIZE
     if (job->exports || job->unexports) {
         return upload_run(order, job->unexports, ret_why);
     }
-    return order->present == order->size ? FETCH_WHOLE : download_run(order, ret_why);
+    return order->present == order->size
+               ? FETCH_WHOLE
+               : (job->uses_store ? store_link_download : download_run)(order, ret_why);
 }
 
 int main(int argc, char **argv)
@@ -139,6 +150,9 @@ int main(int argc, char **argv)
     exit_code = run(&job, why);
     if (exit_code != FETCH_WHOLE) {
         (void)fprintf(stderr, "%s\n", why);
+    }
+    if (!job.order.notifies && (exit_code == FETCH_UNAVAILABLE || exit_code == FETCH_DENIED)) {
+        exit_code = FETCH_FAILED;
     }
     /* Handlers that run at an exit would meet the filter. */
     _exit(exit_code);

@@ -2,7 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/disk/store_archive.h"
-#include "lib/objects/objects.h"
+#include "nodeagent/helpers/fetch/store_link.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { STORE_FD = FETCH_INPUT_FD, FIRST_FILE_FD = FETCH_INPUT_FD + 1, EXTENT_STEP_COUNT = 4096 };
+enum { FIRST_FILE_FD = FETCH_INPUT_FD + 1, EXTENT_STEP_COUNT = 4096 };
 
 struct placed_extent {
     struct store_extent extent;
@@ -18,7 +18,6 @@ struct placed_extent {
 };
 
 struct archive_upload {
-    const struct download_order *order;
     struct placed_extent *extents;
     size_t count;
     uint64_t size; /* of the archive */
@@ -127,39 +126,7 @@ static enum status archive_read(void *argument, uint64_t offset, uint8_t *ret_da
 
 /* --- the store --- */
 
-static bool store_read_lines(struct image_store *ret_store)
-{
-    char text[sizeof *ret_store + 1] = "", *rest = text;
-    const char *url, *region, *login;
-
-    if (pread(STORE_FD, text, sizeof text - 1, 0) <= 0) {
-        return false;
-    }
-    url = strsep(&rest, "\n");
-    region = strsep(&rest, "\n");
-    login = strsep(&rest, "\n");
-    return login && image_store_set_url(ret_store, view_string(url)) &&
-           image_store_set_region(ret_store, view_string(region)) &&
-           image_store_set_login(ret_store, view_string(login));
-}
-
-static bool may_connect(void *argument, const struct sockaddr *address)
-{
-    const struct archive_upload *upload = argument;
-
-    return download_may_connect(&upload->order->reach, address);
-}
-
-static bool on_progress(void *argument, uint64_t done, uint64_t total)
-{
-    const struct archive_upload *upload = argument;
-    const struct fetch_progress progress = {done, total};
-
-    return total == 0 || (lseek(upload->order->fd, 0, SEEK_SET) == 0 &&
-                          write(upload->order->fd, &progress, sizeof progress) == sizeof progress);
-}
-
-static enum status archive_send(struct archive_upload *upload, struct objects *objects,
+static enum status archive_send(struct archive_upload *upload, struct store_link *link,
                                 struct refusal *ret_refusal)
 {
     bool was_sent;
@@ -167,35 +134,24 @@ static enum status archive_send(struct archive_upload *upload, struct objects *o
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         TRY(extents_find(upload, (enum store_file)i));
     }
-    TRY(objects_put(objects, upload->order->name,
+    TRY(objects_put(link->objects, link->order->name,
                     &(struct object_source){upload->size, archive_read, upload}, &was_sent,
                     ret_refusal));
-    return on_progress(upload, upload->size, upload->size) ? STATUS_OK : STATUS_IO;
+    return store_link_progress(link, upload->size, upload->size) ? STATUS_OK : STATUS_IO;
 }
 
 enum fetch_exit upload_run(const struct download_order *order, bool removes,
                            char ret_why[DOWNLOAD_WHY_SIZE])
 {
     OWN(archive_upload)
-    struct archive_upload upload = {.order = order, .size = STORE_ARCHIVE_MAGIC_SIZE};
-    OWN(objects) struct objects *objects = NULL;
-    struct image_store store = {.url = ""};
-    const struct objects_config config = {.store = &store,
-                                          .ca_path = order->ca_path,
-                                          .patience_s = order->patience_s,
-                                          .awaits_first_answer = true,
-                                          .may_connect = may_connect,
-                                          .on_progress = on_progress,
-                                          .argument = &upload};
+    struct archive_upload upload = {.size = STORE_ARCHIVE_MAGIC_SIZE};
+    struct store_link link = {.order = order, .writes_progress = true};
     struct refusal refusal = {0};
-    enum status status =
-        store_read_lines(&store) ? objects_open(&config, &objects) : STATUS_MALFORMED;
+    enum status status = store_link_open(&link);
 
     if (status == STATUS_OK) {
-        status = removes ? objects_remove(objects, order->name, &refusal)
-                         : archive_send(&upload, objects, &refusal);
+        status = removes ? objects_remove(link.objects, order->name, &refusal)
+                         : archive_send(&upload, &link, &refusal);
     }
-    (void)snprintf(ret_why, DOWNLOAD_WHY_SIZE, "the image store: %.170s",
-                   status == STATUS_REFUSED ? refusal.detail : status_text(status));
-    return status == STATUS_OK ? FETCH_WHOLE : FETCH_FAILED;
+    return store_link_finish(&link, status, &refusal, ret_why);
 }

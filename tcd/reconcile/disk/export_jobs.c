@@ -20,6 +20,7 @@ struct export_record {
     uint64_t asked_ms, sent_ms;
     struct copy_progress progress;
     bool through_store, has_failed;
+    char waits_for[CORE_DETAIL_LENGTH_MAX + 1];
     uint64_t stored_size;                       /* of the archive, once the image store has it */
     char text[DISK_EXPORT_PATH_LENGTH_MAX + 1]; /* why; else the folder, once the files are there */
 };
@@ -123,6 +124,7 @@ enum status export_jobs_poll(struct export_jobs *exports, const struct disk *dis
     }
     ret_progress->folder = record->text;
     ret_progress->stored_size = record->stored_size;
+    ret_progress->waits_for = record->waits_for;
     ret_progress->copy = record->progress;
     return STATUS_OK;
 }
@@ -162,7 +164,12 @@ void export_jobs_receive(struct export_jobs *exports, const struct disk *disk,
     if (record->node != node->id || record->number != report->number) {
         return;
     }
+    record->waits_for[0] = '\0';
     if (report->event == TCCP__VM_EVENT__VM_EVENT_EXPORTING) {
+        if (*report->detail) {
+            (void)snprintf(record->waits_for, sizeof record->waits_for, "the image store (%s)",
+                           detail);
+        }
         record->progress = (struct copy_progress){
             report->copied_size,
             report->copy_size > report->copied_size ? report->copy_size : report->copied_size};

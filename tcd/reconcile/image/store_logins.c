@@ -8,7 +8,9 @@
 #include <stdio.h>
 
 /* Room for the longest login in UTF-32, with a byte order mark and line ends. */
-enum { LOGIN_FILE_SIZE_MAX = 4 * (IMAGE_STORE_LOGIN_LENGTH_MAX + 8) };
+enum {
+    LOGIN_FILE_SIZE_MAX = 4 * (IMAGE_STORE_LOGIN_LENGTH_MAX + IMAGE_STORE_TOKEN_LENGTH_MAX + 8)
+};
 
 static enum status login_decode(struct view file, struct image_store *store)
 {

@@ -163,7 +163,8 @@ struct place_text place_requests(const struct place *place)
 
 struct blob_request place_request(const struct place *place, const char *location)
 {
-    return (struct blob_request){&place->blob, view_string("the image's key"), location, NULL};
+    return (struct blob_request){&place->blob, view_string("the image's key"), location, NULL,
+                                 NULL};
 }
 
 enum status place_get(const struct place *place, struct blob_request request,

@@ -7,10 +7,10 @@ perimeter_lease=60s
 perimeter_accelerator=tcg
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 
-# store_perimeter_make FIRST-UID: the caller then names the store in tc1/tcd.conf.
+# store_perimeter_make FIRST-UID [NODES]: the caller then names the store in tc1/tcd.conf.
 store_perimeter_make()
 {
-    perimeter_begin && perimeter_make 1 1 || return
+    perimeter_begin && perimeter_make 1 "${2:-1}" || return
     perimeter_vm_uid=$1 perimeter_launcher n1
     cd "$perimeter" || return
     mkdir logins home office
@@ -44,6 +44,30 @@ laptop()
     unshare --mount sh -c 'mount --bind "$1/$2" /mnt && mount -t tmpfs hidden "$1" && cd /mnt && shift 2 && exec "$@"' \
         sh "$perimeter" "$1" "${tccpctl[@]}" HOME=/mnt "$programs/cli/tccpctl" "${@:2}" "${addresses[@]}" \
         --perimeter "$(cat "$perimeter/id")" --identity /mnt/carol.key
+}
+
+# client_start ARGUMENTS...: tccpctl on the laptop at home, in the background.
+client_start()
+{
+    : >client.log
+    laptop home "$@" >client.log 2>&1 3>&- &
+    client=$!
+}
+
+client_says()
+{
+    eventually 60 tc1 n1 -- grep -q -- "$1" client.log || { cat client.log; false; }
+}
+
+client_finish()
+{
+    wait "$client" || { cat client.log; logs tc1 n1; false; }
+}
+
+# vm_says NAME PATTERN
+vm_says()
+{
+    laptop home vm get "$1" -o json | jq -r .detail | grep -q -- "$2"
 }
 
 # seal NAME SIZE: an image of random bytes on the laptop at home. Its description goes to NAME.json.

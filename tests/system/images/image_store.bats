@@ -210,3 +210,23 @@ log_has() {
     [ -z "$(listed small .image)" ]
     run -4 laptop home image remove small
 }
+
+@test "a launch and an export wait out an outage and name it, in a store that serves nobody without a login" {
+    local private='auth_basic private;'
+
+    seal late 1M
+    laptop home image push late -q -o json >pushed.json
+    # The node is asked to wait for longer than its image-patience-s.
+    store_server_restart 'add_header Retry-After 600 always; return 503;'
+    client_start vm launch late --name late --location "$(jq -r .location pushed.json)" --wait
+    client_says 'late is launching: its image cannot be downloaded.*503'
+    store_server_restart "location / { $private } location /exports/ { return 503; }"
+    client_finish
+    refute vm_says late downloaded
+    grep -q "exports .*GET .*$(jq -r .disk late.json) .* 200 " store/requests
+
+    client_start vm export late late-backup
+    client_says 'waiting for the image store.*503'
+    store_server_restart "location / { $private }"
+    client_finish
+}

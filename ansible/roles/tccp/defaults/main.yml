@@ -56,7 +56,8 @@ tccp_development: false
 tccp_listen: ""
 tccp_raft_listen: ""
 # Set these three only for an image store that the playbook does not manage. The CA is a file on the members.
-tccp_image_store: "{{ 'https://' ~ tccp_store_name if tccp_store_host else '' }}"
+tccp_image_store: >-
+  {{ ('https://[%s]' if ':' in tccp_store_name else 'https://%s') % tccp_store_name if tccp_store_host else '' }}
 tccp_image_store_region: ""
 tccp_image_store_ca: "{{ tccp_store_ca }}"
 

@@ -24,7 +24,7 @@
       ansible.builtin.command:
         cmd: >-
           openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj /CN=store
-          -addext subjectAltName=DNS:{{ tccp_store_name }}
+          -addext subjectAltName={{ 'IP' if tccp_store_name is search('^[0-9.]+$|:') else 'DNS' }}:{{ tccp_store_name }}
           -keyout /etc/tccp-store/key.pem -out /etc/tccp-store/certificate.pem
         creates: /etc/tccp-store/certificate.pem
 

@@ -105,16 +105,16 @@ TEST(a_server_that_fails_is_given_up_with_the_reason)
     struct place *place = *state;
 
     place_expect_refusal(place, place_url(place, "private").text, REFUSAL_IMAGE_SOURCE, "403");
-    place_expect_refusal(place, place_url(place, "busy").text, REFUSAL_IMAGE_SOURCE, "503");
     assert_true(place_shell(place, "rm $(sha256sum <blob | cut -c-64)"));
     place_expect_refusal(place, place_url(place, "plain").text, REFUSAL_IMAGE_SOURCE, "404");
-    assert_string_equal(place_requests(place).text, "private 0,busy 0,busy 0,busy 0,plain 0,");
+    assert_string_equal(place_requests(place).text, "private 0,plain 0,");
     place_expect_refusal(place, "http://", REFUSAL_IMAGE_SOURCE, "no URL");
     /* Which limit ends these two depends on how busy the machine is. */
     place->config.download.patience_s = 2;
     place_reopen(place);
     place_expect_refusal(place, place_url(place, "silent").text, REFUSAL_IMAGE_SOURCE, "");
     place_expect_refusal(place, place_url(place, "babbles").text, REFUSAL_IMAGE_SOURCE, "");
+    place_expect_refusal(place, place_url(place, "busy").text, REFUSAL_IMAGE_SOURCE, "503");
     assert_true(place_shell(place, "[ -z \"$(ls cache)\" ]"));
 }
 
