@@ -1,6 +1,7 @@
 #include "cli/commands.h"
 
 #include "cli/cluster/cluster_commands.h"
+#include "cli/common/connect.h"
 #include "cli/common/settings.h"
 #include "cli/doctor/doctor_commands.h"
 
@@ -42,6 +43,7 @@ const struct option_spec *command_noun_options(const struct cli_command *command
 
 OPTIONS(status_options) = {
     {"watch", 0, NULL, "update the status every two seconds"},
+    OLD_EPOCH_OPTION,
     OPTIONS_END,
 };
 OPTIONS(events_options) = {

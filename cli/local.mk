@@ -103,6 +103,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
 	%D%/perimeter/ete_endorse.c \
 	%D%/perimeter/ete_recover.c \
+	%D%/perimeter/recovery_review.c %D%/perimeter/recovery_review.h \
 	%D%/perimeter/ete_sign.c \
 	%D%/perimeter/ete_succeed.c \
 	%D%/perimeter/ete_verify.c \

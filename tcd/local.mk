@@ -83,6 +83,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/former_seeds.c %D%/keys/former_seeds.h \
+	%D%/keys/lost_signer.c %D%/keys/lost_signer.h \
 	%D%/keys/keyring.c %D%/keys/keyring.h \
 	%D%/keys/member_drive.c %D%/keys/member_drive.h \
 	%D%/keys/quoter.c %D%/keys/quoter.h \

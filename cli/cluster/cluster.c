@@ -330,6 +330,7 @@ OPTIONS(rotate_options) = {
     {"out", 0, "FILE", "write the request to this file (default: rotation-request)"},
     {"endorsement", 0, "FILE", "complete the rotation with this endorsement"},
     {"to", 0, "ADDRESS", "hand the coordinator over to this empty closed member (relay:HOST)"},
+    OLD_EPOCH_OPTION,
     OPTIONS_END,
 };
 OPTIONS(recover_options) = {
@@ -376,6 +377,9 @@ const struct cli_command cluster_commands[] = {
      "cannot "
      "open its seed. That member must not restart between the two runs. For a closed member, add "
      "--addr relay:HOST.\n"
+     "For a backup from before a rotation, the member needs a new manifest with the backup's "
+     "epoch. "
+     "It then serves only operators, until `cluster rotate --old-epoch` has replaced the seed.\n"
      "Examples:\n"
      "  tccpctl cluster recover --out recovery\n"
      "  tccpctl cluster recover --backup coordinator.backup --out recovery\n"

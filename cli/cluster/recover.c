@@ -11,6 +11,7 @@
 #include "lib/perimeter/restore_order.h"
 #include "lib/protocol/cluster/member_status.h"
 
+#include <inttypes.h>
 #include <uv.h>
 
 enum { POLL_MS = 100 };
@@ -128,9 +129,19 @@ static enum exit_code order_bring(const struct cli *cli, const char *path)
 
     CLI_TRY(order_send(cli, path, &order));
     CLI_TRY(era_wait(cli, &order));
-    note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.\n"
-              "A backup has no audit entries: if you used one, run `tccpctl audit import` with "
-              "your last export.");
+    if (order.lost_epoch != 0) {
+        client_warn(&cli->client, "seed-replaced",
+                    "the recovery is not complete: have a manifest with `epoch = %" PRIu64
+                    "` signed, and run `tccpctl cluster rotate MANIFEST --old-epoch` as an "
+                    "operator; until then, no host or customer is served",
+                    order.lost_epoch + 1);
+    } else {
+        note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.");
+    }
+    if (order.has_backup) {
+        note(cli, "A backup has no audit entries. As the last step, an operator runs `tccpctl "
+                  "audit import FILE` with the latest export.");
+    }
     return recovery_show(cli, object, &order);
 }
 

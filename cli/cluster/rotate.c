@@ -18,7 +18,7 @@
 #include <string.h>
 #include <uv.h>
 
-#define HINT_REPEAT "check `tccpctl cluster members`, and run the same command again"
+#define HINT_REPEAT "check `tccpctl cluster status` on each member, and run the same command again"
 #define HINT_RAISE                                                                                 \
     "raise `epoch` and `version` in the manifest, have it signed, and begin with --out"
 
@@ -106,6 +106,19 @@ static enum exit_code request_ask(struct rotate *rotate, Tccp__AdminResponse **r
     return EXIT_NOT_READY;
 }
 
+/* The key holders who ordered the recovery may not have known of every epoch. */
+static enum exit_code epoch_check_unused(const struct rotate *rotate)
+{
+    struct bundle_expectation seen = {.now_s = 0};
+
+    CLI_TRY(setting_expectation(rotate->cli, &seen));
+    return rotate->manifest->epoch > seen.memory.epoch
+               ? EXIT_DONE
+               : report(rotate->cli, EXIT_FAILED, HINT_RAISE,
+                        "you have seen epoch %" PRIu64 " in use, so the new one must be later",
+                        seen.memory.epoch);
+}
+
 static enum exit_code request_write(struct rotate *rotate)
 {
     static const struct column columns[] = {
@@ -117,11 +130,12 @@ static enum exit_code request_write(struct rotate *rotate)
     OWN(bytes) struct bytes bytes = {0};
     const Tccp__EndorsementRequest *made;
 
+    CLI_TRY(option_is_set(cli, "old-epoch") ? epoch_check_unused(rotate) : EXIT_DONE);
     CLI_TRY(request_ask(rotate, &response));
     made = response->endorsement_request;
     if (made->epoch != rotate->manifest->epoch) {
         return report(cli, EXIT_FAILED,
-                      "give it a bundle with the new manifest, and run `tccpctl host wipe`",
+                      "give it a bundle with the new manifest, and run `tccpctl host wipe HOST`",
                       "the bundle of %s is for epoch %" PRIu64, made->member, made->epoch);
     }
     CLI_TRY(cli_check(cli, "save the request",

@@ -41,6 +41,8 @@ static const struct answer_rule status_rules[] = {
     /* These show as problems. */
     {"own", .show = SHOW_NEVER},
     {"manifest_version_min", .show = SHOW_NEVER},
+    {"rotation_epoch_min", .show = SHOW_NEVER},
+    {"vms_unconfirmed", .show = SHOW_NEVER},
     {"backup_old", .show = SHOW_NEVER},
     {"backup_outdated", .show = SHOW_NEVER},
     {"seed_has_former_holders", .show = SHOW_NEVER},

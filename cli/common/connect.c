@@ -11,6 +11,7 @@ static enum exit_code open_with(const struct cli *cli, struct session_config *co
 {
     config->waits_for_members = option_is_set(cli, "wait");
     config->timeout_is_fixed = option_is_set(cli, "timeout");
+    config->accepts_old_epoch = option_is_set(cli, "old-epoch");
     return client_session_open(&cli->client, config, ret_session);
 }
 

@@ -8,6 +8,12 @@
 
 #define identity_load(cli, ...) user_identity_load(CLI_SETTINGS(cli), __VA_ARGS__)
 
+/* For the commands that lead from a restored seed to the next one. None of them sends a secret. */
+#define OLD_EPOCH_OPTION                                                                           \
+    {                                                                                              \
+        "old-epoch", 0, NULL, "accept a coordinator that was restored from before a rotation"      \
+    }
+
 /* `bare`: see user_identity_load(). Over a unix socket there is neither identity nor verification:
  * the socket belongs to the member's own machine. */
 enum exit_code cli_session_open(const struct cli *cli, bool bare,

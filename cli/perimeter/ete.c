@@ -263,6 +263,7 @@ OPTIONS(ete_endorse_options) = {
     {"manifest", 0, "FILE", "the signed manifest of this epoch"},
     {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
     {"backup", 0, "FILE", "first check that your key could recover from this backup"},
+    {"from-backup", 0, NULL, "REQUEST is a backup: sign its endorsement again"},
     {"allow-behind", 0, NULL,
      "although your manifest is not in force, endorse for one day, or until the last endorsement "
      "ends"},
@@ -278,6 +279,8 @@ OPTIONS(ete_recover_options) = {
     ROOT_OPTION,
     {"manifest", 0, "FILE", "the latest signed manifest"},
     {"era", 0, "NUMBER", "the number of the new era (default: the next one)"},
+    {"lost-endorsement", 0, "FILE",
+     "for a backup from before a rotation: the last epoch's endorsement"},
     {"out", 0, "FILE", "write the order to this file (default: REQUEST.order)"},
     OPTIONS_END,
 };
@@ -363,6 +366,9 @@ const struct cli_command ete_commands[] = {
      "After each new manifest, give a request from every other closed member as --confirmation. It "
      "shows that withdrawn images can no longer open that member's seed. Members that were updated "
      "from 0.3 confirm once the command level is 8.\n"
+     "With --from-backup, REQUEST is a backup from before a change of the key holders. You then "
+     "sign its endorsement "
+     "again, with the same dates, so that it can be restored.\n"
      "Example:\n"
      "  tccpctl ete endorse request --manifest manifest.signed --key ete/key-1.pem",
      ete_endorse_options, ete_endorse},
@@ -392,6 +398,11 @@ const struct cli_command ete_commands[] = {
      "If the request names a backup, the command also adds your share of the seed to the order. "
      "Only the appraised member can open it, and only until that member restarts. A closed member "
      "also needs a TPM that a manufacturer in the manifest has certified.\n"
+     "If you have endorsed a later epoch than the backup's, the order allows only a rotation "
+     "beyond "
+     "that epoch. All holders should then give the same --lost-endorsement, so that the "
+     "coordinator can "
+     "verify what the nodes have recorded about disks in that epoch.\n"
      "Example:\n"
      "  tccpctl ete recover recovery --manifest manifest.signed --key ete/key-1.pem",
      ete_recover_options, ete_recover},

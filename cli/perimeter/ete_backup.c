@@ -2,8 +2,10 @@
 
 #include "cli/perimeter/cluster_backup.h"
 #include "cli/perimeter/ledger.h"
+#include "cli/perimeter/recovery_review.h"
 #include "cli/perimeter/tpm_review.h"
 
+#include "lib/base/message.h"
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
@@ -13,8 +15,6 @@
 #include "lib/perimeter/seed_shares.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <sys/param.h>
 
 #define HINT_FETCH "have the operator fetch a new one with `tccpctl cluster backup FILE`"
 
@@ -112,6 +112,84 @@ enum exit_code ete_backup_drill(const struct cli *cli, const struct signing *sig
     return drill(cli, signing, path, &backup.verified);
 }
 
+/* --- a backup from before a succession --- */
+
+static bool has_current_signature(const Tccp__SignedDocument *document, const struct scope *scope,
+                                  const struct perimeter_root *root)
+{
+    for (size_t i = 0; i < document->n_signatures; i++) {
+        Tccp__SignedDocument single = *document;
+        size_t count = 0;
+
+        single.signatures = document->signatures + i;
+        single.n_signatures = 1;
+        if (signed_document_count(&single, DOCUMENT_ENDORSEMENT, scope, root, &count, NULL) ==
+                STATUS_OK &&
+            count == 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Retired keys may be stolen, so their word for a seed is not enough. */
+static enum status former_endorsement_check(const struct signing *signing, struct view ledger,
+                                            const struct cluster_backup *backup,
+                                            const Tccp__SignedDocument *document, bool is_begun,
+                                            struct refusal *ret_refusal)
+{
+    const struct succession_pin pin = root_pin(&backup->bundle->root);
+    const struct scope scope = bundle_scope(backup->bundle);
+
+    TRY(root_check_pin(&signing->files.root, &pin, "the backup's", ret_refusal));
+    if (has_endorsed_another_seed(ledger, backup)) {
+        return refuse(ret_refusal, REFUSAL_EPOCH_ENDORSED, "the backup has another seed");
+    }
+    if (!is_begun && ledger_highest(ledger, LEDGER_ENDORSEMENT) < scope.epoch) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "this key has endorsed neither that epoch nor a later one; let another "
+                      "holder sign first");
+    }
+    return has_current_signature(document, &scope, &signing->files.root)
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_OLD_SUCCESSION,
+                        "only retired keys have endorsed this seed");
+}
+
+enum exit_code ete_backup_endorse(const struct cli *cli, const struct signing *signing,
+                                  const char *path, const char *out_path, struct value *answer)
+{
+    struct signing_job job = {.kind = DOCUMENT_ENDORSEMENT, .out_path = out_path};
+    OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
+    OWN(loaded_backup) struct loaded_backup backup = {0};
+    OWN(message) Tccp__PerimeterBundle *bundle = NULL;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(bytes) struct bytes ledger = {0};
+    enum status status;
+    size_t count = 0;
+
+    CLI_TRY(cluster_backup_load(cli, path, &signing->files.root.id, &backup));
+    CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
+    status = bundle_read(backup.verified.content.bundle, &bundle, &refusal);
+    CLI_TRY(cli_check_either(cli, "read the backup", status, &refusal));
+    job.scope = bundle_scope(backup.verified.bundle);
+    job.document = protobuf_view(bundle->endorsement->document);
+    CLI_TRY(signing_look(cli, signing, &job, &so_far));
+    status = former_endorsement_check(
+        signing, bytes_view(&ledger), &backup.verified, bundle->endorsement,
+        so_far && has_current_signature(so_far, &job.scope, &signing->files.root), &refusal);
+    CLI_TRY(cli_check_either(cli, "endorse the backup's seed", status, &refusal));
+    note(cli, "No member was appraised. Sign only if all members are lost, and this backup is to "
+              "be restored.");
+    CLI_TRY(confirm(cli, "Sign the endorsement of epoch %" PRIu64 " again, which ends at %s",
+                    job.scope.epoch,
+                    time_show(backup.verified.bundle->endorsement.not_after_s).text));
+    CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
+    signing_describe(answer, signing, &job, count);
+    value_set_number(answer, "epoch", job.scope.epoch);
+    return EXIT_DONE;
+}
+
 /* --- whether the share may be released --- */
 
 struct release {
@@ -185,7 +263,8 @@ static enum exit_code documents_review(const struct release *release)
         return object_to(
             release,
             refusal_make(REFUSAL_OLD_VERSION, "this key has signed version %" PRIu64, last_signed),
-            "give that manifest; if it was abandoned, sign the current text with a higher version");
+            "give that manifest; if it was abandoned or is of a later epoch, sign its text with a "
+            "higher version and the backup's epoch");
     }
     if (!digest_equal(&ours, &job->order->documents)) {
         return object_to(
@@ -234,14 +313,15 @@ static enum exit_code so_far_load(struct release *release)
  * chooses an era above all in their ledger, and the others check it against theirs. */
 static enum exit_code document_make(struct release *release)
 {
-    const uint64_t last_era = ledger_highest(bytes_view(&release->ledger), LEDGER_RECOVERY);
     const Tccp__SignedDocument *present = release->so_far.document;
+    const struct recovery_review review = {.cli = release->cli,
+                                           .signing = release->job->signing,
+                                           .ledger = bytes_view(&release->ledger),
+                                           .begun = present ? &release->so_far.recovery : NULL,
+                                           .is_closed = release->backup.content.is_closed};
     struct recovery *order = release->job->order;
-    char hint[96];
 
-    if (!option_value(release->cli, "era")) {
-        order->era = present ? release->so_far.recovery.era : MAX(order->era, last_era + 1);
-    }
+    CLI_TRY(recovery_review_complete(&review, order));
     if (recovery_build(order, &release->document) != STATUS_OK) {
         return report_status(release->cli, "make the order", STATUS_NO_MEMORY);
     }
@@ -250,14 +330,7 @@ static enum exit_code document_make(struct release *release)
                       "%s holds another recovery", release->job->out_path);
     }
     release->digest = sha256(bytes_view(&release->document));
-    if (order->era > last_era ||
-        ledger_has(bytes_view(&release->ledger), LEDGER_RECOVERY, last_era, &release->digest)) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(hint, sizeof hint, "remove the order, and begin a new one with --era %" PRIu64,
-                   last_era + 1);
-    return object_to(release, refusal_make(REFUSAL_ERA_BEGUN, "its last era is %" PRIu64, last_era),
-                     hint);
+    return recovery_review_check(&review, order, &release->digest);
 }
 
 static enum exit_code release_confirm(const struct release *release, bool has_share)
@@ -274,8 +347,8 @@ static enum exit_code release_confirm(const struct release *release, bool has_sh
     if (!has_share) {
         note(release->cli, "The backup is older than your key, so you add only a signature.");
     }
-    return confirm(release->cli, "Give %s the cluster's seed, in era %" PRIu64, order->member,
-                   order->era);
+    return confirm(release->cli, "Give %s the cluster's %sseed, in era %" PRIu64, order->member,
+                   order->lost_epoch != 0 ? "REPLACED " : "", order->era);
 }
 
 static enum status order_extend(const struct release *release, bool has_share,

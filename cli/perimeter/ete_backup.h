@@ -24,6 +24,10 @@ enum exit_code ete_check(struct cli *cli);
 enum exit_code ete_backup_drill(const struct cli *cli, const struct signing *signing,
                                 const struct endorsement *requested);
 
+/* For `ete endorse --from-backup`: signs the backup's own endorsement, with its dates unchanged. */
+enum exit_code ete_backup_endorse(const struct cli *cli, const struct signing *signing,
+                                  const char *path, const char *out_path, struct value *answer);
+
 struct restore_job {
     const struct signing *signing;
     const struct manifest *manifest;

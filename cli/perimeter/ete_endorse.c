@@ -158,6 +158,11 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
              "A listed manufacturer has certified its TPM, and your signature is locked to it.");
         job.lock = &verdict.tpm;
     }
+    if (ledger_highest(bytes_view(&review.ledger), LEDGER_ENDORSEMENT) > job.scope.epoch) {
+        client_alert(&cli->client, "seed-replaced",
+                     "you have endorsed a later epoch; if that has begun, renew this seed only to "
+                     "restore a backup, and with --validity 1d");
+    }
     CLI_TRY(confirm(cli, "Endorse the seed of %s for epoch %" PRIu64, request->member->name,
                     request->endorsement.epoch));
     /* This comes first, or a kill in between would leave the epoch recorded as open. */
@@ -183,6 +188,13 @@ enum exit_code ete_endorse(struct cli *cli)
     enum status status;
 
     CLI_TRY(path_extend(&cli->client, out ?: path, out ? "" : ".endorsement", out_path));
+    if (option_is_set(cli, "from-backup")) {
+        OWN(value) struct value *object = value_object();
+
+        CLI_TRY(signing_begin(cli, &signing));
+        CLI_TRY(ete_backup_endorse(cli, &signing, path, out_path, object));
+        return output_object(cli, object, columns);
+    }
     CLI_TRY(challenge_option(cli, buffer, &challenge));
     CLI_TRY(file_load(&cli->client, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
     CLI_TRY(signing_begin(cli, &signing));

@@ -3,6 +3,7 @@
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/perimeter_commands.h"
+#include "cli/perimeter/recovery_review.h"
 #include "cli/perimeter/signing.h"
 #include "cli/perimeter/tpm_review.h"
 
@@ -24,6 +25,7 @@ enum exit_code recovery_show(const struct cli *cli, struct value *object,
         {"PERIMETER", "perimeter", 0},
         {"MEMBER", "member", 0},
         {"ERA", "era", 0},
+        {"LOST EPOCH", "lost_epoch", 0},
         {"STATE AS OF", "state_time", 0},
         {"LAST ENTRY", "last_index", 0},
         {"MANIFEST", "manifest_version", 0},
@@ -37,6 +39,9 @@ enum exit_code recovery_show(const struct cli *cli, struct value *object,
     value_set_time(object, "state_time", recovery->state_time_s);
     value_set_number(object, "last_index", recovery->last_index);
     value_set_number(object, "manifest_version", recovery->manifest_version);
+    if (recovery->lost_epoch != 0) {
+        value_set_number(object, "lost_epoch", recovery->lost_epoch);
+    }
     if (recovery->has_backup) {
         value_set_hex(object, "backup", digest_view(&recovery->backup));
     }
@@ -65,7 +70,7 @@ static enum exit_code order_sign(const struct cli *cli, const struct signing *si
         .kind = DOCUMENT_RECOVERY, .scope = order->scope, .out_path = out_path, .lock = lock};
     OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
     OWN(value) struct value *object = value_object();
-    OWN(bytes) struct bytes document = {0};
+    OWN(bytes) struct bytes document = {0}, ledger = {0};
     enum status status = recovery_build(order, &document);
     struct digest digest;
     size_t count = 0;
@@ -74,6 +79,10 @@ static enum exit_code order_sign(const struct cli *cli, const struct signing *si
     job.document = bytes_view(&document);
     digest = sha256(job.document);
     CLI_TRY(signing_look(cli, signing, &job, &so_far));
+    CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
+    CLI_TRY(recovery_review_check(
+        &(struct recovery_review){.cli = cli, .signing = signing, .ledger = bytes_view(&ledger)},
+        order, &digest));
     CLI_TRY(order_confirm(cli, order));
     CLI_TRY(ledger_note(cli, signing->key_path, LEDGER_RECOVERY, order->era, &digest));
     CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
@@ -127,6 +136,9 @@ enum exit_code ete_recover(struct cli *cli)
     if (era && (*end || order.era <= era_of(order.raft_id) || order.era > ERA_MAX)) {
         return report_usage(cli, "--era takes a number from %" PRIu64 " to %d",
                             era_of(order.raft_id) + 1, ERA_MAX);
+    }
+    if (!order.has_backup && option_is_set(cli, "lost-endorsement")) {
+        return report_usage(cli, "--lost-endorsement is only for a request that names a backup");
     }
     job = (struct restore_job){&signing, manifest, bytes_view(&bytes), &order, out_path};
     return order.has_backup ? order_sign_with_share(cli, &job) : order_sign_for_survivor(cli, &job);

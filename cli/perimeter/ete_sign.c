@@ -213,6 +213,11 @@ enum exit_code ete_sign(struct cli *cli)
     }
     review.manifest = file.manifest;
     CLI_TRY(closed_review_run(&review));
+    if (ledger_highest(bytes_view(&review.ledger), LEDGER_ENDORSEMENT) > file.manifest->epoch) {
+        client_alert(&cli->client, "seed-replaced",
+                     "you have endorsed a later epoch; if that has begun, sign this manifest only "
+                     "to restore an earlier backup");
+    }
     CLI_TRY(confirm(cli, "Sign version %" PRIu64 " of epoch %" PRIu64, file.manifest->version,
                     file.manifest->epoch));
     CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_MANIFEST, file.manifest->version,

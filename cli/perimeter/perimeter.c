@@ -1,6 +1,7 @@
 /* `perimeter`, offline: bundles and manifests verified, shown, compared. */
 #include "cli/perimeter/perimeter.h"
 
+#include "cli/common/connect.h"
 #include "cli/common/settings.h"
 #include "cli/perimeter/effect.h"
 #include "cli/perimeter/perimeter_commands.h"
@@ -105,12 +106,16 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
     const struct bundle_expectation expectation = {
         .perimeter_id = files->root.id,
         .now_s = now_s(),
-        .tolerate_no_endorsement = message->endorsement == NULL,
+        .tolerate_no_endorsement = !message->endorsement || option_is_set(cli, "allow-expired"),
     };
     enum status status = protobuf_pack(&message->base, BUNDLE_SIZE_MAX, &bytes);
 
     if (status == STATUS_OK) {
         status = bundle_check(bytes_view(&bytes), &expectation, &bundle, &refusal);
+    }
+    if (status == STATUS_OK && message->endorsement && !bundle->has_endorsement) {
+        refusal = bundle->unendorsed;
+        status = STATUS_REFUSED;
     }
     CLI_TRY(cli_check_either(cli, "make this bundle", status, &refusal));
     CLI_TRY(file_store_message(&cli->client, path, &tccp__perimeter_bundle__descriptor,
@@ -172,6 +177,7 @@ OPTIONS(perimeter_bundle_options) = {
     {"root", 0, "FILE", "the perimeter's root (default: perimeter.root beside the manifest)"},
     {"manifest", 0, "FILE", "the signed manifest"},
     {"endorsement", 0, "FILE", "the cluster's endorsement, if it has one yet"},
+    {"allow-expired", 0, NULL, "accept an expired endorsement, to restore a backup"},
     OPTIONS_END,
 };
 OPTIONS(perimeter_verify_options) = {
@@ -196,6 +202,7 @@ OPTIONS(perimeter_apply_options) = {
     {"succession", 0, "FILE",
      "apply this change of keys from `ete succeed`; repeatable, oldest first"},
     {"with", 0, "FILE", "upload this reference set first; repeatable"},
+    OLD_EPOCH_OPTION,
     {"dry-run", 0, NULL, "show the effect, and change nothing"},
     {"accept", 0, "CONSEQUENCE", CONSEQUENCE_NAMES "; repeatable"},
     OPTIONS_END,

@@ -1,4 +1,5 @@
 /* `policy compile` and `policy lint`: texts of policies, offline. */
+#include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/policy/policy_commands.h"
 #include "cli/policy/policy_file.h"
@@ -132,6 +133,7 @@ static enum exit_code policy_lint_run(struct cli *cli)
     {                                                                                              \
         "dry-run", 0, NULL, "show what would change, and write nothing"                            \
     }
+OPTIONS(policy_upload_options) = {OLD_EPOCH_OPTION, OPTIONS_END};
 OPTIONS(policy_download_options) = {
     {"out", 0, "FILE", "write the reference set to this file"},
     OPTIONS_END,
@@ -263,7 +265,7 @@ const struct cli_command policy_commands[] = {
      "Each FILE is a reference set or a policy's text. The command prints the digests by which "
      "a manifest can name the sets. An interrupted upload resumes where it stopped, and a set "
      "that is already there is not sent again.",
-     NULL, policy_upload},
+     policy_upload_options, policy_upload},
     {"policy", "list", "", 0, 0, "list the reference sets and their policies",
      "STATE is complete or uploading, or missing if the manifest names a set that was not "
      "uploaded. ACCEPTS and REFUSES count the nodes that a staged set would accept and refuse, "

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FORMAT = 1, FORMAT_WITH_BACKUP = 2, CLOCK_TOLERANCE_S = 3600 };
+enum { FORMAT = 1, FORMAT_WITH_BACKUP = 2, FORMAT_WITH_LOST_EPOCH = 3, CLOCK_TOLERANCE_S = 3600 };
 
 static bool backup_fields_read(const Tccp__ClusterRecovery *message, struct recovery *recovery)
 {
@@ -24,10 +24,31 @@ static bool backup_fields_read(const Tccp__ClusterRecovery *message, struct reco
            digest_of_view(protobuf_view(message->documents), &recovery->documents) == STATUS_OK;
 }
 
+static bool lost_fields_read(const Tccp__ClusterRecovery *message, struct recovery *recovery)
+{
+    struct reader reader = reader_of(protobuf_view(message->lost_tc_sign));
+    struct perimeter_key *key = &recovery->lost_tc_sign;
+
+    if (message->format != FORMAT_WITH_LOST_EPOCH) {
+        return message->lost_epoch == 0 && reader.left == 0 && !message->lost_was_closed;
+    }
+    if (message->lost_epoch <= message->epoch || reader.left > sizeof key->spki) {
+        return false;
+    }
+    recovery->lost_epoch = message->lost_epoch;
+    recovery->lost_was_closed = message->lost_was_closed;
+    if (reader.left > 0) {
+        key->size = reader.left;
+        reader_copy(&reader, key->spki, key->size);
+        key->id = sha256(perimeter_key_view(key));
+    }
+    return true;
+}
+
 static enum status recovery_read(const Tccp__ClusterRecovery *message, struct recovery *recovery,
                                  struct refusal *ret_refusal)
 {
-    if (message->format != FORMAT && message->format != FORMAT_WITH_BACKUP) {
+    if (message->format < FORMAT || message->format > FORMAT_WITH_LOST_EPOCH) {
         return refuse(ret_refusal, REFUSAL_VERSION, "recovery of format %" PRIu32, message->format);
     }
     *recovery = (struct recovery){
@@ -41,7 +62,7 @@ static enum status recovery_read(const Tccp__ClusterRecovery *message, struct re
     };
     if (digest_of_view(protobuf_view(message->perimeter_id), &recovery->scope.perimeter_id) !=
             STATUS_OK ||
-        !backup_fields_read(message, recovery) ||
+        !backup_fields_read(message, recovery) || !lost_fields_read(message, recovery) ||
         strlen(message->member) >= sizeof recovery->member || message->last_index == 0 ||
         message->state_time_s > TIME_TEXT_MAX_S || message->requested_s > TIME_TEXT_MAX_S) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not an order to recover");
@@ -86,6 +107,12 @@ enum status recovery_build(const struct recovery *recovery, struct bytes *ret_do
         message.backup = protobuf_data(digest_view(&recovery->backup));
         message.documents = protobuf_data(digest_view(&recovery->documents));
         message.recipient = protobuf_data(VIEW_OF_ARRAY(recovery->recipient));
+    }
+    if (recovery->lost_epoch != 0) {
+        message.format = FORMAT_WITH_LOST_EPOCH;
+        message.lost_epoch = recovery->lost_epoch;
+        message.lost_tc_sign = protobuf_data(perimeter_key_view(&recovery->lost_tc_sign));
+        message.lost_was_closed = recovery->lost_was_closed;
     }
     return protobuf_pack(&message.base, RECOVERY_SIZE_MAX, ret_document);
 }
@@ -145,6 +172,9 @@ static enum status request_read(const Tccp__RecoveryRequest *message,
 
     TRY(recovery_parse(protobuf_view(message->draft), recovery, ret_refusal));
     TRY(holds_here(recovery, &scope, now_s, ret_refusal));
+    if (recovery->lost_epoch != 0) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "only key holders declare an epoch lost");
+    }
     if (recovery->manifest_version > manifest->version) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
                       "the member knows version %" PRIu64 " of the manifest, this is %" PRIu64

@@ -35,6 +35,11 @@ struct recovery {
     struct digest
         documents; /* founding_documents_digest() of those that the member will run under. */
     uint8_t recipient[P256_POINT_SIZE]; /* The shares are sealed to this key. */
+
+    /* The key holders add these if the backup's seed has been replaced. */
+    uint64_t lost_epoch;               /* The last epoch that they have endorsed, or 0. */
+    struct perimeter_key lost_tc_sign; /* That epoch's key. Its size is 0 if they name none. */
+    bool lost_was_closed;              /* Only closed members have had that key. */
 };
 
 /* The document's bytes: well formed, one encoding. Not signatures, not dates. */

@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/backup/backups.h"
+#include "tcd/core/cluster/rotation.h"
 
 /* The extra hour lets a daily job run a little late. */
 enum { FETCH_AGE_MAX_S = 25 * 3600 };
@@ -16,6 +17,9 @@ void admin_backups_describe(const struct registry *registry, Tccp__StatusReply *
 
     if (!oldest || registry_level(registry) < LEVEL_RESTORE) {
         return;
+    }
+    if (registry_seed_is_replaced(registry)) {
+        reply->rotation_epoch_min = registry_last_epoch(registry) + 1;
     }
     reply->backup_fetched_at_s = fetched_s;
     reply->backup_old = reply->now_s > (fetched_s ?: oldest->joined_at_s) + FETCH_AGE_MAX_S;

@@ -5,6 +5,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/core/cause.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/reconcile/reconciler.h"
 
 #include <stdarg.h>
@@ -331,6 +332,13 @@ static void on_frame(struct api_session *api, struct view frame)
         log_event(LOG_WARNING, "request-denied", "peer=%s caller=\"%s\" kind=%d", session->address,
                   caller_name(caller), (int)request->kind_case);
         admin_refuse(call, &refusal);
+        return;
+    }
+    /* A customer who has missed the lost epochs would seal a new VM's key to this seed. */
+    if (caller == CALLER_CUSTOMER && registry_seed_is_replaced(admin_registry(session->admin))) {
+        admin_refuse_with(call, REFUSAL_NOT_READY,
+                          "it was restored with a replaced seed, and serves no customer until the "
+                          "operator has rotated that");
         return;
     }
     /* Operators have no limit: they can stop the cloud anyway, and must be able to save it. */

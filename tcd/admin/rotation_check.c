@@ -26,6 +26,7 @@ enum status rotation_check_state(const struct admin *admin, const struct manifes
     const struct node *outdated = rotation_outdated_node(registry);
     const struct in_force *in_force = consensus_in_force(admin->consensus);
     const unsigned lease_s = renewal_rotation_lease_s(next->node_count);
+    const uint64_t last_epoch = registry_last_epoch(registry);
 
     if (consensus_leader(admin->consensus) == 0 ||
         perimeter->epoch != authority_scope(admin->keyring->authority)->epoch) {
@@ -37,17 +38,21 @@ enum status rotation_check_state(const struct admin *admin, const struct manifes
                       "a rotation needs command level %d, and the perimeter is at %u",
                       LEVEL_ROTATION, registry_level(registry));
     }
-    if (next->epoch <= perimeter->epoch || next->epoch - perimeter->epoch > EPOCH_STEP_MAX ||
+    if (next->epoch <= last_epoch || next->epoch - last_epoch > EPOCH_STEP_MAX ||
         next->version <= perimeter->manifest_version) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
-                      "epoch %" PRIu64 " is in use: for a new seed, have the key holders sign a "
+                      "epoch %" PRIu64 " %s: for a new seed, have the key holders sign a "
                       "manifest with `epoch = %" PRIu64 "` and a version above %" PRIu64,
-                      perimeter->epoch, perimeter->epoch + 1,
-                      MAX(next->version, perimeter->manifest_version));
+                      last_epoch, last_epoch == perimeter->epoch ? "is in use" : "was lost",
+                      last_epoch + 1, MAX(next->version, perimeter->manifest_version));
     }
     if (perimeter->former_seeds.size >= FORMER_SEEDS_SIZE_MAX) {
         return refuse(ret_refusal, REFUSAL_LIMIT, "a perimeter can have %d rotations",
                       ROTATION_COUNT_MAX);
+    }
+    /* No node has a lease then, and none can report that it was upgraded after the backup. */
+    if (registry_seed_is_replaced(registry)) {
+        return STATUS_OK;
     }
     if (in_force && in_force->bundle->manifest->lease_s < lease_s) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,

@@ -48,19 +48,22 @@ enum status catch_up_documents(const struct in_force *of_backup, const struct in
                       "the key holders");
     }
     if (given->seen.epoch > saved->seen.epoch) {
-        return refuse(ret_refusal, REFUSAL_OLD_EPOCH,
-                      "the backup has the seed of epoch %" PRIu64
-                      ", but this member's bundle is for epoch %" PRIu64 ": use a later backup",
-                      saved->seen.epoch, given->seen.epoch);
+        return refuse(
+            ret_refusal, REFUSAL_OLD_EPOCH,
+            "the backup has the seed of epoch %" PRIu64
+            ", but this member's bundle is for epoch %" PRIu64
+            ": use a later backup, or else a bundle with a new manifest that has `epoch = %" PRIu64
+            "` (docs/operate/emergencies.md)",
+            saved->seen.epoch, given->seen.epoch, saved->seen.epoch);
     }
     TRY(documents_combine(is_given_later ? configured : of_backup,
                           is_renewed ? configured : of_backup, now_s, &documents));
     TRY(perimeter_memory_check(&saved->seen, &documents->bundle->seen, ret_refusal));
     if (!endorses_same_seed(documents->bundle, saved)) {
-        return refuse(
-            ret_refusal, REFUSAL_ENDORSEMENT_MISSING,
-            "the key holders have changed since the backup: add their last endorsement to "
-            "this member's bundle, and restart the member");
+        return refuse(ret_refusal, REFUSAL_ENDORSEMENT_MISSING,
+                      "the key holders have changed since the backup: add their endorsement of its "
+                      "seed to this member's bundle, and restart the member; `tccpctl ete endorse "
+                      "BACKUP --from-backup --key KEY` makes one");
     }
     *ret_documents = TAKE(documents);
     return STATUS_OK;

@@ -36,7 +36,8 @@ static enum status state_check(const struct registry *registry, const struct bun
 
     if (!digest_equal(&holders, &own_holders) || perimeter->epoch != old->manifest->epoch ||
         perimeter->manifest_version >= next->manifest->version ||
-        next->manifest->epoch - perimeter->epoch > EPOCH_STEP_MAX ||
+        next->manifest->epoch <= registry_last_epoch(registry) ||
+        next->manifest->epoch - registry_last_epoch(registry) > EPOCH_STEP_MAX ||
         perimeter->era > ERA_MAX - EPOCH_STEP_MAX) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
                       "this member's bundle does not follow the coordinator's documents");
@@ -91,11 +92,12 @@ enum status handover_check(const struct handover_successor *successor,
                       "the state is from before the handover: run the command again");
     }
     /* A successor in a skipped epoch may have used its era before it was lost. */
-    *ret_import = (struct replica_import){
-        .raft_id = era_floor(perimeter->era + next->bundle->manifest->epoch - perimeter->epoch),
-        .state = bytes_view(ret_state),
-        .revision = registry_revision(registry),
-        .digest = registry_digest(registry)};
+    *ret_import = (struct replica_import){.raft_id = era_floor(perimeter->era +
+                                                               next->bundle->manifest->epoch -
+                                                               registry_last_epoch(registry)),
+                                          .state = bytes_view(ret_state),
+                                          .revision = registry_revision(registry),
+                                          .digest = registry_digest(registry)};
     return catch_up_rehearse(&(struct catch_up){.bundle = next->bundle,
                                                 .documents = successor->documents,
                                                 .member = successor->member,

@@ -37,7 +37,7 @@ struct perimeter {
     struct bytes endorsement; /* a SignedDocument; empty before the first */
     /* The last statement on closed members, or empty. Whoever uses it verifies it. */
     struct bytes closed_members;
-    struct bytes recovery_order; /* The SignedDocument that began this era; it may be empty. */
+    struct bytes recovery_order; /* The SignedDocument of the last recovery; it may be empty. */
     uint64_t epoch;              /* its epoch; 0 before the first */
     uint64_t endorsed_until_s;
     struct digest tc_keys; /* SHA-256 of tc_sign and tc_kem, each length-prefixed */
@@ -50,6 +50,8 @@ struct perimeter {
     uint64_t succession_epoch;     /* The last epoch during which the key holders changed, or 0. */
     struct bytes former_seeds;     /* See tcd/keys/former_seeds.h. */
     struct successor successor;
+    uint64_t handover_era; /* The last era that a handover began, from LEVEL_LOST_EPOCHS on. */
+    uint64_t lost_epoch;   /* The last epoch whose seed a recovery has declared lost, or 0. */
 };
 
 /* The bytes of a reference set. They stay while anybody holds them, who may then read them on
@@ -230,6 +232,11 @@ struct vm_snapshots {
     uint64_t
         restore; /* number of the one that the disk is to become, until it is opened; 0: none */
     struct disk_state before_restore; /* what was remembered until then */
+    /* Snapshots of earlier eras that an owner has deleted, until their files are removed. */
+    unsigned deleted_count;
+    struct deleted_snapshot {
+        uint64_t number;
+    } deleted[DISK_SNAPSHOT_COUNT_MAX];
 };
 
 /*
@@ -275,6 +282,7 @@ struct disk {
     bool shares_name;       /* it was found after a recovery, when another disk had its name */
     bool may_have_discards; /* Then only nodes with FEATURE_DISCARD can open its files. */
     enum disk_hosts hosts;
+    uint64_t destination; /* the node to which it is moving while it is detached; 0: none */
 };
 bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id);
 bool disk_is_local(const struct disk *disk);

@@ -3,6 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/core/index.h"
 #include "tcd/nodes/node_session.h"
 
@@ -420,10 +421,15 @@ static bool take_message(struct node_session *session, Tccp__NodeMessage *messag
     if (!(step->states & state)) {
         return (step->late_states & state) != 0;
     }
-    if (consensus_leads(session->server->config.consensus)) {
-        step->take(session, &payload);
-    } else {
+    if (!consensus_leads(session->server->config.consensus)) {
         node_session_redirect(session);
+    } else if (registry_seed_is_replaced(node_server_registry(session->server))) {
+        session->refusal = refusal_make(REFUSAL_NOT_READY,
+                                        "it was restored with a replaced seed, and admits no host "
+                                        "until the operator has rotated that");
+        node_session_refuse(session, &session->refusal);
+    } else {
+        step->take(session, &payload);
     }
     return true;
 }

@@ -8,6 +8,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_slices.h"
 #include "tcd/backup/backups.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/keys/custody.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/leadership.h"
@@ -218,7 +219,10 @@ static void lead(struct tcd *tcd)
     }
     now_ms = time_boot_ms();
     levels_tick(&tcd->levels, now_ms);
-    reconciler_tick(tcd->reconciler, now_ms);
+    /* No node can report before the rotation, so the search would give every VM up as lost. */
+    if (!registry_seed_is_replaced(tcd_registry(tcd))) {
+        reconciler_tick(tcd->reconciler, now_ms);
+    }
     node_server_tick(tcd->node_server, now_ms);
     chores_tick(&tcd->chores, tcd->leadership.hindrance, now_ms);
 }

@@ -295,12 +295,13 @@ static struct command next_command(const struct tcd *tcd, const struct kept_orde
         return command;
     }
     /* No other member is left that would have to know it. */
-    if (level < RECOVERY_LEVEL) {
+    if (level < (order->recovery.lost_epoch != 0 ? LEVEL_LOST_EPOCHS : RECOVERY_LEVEL)) {
         return (struct command){.kind = COMMAND_LEVEL_RAISED, .level_raised = {level + 1}};
     }
     command = (struct command){.kind = COMMAND_RECOVERED,
                                .recovered = {.era = order->recovery.era,
                                              .manifest_version = order->recovery.manifest_version,
+                                             .lost_epoch = order->recovery.lost_epoch,
                                              .order = order->digest}};
     if (level >= LEVEL_RESTORE) {
         command.recovered.signed_order = bytes_view(&order->signed_document);

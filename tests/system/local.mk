@@ -204,6 +204,9 @@ TESTS += %D%/recovery/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/recovery/cluster_backup.bats
 LONG_TESTS += %D%/recovery/cluster_backup_faults.bats %D%/recovery/cluster_backup_vms.bats
+# The backup is from before one or several rotations.
+TESTS += %D%/recovery/lost_epochs.bats
+LONG_TESTS += %D%/recovery/lost_epochs_closed.bats
 # Retired root keys sign a rival chain of successions.
 TESTS += %D%/keys/successions.bats
 # Key holders verify the TPMs of closed members.

@@ -33,7 +33,7 @@ struct client_session {
     struct identity identity;
     struct address_list addresses;
     struct session_relay *relay;
-    bool is_greeted, waits_for_members, timeout_is_fixed;
+    bool is_greeted, waits_for_members, timeout_is_fixed, accepts_old_epoch;
     unsigned timeout_s; /* 0: that of the context */
     struct trust_anchor anchor;
 
@@ -137,7 +137,8 @@ static bool is_from_before_rotation(const struct client_session *session, enum r
 {
     struct certificate bare;
 
-    return reason == REFUSAL_CERTIFICATE_CHAIN && session->trust.endorsement.epoch > 1 &&
+    return reason == REFUSAL_CERTIFICATE_CHAIN &&
+           (session->trust.endorsement.epoch > 1 || session->accepts_old_epoch) &&
            certificate_check_bare(bytes_view(&session->identity.certificate), now_s(), &bare,
                                   NULL) != STATUS_OK;
 }
@@ -362,6 +363,9 @@ static enum exit_code report_distrust(const struct client_session *session)
                        "if this machine's clock is right, the endorsement has expired: %s",
                        refusal_hint(REFUSAL_ENDORSEMENT_EXPIRED));
         hint = renewal;
+    } else if (code == REFUSAL_OLD_EPOCH) {
+        hint = "if it was restored from before a rotation, it serves you again after the next one; "
+               "`tccpctl status --old-epoch` shows operators the next step";
     } else if (code == REFUSAL_WRONG_PERIMETER) {
         hint = "`tccpctl config` shows the addresses and the pinned id";
     }
@@ -802,6 +806,9 @@ static enum exit_code session_start(struct client_session *session,
     }
     if (session->identity.key) {
         CLIENT_TRY(remember_load(session->client, &session->anchor, &session->expectation));
+        if (session->accepts_old_epoch) {
+            session->expectation.memory.epoch = 0;
+        }
     } else if (address_list_needs_identity(addresses)) {
         return client_fail_usage(session->client, "no identity is given");
     }
@@ -839,6 +846,7 @@ enum exit_code client_session_open(const struct client_context *client,
     session->anchor = config->anchor;
     session->waits_for_members = config->waits_for_members;
     session->timeout_is_fixed = config->timeout_is_fixed;
+    session->accepts_old_epoch = config->accepts_old_epoch;
     (void)uv_timer_init(&session->loop, &session->timer);
     (void)uv_timer_init(&session->loop, &session->interruption_timer);
     session->timer.data = session->interruption_timer.data = session;

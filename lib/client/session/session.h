@@ -54,6 +54,9 @@ struct session_config {
     struct identity identity;
     bool waits_for_members; /* Unreachable members are tried until the timeout ends. */
     bool timeout_is_fixed;  /* The user chose it, so long work does not extend it. */
+    /* The session also trusts an epoch before the remembered one, which stays remembered. That
+     * seed may have leaked, so such a session must carry no secret. */
+    bool accepts_old_epoch;
 };
 
 /* Takes over the identity and the relay, even if it fails. `client` must outlive the session. */

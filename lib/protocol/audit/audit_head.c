@@ -174,6 +174,6 @@ bool audit_head_is_recovered(struct view bytes, const struct audit_head *known, 
     return document &&
            recovery_parse(protobuf_view(document->document), &recovery, NULL) == STATUS_OK &&
            digest_equal(&recovery.scope.perimeter_id, &known->scope.perimeter_id) &&
-           recovery.era == head.era && head.era > known->era &&
+           recovery.era <= head.era && recovery.era > known->era &&
            is_signed_since(document, &recovery.scope, bundle, known->succession);
 }

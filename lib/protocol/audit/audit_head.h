@@ -46,8 +46,8 @@ WARN_UNUSED enum status audit_head_check_extends(const struct audit_head *head,
                                                  const struct audit_head *known, struct view proof,
                                                  struct refusal *ret_refusal);
 
-/* Whether `order`, a packed SignedDocument, is the ETE's order for the era of the head in `bytes`,
- * and that era is later than the known one. Key holders who had retired by then do not count. */
+/* Whether `order`, a packed SignedDocument, is the ETE's order for an era after the known one, and
+ * not after that of the head in `bytes`. Key holders who had retired by then do not count. */
 bool audit_head_is_recovered(struct view bytes, const struct audit_head *known, struct view order);
 
 #endif

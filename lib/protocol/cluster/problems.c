@@ -504,6 +504,16 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
              "this is a development perimeter: its PCRs protect nothing");
     }
     look_at_leader(&finder);
+    /* All else follows from this, and no other remedy works before the rotation. */
+    if (status->rotation_epoch_min != 0 && !is_cut_off(status)) {
+        tell(&finder, PROBLEM_SEED_REPLACED, "",
+             "have a manifest with that epoch signed, and run `tccpctl cluster rotate MANIFEST "
+             "--old-epoch`; closed members also need --to",
+             "the restored seed had been replaced, so no host or customer is served until a "
+             "rotation to epoch %llu",
+             (unsigned long long)status->rotation_epoch_min);
+        return;
+    }
     if (members) {
         look_at_members(&finder, members);
     }

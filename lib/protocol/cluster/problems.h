@@ -62,6 +62,7 @@ const char *severity_name(enum severity severity);
     X(REFERENCES_UNKNOWN, "references-unknown", TICKET)                                            \
     X(SEED_FORMER_HOLDERS, "seed-former-holders", TICKET)                                          \
     X(SEED_LOCKED, "seed-locked", TICKET)                                                          \
+    X(SEED_REPLACED, "seed-replaced", PAGE)                                                        \
     X(SNAPSHOTS_FAILED, "snapshots-failed", NONE)                                                  \
     X(TPM_UNAVAILABLE, "tpm-unavailable", TICKET)                                                  \
     X(VMS_DISK_REFUSED, "vms-disk-refused", TICKET)                                                \

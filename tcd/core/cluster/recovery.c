@@ -229,9 +229,7 @@ enum refusal_code recovery_apply(struct registry *registry, const struct command
                             command->recovered.member.text);
     }
     perimeter->era = command->recovered.era;
-    successor_clear(&perimeter->successor);
-    bytes_free(&perimeter->recovery_order);
-    perimeter->recovery_order = state_copy(command->recovered.signed_order);
+    rotation_begin_era(registry, command);
     perimeter->manifest_version_min = command->recovered.manifest_version;
     perimeter->expired |= perimeter->manifest_version < perimeter->manifest_version_min;
     registry->next_raft_id = registry->next_session = first;
@@ -250,6 +248,9 @@ enum refusal_code recovery_apply(struct registry *registry, const struct command
     audit_number(registry, "era", perimeter->era);
     audit_text(registry, "member", command->recovered.member.text);
     audit_digest(registry, "order", &command->recovered.order);
+    if (command->recovered.lost_epoch != 0) {
+        audit_number(registry, "lost-epoch", command->recovered.lost_epoch);
+    }
     return REFUSAL_NONE;
 }
 

@@ -1,5 +1,6 @@
 #include "tcd/core/cluster/rotation.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/protocol/types/guest_format.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
@@ -12,6 +13,16 @@ uint64_t registry_vm_epoch(const struct registry *registry, const struct vm *vm)
 bool registry_is_handed_over(const struct registry *registry)
 {
     return registry->perimeter.successor.epoch != 0;
+}
+
+bool registry_seed_is_replaced(const struct registry *registry)
+{
+    return registry->perimeter.epoch < registry->perimeter.lost_epoch;
+}
+
+uint64_t registry_last_epoch(const struct registry *registry)
+{
+    return max_u64(registry->perimeter.epoch, registry->perimeter.lost_epoch);
 }
 
 const struct node *rotation_outdated_node(const struct registry *registry)
@@ -52,9 +63,10 @@ bool rotation_knows_place(const struct registry *registry, const struct vm *vm,
                           const struct sighting *chosen)
 {
     const struct perimeter *perimeter = &registry->perimeter;
-    /* Since the state has had earlier seeds, only a handover begins an era without an order. */
+    /* Below LEVEL_LOST_EPOCHS, a handover shows only in that it leaves no order. */
     const bool was_handed_over =
-        perimeter->former_seeds.size > 0 && perimeter->recovery_order.size == 0;
+        perimeter->former_seeds.size > 0 &&
+        (perimeter->handover_era == perimeter->era || perimeter->recovery_order.size == 0);
 
     /* An era in between may have had a successor that made grants, and was then lost. */
     if (!was_handed_over || era_of(vm->generation) + 1 != perimeter->era) {
@@ -87,10 +99,27 @@ void successor_clear(struct successor *successor)
     *successor = (struct successor){0};
 }
 
+/* A handover keeps the order of the last recovery, because clients that were away since before
+ * that recovery still need it to accept the audit log. */
+void rotation_begin_era(struct registry *registry, const struct command *recovered)
+{
+    struct perimeter *perimeter = &registry->perimeter;
+
+    if (registry->level >= LEVEL_LOST_EPOCHS && registry_is_handed_over(registry) &&
+        perimeter->successor.epoch == perimeter->epoch) {
+        perimeter->handover_era = perimeter->era;
+    } else {
+        bytes_free(&perimeter->recovery_order);
+        perimeter->recovery_order = state_copy(recovered->recovered.signed_order);
+    }
+    perimeter->lost_epoch = max_u64(perimeter->lost_epoch, recovered->recovered.lost_epoch);
+    successor_clear(&perimeter->successor);
+}
+
 enum refusal_code rotation_hand_over(struct registry *registry, const struct command *command)
 {
     struct perimeter *perimeter = &registry->perimeter;
-    const uint64_t latest = perimeter->successor.epoch ?: perimeter->epoch;
+    const uint64_t latest = perimeter->successor.epoch ?: registry_last_epoch(registry);
 
     if (perimeter->epoch == 0) {
         return state_refuse(registry, REFUSAL_NOT_READY, "no epoch was endorsed");

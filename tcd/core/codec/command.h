@@ -490,7 +490,7 @@ struct command {
             struct digest audit_salt;
         } level_raised;
         struct {
-            uint64_t era, manifest_version;
+            uint64_t era, manifest_version, lost_epoch;
             struct core_name member;
             struct digest order;
             struct view signed_order;

@@ -34,6 +34,7 @@ enum {
     LEVEL_VTPM = 7,           /* VMs with a TPM */
     LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
     LEVEL_ROLLBACKS = 8,      /* closed members record that they may have been rolled back */
+    LEVEL_LOST_EPOCHS = 8,    /* a backup from before a rotation can be restored */
     LEVEL_INTEGRITY = 8,      /* VMs of format 4 */
     LEVEL_EXPORT_QUOTA = 8,   /* the snapshots of an export may exceed the quota */
     LEVEL_STOPPED_LAUNCH = 8, /* a VM can be created without starting it */

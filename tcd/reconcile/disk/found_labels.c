@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_labels.h"
+#include "tcd/keys/lost_signer.h"
 
 enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature check */
 
@@ -53,9 +54,12 @@ static enum status handle_label(struct found_labels *labels, const struct node *
         return STATUS_OK;
     }
     TRY(public_key_parse(authority_tc_sign_public(authority), &tc_sign));
-    TRY(document_signature_check(SIGNED_DISK_LABEL, authority_scope(authority),
-                                 bytes_view(&message.document), bytes_view(&message.signature),
-                                 tc_sign, refusal));
+    if (!lost_signer_has_signed(labels->context->consensus, SIGNED_DISK_LABEL,
+                                bytes_view(&message.document), bytes_view(&message.signature))) {
+        TRY(document_signature_check(SIGNED_DISK_LABEL, authority_scope(authority),
+                                     bytes_view(&message.document), bytes_view(&message.signature),
+                                     tc_sign, refusal));
+    }
     if (sighting) {
         sighting->hardware = command->disk_found.hardware;
         sighting->disk_writer = command->disk_found.state.writer;

@@ -313,8 +313,8 @@ TEST(only_the_key_holders_order_for_that_era_excuses_a_fork)
         unsigned signers;
         bool is_accepted;
     } cases[] = {
-        {1, 0, 2, 3, true},  {1, 0, 2, 1, false}, {1, 0, 1, 3, false},
-        {2, 0, 2, 3, false}, {1, 1, 2, 3, false},
+        {1, 0, 2, 3, true},  {1, 0, 2, 1, false}, {1, 0, 1, 3, false}, {2, 0, 2, 3, false},
+        {1, 1, 2, 3, false}, {0, 0, 1, 3, true},  {1, 0, 3, 3, false},
     };
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes head = head_sign(perimeter, 2);
