@@ -58,6 +58,7 @@ cli_libcli_a_SOURCES = \
 	%D%/disk/disk_options.c %D%/disk/disk_options.h \
 	%D%/disk/vm_data_disk.c \
 	%D%/disk/vm_disk.c \
+	%D%/disk/vm_disk_copies.c \
 	%D%/disk/vm_disk_list.c \
 	%D%/disk/vm_snapshot.c \
 	%D%/doctor/capture.c %D%/doctor/capture.h \

@@ -2,6 +2,7 @@
  * the place of any answer, the announcement that makes a coordinator give away memory, and what
  * is said of disks that last. */
 #include "lib/protocol/disk/second_disk_message.h"
+#include "lib/protocol/disk/stored_copy.h"
 #include "lib/protocol/registration/evidence_transfer.h"
 #include "lib/protocol/wire/node_message.h"
 
@@ -79,6 +80,20 @@ static void vm_command(struct view payload)
     tccp__vm_command__free_unpacked(command, NULL);
 }
 
+static void copy_reply(struct view payload)
+{
+    Tccp__CopyReply *reply = (Tccp__CopyReply *)protobuf_unpack(&tccp__copy_reply__descriptor,
+                                                                payload, NODE_FRAME_SIZE_MAX);
+    struct stored_copy copy;
+
+    for (size_t i = 0; reply && i < reply->n_copies; i++) {
+        if (stored_copy_decode(reply->copies[i], &copy)) {
+            ASSERT(strcmp(copy.vm_name, reply->copies[i]->vm_name) == 0);
+        }
+    }
+    tccp__copy_reply__free_unpacked(reply, NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     Tccp__NodeMessage *message = node_message_unpack((struct view){data, size});
@@ -98,6 +113,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (message->kind == TCCP__NODE_MESSAGE_KIND__DISK_NOTES) {
         disk_notes(protobuf_view(message->payload));
+    } else if (message->kind == TCCP__NODE_MESSAGE_KIND__COPY_REPLY) {
+        copy_reply(protobuf_view(message->payload));
     } else if (message->kind == TCCP__NODE_MESSAGE_KIND__VM_REPORT) {
         vm_report(protobuf_view(message->payload));
     } else if (message->kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND) {

@@ -194,6 +194,8 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/common/qemu_session.h \
 	%D%/common/uplink.c %D%/common/uplink.h \
 	%D%/common/vm_record.c %D%/common/vm_record.h \
+	%D%/disk/copy_files.c %D%/disk/copy_files.h \
+	%D%/disk/copy_service.c %D%/disk/copy_service.h \
 	%D%/disk/data_disks.c \
 	%D%/disk/disk_exports.c %D%/disk/disk_exports.h \
 	%D%/disk/disk_internal.h \

@@ -40,6 +40,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
 	%D%/admin/admin_disk_changes.c \
+	%D%/admin/admin_disk_copies.c %D%/admin/admin_disk_copies.h \
 	%D%/admin/admin_disk_list.c \
 	%D%/admin/admin_disks.c %D%/admin/admin_disks.h \
 	%D%/admin/admin_effect.c %D%/admin/admin_effect.h \
@@ -130,10 +131,12 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/base/record_map.c %D%/reconcile/base/record_map.h \
 	%D%/reconcile/base/schedule.c %D%/reconcile/base/schedule.h \
 	%D%/reconcile/base/throttle.c %D%/reconcile/base/throttle.h \
+	%D%/reconcile/disk/blank_disks.c %D%/reconcile/disk/blank_disks.h \
 	%D%/reconcile/disk/checkpoints.c %D%/reconcile/disk/checkpoints.h \
 	%D%/reconcile/disk/disk_cleanup.c %D%/reconcile/disk/disk_cleanup.h \
 	%D%/reconcile/disk/disk_commands.c %D%/reconcile/disk/disk_commands.h \
 	%D%/reconcile/disk/disk_reports.c %D%/reconcile/disk/disk_reports.h \
+	%D%/reconcile/disk/disk_search.c %D%/reconcile/disk/disk_search.h \
 	%D%/reconcile/disk/export_jobs.c %D%/reconcile/disk/export_jobs.h \
 	%D%/reconcile/disk/found_labels.c %D%/reconcile/disk/found_labels.h \
 	%D%/reconcile/disk/snapshot_jobs.c %D%/reconcile/disk/snapshot_jobs.h \
@@ -145,6 +148,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/image/download_waits.c %D%/reconcile/image/download_waits.h \
 	%D%/reconcile/image/image_search.c %D%/reconcile/image/image_search.h \
 	%D%/reconcile/image/store_logins.c %D%/reconcile/image/store_logins.h \
+	%D%/reconcile/inventory/copy_requests.c %D%/reconcile/inventory/copy_requests.h \
+	%D%/reconcile/inventory/disk_listings.c %D%/reconcile/inventory/disk_listings.h \
 	%D%/reconcile/inventory/listed_copies.c %D%/reconcile/inventory/listed_copies.h \
 	%D%/reconcile/inventory/unknown_vms.c %D%/reconcile/inventory/unknown_vms.h \
 	%D%/reconcile/inventory/vm_search.c %D%/reconcile/inventory/vm_search.h \

@@ -7,6 +7,7 @@
 #include "cli/vm/vm_launch.h"
 
 #include "lib/client/backup/backup.h"
+#include "lib/client/backup/rescue_download.h"
 
 struct export_command {
     struct client_session *session;
@@ -167,7 +168,8 @@ static enum exit_code rescue_and_show(const struct cli *cli, const struct rescue
     OWN(value) struct value *object = NULL;
     struct backup_result result;
 
-    CLI_TRY(backup_rescue(&cli->client, request, &result));
+    CLI_TRY(request->session ? backup_rescue_from_nodes(request, &result)
+                             : backup_rescue(&cli->client, request, &result));
     object = result_value(&result);
     value_set_string(object, "boot_disk", result.lacks_boot_disk ? "from-image" : "rescued");
     return output_object(cli, object, columns);
@@ -175,12 +177,14 @@ static enum exit_code rescue_and_show(const struct cli *cli, const struct rescue
 
 static enum exit_code vm_rescue(struct cli *cli)
 {
+    const bool from_nodes = option_is_set(cli, "from-nodes");
+    OWN(client_session) struct client_session *session = NULL;
     OWN(private_key) struct private_key *identity = NULL;
     OWN(public_key) struct public_key *launched_by = NULL;
     struct rescue_request request = {
         .disks = cli->arguments,
         .disk_count = cli->argument_count,
-        .image = option_value(cli, "image") ?: "",
+        .image = option_value(cli, "image"),
         .out = option_value(cli, "out") ?: "",
         .image_key = option_value(cli, "image-key"),
         .key_file = option_value(cli, "key-file"),
@@ -188,7 +192,7 @@ static enum exit_code vm_rescue(struct cli *cli)
         .needs_host_profile = option_is_set(cli, "needs-host-profile"),
     };
 
-    if (!*request.image) {
+    if (request.image ? !*request.image : !from_nodes) {
         return report_usage(cli, "--image is missing: the directory of the VM's image");
     }
     if (!*request.out) {
@@ -198,11 +202,13 @@ static enum exit_code vm_rescue(struct cli *cli)
         return report_usage(cli, "--identity is missing: the key that will import the backup");
     }
     CLI_TRY(setting_perimeter_id(cli, &request.perimeter_id));
-    CLI_TRY(key_load(cli, setting_identity(cli), &identity));
+    CLI_TRY(from_nodes ? cli_session_open(cli, false, &session)
+                       : key_load(cli, setting_identity(cli), &identity));
     if (option_is_set(cli, "launched-by")) {
         CLI_TRY(public_key_load(&cli->client, option_value(cli, "launched-by"), &launched_by));
     }
-    request.identity = identity;
+    request.session = session;
+    request.identity = session ? session_identity(session)->key : identity;
     request.launched_by = launched_by;
     return rescue_and_show(cli, &request);
 }
@@ -214,7 +220,8 @@ OPTIONS(vm_export_options) = {
     OPTIONS_END,
 };
 OPTIONS(vm_rescue_options) = {
-    {"image", 0, "DIR", "the directory with the VM's image (required)"},
+    {"from-nodes", 0, NULL, "download the disks from their nodes, through the coordinator"},
+    {"image", 0, "DIR", "the directory with the VM's image (required without --from-nodes)"},
     {"out", 0, "DIR", "the directory to create for the backup (required)"},
     {"image-key", 0, "FILE",
      "the image's key, if your identity is not an owner's (default: vm.key in --image)"},
@@ -269,19 +276,19 @@ const struct cli_command vm_backup_commands[] = {
      "Example:\n"
      "  tccpctl vm copy web web3 --wait",
      vm_copy_options, vm_copy},
-    {"vm", "rescue", "DIR...", 1, DISK_SLOT_COUNT,
-     "make a backup from a disk's files, without a coordinator",
-     "Each DIR is a copy of a disk's directory, which the operator takes from a node: at most one "
-     "boot disk, and any data disks. Without a boot disk, the backup boots the unchanged image.\n"
+    {"vm", "rescue", "DIR|NAME|ID...", 1, DISK_SLOT_COUNT, "make a backup from a disk's files",
+     "With --from-nodes, name a VM, a data disk or a copy that `vm disk copies` lists. That also "
+     "works for deleted disks and on closed nodes. Otherwise each DIR is a disk's directory, which "
+     "the operator copies from a node, and no coordinator is needed.\n"
+     "A backup has at most one boot disk. Without one, it boots the unchanged image.\n"
      "The disks open with an owner's identity. If that is lost, they open with vm.key and "
      "NAME.launch in the image's directory. The backup is signed by --identity for --perimeter, so "
      "give the ones with which you will run `vm import`.\n"
      "Every block is verified, but nothing proves that the files are the latest. The command exits "
      "with status 3 if they were changed. The backup does not have the VM's policy, networks, "
      "firewall rules or added kernel profiles.\n"
-     "Local disks of closed nodes cannot be copied. For those, the operator has to recover the "
-     "coordinator first.\n"
      "Example:\n"
+     "  tccpctl vm rescue --from-nodes web --out backup\n"
      "  tccpctl vm rescue disks/* --image web --out backup",
      vm_rescue_options, vm_rescue},
     {0},

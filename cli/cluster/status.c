@@ -120,6 +120,7 @@ static const struct column status_columns[] = {
     {"VMS STOPPED", "vms_off", 0},
     {"VMS LOST", "vms_lost", 0},
     {"VMS UNKNOWN", "vms_unknown", COLUMN_WIDE},
+    {"DISKS FORGOTTEN", "disks_forgotten", COLUMN_WIDE},
     {"DISKS ATTACHED", "second_disks_attached", COLUMN_WIDE},
     {"DISKS DETACHED", "second_disks_detached", 0},
     {"VERSION", "version", COLUMN_WIDE},
@@ -260,6 +261,7 @@ static void leader_counts_copy(const Tccp__StatusReply *leader, Tccp__StatusRepl
     status->nodes_other = leader->nodes_other;
     status->nodes_disk_low = leader->nodes_disk_low;
     status->vms_unknown = leader->vms_unknown;
+    status->disks_forgotten = leader->disks_forgotten;
     status->vms_panicked = leader->vms_panicked;
     status->vms_network_problem = leader->vms_network_problem;
     status->vms_disk_waiting = leader->vms_disk_waiting;

@@ -9,5 +9,7 @@ enum exit_code vm_disk_add(struct cli *cli);
 enum exit_code vm_disk_attach(struct cli *cli);
 enum exit_code vm_disk_detach(struct cli *cli);
 enum exit_code vm_disk_remove(struct cli *cli);
+enum exit_code vm_disk_copies(struct cli *cli);
+enum exit_code vm_disk_discard(struct cli *cli);
 
 #endif

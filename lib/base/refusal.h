@@ -277,7 +277,8 @@ enum refusal_cause {
       "the disk's files were changed, damaged or mixed",                                           \
       "have the operator restore its latest files")                                                \
     X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
-      "have the operator restore the directory, then run `tccpctl vm start`")                      \
+      "have the operator restore the directory, then run `tccpctl vm start`; `tccpctl vm disk "    \
+      "copies` lists other copies")                                                                \
     X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot export the disk's files",             \
       "the disk is not harmed; ask the operator, then try again")                                  \
     X(REQUEST_NOT_FRESH, "request-not-fresh", UNTRUSTED, ASKER,                                    \
@@ -323,7 +324,11 @@ enum refusal_cause {
       "if the coordinator was recovered, an owner stops the VM and runs `tccpctl vm policy set "   \
       "NAME`; otherwise tell the ETE's key holders")                                               \
     /* closed hosts */                                                                             \
-    X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")
+    X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")      \
+    /* recoveries */                                                                               \
+    X(DISK_MAY_EXIST, "disk-may-exist", FAILED, ASKER,                                             \
+      "the disk would be blank, but may have data that a recovery has forgotten",                  \
+      "`tccpctl vm disk copies` lists the copies, and `tccpctl vm rescue --from-nodes` reads one")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

@@ -10,6 +10,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/backup_rescue.c \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/backup/export_copy.c %D%/backup/export_copy.h \
+	%D%/backup/rescue_download.c %D%/backup/rescue_download.h \
 	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
 	%D%/base/context.c %D%/base/context.h \
 	%D%/base/files.c %D%/base/files.h \
@@ -25,6 +26,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/words.c %D%/base/words.h \
 	%D%/disk/data_disk.c %D%/disk/data_disk.h \
 	%D%/disk/disk_change.c %D%/disk/disk_change.h \
+	%D%/disk/disk_copies.c %D%/disk/disk_copies.h \
 	%D%/disk/disk_find.c %D%/disk/disk_find.h \
 	%D%/disk/disk_key.c %D%/disk/disk_key.h \
 	%D%/disk/snapshot.c %D%/disk/snapshot.h \
@@ -45,6 +47,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/launch/host_choice.c %D%/launch/host_choice.h \
 	%D%/launch/launch.c %D%/launch/launch.h \
 	%D%/launch/launch_compat.c %D%/launch/launch_compat.h \
+	%D%/launch/launch_forgotten.c %D%/launch/launch_forgotten.h \
 	%D%/launch/launch_hosts.c %D%/launch/launch_hosts.h \
 	%D%/launch/launch_job.c %D%/launch/launch_job.h \
 	%D%/launch/launch_repeat.c %D%/launch/launch_repeat.h \

@@ -15,6 +15,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/backup_description.c %D%/disk/backup_description.h \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
 	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \
+	%D%/disk/stored_copy.c %D%/disk/stored_copy.h \
 	%D%/disk/disk_retention.h \
 	%D%/vm/boot_data.c %D%/vm/boot_data.h \
 	%D%/cloudinit/boot_volume.c %D%/cloudinit/boot_volume.h \

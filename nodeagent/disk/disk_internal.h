@@ -17,6 +17,7 @@ struct disk_service {
     struct disk_tasks *tasks;
     struct disk_exports *exports;
     struct disk_labels *labels;
+    struct copy_service *copies;
     struct kept_disks *kept_local, *kept_shared;
     struct timer *notes_timer;
     bool gathers_notes;

@@ -125,22 +125,26 @@ static enum status not_kept(enum kept_reason reason, struct refusal *ret_refusal
                   reason_name(reason), strerror(errno));
 }
 
+enum status kept_directory_move(int all, int from, const struct digest *disk,
+                                enum kept_reason reason, struct refusal *ret_refusal)
+{
+    OWN(fd) int parent = free_parent_open(all, reason, disk);
+    char name[HEX_SIZE(SHA256_SIZE)];
+
+    hex_encode(digest_view(disk), name);
+    return parent >= 0 && utimensat(from, name, NULL, AT_SYMLINK_NOFOLLOW) == 0 &&
+                   renameat(from, name, parent, name) == 0 && fsync(parent) == 0 && fsync(from) == 0
+               ? STATUS_OK
+               : not_kept(reason, ret_refusal);
+}
+
 enum status kept_directory_add(const struct disk_place *place, enum kept_reason reason,
                                struct refusal *ret_refusal)
 {
-    OWN(fd) int all = -1, own = -1, parent = -1;
-    char name[HEX_SIZE(SHA256_SIZE)];
+    OWN(fd) int all = -1, own = -1;
 
     TRY(disk_folder_find(place, &all, &own, ret_refusal));
-    if (own < 0) {
-        return STATUS_OK;
-    }
-    hex_encode(digest_view(&place->disk), name);
-    parent = free_parent_open(all, reason, &place->disk);
-    return parent >= 0 && futimens(own, NULL) == 0 && renameat(all, name, parent, name) == 0 &&
-                   fsync(parent) == 0 && fsync(all) == 0
-               ? STATUS_OK
-               : not_kept(reason, ret_refusal);
+    return own < 0 ? STATUS_OK : kept_directory_move(all, all, &place->disk, reason, ret_refusal);
 }
 
 /* Whatever is missing cannot be saved, and must not keep the rest from being saved. */

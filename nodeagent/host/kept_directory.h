@@ -40,6 +40,9 @@ size_t kept_directory_list(int all, enum kept_reason reason, struct kept_disk **
  * for that, and refuses after any other error. */
 WARN_UNUSED enum status kept_directory_add(const struct disk_place *place, enum kept_reason reason,
                                            struct refusal *ret_refusal);
+/* The same for a disk's directory in the open directory `from`, which may be a kept one. */
+WARN_UNUSED enum status kept_directory_move(int all, int from, const struct digest *disk,
+                                            enum kept_reason reason, struct refusal *ret_refusal);
 /* Sets a snapshot aside as a disk of its own. Its files also stay where they are, as hard links. */
 WARN_UNUSED enum status kept_directory_add_snapshot(const struct disk_place *place, uint64_t number,
                                                     struct refusal *ret_refusal);

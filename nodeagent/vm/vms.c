@@ -268,6 +268,13 @@ static void take_health_order(struct vms *vms, struct view payload,
     }
 }
 
+static void take_copy_request(struct vms *vms, struct view payload,
+                              UNUSED const struct registrant_identity *identity,
+                              UNUSED const struct public_key *tc_sign)
+{
+    disk_service_request_copies(vms->disks, payload);
+}
+
 /* All that the coordinator may say about VMs, and what takes it. */
 static const struct {
     Tccp__NodeMessageKind kind;
@@ -277,6 +284,7 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER, vms_take_order},
     {TCCP__NODE_MESSAGE_KIND__RUN_GRANT, take_grant},
     {TCCP__NODE_MESSAGE_KIND__VM_COMMAND, take_command},
+    {TCCP__NODE_MESSAGE_KIND__COPY_REQUEST, take_copy_request},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, vms_take_ticket},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vms_take_ready},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},

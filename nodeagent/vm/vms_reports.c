@@ -182,6 +182,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
         }
     }
     message.copies = list;
+    message.lists_copies = true;
     message.labels = labels;
     message.n_labels = label_count;
     resources_read(&resources);

@@ -4,6 +4,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/reconcile/disk/blank_disks.h"
 
 /* --- which disk is meant --- */
 
@@ -223,11 +224,17 @@ void admin_vm_disk_attach(struct admin_call *call)
                               : NULL;
     const struct disk *disk =
         vm ? registry_second_disk(admin_registry(call->session->admin), &command.vm.disk_id) : NULL;
+    struct refusal refusal;
 
     if (disk && disk->origin.size > 0 && !request->knows_origins &&
         disk_is_owned_by(disk, &call->session->key_id)) {
         admin_refuse_with(call, REFUSAL_VERSION,
                           "this tccpctl does not know disks that come from backups");
+    } else if (disk && disk_is_owned_by(disk, &call->session->key_id) &&
+               blank_disks_check(call->session->admin->reconciler->listings,
+                                 admin_registry(call->session->admin), disk,
+                                 &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
     } else if (vm && box_take(call, request->key_box, &command)) {
         admin_change_vm(call, vm, &command);
     }

@@ -11,6 +11,7 @@
 #include "tcd/admin/admin_vms.h"
 #include "tcd/admin/launch_version.h"
 #include "tcd/core/vm/vms.h"
+#include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/host/host_reports.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/key/key_release.h"
@@ -105,6 +106,23 @@ static struct placement_demand launch_demand(struct launch *launch)
     return placement_demand_of_launch(&launch->command);
 }
 
+/* *ret_holder is the node for a VM that a recovery has forgotten, or NULL for a new one. */
+static enum status holder_find(struct launch *launch, const struct node **ret_holder,
+                               struct refusal *ret_refusal)
+{
+    const struct admin *admin = launch->call->session->admin;
+    const Tccp__VmLaunch *asked = launch->call->request->vm_launch;
+
+    TRY(blank_disks_place_launch(
+        admin->reconciler->listings, admin_registry(admin), &launch->command, asked->is_repeat,
+        registry_node_by_name(admin_registry(admin), asked->node), ret_holder, ret_refusal));
+    /* Its data disks have come back detached, and new ones would hide them. */
+    if (*ret_holder) {
+        launch->command.launch_authorized.disk_count = 0;
+    }
+    return STATUS_OK;
+}
+
 /* In the place of the launch. Ends it where that is STATUS_OK. */
 static enum status launch_show_places(struct launch *launch, struct refusal *ret_refusal)
 {
@@ -115,7 +133,10 @@ static enum status launch_show_places(struct launch *launch, struct refusal *ret
     Tccp__LaunchPlaces places = TCCP__LAUNCH_PLACES__INIT;
     Tccp__LaunchObjection items[OBJECTION_COUNT], *pointers[OBJECTION_COUNT];
     struct placement_group groups[OBJECTION_COUNT] = {{0}};
+    const struct node *holder;
 
+    TRY(holder_find(launch, &holder, ret_refusal));
+    only = holder ?: only;
     TRY(vm_check_admission(registry, &launch->command, ret_refusal));
     if (*wanted && (!only || placement_objection(registry, only, &demand) != OBJECTION_NONE)) {
         groups[OBJECTION_UNFIT] =
@@ -144,9 +165,12 @@ static enum status launch_place(struct launch *launch, struct refusal *ret_refus
     const struct registry *registry = admin_registry(session->admin);
     struct command *command = &launch->command;
     const struct placement_demand demand = launch_demand(launch);
-    const struct node *node =
-        admin_place(session, launch->call->request->vm_launch->node, &demand, 0, ret_refusal);
+    const struct node *node;
 
+    TRY(holder_find(launch, &node, ret_refusal));
+    node = node
+               ?: admin_place(session, launch->call->request->vm_launch->node, &demand, 0,
+                              ret_refusal);
     if (!node) {
         return launch_without_place(launch, &demand, ret_refusal);
     }

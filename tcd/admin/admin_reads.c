@@ -2,6 +2,7 @@
 #include "lib/base/message.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_backups.h"
+#include "tcd/admin/admin_disk_copies.h"
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_members.h"
@@ -146,6 +147,7 @@ static bool count_vms(const struct admin_session *session, struct vm_tally *tall
         reply->vms_unknown++;
     }
     admin_second_disks_count(&survey, reply);
+    reply->disks_forgotten = admin_disk_copies_count_forgotten(session);
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/quotas.h"
+#include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/key/key_release.h"
 
 #include <stdio.h>
@@ -45,16 +46,17 @@ static const char *node_trouble(const struct node *node)
 }
 
 /* The state would accept the request, and the client would wait for a node that cannot answer. */
-static enum status taker_check(const struct registry *registry, const struct vm *vm,
+static enum status taker_check(const struct admin *admin, const struct vm *vm,
                                struct refusal *ret_refusal)
 {
+    const struct registry *registry = admin_registry(admin);
     const struct node *node = registry_node(registry, vm->owner.node);
 
     if (!vm_disk_lasts(vm) || vm->state == VM_DELETED) {
         return STATUS_OK;
     }
     if (vm_has_ended(vm) && snapshots_holder(registry, &vm->disk, vm->owner.node)) {
-        return STATUS_OK;
+        return blank_disks_check_vm(admin->reconciler->listings, registry, vm, ret_refusal);
     }
     if (!node || node->standing != NODE_GOOD || !node->registration.live) {
         return refuse(ret_refusal, REFUSAL_DISK_UNREACHABLE, "the VM's node %s",
@@ -93,7 +95,7 @@ static void change(struct admin_call *call, struct command *command, ProtobufCBi
     }
     if (name_check(vm_disk_by_id(vm, &command->vm.disk_id), name, number, &refusal) != STATUS_OK ||
         (is_new_snapshot(call, command) &&
-         taker_check(admin_registry(call->session->admin), vm, &refusal) != STATUS_OK)) {
+         taker_check(call->session->admin, vm, &refusal) != STATUS_OK)) {
         admin_refuse(call, &refusal);
         return;
     }

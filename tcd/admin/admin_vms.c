@@ -9,6 +9,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/suspension.h"
+#include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/key/key_release.h"
 #include "tcd/reconcile/key/launch_proofs.h"
@@ -464,7 +465,9 @@ static void start_tried(void *argument, enum status status)
                          "a recovery or a rollback may have forgotten a resume. If the "
                          "VM has not run since its suspension, an owner can use `tccpctl vm "
                          "resume` with --accept-replay; `tccpctl vm stop` discards the memory");
-    } else {
+    } else if (blank_disks_check_vm(call->session->admin->reconciler->listings,
+                                    admin_registry(call->session->admin), vm,
+                                    &refusal) == STATUS_OK) {
         demand = placement_demand_of(vm, NULL);
         destination =
             admin_place(call->session, call->request->vm_start->node, &demand, 0, &refusal);

@@ -12,6 +12,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/disk/disk_erasure.c %D%/disk/disk_erasure.h \
 	%D%/disk/disk_heirs.c %D%/disk/disk_heirs.h \
 	%D%/disk/disk_labels.c %D%/disk/disk_labels.h \
+	%D%/disk/disk_location.c %D%/disk/disk_location.h \
 	%D%/disk/disk_moves.c %D%/disk/disk_moves.h \
 	%D%/disk/disk_records.c \
 	%D%/disk/disk_snapshots.c %D%/disk/disk_snapshots.h \

@@ -13,6 +13,7 @@
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/disk/disk_labels.h"
+#include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
@@ -328,6 +329,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_SECOND_DISK_ERASED] = second_disk_erased,
     [COMMAND_DISK_INHERITED] = disk_inherit,
     [COMMAND_DISK_FOUND] = disk_found,
+    [COMMAND_DISK_LOCATED] = disk_location_apply,
     [COMMAND_HEALTH_WATCHED] = health_watch,
     [COMMAND_HEALTH_JUDGED] = health_judge,
     [COMMAND_HEALTH_RESUMED] = health_resume,

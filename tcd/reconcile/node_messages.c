@@ -4,6 +4,7 @@
 #include "lib/base/log.h"
 #include "lib/base/message.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/index.h"
 #include "tcd/core/vm/suspension.h"
@@ -50,8 +51,7 @@ static void detail_copy(const char *source, char *detail, size_t size)
  * still believed under the registration that has the VM's key. */
 static bool is_credible(const struct vm *vm, const struct node *node)
 {
-    return !launch_policy_needs_closed_hosts(&vm->policy) ||
-           (node_traits(node) >> TRAIT_HOST_PROFILE & 1) ||
+    return node_is_credible(node, launch_policy_needs_closed_hosts(&vm->policy)) ||
            (vm->owner.registration == node->registration.id && !vm_has_ended(vm));
 }
 
@@ -282,6 +282,7 @@ static void handle_inventory(struct reconciler *reconciler, const struct node *n
         }
     }
     found_labels_receive(reconciler->labels, node, inventory);
+    disk_listings_receive_inventory(reconciler->listings, node, inventory);
     while ((vm = registry_node_vm_next(registry, node->id, &cursor))) {
         struct command command = {
             .kind = COMMAND_VM_STOPPED,
@@ -317,6 +318,8 @@ bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeM
         guest_control_receive(reconciler->guests, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__DISK_NOTES) {
         checkpoints_receive(reconciler->checkpoints, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__COPY_REPLY) {
+        copy_requests_receive(reconciler->copy_requests, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__FILE_FOUND) {
         image_search_receive(reconciler->images, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT) {

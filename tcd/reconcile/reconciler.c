@@ -12,6 +12,7 @@
 #include "tcd/reconcile/disk/checkpoints.h"
 #include "tcd/reconcile/disk/disk_cleanup.h"
 #include "tcd/reconcile/disk/disk_commands.h"
+#include "tcd/reconcile/disk/disk_search.h"
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
@@ -185,6 +186,9 @@ static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
     is_busy |= guest_control_reconcile(reconciler->guests, vm);
     health_due_ms = health_checks_reconcile(reconciler->health, vm);
     is_busy |= vm_search_reconcile(reconciler->search, vm);
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        is_busy |= disk_search_reconcile(reconciler->disk_search, vm->disks[i]);
+    }
     is_busy |= key_release_confirm_run(reconciler->keys, vm);
     return is_busy ? reconciler->context->now_ms : health_due_ms;
 }
@@ -225,6 +229,9 @@ static uint64_t visit_scheduled(void *argument, const struct digest *id)
         record_maps_forget(reconciler->context, RECORD_PER_DISK, id);
     } else {
         disk_cleanup_reconcile(reconciler->cleanup, disk);
+        if (disk->is_data && disk_search_reconcile(reconciler->disk_search, disk)) {
+            return reconciler->context->now_ms;
+        }
     }
     return due_ms;
 }
@@ -233,6 +240,8 @@ void reconciler_tick(struct reconciler *reconciler, uint64_t now_ms)
 {
     reconciler->context->now_ms = now_ms;
     vm_search_tick(reconciler->search);
+    copy_requests_tick(reconciler->copy_requests);
+    disk_listings_tick(reconciler->listings);
     schedule_tick(&reconciler->context->schedule, context_registry(reconciler->context), now_ms);
     checkpoints_tick(reconciler->checkpoints);
     host_reports_tick(reconciler->hosts);
@@ -333,9 +342,12 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->unknown = unknown_vms_new(context);
     self->copies = listed_copies_new(context, self->unknown);
     self->search = vm_search_new(context, self->copies);
+    self->copy_requests = copy_requests_new(context);
+    self->listings = disk_listings_new(context, self->copy_requests);
+    self->disk_search = disk_search_new(context, self->listings);
     self->images = image_searches_new(context);
     self->downloads = download_waits_new(context, config->store_logins);
-    self->labels = found_labels_new(context, self->search);
+    self->labels = found_labels_new(context, self->search, self->disk_search);
     self->exports = export_jobs_new(context, config->store_logins);
     self->snapshots = snapshot_jobs_new(context, self->labels, self->exports);
     self->cleanup = disk_cleanup_new(context, self->exports);
@@ -356,6 +368,8 @@ static void parts_clear(struct reconciler *reconciler, enum status status)
     fencing_clear(reconciler->fencing);
     schedule_clear(&reconciler->context->schedule);
     unknown_vms_clear(reconciler->unknown);
+    copy_requests_clear(reconciler->copy_requests, status);
+    disk_listings_clear(reconciler->listings);
     host_reports_clear(reconciler->hosts, status);
     image_search_clear(reconciler->images, status);
     vm_search_clear(reconciler->search);

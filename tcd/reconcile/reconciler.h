@@ -37,6 +37,9 @@ struct reconciler {
     struct unknown_vms *unknown;
     struct listed_copies *copies;
     struct vm_search *search;
+    struct copy_requests *copy_requests;
+    struct disk_listings *listings;
+    struct disk_search *disk_search;
     struct image_searches *images;
     struct download_waits *downloads;
     struct found_labels *labels;

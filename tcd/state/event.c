@@ -41,6 +41,7 @@ static const struct {
     [COMMAND_VM_READOPTED] = {"its node has registered again", NORMAL},
     [COMMAND_GRANT_WITHDRAWN] = {"paused", WARNING},
     [COMMAND_VM_LOCATED] = {"located after the recovery", NORMAL},
+    [COMMAND_DISK_LOCATED] = {NULL, ROUTINE},
     [COMMAND_VM_REBOOT_REQUESTED] = {"rebooting", NORMAL},
     [COMMAND_VM_REBOOTED] = {"rebooted", NORMAL},
     [COMMAND_VM_ALLOWED] = {"firewall changed", NORMAL},

@@ -333,6 +333,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_SECOND_DISK_ERASED:
     case COMMAND_DISK_INHERITED:
     case COMMAND_DISK_FOUND:
+    case COMMAND_DISK_LOCATED:
     case COMMAND_KIND_COUNT:
         break;
     }

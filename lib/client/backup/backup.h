@@ -58,6 +58,8 @@ struct rescue_request {
     const char *const *disks; /* copies of the disks' directories */
     size_t disk_count;        /* from 1 to DISK_SLOT_COUNT */
     const char *image, *out;
+    /* Optional. With it, `image` may be NULL, and the image comes from where the VM had it. */
+    struct client_session *session;
     const char *image_key, *key_file; /* NULL: vm.key in `image` and in `out` */
     const struct private_key *identity;
     const struct public_key *launched_by; /* NULL unless the identity is the VM's second key */

@@ -54,6 +54,9 @@ static enum exit_code sources_open(const struct client_context *client, struct r
 
     rescue->vm = &first->vm;
     rescue->sources.store.client = client;
+    if (rescue->request->session) {
+        CLIENT_TRY(store_client_open(rescue->request->session, &rescue->sources.store));
+    }
     if (backup_sources_add_boot(&rescue->sources, rescue->vm) != STATUS_OK) {
         return rescued_disk_report_changed(client, first);
     }
@@ -76,8 +79,9 @@ static enum exit_code sources_open(const struct client_context *client, struct r
 static bool rescue_is_protected(const struct client_context *client, const struct rescue *rescue)
 {
     const bool is_likely =
+        rescue->request->image &&
         image_protection_of_launches(rescue->request->image, rescue->request->image_key) ==
-        PROTECTION_REQUIRED;
+            PROTECTION_REQUIRED;
 
     for (size_t i = 0; i < rescue->request->disk_count; i++) {
         const struct rescued_disk *disk = &rescue->disks[i];
@@ -132,8 +136,7 @@ enum exit_code backup_rescue(const struct client_context *client,
     CLIENT_TRY(backup_write(client, &rescue, ret_result));
     ret_result->lacks_boot_disk = !rescue.files[0];
     client_warn(client, "freshness-unproven",
-                "every block is authentic, but without the coordinator nothing proves that "
-                "these files were the latest");
+                "every block is authentic, but nothing proves that these files were the latest");
     client_note(client,
                 "the backup has the default policy, no network, and the image's memory and CPUs: "
                 "pass the options that you need to `tccpctl vm import`");

@@ -43,7 +43,7 @@ enum exit_code rescued_disk_report_changed(const struct client_context *client,
 /* A record is renamed when another VM takes its name, so this goes by the id. */
 static bool record_find(struct rescued_disk *disk)
 {
-    DIR *image = opendir(disk->request->image);
+    DIR *image = disk->request->image ? opendir(disk->request->image) : NULL;
     const struct dirent *entry;
     bool is_found = false;
 

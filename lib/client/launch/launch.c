@@ -3,6 +3,7 @@
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_delivery.h"
 #include "lib/client/launch/launch_compat.h"
+#include "lib/client/launch/launch_forgotten.h"
 #include "lib/client/launch/launch_hosts.h"
 #include "lib/client/launch/launch_repeat.h"
 #include "lib/client/launch/launch_seal.h"
@@ -88,6 +89,7 @@ static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
     if (launch->request->is_repeat) {
         return EXIT_DONE;
     }
+    CLIENT_TRY(launch_forgotten_check(launch));
     if (!is_dry_run && file_exists(launch->record_path)) {
         CLIENT_TRY(launch_record_retire(launch));
     }

@@ -190,6 +190,7 @@ enum exit_code launch_message_make(const struct launch_job *launch, struct launc
     vm_spec_to_launch(&launch->spec, &message->body);
     message->body.request = protobuf_data(bytes_view(&launch->record.request));
     message->body.node = protobuf_string(launch->request->node ?: "");
+    message->body.is_repeat = launch->request->is_repeat;
     message->body.second_disks = message->list;
     status = launch->spec.disk_count > 0 ? disks_make(launch, message, &refusal) : STATUS_OK;
     return client_check_either(launch->client, "create the keys of the data disks", status,

@@ -394,6 +394,13 @@ static void look_at_guests(const struct finder *finder)
              "plus their --after (%u)",
              status->vms_sought);
     }
+    if (status->disks_forgotten) {
+        tell(finder, PROBLEM_DISKS_FORGOTTEN, "",
+             "`tccpctl vm disk copies` lists them; their owners save them with `tccpctl vm rescue "
+             "--from-nodes`, and then use `tccpctl vm disk discard`",
+             "nodes have disks that the recovered coordinator does not know (%u)",
+             status->disks_forgotten);
+    }
     if (status->vms_unknown) {
         tell(finder, PROBLEM_VMS_UNKNOWN, "",
              "`tccpctl vm list` names them; only the coordinator that launched them can resume "

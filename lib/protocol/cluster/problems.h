@@ -34,6 +34,7 @@ const char *severity_name(enum severity severity);
     X(CLOCKS_DIFFER, "clocks-differ", TICKET)                                                      \
     X(DEVELOPMENT, "development", NONE)                                                            \
     X(DISK_LOW, "disk-low", PAGE)                                                                  \
+    X(DISKS_FORGOTTEN, "disks-forgotten", NONE)                                                    \
     X(DISKS_NOT_ERASED, "disks-not-erased", TICKET)                                                \
     X(ENDORSEMENT_ENDED, "endorsement-ended", PAGE)                                                \
     X(ENDORSEMENT_ENDS, "endorsement-ends", TICKET)                                                \

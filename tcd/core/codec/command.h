@@ -112,6 +112,7 @@
     X(SNAPSHOTS_REQUESTED, "snapshots-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
     X(DISK_INHERITED, "disk-inherited", RESTS_REGISTRATION, 0)                                     \
     X(DISK_FOUND, "disk-found", RESTS_REGISTRATION, 0)                                             \
+    X(DISK_LOCATED, "disk-located", RESTS_REGISTRATION, 0)                                         \
     X(HEALTH_WATCHED, "health-watched", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(HEALTH_JUDGED, "health-judged", RESTS_GENERATION, 0)                                         \
     X(HEALTH_RESUMED, "health-resumed", RESTS_GENERATION, BY_CUSTOMER)                             \
@@ -369,6 +370,13 @@ struct disk_label {
     bool needs_closed_hosts;
 };
 
+/* What is known of a disk's newest files (disk_location.h). Without a label it is only the id. */
+struct disk_location {
+    struct digest id;
+    struct disk_state state;
+    struct vm_hardware hardware;
+};
+
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
 
 struct manifest_facts;
@@ -602,6 +610,7 @@ struct command {
             struct disk_note *items;
         } disks_noted;
         struct disk_label disk_found;
+        struct disk_location disk_located;
         struct health_subscription health_watched;
         struct health_judgement health_judged;
         struct {

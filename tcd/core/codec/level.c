@@ -61,6 +61,7 @@ static const struct later {
           [TCCP__LOG__COMMAND__KIND_HEALTH_PROFILED] = 5,
           [TCCP__LOG__COMMAND__KIND_DISK_INHERITED] = 7,
           [TCCP__LOG__COMMAND__KIND_DISK_FOUND] = 7,
+          [TCCP__LOG__COMMAND__KIND_DISK_LOCATED] = 8,
           [TCCP__LOG__COMMAND__KIND_BACKUP_FETCHED] = 7,
           [TCCP__LOG__COMMAND__KIND_HANDED_OVER] = 7,
           [TCCP__LOG__COMMAND__KIND_POLICY_CHANGED] = 7,

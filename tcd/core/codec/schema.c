@@ -686,6 +686,10 @@ BODY(SECOND_DISK_ERASED, second_disk_erased,
     VALUE(disk_generation, vm.disk_generation));
 BODY(DISK_INHERITED, disk_inherited,
     DIGEST(disk_id, vm.disk_id));
+BODY(DISK_LOCATED, disk_located,
+    DIGEST(id, disk_located.id),
+    OPTIONAL_PART(state, disk_located.state, disk_state, disk_state_is_empty),
+    OPTIONAL_PART(hardware, disk_located.hardware, vm_hardware, hardware_is_empty));
 BODY(DISK_FOUND, disk_found,
     DIGEST(id, disk_found.id),
     VALUE(generation, disk_found.generation),

@@ -152,6 +152,9 @@ enum refusal_code suspension_find(struct registry *registry, const struct comman
 {
     struct vm *vm = vm_of_command(registry, command);
     const bool needs_consent = vm->suspension.doubt != DOUBT_NONE && !suspension_is_saved(vm);
+    const bool was_forgotten = registry_level(registry) >= LEVEL_DISK_LOCATION &&
+                               era_of(vm->granted_generation) < registry->perimeter.era &&
+                               !suspension_is_saved(vm);
 
     TRY_VERDICT(vm_check_owner(registry, vm, command));
     if (!suspension_may_be_found(vm, command->vm.saved_generation)) {
@@ -161,6 +164,9 @@ enum refusal_code suspension_find(struct registry *registry, const struct comman
     if (needs_consent) {
         await_consent(vm);
         vm_decide_stopped(registry, vm);
+    } else if (was_forgotten) {
+        vm_decide_stopped(registry, vm);
+        suspension_doubt(vm);
     } else {
         state_text(vm->detail, sizeof vm->detail, "");
         disk_restart(registry, vm);
@@ -299,6 +305,14 @@ void suspension_doubt(struct vm *vm)
                    "can resume it, with --accept-replay");
     } else {
         suspension_discard(vm);
+    }
+}
+
+void suspension_expect(struct registry *registry, struct vm *vm, uint64_t granted_generation)
+{
+    if (suspension_is_supported(vm)) {
+        phase_enter(registry, vm, SUSPENSION_NONE, WAKE_ON_REQUEST);
+        vm->granted_generation = granted_generation;
     }
 }
 

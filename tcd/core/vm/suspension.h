@@ -51,6 +51,8 @@ void suspension_grant(struct registry *registry, struct vm *vm);
 void suspension_discard(struct vm *vm);
 /* Called by a recovery, after which the state may have forgotten a resume. */
 void suspension_doubt(struct vm *vm);
+/* After a recovery, the next start looks for memory that was saved under this forgotten grant. */
+void suspension_expect(struct registry *registry, struct vm *vm, uint64_t granted_generation);
 /* Applies ROLLBACK_SUSPECTED to one VM, and writes its audit entry. */
 void suspension_suspect_rollback(struct registry *registry, struct vm *vm);
 /* Called when its node has proved to the present leader that the guest runs. */

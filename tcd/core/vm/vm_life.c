@@ -283,6 +283,10 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
 
     ownership_note_action(registry, vm, ACTION_STOP);
     suspension_discard(vm);
+    /* A running copy that turns up later must not undo the stop. */
+    if (vm->state == VM_LOST) {
+        vm->missed_generation = 0;
+    }
     if (vm_has_ended(vm)) {
         vm_decide_stopped(registry, vm);
     } else {

@@ -79,7 +79,7 @@ static const unsigned vm_moves_later[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_STOPPED] = IN(VM_LOST),
 };
 
-/* ... and where its disk lasts, unless a recovery has lost track of it. */
+/* ... and where its disk lasts, unless a recovery is still waiting for it. */
 static const unsigned vm_moves_lasting[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_STOP_REQUESTED] = IN(VM_LOST),
 };
@@ -156,8 +156,10 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
                                 enum command_kind kind)
 {
     const unsigned later = registry_level(registry) >= 2 ? vm_moves_later[kind] : 0;
-    const unsigned lasting =
-        vm_disk_lasts(vm) && !recovery_seeks(registry, vm) ? vm_moves_lasting[kind] : 0;
+    const bool is_awaited = registry_level(registry) >= LEVEL_DISK_LOCATION
+                                ? recovery_doubts(registry, vm)
+                                : recovery_seeks(registry, vm);
+    const unsigned lasting = vm_disk_lasts(vm) && !is_awaited ? vm_moves_lasting[kind] : 0;
     const unsigned seconds = vm_data_disk_count(vm) > 0 ? vm_moves_seconds[kind] : 0;
     const unsigned examined =
         registry_level(registry) >= LEVEL_EXAMINATION ? vm_moves_examined[kind] : 0;

@@ -5,6 +5,8 @@
 #include "lib/base/text.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_labels.h"
+#include "tcd/core/disk/disk_location.h"
+#include "tcd/core/disk/disks.h"
 #include "tcd/keys/lost_signer.h"
 
 enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature check */
@@ -12,14 +14,16 @@ enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature 
 struct found_labels {
     struct reconcile_context *context;
     struct vm_search *search;
+    struct disk_search *disks;
     size_t undecided_count; /* of DISK_FOUND proposals */
 };
 
-struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search)
+struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search,
+                                      struct disk_search *disks)
 {
     struct found_labels *labels = context_allocate(context, sizeof *labels);
 
-    *labels = (struct found_labels){.context = context, .search = search};
+    *labels = (struct found_labels){.context = context, .search = search, .disks = disks};
     return labels;
 }
 
@@ -31,6 +35,14 @@ static void label_decided(void *argument, enum status status, const struct outco
     labels->undecided_count--;
 }
 
+static bool is_credible(const struct registry *registry, const struct node *node,
+                        const struct disk_label *label)
+{
+    const struct disk *disk = registry_disk(registry, &label->id);
+
+    return node_is_credible(node, disk ? disk_needs_closed_hosts(disk) : label->needs_closed_hosts);
+}
+
 static enum status handle_label(struct found_labels *labels, const struct node *node,
                                 struct view bytes, struct refusal *refusal)
 {
@@ -40,17 +52,21 @@ static enum status handle_label(struct found_labels *labels, const struct node *
     OWN(public_key) struct public_key *tc_sign = NULL;
     OWN(command) struct command *command = NULL;
     struct sighting *sighting;
-    bool is_new;
+    bool is_new, is_wanted;
 
     TRY(signed_message_parse(SIGNED_DISK_LABEL, bytes, &message, refusal));
     TRY(command_decode(bytes_view(&message.document), &command));
     if (command->kind != COMMAND_DISK_FOUND) {
         return STATUS_MALFORMED;
     }
+    if (!is_credible(registry, node, &command->disk_found)) {
+        return STATUS_OK;
+    }
     /* Most labels repeat what the state knows, and are dropped without the cost of a check. */
     is_new = disk_label_is_news(registry, &command->disk_found);
     sighting = vm_search_sighting(labels->search, &command->disk_found.id, node);
-    if (!is_new && !sighting) {
+    is_wanted = disk_search_wants_label(labels->disks, node, &command->disk_found);
+    if (!is_new && !is_wanted && !sighting) {
         return STATUS_OK;
     }
     TRY(public_key_parse(authority_tc_sign_public(authority), &tc_sign));
@@ -63,6 +79,9 @@ static enum status handle_label(struct found_labels *labels, const struct node *
     if (sighting) {
         sighting->hardware = command->disk_found.hardware;
         sighting->disk_writer = command->disk_found.state.writer;
+    }
+    if (is_wanted) {
+        disk_search_add_label(labels->disks, node, &command->disk_found);
     }
     if (is_new) {
         log_event(LOG_NOTICE, "disk-found", "disk=%s node=%s",

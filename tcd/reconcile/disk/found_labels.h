@@ -2,14 +2,18 @@
  * Handles the disk labels that nodes return after a recovery (tcd/core/disk/disk_labels.h). A label
  * is an encoded COMMAND_DISK_FOUND.
  *
- * Invariant: a label has no effect before the coordinator's own signature on it is verified.
+ * Invariants:
+ * - A label has no effect before the coordinator's own signature on it is verified.
+ * - The label of a disk that needs closed hosts counts only if a closed node returns it.
  */
 #ifndef TCCP_TCD_FOUND_LABELS_H
 #define TCCP_TCD_FOUND_LABELS_H
 
+#include "tcd/reconcile/disk/disk_search.h"
 #include "tcd/reconcile/inventory/vm_search.h"
 
-struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search);
+struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search,
+                                      struct disk_search *disks);
 /* Call it after the inventory's copies have been handled. */
 void found_labels_receive(struct found_labels *labels, const struct node *node,
                           const Tccp__VmInventory *inventory);

@@ -57,6 +57,7 @@ UNIT_TCD = \
 	tests/unit/tcd/reconcile/test_vm_policy \
 	tests/unit/tcd/reconcile/test_vm_release \
 	tests/unit/tcd/reconcile/test_vm_reports \
+	tests/unit/tcd/reconcile/test_disk_search \
 	tests/unit/tcd/reconcile/test_vm_search \
 	tests/unit/tcd/reconcile/test_vm_second_disks \
 	tests/unit/tcd/reconcile/test_vm_snapshots
@@ -124,6 +125,7 @@ tests_unit_tcd_reconcile_test_schedule_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_reconciler_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_policy_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_disk_search_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_search_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disk_moves_LDADD = $(LINK_LEADER_TEST)

@@ -310,6 +310,105 @@ TEST(a_label_changes_nothing_of_a_disk_that_was_used_since_the_recovery)
     assert_string_equal(found_on(ALONE, 0), "wrong-state");
 }
 
+static const char *located_on(unsigned node, unsigned which)
+{
+    OWN(command) struct command *found = NULL;
+    struct command command = OF_NODE(COMMAND_DISK_LOCATED, node);
+    const char *verdict;
+
+    assert_ok(command_decode(bytes_view(&labels[which]), &found));
+    command.disk_located = (struct disk_location){found->disk_found.id, found->disk_found.state,
+                                                  found->disk_found.hardware};
+    verdict = fixture_try(&fixture, command);
+    fixture_restore(&fixture);
+    return verdict;
+}
+
+enum { OLD_BOOT, MOVED_BOOT, MOVED_DATA };
+
+/* Returns the state of the boot disk after the move. */
+static struct disk_state forget_move(void)
+{
+    struct disk_state moved;
+
+    run_with_data_on(ALONE);
+    survivor_falls_behind();
+    label(&vm()->disk);
+    move_to(SHARING);
+    moved = vm()->disk.state;
+    label(&vm()->disk);
+    label(data());
+    recover();
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "wrong-state");
+    assert_done(OF_VM(COMMAND_VM_LOCATED));
+    return moved;
+}
+
+TEST(a_stopped_vm_follows_its_newest_label_and_no_other)
+{
+    const struct disk_state moved = forget_move();
+
+    assert_string_equal(located_on(ELSEWHERE, OLD_BOOT), "wrong-state");
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "none");
+    assert_string_equal(located_on(ALONE, OLD_BOOT), "wrong-state");
+    assert_string_equal(located_on(ELSEWHERE, MOVED_BOOT), "wrong-state");
+    assert_remembered(moved);
+    assert_int_equal(fixture_node(&fixture, ALONE)->disk_taken, 0);
+    assert_int_equal(fixture_node(&fixture, SHARING)->disk_taken, 2 * FIXTURE_DISK_SIZE);
+    assert_string_equal(pending_names(), "");
+    start_again(SHARING);
+}
+
+TEST(a_vm_follows_a_late_label_after_a_start_has_failed)
+{
+    (void)forget_move();
+    assert_string_equal(start_on(ALONE), "none");
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "wrong-state");
+    assert_done(refused((struct disk_state){0}));
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "none");
+    start_again(SHARING);
+}
+
+TEST(a_vm_that_has_run_since_the_recovery_follows_no_label)
+{
+    (void)forget_move();
+    start_again(ALONE);
+    stop_with_all_disks();
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "wrong-state");
+    assert_string_equal(located_on(SHARING, MOVED_DATA), "wrong-state");
+}
+
+TEST(a_data_disk_that_is_found_elsewhere_is_detached_until_its_vm_follows)
+{
+    (void)forget_move();
+    assert_string_equal(located_on(SHARING, MOVED_DATA), "none");
+    assert_null(data()->vm);
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "none");
+    assert_ptr_equal(data()->vm, vm());
+}
+
+TEST(a_label_takes_no_vm_to_a_node_that_its_policy_excludes)
+{
+    struct vm *record;
+
+    (void)forget_move();
+    record = table_find(&fixture.registry->vms, &vm()->id);
+    record->policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "wrong-state");
+    record = table_find(&fixture.registry->vms, &vm()->id);
+    record->policy = (struct launch_policy){.after_ms = record->policy.after_ms};
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "wrong-state");
+}
+
+TEST(a_stop_ends_the_search_for_a_running_copy_but_not_for_the_disk)
+{
+    (void)forget_move();
+    assert_done(OF_VM(COMMAND_VM_STOP_REQUESTED));
+    assert_verdict(located(SHARING), "wrong-state");
+    assert_string_equal(located_on(SHARING, MOVED_BOOT), "none");
+    assert_done(OF_DISK(COMMAND_DISK_DETACHED, DATA));
+}
+
 /* Otherwise it could be given to a released node, which cannot open its files. */
 TEST(a_data_disk_that_comes_back_is_still_known_to_have_discards)
 {

@@ -99,6 +99,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_SECOND_DISK_ERASED] = "registration",
     [COMMAND_DISK_INHERITED] = "registration",
     [COMMAND_DISK_FOUND] = "registration",
+    [COMMAND_DISK_LOCATED] = "registration",
     [COMMAND_HEALTH_WATCHED] = "generation",
     [COMMAND_HEALTH_JUDGED] = "generation",
     [COMMAND_HEALTH_RESUMED] = "generation",
@@ -236,6 +237,17 @@ static struct command make_finding(struct fixture *fixture)
                                              .name = {"data"},
                                              .customer = fixture_key_id(FIXTURE_ALICE),
                                              .deed = view_string("deed")};
+    return command;
+}
+
+static struct command make_location(struct fixture *fixture)
+{
+    struct command command;
+
+    must(fixture, make_finding(fixture));
+    fixture_register(fixture, 1);
+    command = fixture_node_command(fixture, COMMAND_DISK_LOCATED, 1);
+    command.disk_located = (struct disk_location){.id = fixture_disk_id(1)};
     return command;
 }
 
@@ -521,6 +533,9 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         break;
     case COMMAND_DISK_INHERITED:
         command = make_inheritance(fixture);
+        break;
+    case COMMAND_DISK_LOCATED:
+        command = make_location(fixture);
         break;
     case COMMAND_DISK_FOUND:
         command = make_finding(fixture);

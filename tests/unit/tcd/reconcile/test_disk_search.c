@@ -1,0 +1,276 @@
+/* What the leader makes of the nodes' listings after a recovery. The state knows the VM as launched
+ * on the node HOME, and as not yet booted. */
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/leader_fixture.h"
+#include "tests/support/vm/guest_fixture.h"
+
+#include "lib/base/message.h"
+#include "tcd/core/disk/disk_labels.h"
+#include "tcd/reconcile/disk/blank_disks.h"
+#include "tcd/reconcile/node_messages.h"
+
+enum { HOME, AWAY, NODE_COUNT };
+enum { VM = 1, LATER_WRITER = 5, STEP_MS = 3000, MESSAGE_SIZE_MAX = 4096 };
+
+static struct world {
+    struct fixture core;
+    struct leader leader;
+    uint64_t now_ms;
+    struct {
+        Tccp__CopyRequest *request; /* that it has not answered yet */
+        struct stored_copy copies[2];
+        unsigned copy_count;
+        bool fails;
+    } nodes[NODE_COUNT];
+    enum refusal_code answer;
+    size_t listed_count;
+} world;
+
+static const struct vm *vm(void)
+{
+    return fixture_vm(&world.core, VM);
+}
+
+static uint64_t clock_ms(void)
+{
+    return world.now_ms;
+}
+
+static enum status on_send(uint64_t registration, Tccp__NodeMessageKind kind, struct view payload)
+{
+    const unsigned node =
+        registration == fixture_node(&world.core, HOME)->registration.id ? HOME : AWAY;
+
+    if (kind == TCCP__NODE_MESSAGE_KIND__COPY_REQUEST) {
+        assert_null(world.nodes[node].request);
+        world.nodes[node].request = tccp__copy_request__unpack(NULL, payload.size, payload.data);
+    }
+    return STATUS_OK;
+}
+
+static void on_answer(UNUSED struct admin_call *call, Tccp__AdminResponse *response)
+{
+    world.answer = leader_refusal_of(response).code;
+    if (response->kind_case == TCCP__ADMIN_RESPONSE__KIND_DISK_COPIES) {
+        world.listed_count = response->disk_copies->n_copies;
+    }
+}
+
+static void say(unsigned node, Tccp__NodeMessageKind kind, const ProtobufCMessage *message)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    assert_ok(protobuf_pack(message, MESSAGE_SIZE_MAX, &bytes));
+    assert_true(node_messages_dispatch(world.leader.reconciler, fixture_node(&world.core, node),
+                                       kind, bytes_view(&bytes)));
+}
+
+/* Each copy is a page of its own. */
+static void node_answer(unsigned node)
+{
+    while (world.nodes[node].request) {
+        OWN(message) Tccp__CopyRequest *request = TAKE(world.nodes[node].request);
+        const unsigned page = request->after.len > 0;
+        Tccp__CopyReply reply = TCCP__COPY_REPLY__INIT;
+        Tccp__StoredCopy room;
+        Tccp__StoredCopy *copy = stored_copy_to_message(&world.nodes[node].copies[page], &room);
+
+        reply.number = request->number;
+        reply.failure = protobuf_string(world.nodes[node].fails ? "not mounted" : "");
+        reply.copies = &copy;
+        reply.n_copies = page < world.nodes[node].copy_count;
+        reply.has_more = page + 1 < world.nodes[node].copy_count;
+        say(node, TCCP__NODE_MESSAGE_KIND__COPY_REPLY, &reply.base);
+    }
+}
+
+static void settle(void)
+{
+    for (unsigned round = 0; round < 5; round++) {
+        reconciler_tick(world.leader.reconciler, world.now_ms);
+        node_answer(HOME);
+        node_answer(AWAY);
+        world.now_ms += STEP_MS;
+    }
+}
+
+static void comes_back_with(unsigned node, bool lists_copies, struct view label)
+{
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    ProtobufCBinaryData labels = protobuf_data(label);
+
+    inventory.lists_copies = lists_copies;
+    inventory.labels = &labels;
+    inventory.n_labels = label.size > 0;
+    fixture_register(&world.core, node);
+    say(node, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, &inventory.base);
+    settle();
+}
+
+static void comes_back(unsigned node)
+{
+    comes_back_with(node, true, (struct view){0});
+}
+
+static void stores(unsigned node, struct digest disk, enum copy_area area)
+{
+    world.nodes[node].copies[world.nodes[node].copy_count++] =
+        (struct stored_copy){.id = disk,
+                             .disk = disk,
+                             .area = area,
+                             .writer = LATER_WRITER,
+                             .customer = fixture_key_id(FIXTURE_ALICE)};
+}
+
+static struct bytes later_label(void)
+{
+    const struct signer signer = keyring_signer(&world.leader.keyring);
+    struct command command = {.kind = COMMAND_DISK_FOUND};
+    OWN(bytes) struct bytes document = {0};
+    struct bytes label;
+
+    disk_label_of(&vm()->disk, &command.disk_found);
+    command.disk_found.state.writer = command.disk_found.hardware.generation = LATER_WRITER;
+    command.disk_found.size = 2 * FIXTURE_DISK_SIZE;
+    assert_ok(command_encode(&command, &document));
+    assert_ok(signed_message_make(SIGNED_DISK_LABEL,
+                                  authority_scope(world.leader.keyring.authority),
+                                  bytes_view(&document), &signer, &label));
+    return label;
+}
+
+static bool may_start(void)
+{
+    struct refusal refusal;
+
+    return blank_disks_check_vm(world.leader.reconciler->listings, world.core.registry, vm(),
+                                &refusal) == STATUS_OK;
+}
+
+static bool lies_on(unsigned node)
+{
+    return vm()->disk.node == fixture_node(&world.core, node)->id;
+}
+
+static int start(UNUSED void **state)
+{
+    world = (struct world){.now_ms = STEP_MS};
+    fixture_start_guests(&world.core, NODE_COUNT);
+    leader_start(&world.leader, &world.core,
+                 (struct leader_hooks){.send = on_send, .answer = on_answer, .now_ms = clock_ms});
+    fixture_must(&world.core, fixture_lasting_launch(&world.core, VM, HOME));
+    fixture_must(&world.core, fixture_recovery(&world.core));
+    reconciler_reset(world.leader.reconciler, world.now_ms);
+    return 0;
+}
+
+static int stop(UNUSED void **state)
+{
+    node_answer(HOME);
+    node_answer(AWAY);
+    fixture_restore(&world.core);
+    leader_stop(&world.leader);
+    return 0;
+}
+
+TESTS_HAVE(.before_each = start, .after_each = stop);
+
+TEST(it_starts_blank_only_after_every_node_has_listed_its_disks_to_this_leader)
+{
+    comes_back(HOME);
+    assert_false(may_start());
+    world.nodes[AWAY].fails = true;
+    comes_back(AWAY);
+    assert_false(may_start());
+    world.nodes[AWAY].fails = false;
+    settle();
+    assert_true(may_start());
+    reconciler_reset(world.leader.reconciler, world.now_ms);
+    assert_false(may_start());
+}
+
+TEST(it_does_not_start_blank_beside_a_deleted_copy)
+{
+    stores(AWAY, vm()->id, COPY_AREA_DELETED);
+    comes_back(HOME);
+    comes_back(AWAY);
+    assert_true(lies_on(HOME));
+    assert_false(may_start());
+}
+
+TEST(a_listing_moves_the_disk_but_not_its_remembered_state)
+{
+    stores(AWAY, fixture_disk_id(1), COPY_AREA_LIVE);
+    stores(AWAY, vm()->id, COPY_AREA_LIVE);
+    comes_back(AWAY);
+    comes_back(HOME);
+    assert_true(lies_on(AWAY));
+    assert_int_equal(vm()->disk.state.writer, 0);
+    assert_true(may_start());
+}
+
+TEST(an_equal_copy_does_not_take_the_disk_from_its_node)
+{
+    stores(HOME, vm()->id, COPY_AREA_LIVE);
+    stores(AWAY, vm()->id, COPY_AREA_LIVE);
+    comes_back(HOME);
+    assert_true(may_start());
+    comes_back(AWAY);
+    assert_true(lies_on(HOME));
+}
+
+TEST(it_follows_the_label_from_an_agent_that_cannot_list)
+{
+    OWN(bytes) struct bytes label = later_label();
+
+    comes_back_with(AWAY, false, bytes_view(&label));
+    comes_back(HOME);
+    assert_true(lies_on(AWAY));
+    assert_int_equal(vm()->disk.state.writer, LATER_WRITER);
+    assert_true(may_start());
+}
+
+TEST(an_ordinary_node_supplies_neither_the_place_nor_the_state_of_a_protected_disk)
+{
+    OWN(bytes) struct bytes label = later_label();
+
+    ((struct vm *)editable(vm()))->policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    stores(AWAY, vm()->id, COPY_AREA_LIVE);
+    comes_back(HOME);
+    comes_back_with(AWAY, true, bytes_view(&label));
+    assert_true(lies_on(HOME));
+    assert_int_equal(vm()->disk.state.writer, 0);
+    assert_int_equal(vm()->disk.size, FIXTURE_DISK_SIZE);
+}
+
+static void ask_as(unsigned user, void (*handler)(struct admin_call *), Tccp__AdminRequest request)
+{
+    struct admin_session session =
+        leader_session(&world.leader, CALLER_CUSTOMER, fixture_key_id(user));
+    struct admin_call call = {.session = &session, .request = &request};
+
+    world.answer = REFUSAL_CODE_COUNT;
+    handler(&call);
+    node_answer(AWAY);
+}
+
+TEST(another_customer_neither_sees_nor_reads_a_copy)
+{
+    const struct digest disk = fixture_disk_id(1);
+    Tccp__DiskCopiesList list = {.max_age_ms = UINT64_MAX};
+    Tccp__DiskCopyRead read = {.disk = protobuf_data(digest_view(&disk)),
+                               .copy = protobuf_data(digest_view(&disk))};
+
+    stores(AWAY, disk, COPY_AREA_LIVE);
+    stores(AWAY, vm()->id, COPY_AREA_SET_ASIDE);
+    world.nodes[AWAY].copies[1].customer = fixture_key_id(FIXTURE_BOB);
+    comes_back(AWAY);
+    ask_as(FIXTURE_ALICE, admin_disk_copies_list, (Tccp__AdminRequest){.disk_copies_list = &list});
+    assert_int_equal(world.listed_count, 2);
+    ask_as(FIXTURE_BOB, admin_disk_copies_list, (Tccp__AdminRequest){.disk_copies_list = &list});
+    assert_int_equal(world.listed_count, 0);
+    ask_as(FIXTURE_ALICE, admin_disk_copy_read, (Tccp__AdminRequest){.disk_copy_read = &read});
+    assert_int_equal(world.answer, REFUSAL_NONE);
+    ask_as(FIXTURE_BOB, admin_disk_copy_read, (Tccp__AdminRequest){.disk_copy_read = &read});
+    assert_int_equal(world.answer, REFUSAL_NOT_FOUND);
+}
