@@ -10,12 +10,15 @@ cli_libcli_a_SOURCES = \
 	%D%/apply/vm_file.c %D%/apply/vm_file.h \
 	%D%/audit/audit.c \
 	%D%/audit/audit_client.c %D%/audit/audit_client.h \
+	%D%/audit/audit_cursor.c %D%/audit/audit_cursor.h \
 	%D%/audit/audit_file.c %D%/audit/audit_file.h \
 	%D%/audit/audit_import.c %D%/audit/audit_import.h \
+	%D%/audit/audit_prune.c %D%/audit/audit_prune.h \
 	%D%/audit/audit_show.c %D%/audit/audit_show.h \
 	%D%/audit/audit_source.c %D%/audit/audit_source.h \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
 	%D%/backup/vm_backup.c \
+	%D%/cluster/backup_expiry.c %D%/cluster/backup_expiry.h \
 	%D%/cluster/cluster.c \
 	%D%/cluster/cluster_commands.h \
 	%D%/cluster/events.c \

@@ -65,6 +65,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_vm_list.c \
 	%D%/admin/admin_vm_policy.c \
 	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
+	%D%/admin/admission.c %D%/admin/admission.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \
 	%D%/admin/change_check.c %D%/admin/change_check.h \
 	%D%/admin/rotation_check.c %D%/admin/rotation_check.h \
@@ -75,6 +76,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/audit/audit_repair.c %D%/audit/audit_repair.h \
 	%D%/audit/audit_search.c %D%/audit/audit_search.h \
 	%D%/audit/audit_store.c %D%/audit/audit_store.h \
+	%D%/audit/audit_tail.c %D%/audit/audit_tail.h \
 	%D%/backup/backup_file.c %D%/backup/backup_file.h \
 	%D%/backup/backups.c %D%/backup/backups.h \
 	%D%/backup/catch_up.c %D%/backup/catch_up.h \
@@ -168,6 +170,7 @@ tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 noinst_LIBRARIES += tcd/libreplica.a
 tcd_libreplica_a_SOURCES = \
 	%D%/replication/address_book.c %D%/replication/address_book.h \
+	%D%/replication/ballast.c %D%/replication/ballast.h \
 	%D%/replication/entry.c %D%/replication/entry.h \
 	%D%/replication/log_chain.c %D%/replication/log_chain.h \
 	%D%/replication/raft_format.c %D%/replication/raft_format.h \

@@ -1,10 +1,12 @@
 /* The `audit` commands (docs/guide/audit.md). */
 #include "cli/audit/audit_import.h"
+#include "cli/audit/audit_prune.h"
 #include "cli/audit/audit_show.h"
 #include "cli/audit/audit_source.h"
 #include "cli/audit/audit_vms.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
 #include "lib/client/base/meter.h"
 #include "lib/client/base/size_text.h"
 #include "lib/client/vm/name_scope.h"
@@ -79,7 +81,7 @@ static void on_gap(void *argument, uint64_t first, uint64_t last)
     value_set_number(gap, "first", first);
     value_set_number(gap, "last", last);
     value_add(reading->gaps, gap);
-    if (reading->first_gap[0]) {
+    if (reading->first_gap[0] || last < reading->verifier.pruned_before) {
         return;
     }
     if (is_about_vm(reading) || first == last) {
@@ -91,17 +93,31 @@ static void on_gap(void *argument, uint64_t first, uint64_t last)
     }
 }
 
+static bool lacks_pruned(const struct audit_verifier *verifier)
+{
+    return verifier->pruned_before > 0 && (verifier->gap_count > 0 || verifier->begins_late);
+}
+
+static bool lacks_unpruned(const struct audit_verifier *verifier)
+{
+    return verifier->gaps_end > verifier->pruned_before;
+}
+
 static void warn(const struct reading *reading)
 {
     const struct audit_verifier *verifier = &reading->verifier;
     const struct audit_subject *subject = &verifier->head.subject;
     const struct cli *cli = reading->source.cli;
 
-    if (verifier->begins_late) {
+    if (lacks_pruned(verifier)) {
+        client_warn(&cli->client, "audit-pruned",
+                    "an operator pruned the entries before %" PRIu64 " at %s",
+                    verifier->pruned_before, time_show(verifier->pruned_at_s).text);
+    } else if (verifier->begins_late) {
         client_warn(&cli->client, "audit-start-absent",
                     "the oldest entries are absent; earlier releases did not store them");
     }
-    if (verifier->gap_count > 0) {
+    if (lacks_unpruned(verifier)) {
         client_warn(&cli->client, "audit-gap", "the log lacks %s%s", reading->first_gap,
                     verifier->gap_count > 1 ? ", and more; `audit verify -o json` lists all gaps"
                                             : "");
@@ -134,6 +150,7 @@ static enum exit_code reading_run(struct reading *reading)
     verifier->on_entry = on_entry;
     verifier->on_gap = on_gap;
     verifier->argument = reading;
+    CLI_TRY(audit_source_note_prune(source, verifier));
     for (;;) {
         OWN(bytes) struct bytes slice = {0};
 
@@ -280,6 +297,20 @@ static enum exit_code audit_list(struct cli *cli)
 
 /* --- verify and export --- */
 
+/* An operator must not be able to make a check pass by pruning what it would have shown. */
+static enum exit_code pruning_accept(const struct cli *cli, const struct audit_verifier *verifier)
+{
+    const struct refusal refusal =
+        refusal_make(REFUSAL_AUDIT_GAP, "an operator pruned those before entry %" PRIu64,
+                     verifier->pruned_before);
+
+    if (!lacks_pruned(verifier) || option_is_set(cli, "allow-pruned")) {
+        return EXIT_DONE;
+    }
+    return report_refusal_with(cli, "verify the audit log", &refusal,
+                               "only earlier exports have them; --allow-pruned verifies the rest");
+}
+
 static enum exit_code audit_verify(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -290,8 +321,11 @@ static enum exit_code audit_verify(struct cli *cli)
     CLI_TRY(require_vm(&reading));
     CLI_TRY(reading_run(&reading));
     CLI_TRY(reading_show(&reading));
-    if (reading.verifier.gap_count == 0 || option_is_set(cli, "allow-gaps")) {
+    if (option_is_set(cli, "allow-gaps")) {
         return EXIT_DONE;
+    }
+    if (!lacks_unpruned(&reading.verifier)) {
+        return pruning_accept(cli, &reading.verifier);
     }
     refusal = refusal_make(REFUSAL_AUDIT_GAP, "%s", reading.first_gap);
     return report_refusal_with(cli, "verify the audit log", &refusal,
@@ -344,13 +378,21 @@ OPTIONS(list_options) = {
     OPTIONS_END,
 };
 OPTIONS(verify_options) = {
-    FILE_OPTION,  SINCE_OPTION, {"allow-gaps", 0, NULL, "only warn about missing entries"},
-    OWNER_OPTION, OPTIONS_END,
+    FILE_OPTION,
+    SINCE_OPTION,
+    {"allow-gaps", 0, NULL, "only warn about missing entries"},
+    {"allow-pruned", 0, NULL, "only warn about entries that an operator has pruned"},
+    OWNER_OPTION,
+    OPTIONS_END,
 };
 OPTIONS(export_options) = {
     {"out", 0, "FILE", "write the export to this new file"},
     SINCE_OPTION,
     OWNER_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(prune_options) = {
+    {"before", 0, "NUMBER", "keep this entry and all later ones"},
     OPTIONS_END,
 };
 
@@ -379,10 +421,20 @@ const struct cli_command audit_commands[] = {
     {"audit", "import", "FILE", 1, 1, "restore lost entries from an export",
      "For operators, after all members have lost entries, as in a recovery from a backup. The "
      "leader takes only entries that its own Merkle root proves, so an import cannot change "
-     "history.\n"
+     "history. If the file is damaged, its intact parts are restored, and the exit status is 3.\n"
      "Example:\n"
      "  tccpctl audit import all.audit",
      NULL, audit_import},
+    {"audit", "prune", "FILE", 1, 1, "delete exported entries from the members' disks",
+     "For operators. FILE is an export of the whole log, and becomes the only record of its "
+     "entries. "
+     "This cannot be undone. It is recorded in the log, and `audit verify` reports it to everybody "
+     "whose entries are gone, so let customers export theirs first. The members free the space in "
+     "the "
+     "background.\n"
+     "Example:\n"
+     "  tccpctl audit prune all.audit",
+     prune_options, audit_prune},
     {"audit", "note", "TEXT", 1, 1, "write a note into the audit log",
      "Example:\n"
      "  tccpctl audit note \"Replaced the power supply of n1\"",

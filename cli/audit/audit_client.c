@@ -17,6 +17,7 @@ enum { RETRY_PAUSE_US = 200 * 1000 };
 void signed_head_free(struct signed_head *signed_head)
 {
     bytes_free(&signed_head->bytes);
+    bytes_free(&signed_head->last_prune);
 }
 
 enum exit_code signed_head_verify(struct signed_head *signed_head, const struct cli *cli,
@@ -171,6 +172,7 @@ enum exit_code audit_head_ask(const struct cli *cli, struct client_session *sess
     CLI_TRY(audit_ask(cli, session, ADMIN_REQUEST(audit_head_get, &get), &response));
     ASSERT(response);
     ret_head->bytes = protobuf_take(&response->audit->head);
+    ret_head->last_prune = protobuf_take(&response->audit->last_prune);
     CLI_TRY(signed_head_verify(ret_head, cli, "the audit log"));
     if (!digest_equal(&ret_head->head.subject.vm, &asked.id) ||
         response->audit->n_slices != get.n_known_sizes) {

@@ -15,6 +15,7 @@
 struct signed_head {
     struct bytes bytes;
     struct audit_head head;
+    struct bytes last_prune; /* The slice that came with it, if any. It is not verified yet. */
 };
 void signed_head_free(struct signed_head *signed_head);
 DEFINE_OWN_VALUE(signed_head, signed_head_free)

@@ -23,6 +23,10 @@ static enum exit_code report_altered(const struct audit_file *file, const char *
 {
     const struct refusal refusal = refusal_make(REFUSAL_AUDIT_ALTERED, "%s", detail);
 
+    if (file->damage && !ferror(file->stream)) {
+        *file->damage = refusal;
+        return EXIT_DONE;
+    }
     return ferror(file->stream)
                ? report_errno(file->cli, "read", file->path)
                : report_about(file->cli, "verify", file->path, STATUS_REFUSED, &refusal);
@@ -64,9 +68,11 @@ enum exit_code audit_file_read(struct audit_file *file, struct bytes *ret_record
         return report_altered(file, "a record is too long");
     }
     CLI_TRY(cli_check(file->cli, "read the export", bytes_new(size, ret_record)));
-    return fread(ret_record->data, size, 1, file->stream) == 1
-               ? EXIT_DONE
-               : report_altered(file, "the file ends too early");
+    if (fread(ret_record->data, size, 1, file->stream) != 1) {
+        bytes_free(ret_record);
+        return report_altered(file, "the file ends too early");
+    }
+    return EXIT_DONE;
 }
 
 enum exit_code audit_file_create(struct audit_file *file, const struct cli *cli, const char *path)

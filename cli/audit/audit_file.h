@@ -15,6 +15,8 @@ struct audit_file {
     const struct cli *cli;
     const char *path;
     FILE *stream;
+    /* If the caller sets this, damage is not reported, but ends the file and is noted here. */
+    struct refusal *damage;
     char temporary[PATH_MAX]; /* While it is being written. */
 };
 /* Removes a file that was not finished. */

@@ -7,32 +7,41 @@
 #include "lib/base/protobuf.h"
 #include "lib/client/base/meter.h"
 
-/* Verifies the export, and notes the offset of each slice as a u64. */
+#include <inttypes.h>
+#include <sys/param.h>
+
+/* Notes the offset of each slice that verifies as a u64, and any damage in the file's `damage`. */
 static enum exit_code find_slices(struct audit_source *source, struct audit_verifier *verifier,
                                   struct writer *offsets)
 {
     for (;;) {
         const off_t offset = ftello(source->file.stream);
         OWN(bytes) struct bytes slice = {0};
+        enum status status;
 
         if (offset < 0) {
             return report_usage(source->cli, "an import needs a regular file, not a pipe");
         }
-        CLI_TRY(audit_source_read(source, verifier, &slice));
+        CLI_TRY(audit_file_read(&source->file, &slice));
         if (slice.size == 0) {
             return cli_check(source->cli, "read the export", offsets->status);
         }
-        writer_u64(offsets, (uint64_t)offset);
+        status = audit_verifier_add(verifier, bytes_view(&slice), source->file.damage);
+        if (status != STATUS_REFUSED) {
+            CLI_TRY(cli_check(source->cli, "read the export", status));
+            writer_u64(offsets, (uint64_t)offset);
+        }
     }
 }
 
 static enum exit_code send_slice(struct audit_file *file, struct client_session *session,
-                                 uint64_t offset, uint64_t *stored_count)
+                                 uint64_t offset, uint64_t *stored_count, uint64_t *pruned_count)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AuditImport import = TCCP__AUDIT_IMPORT__INIT;
     OWN(bytes) struct bytes bytes = {0};
     struct audit_slice slice;
+    uint64_t kept_from;
 
     if (fseeko(file->stream, (off_t)offset, SEEK_SET) != 0) {
         return report_errno(file->cli, "read", file->path);
@@ -44,7 +53,9 @@ static enum exit_code send_slice(struct audit_file *file, struct client_session 
         response->audit->next - slice.first > slice.count) {
         return audit_report_unexpected(file->cli);
     }
-    *stored_count += response->audit->next - slice.first;
+    kept_from = MIN(MAX(slice.first, response->audit->pruned_before), response->audit->next);
+    *pruned_count += kept_from - slice.first;
+    *stored_count += response->audit->next - kept_from;
     return EXIT_DONE;
 }
 
@@ -62,10 +73,12 @@ enum exit_code audit_import(struct cli *cli)
     OWN(value) struct value *result = value_object();
     struct meter meter;
     const struct image_progress *progress = meter_begin(&cli->client, &meter);
-    uint64_t stored_count = 0;
+    struct refusal damage = {.code = REFUSAL_NONE};
+    uint64_t stored_count = 0, pruned_count = 0;
 
     CLI_TRY(audit_source_open_file(&source, argument_at(cli, 0)));
     verifier = audit_verifier_new(&source.signed_head.head, 0);
+    source.file.damage = &damage;
     CLI_TRY(find_slices(&source, &verifier, &offsets));
     CLI_TRY(cli_session_open(cli, false, &session));
     /* The newest slice goes first, because each one brings the hashes that prove the one before. */
@@ -73,16 +86,28 @@ enum exit_code audit_import(struct cli *cli)
         struct reader reader =
             reader_from((struct view){offsets.data, offsets.size}, left - sizeof(uint64_t));
 
-        CLI_TRY(send_slice(&source.file, session, reader_u64(&reader), &stored_count));
+        CLI_TRY(
+            send_slice(&source.file, session, reader_u64(&reader), &stored_count, &pruned_count));
         image_progress_tell(progress, offsets.size - left, offsets.size);
     }
     meter_end(&meter);
-    if (stored_count == 0) {
+    if (damage.code != REFUSAL_NONE) {
+        client_warn(&cli->client, "audit-gap",
+                    "%" PRIu64 " entries were restored from the intact parts", stored_count);
+        return report_refusal_with(cli, "import all of the export", &damage,
+                                   "import another copy or an earlier export too");
+    }
+    if (pruned_count > 0) {
+        note(cli, "%" PRIu64 " entries were pruned, so only their hashes were restored",
+             pruned_count);
+    }
+    if (stored_count + pruned_count == 0) {
         return report(
-            cli, EXIT_FAILED, "use an export of the whole log that reaches the last missing entry",
+            cli, EXIT_FAILED,
+            "import a later export first; `tccpctl audit list --file` still reads this one",
             "cannot import %s: nothing connects its entries to the present log", source.file.path);
     }
-    if (stored_count < verifier.entry_count) {
+    if (stored_count + pruned_count < verifier.entry_count) {
         note(cli, "keep the export: the present log does not prove the entries that were skipped");
     }
     value_set_number(result, "stored", stored_count);

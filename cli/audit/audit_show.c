@@ -162,17 +162,12 @@ enum exit_code audit_summary_show(const struct cli *cli, const struct audit_veri
                                   struct value *releases, struct value *gaps)
 {
     static const struct column columns[] = {
-        {"NAME", "name", 0},
-        {"VM", "vm", 0},
-        {"ENTRIES", "entries", 0},
-        {"KEY RELEASES", "key_releases", 0},
-        {"COMPLETE", "complete", 0},
-        {"AS OF", "signed_at", 0},
-        {"TREE SIZE", "tree_size", 0},
-        {"TREE HEAD", "tree_root", 0},
-        {"EPOCH", "epoch", 0},
-        {"ERA", "era", COLUMN_WIDE},
-        {NULL, NULL, 0},
+        {"NAME", "name", 0},           {"VM", "vm", 0},
+        {"ENTRIES", "entries", 0},     {"KEY RELEASES", "key_releases", 0},
+        {"COMPLETE", "complete", 0},   {"PRUNED BEFORE", "pruned_before", COLUMN_WIDE},
+        {"AS OF", "signed_at", 0},     {"TREE SIZE", "tree_size", 0},
+        {"TREE HEAD", "tree_root", 0}, {"EPOCH", "epoch", 0},
+        {"ERA", "era", COLUMN_WIDE},   {NULL, NULL, 0},
     };
     static const struct column release_columns[] = {
         {"ENTRY", "index", 0},
@@ -198,6 +193,7 @@ enum exit_code audit_summary_show(const struct cli *cli, const struct audit_veri
     value_set_hex(object, "tree_root", digest_view(&head->root));
     value_set_number(object, "epoch", head->scope.epoch);
     value_set_number(object, "era", head->era);
+    value_set_number(object, "pruned_before", verifier->pruned_before);
     value_set(object, "gaps", gaps);
     value_set(object, "releases", releases);
     CLI_TRY(output_object(cli, object, is_vm ? columns : columns + 2));

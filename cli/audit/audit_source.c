@@ -70,6 +70,16 @@ enum exit_code audit_source_open(struct audit_source *source, const struct audit
     return vm ? history_fetch(source, vm) : EXIT_DONE;
 }
 
+enum exit_code audit_source_note_prune(const struct audit_source *source,
+                                       struct audit_verifier *verifier)
+{
+    const struct view slice = bytes_view(&source->signed_head.last_prune);
+
+    return slice.size == 0 || audit_verifier_add_prune(verifier, slice) == STATUS_OK
+               ? EXIT_DONE
+               : audit_report_unexpected(source->cli);
+}
+
 static enum exit_code log_fetch(struct audit_source *source, struct bytes *ret_slice)
 {
     Tccp__AuditRead read = TCCP__AUDIT_READ__INIT;

@@ -29,6 +29,9 @@ enum exit_code audit_source_open_file(struct audit_source *source, const char *p
 enum exit_code audit_source_open(struct audit_source *source, const struct audit_vm *vm,
                                  const struct signed_head *since);
 
+/* Gives the verifier the coordinator's proof of the last pruning, if there is one. */
+enum exit_code audit_source_note_prune(const struct audit_source *source,
+                                       struct audit_verifier *verifier);
 /* Gives the next slice to the verifier, and then to the caller. It is empty at the end. */
 enum exit_code audit_source_read(struct audit_source *source, struct audit_verifier *verifier,
                                  struct bytes *ret_slice);

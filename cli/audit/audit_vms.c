@@ -62,8 +62,8 @@ static enum exit_code add_purged(const struct cli *cli, struct client_session *s
         }
         if (reply->next_is_missing) {
             client_warn(&cli->client, "audit-gap",
-                        "entry %" PRIu64 " is missing, so VMs deleted before it are not found",
-                        reply->next);
+                        "entry %" PRIu64 " %s, so VMs deleted before it are not found", reply->next,
+                        reply->next < reply->pruned_before ? "was pruned" : "is missing");
             break;
         }
         if (list.from != 0 && reply->next >= list.from) {

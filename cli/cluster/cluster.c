@@ -1,4 +1,5 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
+#include "cli/cluster/backup_expiry.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/rotate.h"
 #include "cli/cluster/unlock.h"
@@ -367,6 +368,14 @@ const struct cli_command cluster_commands[] = {
      "Example:\n"
      "  tccpctl cluster backup coordinator.backup",
      NULL, cluster_backup_fetch},
+    {"cluster", "expire-backups", "DIR", 1, 1, "delete superseded backups and audit exports",
+     "Works offline on the files coordinator-TIME.backup and coordinator-TIME.audit, where TIME is "
+     "like 20270131T120000Z. It keeps all recent backups, and the last export of each recent day. "
+     "Any other file is deleted only if a later one verifies and supersedes it, so the last files "
+     "from before a recovery stay, and so does the last export from before `audit prune`.\n"
+     "Example:\n"
+     "  tccpctl cluster expire-backups /var/backups/tccp",
+     backup_expiry_options, backup_expiry_run},
     {"cluster", "recover", "", 0, 0, "recover from the permanent loss of most or all members",
      "Run this command twice on the surviving member's machine. The first run changes nothing, "
      "and writes a request for the key holders (see `ete recover`).\n"

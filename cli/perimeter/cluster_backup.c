@@ -4,10 +4,14 @@
 #include "cli/common/output.h"
 
 #include "lib/base/descriptor.h"
+#include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/session/progress.h"
 #include "lib/perimeter/era.h"
 
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
@@ -39,6 +43,15 @@ enum exit_code cluster_backup_load(const struct cli *cli, const char *path,
                                        &refusal);
     }
     return status == STATUS_OK ? EXIT_DONE : report_about(cli, "use", path, status, &refusal);
+}
+
+bool cluster_backup_supersedes(const struct cluster_backup *newer,
+                               const struct cluster_backup *older)
+{
+    return digest_equal(&newer->bundle->root.id, &older->bundle->root.id) &&
+           era_of(newer->content.raft_id) == era_of(older->content.raft_id) &&
+           newer->bundle->manifest->epoch >= older->bundle->manifest->epoch &&
+           newer->content.revision >= older->content.revision;
 }
 
 enum exit_code cluster_backup_show(const struct cli *cli, const char *path,
@@ -189,6 +202,36 @@ static enum exit_code destination_check(const struct cli *cli, const char *path)
     return EXIT_DONE;
 }
 
+/* After a recovery or a rollback, the file may hold what the coordinator has forgotten. */
+static enum exit_code destination_preserve(const struct cli *cli, const char *path,
+                                           const struct cluster_backup *fetched)
+{
+    OWN(writer) struct writer content = writer_new(CLUSTER_BACKUP_SIZE_MAX);
+    OWN(cluster_backup) struct cluster_backup former = {0};
+    OWN(fd) int file = file_open_regular(path);
+    char kept[PATH_MAX + 32];
+    struct view bytes;
+
+    if (file < 0) {
+        return EXIT_DONE;
+    }
+    if (fd_read_rest(file, &content) != STATUS_OK) {
+        return report_errno(cli, "read", path);
+    }
+    bytes = (struct view){content.data, content.size};
+    if (cluster_backup_verify(bytes, NULL, &former, NULL) != STATUS_OK ||
+        cluster_backup_supersedes(fetched, &former)) {
+        return EXIT_DONE;
+    }
+    (void)snprintf(kept, sizeof kept, "%s.%s", path, hex_short(digest_view(&former.id)).text);
+    CLI_TRY(file_store(&cli->client, kept, 0600, bytes));
+    client_warn(&cli->client, "backup-kept",
+                "the earlier backup (era %" PRIu64 ", revision %" PRIu64
+                ") may hold what the new one lacks, so it is kept as %s",
+                era_of(former.content.raft_id), former.content.revision, kept);
+    return EXIT_DONE;
+}
+
 enum exit_code cluster_backup_fetch(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -198,6 +241,7 @@ enum exit_code cluster_backup_fetch(struct cli *cli)
     CLI_TRY(destination_check(cli, path));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(cluster_backup_download(cli, session, &backup));
+    CLI_TRY(destination_preserve(cli, path, &backup.verified));
     CLI_TRY(file_store(&cli->client, path, 0600, bytes_view(&backup.file)));
     CLI_TRY(fetch_record(cli, session, &backup.verified));
     return cluster_backup_show(cli, path, &backup);

@@ -209,6 +209,8 @@ enum refusal_cause {
     X(NO_PLACEMENT, "no-placement", FAILED, ASKER, "no node can run the VM",                       \
       "ask for less, or try again when there is such a node")                                      \
     X(LIMIT, "limit", FAILED, BUSY, "a limit of the coordinator is reached", "")                   \
+    X(MEMBERS_FULL, "members-full", FAILED, BUSY, "the coordinator's disks are nearly full",       \
+      "an operator has to free some space; `tccpctl status` says where and how")                   \
     X(NOT_READY, "not-ready", NOT_READY, BUSY, "the coordinator is not ready", "")                 \
     /* tickets, images, orders */                                                                  \
     X(TICKET, "ticket", UNTRUSTED, ASKER,                                                          \

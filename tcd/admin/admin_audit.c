@@ -1,5 +1,5 @@
 /*
- * Requests that read or refill the audit log (docs/internals/audit.md).
+ * Requests that read, refill or prune the audit log (docs/internals/audit.md).
  *
  * Invariant: a customer gets only entries about a VM that find_subject() has accepted as theirs,
  * and cannot tell another customer's VM from one that does not exist.
@@ -26,7 +26,7 @@ struct audit_call {
     struct refusal refusal;
     /* The answer. */
     struct audit_page page;
-    struct bytes head;
+    struct bytes head, last_prune;
     struct view recovery_order;
     bool is_next_missing;
 };
@@ -62,6 +62,8 @@ static void serve(struct admin_call *call, enum status (*handle)(struct audit_ca
     reply.next = audit.page.next;
     reply.next_is_missing = audit.is_next_missing;
     reply.head = protobuf_data(bytes_view(&audit.head));
+    reply.pruned_before = registry_audit_pruning(audit.registry).before;
+    reply.last_prune = protobuf_data(bytes_view(&audit.last_prune));
     reply.recovery_order = protobuf_data(audit.recovery_order);
     if (status == STATUS_OK) {
         admin_answer(call, &reply.base);
@@ -70,6 +72,7 @@ static void serve(struct admin_call *call, enum status (*handle)(struct audit_ca
     }
     audit_page_free(&audit.page);
     bytes_free(&audit.head);
+    bytes_free(&audit.last_prune);
 }
 
 /* A user hears that entries are missing only after the other members have been asked for them.
@@ -82,6 +85,13 @@ static enum status await_repair(struct audit_call *audit, uint64_t first, uint64
                       "this member is fetching audit entries from the others");
     }
     return STATUS_OK;
+}
+
+/* Nobody waits for pruned entries, because the repair fetches only their hashes. */
+static enum status await_entries(struct audit_call *audit, uint64_t first, uint64_t end)
+{
+    return first < audit_store_pruned_before(audit->log->store) ? STATUS_OK
+                                                                : await_repair(audit, first, end);
 }
 
 /* The log grows between a caller's requests, but all its proofs must be for one head. */
@@ -137,9 +147,35 @@ static enum status read_slice(struct audit_call *audit, uint64_t first, uint64_t
                                                 &page->slices[page->count], &page->next);
 
     page->count += status == STATUS_OK;
-    return status == STATUS_NOT_FOUND
-               ? await_repair(audit, first, first == end ? first + 1 : page->next)
-               : status;
+    if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    return first == end ? await_repair(audit, first, first + 1)
+                        : await_entries(audit, first, page->next);
+}
+
+static enum status read_hashes(struct audit_call *audit, uint64_t first, uint64_t end)
+{
+    struct audit_page *page = &audit->page;
+    const enum status status = audit_store_read_hashes(audit->log->store, &audit->search.tree,
+                                                       first, end, &page->slices[0], &page->next);
+
+    page->count = status == STATUS_OK;
+    return status == STATUS_NOT_FOUND ? await_repair(audit, first, page->next) : status;
+}
+
+static enum status read_last_prune(struct audit_call *audit)
+{
+    const uint64_t index = registry_audit_pruning(audit->registry).entry;
+    enum status status;
+    uint64_t next;
+
+    if (index == 0 || index >= audit->search.tree.size) {
+        return STATUS_OK;
+    }
+    status = audit_store_read(audit->log->store, &audit->search.tree, index, index + 1,
+                              &audit->last_prune, &next);
+    return status == STATUS_NOT_FOUND ? await_repair(audit, index, index + 1) : status;
 }
 
 static enum status get_head(struct audit_call *audit)
@@ -169,6 +205,7 @@ static enum status get_head(struct audit_call *audit)
         }
         audit->page.count = i + 1;
     }
+    TRY(read_last_prune(audit));
     audit->recovery_order = bytes_view(&perimeter->recovery_order);
     return audit_head_make(&head, bytes_view(&keyring->credentials->ca_certificate), &signer,
                            &audit->head);
@@ -182,13 +219,14 @@ static enum status read_log(struct audit_call *audit)
         return STATUS_MALFORMED;
     }
     TRY(select_tree(audit, read->size));
-    return read_slice(audit, read->first, read->end);
+    return read->only_hashes ? read_hashes(audit, read->first, read->end)
+                             : read_slice(audit, read->first, read->end);
 }
 
 static enum status end_search(struct audit_call *audit, enum status status)
 {
     audit->is_next_missing = status == STATUS_NOT_FOUND;
-    return audit->is_next_missing ? await_repair(audit, audit->page.next, audit->page.next + 1)
+    return audit->is_next_missing ? await_entries(audit, audit->page.next, audit->page.next + 1)
                                   : status;
 }
 
@@ -231,6 +269,7 @@ static enum status import_slice(struct audit_call *audit)
             audit_slice_holds(&slice, tree.size, &tree.root)) {
             TRY(audit_store_put(store, &tree, &slice));
             audit->page.next = slice.first + count;
+            audit_repair_retry(audit->log->repair);
             return audit_log_sync(audit->log);
         }
         if (slice.size == slice.first + count) {
@@ -265,4 +304,23 @@ void admin_audit_purged_list(struct admin_call *call)
 void admin_audit_import(struct admin_call *call)
 {
     serve(call, import_slice);
+}
+
+void admin_audit_prune(struct admin_call *call)
+{
+    const Tccp__AuditPrune *prune = call->request->audit_prune;
+    const struct admin *admin = call->session->admin;
+    struct audit_tree tree;
+
+    if (!admin_has_level(call, LEVEL_AUDIT_PRUNING, "requests to prune the audit log")) {
+        return;
+    }
+    if (audit_store_tree_at(admin->audit->store, prune->export_size, &tree) != STATUS_OK ||
+        !view_equal(digest_view(&tree.root), protobuf_view(prune->export_root))) {
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "the present log does not extend this export; make a new one");
+        return;
+    }
+    admin_propose(call, &(struct command){.kind = COMMAND_AUDIT_PRUNED,
+                                          .audit_pruned = {prune->before, tree.size, tree.root}});
 }

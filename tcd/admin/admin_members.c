@@ -51,6 +51,8 @@ static void fill_condition(const struct condition *condition, uint64_t now_ms,
         item->disk_free = report->disk_free;
         item->audit_missing = report->audit_missing;
         item->disk_low = report->is_disk_low;
+        item->disk_filling = report->is_disk_filling;
+        item->disk_in_reserve = report->is_disk_in_reserve;
         item->tpm_well = report->is_tpm_well;
         item->ek_not_after_s = report->ek_not_after_s;
         item->last_index = report->last_index;
@@ -127,6 +129,9 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
     reply->n_members = count + fill_leaving(registry, &conditions, leader, now_ms, items + count);
     reply->members = (Tccp__MemberStatus **)ret_list->pointers;
     reply->clocks_differ = conditions.clocks_differ;
+    if (admin->audit && admin->audit->repair) {
+        reply->audit_lost = audit_repair_lost_count(admin->audit->repair);
+    }
     return true;
 }
 

@@ -35,6 +35,7 @@ enum admin_when {
     X(AUDIT_PURGED_LIST, ENROLLED, CONFIRMED, admin_audit_purged_list)                             \
     X(AUDIT_READ, OPERATOR | AUDITOR | MEMBER, AT_ONCE, admin_audit_read)                          \
     X(AUDIT_IMPORT, OPERATOR, AT_ONCE, admin_audit_import)                                         \
+    X(AUDIT_PRUNE, OPERATOR, AT_ONCE, admin_audit_prune)                                           \
     X(AUDIT_NOTE, ENROLLED, AT_ONCE, admin_audit_note)                                             \
     /* The documents carry the ETE's signatures, and name reference sets by their digests;         \
        whoever brings them adds nothing. */                                                        \

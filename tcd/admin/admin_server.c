@@ -4,6 +4,7 @@
 #include "lib/base/log.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
+#include "tcd/admin/admission.h"
 #include "tcd/core/cause.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/reconcile/reconciler.h"
@@ -341,12 +342,7 @@ static void on_frame(struct api_session *api, struct view frame)
                           "operator has rotated that");
         return;
     }
-    /* Operators have no limit: they can stop the cloud anyway, and must be able to save it. */
-    if ((request->id || request->kind_case == TCCP__ADMIN_REQUEST__KIND_BACKUP_FETCHED) &&
-        caller != CALLER_OPERATOR && caller != CALLER_LOCAL && session->admin->audit &&
-        audit_budget_check(&session->admin->audit->budget, &session->key_id, time_wall_s(),
-                           request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_STOP,
-                           &refusal) != STATUS_OK) {
+    if (admission_check(call, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
     }

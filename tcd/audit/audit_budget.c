@@ -42,14 +42,20 @@ void audit_budget_spend(struct audit_budget *budget, const struct digest *user, 
     spending->size += size;
 }
 
-enum status audit_budget_check(const struct audit_budget *budget, const struct digest *user,
-                               uint64_t time_s, bool stops_vm, struct refusal *ret_refusal)
+uint64_t audit_budget_spent(const struct audit_budget *budget, const struct digest *user,
+                            uint64_t time_s)
 {
     const struct spending *spending =
         budget->day == time_s / DAY_S ? table_find(&budget->users, user) : NULL;
 
-    if (spending &&
-        spending->size >> 20 >= AUDIT_DAILY_MIB_MAX + (stops_vm ? AUDIT_RESERVE_MIB : 0U)) {
+    return spending ? spending->size : 0;
+}
+
+enum status audit_budget_check(const struct audit_budget *budget, const struct digest *user,
+                               uint64_t time_s, bool stops_vm, struct refusal *ret_refusal)
+{
+    if (audit_budget_spent(budget, user, time_s) >> 20 >=
+        AUDIT_DAILY_MIB_MAX + (stops_vm ? AUDIT_RESERVE_MIB : 0U)) {
         return refuse(ret_refusal, REFUSAL_LIMIT,
                       "your requests have added %d MiB to the audit log today; you can make "
                       "changes again after 00:00 UTC",

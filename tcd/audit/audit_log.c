@@ -89,6 +89,17 @@ static void halt_on_failure(const struct audit_log *log, enum status status)
     }
 }
 
+static void pruning_follow(struct audit_log *log)
+{
+    const uint64_t former = audit_store_pruned_before(log->store);
+
+    audit_store_prune(log->store,
+                      registry_audit_pruning(consensus_registry(log->config.consensus)).before);
+    if (former < audit_store_pruned_before(log->store)) {
+        audit_repair_check(log->repair, former, audit_store_pruned_before(log->store));
+    }
+}
+
 void audit_log_applied(struct audit_log *log, const struct command *command,
                        const struct outcome *outcome)
 {
@@ -97,6 +108,9 @@ void audit_log_applied(struct audit_log *log, const struct command *command,
             log, audit_store_append(log->store, outcome->leaves[i], outcome->leaf_hashes[i]));
         audit_budget_spend(&log->budget, &command->actor, outcome->leaves[i].size, command->time_s);
         log->size_since_writeback += outcome->leaves[i].size;
+    }
+    if (command->kind == COMMAND_AUDIT_PRUNED) {
+        pruning_follow(log);
     }
     if (log->size_since_writeback >= AUDIT_WRITEBACK_SIZE && !log->writeback) {
         writeback_start(log);
@@ -111,6 +125,7 @@ void audit_log_restored(struct audit_log *log)
 
     halt_on_failure(log, audit_store_restore(log->store, frontier));
     audit_repair_check(log->repair, former_size, frontier->size);
+    pruning_follow(log);
 }
 
 void audit_log_tick(struct audit_log *log)

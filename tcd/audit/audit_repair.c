@@ -30,8 +30,8 @@ struct pass {
     struct span whole, rest;
     struct audit_tree tree;
     struct connection *connection;
-    bool is_waiting, is_peer_gone;
-    uint64_t fetched_count, missing_count;
+    bool is_waiting, is_peer_gone, wants_hashes;
+    uint64_t fetched_count, missing_count, lost_count;
 };
 
 struct audit_repair {
@@ -43,7 +43,7 @@ struct audit_repair {
     unsigned pass_count; /* Since something new was found to be missing. */
     uint64_t term;       /* The Raft term in which entries were last found to be missing. */
     uint64_t pass_due_ms;
-    uint64_t missing_count; /* As the last pass has counted them. */
+    uint64_t missing_count, lost_count; /* As the last pass has counted them. */
     struct backoff backoff;
 };
 
@@ -58,21 +58,45 @@ static void span_add(struct span *span, uint64_t first, uint64_t end)
                                  : (struct span){MIN(span->first, first), MAX(span->end, end)};
 }
 
+/* Returns whether the span begins with pruned entries, and then makes it end with them. */
+static bool span_cut_pruned(struct span *span, const struct audit_store *store)
+{
+    const uint64_t before = audit_store_pruned_before(store);
+
+    if (span->first < before) {
+        span->end = MIN(span->end, before);
+    }
+    return span->first < before;
+}
+
 /* Putting the slice back restores the inner nodes of the tree, which the read did not need. */
 static bool check_slice(struct audit_store *store, const struct audit_tree *tree, struct span span,
                         uint64_t *ret_next)
 {
     OWN(bytes) struct bytes bytes = {0};
+    const bool is_pruned = span_cut_pruned(&span, store);
     struct audit_slice slice;
+    enum status status;
 
     *ret_next = span.end;
-    return audit_store_read(store, tree, span.first, span.end, &bytes, ret_next) == STATUS_OK &&
-           audit_slice_parse(bytes_view(&bytes), &slice) == STATUS_OK &&
-           audit_store_put(store, tree, &slice) == STATUS_OK;
+    status = is_pruned
+                 ? audit_store_read_hashes(store, tree, span.first, span.end, &bytes, ret_next)
+                 : audit_store_read(store, tree, span.first, span.end, &bytes, ret_next);
+    if (status != STATUS_OK || audit_slice_parse(bytes_view(&bytes), &slice) != STATUS_OK) {
+        return false;
+    }
+    slice.has_only_hashes = is_pruned;
+    return audit_store_put(store, tree, &slice) == STATUS_OK;
 }
 
 static void pass_skip_to(struct audit_repair *repair, uint64_t next)
 {
+    const struct registry *registry = consensus_registry(repair->config.consensus);
+    const uint64_t expected_from =
+        MAX(registry_audit_linked_from(registry), registry_audit_pruning(registry).before);
+
+    repair->pass.lost_count +=
+        MAX(next, expected_from) - MAX(repair->pass.rest.first, expected_from);
     span_add(&repair->missing, repair->pass.rest.first, next);
     repair->pass.missing_count += next - repair->pass.rest.first;
     repair->pass.rest.first = next;
@@ -113,15 +137,18 @@ static void resume(struct audit_repair *repair)
     timer_start(repair->timer, 1);
 }
 
-static void send_request(struct pass *pass)
+static void send_request(struct audit_repair *repair)
 {
+    struct pass *pass = &repair->pass;
+    struct span span = pass->rest;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__AuditRead read = TCCP__AUDIT_READ__INIT;
     OWN(bytes) struct bytes bytes = {0};
 
     read.size = pass->tree.size;
-    read.first = pass->rest.first;
-    read.end = pass->rest.end;
+    read.only_hashes = pass->wants_hashes = span_cut_pruned(&span, repair->config.store);
+    read.first = span.first;
+    read.end = span.end;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_AUDIT_READ;
     request.audit_read = &read;
     if (envelope_pack(&request.base, FRAME_SIZE_MAX, &bytes) != STATUS_OK ||
@@ -146,6 +173,7 @@ static enum status take_reply(struct audit_repair *repair, const Tccp__AuditRepl
     if (slice.first != pass->rest.first || slice.first + slice.count != reply->next) {
         return STATUS_MALFORMED;
     }
+    slice.has_only_hashes = pass->wants_hashes;
     TRY(audit_store_put(repair->config.store, &pass->tree, &slice));
     pass->fetched_count += slice.count;
     pass->rest.first = reply->next;
@@ -159,7 +187,7 @@ static void on_open(struct connection *connection, void *argument,
 
     (void)connection;
     (void)peer;
-    send_request(&repair->pass);
+    send_request(repair);
 }
 
 static void on_frame(struct connection *connection, void *argument, struct view frame)
@@ -198,7 +226,7 @@ static bool ask(struct audit_repair *repair)
     const unsigned count = peers_list(repair, addresses);
 
     if (repair->pass.connection) {
-        send_request(&repair->pass);
+        send_request(repair);
         return true;
     }
     return count > 0 && !repair->pass.is_peer_gone &&
@@ -241,6 +269,9 @@ static void pass_end(struct audit_repair *repair)
     repair->missing_count = pass.missing_count;
     repair->turn++;
     repair->pass_count++;
+    if (repair->pass_count >= needed || pass.lost_count < repair->lost_count) {
+        repair->lost_count = pass.lost_count;
+    }
     repair->pass_due_ms =
         time_boot_ms() +
         (repair->pass_count < needed ? PASS_PAUSE_MS : backoff_next_ms(&repair->backoff));
@@ -339,9 +370,19 @@ bool audit_repair_fetch(struct audit_repair *repair, uint64_t first, uint64_t en
     }
     repair->term = raft.term;
     span_add(&repair->missing, first, end);
+    audit_repair_retry(repair);
+    return true;
+}
+
+void audit_repair_retry(struct audit_repair *repair)
+{
     passes_restart(repair);
     timer_start(repair->timer, 0);
-    return true;
+}
+
+uint64_t audit_repair_lost_count(const struct audit_repair *repair)
+{
+    return repair->lost_count;
 }
 
 uint64_t audit_repair_missing_count(const struct audit_repair *repair)

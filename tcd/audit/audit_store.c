@@ -2,6 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/fields.h"
+#include "lib/base/log.h"
 #include "lib/daemon/file.h"
 
 #include <pthread.h>
@@ -15,6 +16,7 @@ enum {
     /* The caller writes only if its other thread has fallen this far behind. */
     FLUSH_SIZE = 4 * AUDIT_WRITEBACK_SIZE,
     BUFFER_SIZE_MAX = 16 * 1024 * 1024,
+    BLOCK_SIZE_MAX = 128 * 1024, /* Of any file system. */
     RECORDS_SIZE_MAX =
         AUDIT_SLICE_COUNT_MAX * (LOCATION_SIZE + 2 * SHA256_SIZE) + AUDIT_HEIGHT_MAX * SHA256_SIZE,
 };
@@ -33,6 +35,11 @@ struct audit_store {
     struct log_file entries, tree;
     struct merkle_frontier frontier;
     uint64_t found_tree_size; /* The file's size at the start. A replay passes through that part. */
+    uint64_t pruned_before;
+    /* The latest run of pruned entries in `entries`. It is a hole up to `punched`. */
+    struct {
+        uint64_t first, punched, end;
+    } unused;
 
     /* The slice that is being read or written. */
     uint8_t records[RECORDS_SIZE_MAX];
@@ -138,14 +145,19 @@ static enum status log_file_flush(struct log_file *file)
     return STATUS_OK;
 }
 
-static enum status files_open(struct audit_store *store, const char *directory)
+static void files_init(struct audit_store *store)
 {
-    OWN(fd) int fd = -1;
-
     store->entries = store->tree = (struct log_file){.fd = -1,
                                                      .buffer = writer_new(BUFFER_SIZE_MAX),
                                                      .lock = PTHREAD_MUTEX_INITIALIZER,
                                                      .handed = writer_new(BUFFER_SIZE_MAX)};
+}
+
+static enum status files_open(struct audit_store *store, const char *directory)
+{
+    OWN(fd) int fd = -1;
+
+    files_init(store);
     TRY(file_make_folder(directory));
     fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) {
@@ -169,6 +181,26 @@ enum status audit_store_open(const char *directory, struct audit_store **ret_sto
         return STATUS_IO;
     }
     *ret_store = store;
+    return STATUS_OK;
+}
+
+enum status audit_store_clone(struct audit_store *store, struct audit_store **ret_clone)
+{
+    OWN(audit_store) struct audit_store *clone = calloc(1, sizeof *clone);
+
+    if (!clone) {
+        return STATUS_NO_MEMORY;
+    }
+    files_init(clone);
+    TRY(audit_store_flush(store));
+    clone->frontier = store->frontier;
+    clone->pruned_before = store->pruned_before;
+    clone->entries.fd = fcntl(store->entries.fd, F_DUPFD_CLOEXEC, 0);
+    clone->tree.fd = fcntl(store->tree.fd, F_DUPFD_CLOEXEC, 0);
+    if (clone->entries.fd < 0 || clone->tree.fd < 0) {
+        return STATUS_IO;
+    }
+    *ret_clone = TAKE(clone);
     return STATUS_OK;
 }
 
@@ -260,6 +292,51 @@ static void entry_place(struct audit_store *store, struct view entry, uint8_t *r
     }
 }
 
+/* --- pruning --- */
+
+void audit_store_prune(struct audit_store *store, uint64_t before)
+{
+    store->pruned_before = MIN(before, store->frontier.size);
+}
+
+uint64_t audit_store_pruned_before(const struct audit_store *store)
+{
+    return store->pruned_before;
+}
+
+static void unused_punch(struct audit_store *store)
+{
+    /* Only whole blocks are freed, so the hole has to overlap the one before it. */
+    const uint64_t first =
+        MAX(store->unused.first, store->unused.punched / BLOCK_SIZE_MAX * BLOCK_SIZE_MAX);
+
+    if (store->unused.punched < store->unused.end &&
+        fallocate(store->entries.fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)first,
+                  (off_t)(store->unused.end - first)) != 0) {
+        log_event(LOG_WARNING, "audit-space-not-freed", "reason=\"%s\"", strerror(errno));
+    }
+    store->unused.punched = store->unused.end;
+}
+
+/* A damaged location could name an entry that stays, so the bytes are compared with the hash. */
+static void entry_drop(struct audit_store *store, struct digest leaf_hash, uint8_t *record)
+{
+    struct reader reader = reader_of((struct view){record, LOCATION_SIZE});
+    const uint64_t offset = reader_u64(&reader) >> LENGTH_BITS;
+    const struct view entry = entry_load(store, record, store->texts);
+    const struct digest found = merkle_leaf_hash(entry);
+
+    memset(record, 0, LOCATION_SIZE);
+    if (!digest_equal(&found, &leaf_hash)) {
+        return;
+    }
+    if (offset != store->unused.end) {
+        unused_punch(store);
+        store->unused.first = store->unused.punched = offset;
+    }
+    store->unused.end = offset + entry.size;
+}
+
 /* --- following the state --- */
 
 enum status audit_store_restore(struct audit_store *store, const struct merkle_frontier *frontier)
@@ -337,8 +414,15 @@ enum status audit_store_put(struct audit_store *store, const struct audit_tree *
     TRY(audit_store_flush(store));
     records_load(store, filling.first, filling.end);
     for (size_t i = 0; i < slice->count; i++) {
-        entry_place(store, slice->entries[i], record_at(store, slice->first, i));
+        uint8_t *record = record_at(store, slice->first, i);
+
+        if (slice->first + i < store->pruned_before) {
+            entry_drop(store, audit_slice_leaf(slice, i), record);
+        } else if (!slice->has_only_hashes) {
+            entry_place(store, slice->entries[i], record);
+        }
     }
+    unused_punch(store);
     (void)audit_slice_root(slice, &(struct audit_visitor){fill_node, &filling});
     TRY(filling.status);
     TRY(audit_store_flush(store));
@@ -397,8 +481,10 @@ static void entries_load(struct audit_store *store, size_t count, struct audit_s
 
     records_load(store, slice->first, slice->first + count);
     while (slice->count < count && used + AUDIT_ENTRY_SIZE_MAX <= sizeof store->texts) {
-        const struct view entry =
-            entry_load(store, record_at(store, slice->first, slice->count), store->texts + used);
+        const uint8_t *record = record_at(store, slice->first, slice->count);
+        const struct view entry = slice->has_only_hashes
+                                      ? (struct view){record + LOCATION_SIZE, SHA256_SIZE}
+                                      : entry_load(store, record, store->texts + used);
 
         slice->entries[slice->count++] = entry;
         used += entry.size;
@@ -409,10 +495,10 @@ static void entries_load(struct audit_store *store, size_t count, struct audit_s
 static size_t run_length(struct audit_store *store, const struct audit_slice *slice, bool matching)
 {
     for (size_t i = 0; i < slice->count; i++) {
-        const struct digest hash = merkle_leaf_hash(slice->entries[i]);
+        const struct digest hash = audit_slice_leaf(slice, i);
         const struct view stored = {record_at(store, slice->first, i) + LOCATION_SIZE, SHA256_SIZE};
 
-        if (view_equal(digest_view(&hash), stored) != matching) {
+        if ((!view_is_zero(stored) && view_equal(digest_view(&hash), stored)) != matching) {
             return i;
         }
     }
@@ -427,11 +513,11 @@ static uint64_t skip_unwritten(const struct audit_store *store, uint64_t index)
     return data < 0 ? index : MAX(index, (uint64_t)data / (LOCATION_SIZE + 2 * SHA256_SIZE));
 }
 
-enum status audit_store_read(struct audit_store *store, const struct audit_tree *tree,
-                             uint64_t first, uint64_t end, struct bytes *ret_slice,
-                             uint64_t *ret_next)
+static enum status slice_read(struct audit_store *store, const struct audit_tree *tree,
+                              uint64_t first, uint64_t end, bool only_hashes,
+                              struct bytes *ret_slice, uint64_t *ret_next)
 {
-    struct audit_slice slice = {.first = first};
+    struct audit_slice slice = {.first = first, .has_only_hashes = only_hashes};
     bool holds;
 
     ASSERT(first <= end && end <= tree->size);
@@ -454,10 +540,28 @@ enum status audit_store_read(struct audit_store *store, const struct audit_tree 
     return holds ? audit_slice_pack(&slice, ret_slice) : STATUS_NOT_FOUND;
 }
 
+enum status audit_store_read(struct audit_store *store, const struct audit_tree *tree,
+                             uint64_t first, uint64_t end, struct bytes *ret_slice,
+                             uint64_t *ret_next)
+{
+    if (first < end && first < store->pruned_before) {
+        *ret_next = MIN(end, store->pruned_before);
+        return STATUS_NOT_FOUND;
+    }
+    return slice_read(store, tree, first, end, false, ret_slice, ret_next);
+}
+
+enum status audit_store_read_hashes(struct audit_store *store, const struct audit_tree *tree,
+                                    uint64_t first, uint64_t end, struct bytes *ret_slice,
+                                    uint64_t *ret_next)
+{
+    return slice_read(store, tree, first, end, true, ret_slice, ret_next);
+}
+
 enum status audit_store_peek(struct audit_store *store, uint64_t index,
                              struct audit_entry *ret_entry)
 {
-    if (index >= store->frontier.size) {
+    if (index < store->pruned_before || index >= store->frontier.size) {
         return STATUS_NOT_FOUND;
     }
     TRY(audit_store_flush(store));

@@ -6,6 +6,8 @@
  *   the replicated state. No slice leaves or enters the store unless it leads to that frontier.
  * - The files therefore need no header, checksum or order of writes. Whatever a crash, an editor or
  *   an abandoned fork has left in them counts as missing, and is overwritten.
+ * - A pruned entry is neither read nor put. Its hashes stay, so that every head that was ever
+ * signed can still be compared with the present log.
  * - Memory use does not depend on the size of the log.
  */
 #ifndef TCCP_TCD_AUDIT_STORE_H
@@ -27,6 +29,9 @@ struct audit_tree {
 /* Creates the directory and its files if necessary. The log is empty until it is restored or
  * appended to. STATUS_IO with errno. */
 WARN_UNUSED enum status audit_store_open(const char *directory, struct audit_store **ret_store);
+/* A second store on the same files, from which another thread may read the log as it is now. */
+WARN_UNUSED enum status audit_store_clone(struct audit_store *store,
+                                          struct audit_store **ret_clone);
 /* Writes what is buffered, if it can. */
 void audit_store_free(struct audit_store *store);
 DEFINE_OWN_POINTER(audit_store, audit_store_free)
@@ -36,6 +41,9 @@ DEFINE_OWN_POINTER(audit_store, audit_store_free)
 /* Continues from a snapshot's frontier. */
 WARN_UNUSED enum status audit_store_restore(struct audit_store *store,
                                             const struct merkle_frontier *frontier);
+/* Follows the state's mark. The space of an earlier entry is freed when its slice is next put. */
+void audit_store_prune(struct audit_store *store, uint64_t before);
+uint64_t audit_store_pruned_before(const struct audit_store *store);
 /* Buffers the next entry. STATUS_TOO_LARGE if the disk has been full for too long. */
 WARN_UNUSED enum status audit_store_append(struct audit_store *store, struct view entry,
                                            struct digest leaf_hash);
@@ -66,6 +74,11 @@ WARN_UNUSED enum status audit_store_tree_at(struct audit_store *store, uint64_t 
 WARN_UNUSED enum status audit_store_read(struct audit_store *store, const struct audit_tree *tree,
                                          uint64_t first, uint64_t end, struct bytes *ret_slice,
                                          uint64_t *ret_next);
+/* The same for a slice that has only hashes, which also exists for pruned entries. */
+WARN_UNUSED enum status audit_store_read_hashes(struct audit_store *store,
+                                                const struct audit_tree *tree, uint64_t first,
+                                                uint64_t end, struct bytes *ret_slice,
+                                                uint64_t *ret_next);
 
 /* For searching: an entry that is NOT verified. It is valid until the next call to the store. */
 WARN_UNUSED enum status audit_store_peek(struct audit_store *store, uint64_t index,

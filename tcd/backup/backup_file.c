@@ -1,7 +1,15 @@
 #include "tcd/backup/backup_file.h"
 
 #include "lib/base/descriptor.h"
+#include "lib/base/fields.h"
 #include "lib/crypto/entropy.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+/* A snapshot ends with a hash, so nobody can make it end like this. */
+static const char tail_magic[] = "tccp-audit-tail1";
+enum { TRAILER_SIZE = sizeof(uint32_t) + sizeof tail_magic - 1 };
 
 /* A backup that is too large to be read again must not replace one that is not. */
 enum {
@@ -14,10 +22,21 @@ static enum status append(int file, struct view bytes)
     return fd_write_all(file, bytes) ? STATUS_OK : STATUS_IO;
 }
 
-static enum status state_write(const struct state_stream *state, struct view key, int file,
-                               struct digest *ret_digest)
+static enum status suffix_make(struct audit_store *audit, struct bytes *ret_suffix)
+{
+    struct writer writer = writer_new(AUDIT_TAIL_SIZE_MAX + TRAILER_SIZE);
+
+    audit_tail_write(audit, &writer);
+    writer_u32(&writer, (uint32_t)writer.size);
+    writer_view(&writer, view_string(tail_magic));
+    return writer_take(&writer, ret_suffix);
+}
+
+static enum status state_write(const struct state_stream *state, struct view suffix,
+                               struct view key, int file, struct digest *ret_digest)
 {
     OWN(bytes) struct bytes buffer = {0};
+    struct reader rest = reader_of(suffix);
     struct sha256 hash;
 
     TRY(bytes_new(CLUSTER_BACKUP_CHUNK_SIZE, &buffer));
@@ -27,6 +46,12 @@ static enum status state_write(const struct state_stream *state, struct view key
         struct view chunk;
 
         TRY(state_stream_read(state, buffer.data, buffer.size, &chunk));
+        if (chunk.size < buffer.size && rest.left > 0) {
+            const size_t size = MIN(rest.left, buffer.size - chunk.size);
+
+            reader_copy(&rest, buffer.data + chunk.size, size);
+            chunk.size += size;
+        }
         if (chunk.size == 0) {
             *ret_digest = sha256_final(&hash);
             return STATUS_OK;
@@ -56,8 +81,11 @@ enum status backup_file_write(const struct backup_input *source, int file, struc
 {
     struct backup_content content = source->content;
     OWN(secret) struct secret key = {0}, entropy = {0};
-    OWN(bytes) struct bytes shares = {0};
+    OWN(bytes) struct bytes shares = {0}, suffix = {0};
 
+    if (source->audit) {
+        TRY(suffix_make(source->audit, &suffix));
+    }
     TRY(secret_new(HPKE_ENTROPY_SIZE, &entropy));
     entropy_fill(entropy.data, entropy.size);
     entropy_fill(content.salt.bytes, SHA256_SIZE);
@@ -65,15 +93,47 @@ enum status backup_file_write(const struct backup_input *source, int file, struc
     content.shares = bytes_view(&shares);
     TRY(authority_backup_key(source->authority, &content.salt, &key));
     TRY(append(file, view_string(CLUSTER_BACKUP_MAGIC)));
-    TRY(state_write(&source->state, secret_view(&key), file, &content.state_digest));
+    TRY(state_write(&source->state, bytes_view(&suffix), secret_view(&key), file,
+                    &content.state_digest));
     return summary_write(source->authority, &content, file, ret_id);
+}
+
+/* Moves the tail, if there is one, out of the authenticated plaintext. */
+static enum status tail_split(struct bytes *plain, struct bytes *ret_tail)
+{
+    const size_t end = plain->size - MIN(plain->size, TRAILER_SIZE);
+    struct reader trailer = reader_from(bytes_view(plain), end);
+    const uint32_t size = reader_u32(&trailer);
+
+    *ret_tail = (struct bytes){0};
+    if (!view_equal(reader_view(&trailer, strlen(tail_magic)), view_string(tail_magic))) {
+        return STATUS_OK;
+    }
+    if (size > end) {
+        return STATUS_MALFORMED;
+    }
+    plain->size = end - size;
+    return bytes_copy((struct view){plain->data + plain->size, size}, ret_tail);
+}
+
+enum status backup_file_open_with_tail(const struct cluster_backup *backup,
+                                       const struct authority *authority, struct bytes *ret_state,
+                                       struct bytes *ret_tail)
+{
+    OWN(secret) struct secret key = {0};
+    OWN(bytes) struct bytes plain = {0};
+
+    TRY(authority_backup_key(authority, &backup->content.salt, &key));
+    TRY(cluster_backup_open_state(backup, secret_view(&key), &plain));
+    TRY(tail_split(&plain, ret_tail));
+    *ret_state = TAKE(plain);
+    return STATUS_OK;
 }
 
 enum status backup_file_open(const struct cluster_backup *backup, const struct authority *authority,
                              struct bytes *ret_state)
 {
-    OWN(secret) struct secret key = {0};
+    OWN(bytes) struct bytes tail = {0};
 
-    TRY(authority_backup_key(authority, &backup->content.salt, &key));
-    return cluster_backup_open_state(backup, secret_view(&key), ret_state);
+    return backup_file_open_with_tail(backup, authority, ret_state, &tail);
 }

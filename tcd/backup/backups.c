@@ -109,6 +109,9 @@ static void job_end(void *argument)
     const uint64_t now_ms = time_boot_ms(), duration_ms = now_ms - job->began_ms;
 
     state_stream_close(&job->source.state);
+    if (job->source.audit) {
+        audit_store_free(TAKE(job->source.audit));
+    }
     in_force_release(TAKE(job->in_force));
     backups->is_writing = false;
     backups->due_ms = now_ms + PERIOD_MS;
@@ -136,6 +139,12 @@ static enum status job_submit(struct backups *backups)
     if (statistics.disk_free < DISK_RESERVE_SIZE + backups->stored.size) {
         errno = ENOSPC;
         return STATUS_IO;
+    }
+    /* Earlier releases could not restore a tail. A backup without one is better than none. */
+    if (config->audit &&
+        registry_level(consensus_registry(config->consensus)) >= LEVEL_AUDIT_PRUNING &&
+        audit_store_clone(config->audit->store, &backups->job.source.audit) != STATUS_OK) {
+        log_event(LOG_WARNING, "backup-lacks-audit-entries", "reason=\"%s\"", strerror(errno));
     }
     TRY(state_stream_open(consensus_registry(config->consensus), config->memory_is_locked,
                           &backups->job.source.state));

@@ -10,6 +10,7 @@
 #ifndef TCCP_TCD_BACKUPS_H
 #define TCCP_TCD_BACKUPS_H
 
+#include "tcd/audit/audit_log.h"
 #include "tcd/keys/keyring.h"
 #include "tcd/state/consensus.h"
 
@@ -20,6 +21,7 @@ struct backups_config {
     struct uv_loop_s *loop;
     const struct consensus *consensus;
     const struct keyring *keyring;
+    const struct audit_log *audit; /* May be NULL. */
     const char *state_directory, *member;
     bool is_closed, memory_is_locked;
 };

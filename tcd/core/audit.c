@@ -128,3 +128,26 @@ void audit_clear(struct registry *registry)
     }
     registry->leaf_count = 0;
 }
+
+enum refusal_code audit_prune_apply(struct registry *registry, const struct command *command)
+{
+    const uint64_t before = command->audit_pruned.before, size = command->audit_pruned.export_size;
+
+    if (before > size || size > registry->audit.size) {
+        return state_refuse(registry, REFUSAL_MALFORMED, "the export does not hold these entries");
+    }
+    if (before <= registry->audit_pruning.before) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "these entries are already pruned");
+    }
+    registry->audit_pruning = (struct audit_pruning){before, registry->audit.size};
+    audit_begin(registry);
+    audit_number(registry, "before", before);
+    audit_number(registry, "export-size", size);
+    audit_digest(registry, "export-root", &command->audit_pruned.export_root);
+    return REFUSAL_NONE;
+}
+
+struct audit_pruning registry_audit_pruning(const struct registry *registry)
+{
+    return registry->audit_pruning;
+}

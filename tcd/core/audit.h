@@ -28,4 +28,7 @@ void audit_end(struct registry *registry);
 /* Forgets the leaves of the last command (not the frontier). */
 void audit_clear(struct registry *registry);
 
+/* Applies AUDIT_PRUNED. */
+enum refusal_code audit_prune_apply(struct registry *registry, const struct command *command);
+
 #endif

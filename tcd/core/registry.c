@@ -259,6 +259,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_MEMBER_REMOVED] = member_remove,
     [COMMAND_SESSION_OPENED] = session_apply,
     [COMMAND_AUDIT_NOTE] = note_apply,
+    [COMMAND_AUDIT_PRUNED] = audit_prune_apply,
     [COMMAND_USER_ADDED] = user_add,
     [COMMAND_USER_REMOVED] = user_remove,
     [COMMAND_NODE_CORDONED] = node_cordon,

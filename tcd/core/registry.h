@@ -77,6 +77,12 @@ const struct merkle_frontier *registry_audit(const struct registry *registry);
 uint64_t registry_audit_linked_from(const struct registry *registry);
 /* The last "vm-purged" entry, or 0. Each of them names the one before it. */
 uint64_t registry_audit_last_purge(const struct registry *registry);
+/* Zeroes if the log was never pruned. */
+struct audit_pruning {
+    uint64_t before; /* The first entry that members still store. */
+    uint64_t entry;  /* The "audit-pruned" entry that says so, which is itself still stored. */
+};
+struct audit_pruning registry_audit_pruning(const struct registry *registry);
 
 struct registry_counters {
     uint64_t stale;    /* commands refused that nobody asked for */

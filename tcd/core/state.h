@@ -15,6 +15,7 @@ struct registry {
     struct merkle_frontier audit;
     struct digest audit_salt;
     uint64_t audit_linked_from, audit_last_purge;
+    struct audit_pruning audit_pruning;
     struct registry_counters counters;
     uint64_t next_raft_id, next_session, next_node, next_registration, next_migration;
     uint64_t tombstone_horizon_s;

@@ -1,6 +1,7 @@
 #include "tcd/members/conditions.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 const char *hindrance_text(enum hindrance hindrance)
 {
@@ -160,6 +161,37 @@ const struct condition *conditions_find(const struct conditions *conditions, uin
         }
     }
     return NULL;
+}
+
+/* --- disks --- */
+
+void conditions_rate_disk(struct peer_report *report, uint64_t disk_size)
+{
+    enum { RESERVE_MIB = 256, WARNING_MIB = 2048 };
+    const uint64_t size_mib = disk_size >> 20, free_mib = report->disk_free >> 20;
+    /* A small file system must remain usable, so it gets smaller limits. */
+    const uint64_t reserve_mib = MIN(RESERVE_MIB, size_mib / 3);
+
+    report->is_disk_in_reserve = free_mib < reserve_mib;
+    report->is_disk_filling =
+        free_mib < MIN(WARNING_MIB, size_mib / 5) || free_mib < reserve_mib + reserve_mib / 2;
+}
+
+bool conditions_need_reserve(const struct conditions *conditions)
+{
+    unsigned short_count = 0, ample_count = 0;
+
+    for (size_t i = 0; i < conditions->count; i++) {
+        const struct condition *condition = &conditions->members[i];
+        const struct peer_report *report = condition->report;
+
+        if (report && (report->is_disk_in_reserve || report->is_disk_low)) {
+            short_count += condition->is_voter;
+        } else if (condition->hindrance < HINDRANCE_BEHIND) {
+            ample_count += condition->is_voter;
+        }
+    }
+    return short_count > 0 && 2 * ample_count <= conditions->voters;
 }
 
 /* --- who could lead best --- */

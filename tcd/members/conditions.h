@@ -80,4 +80,9 @@ const struct condition *conditions_find(const struct conditions *conditions, uin
  */
 uint64_t conditions_successor(const struct conditions *conditions, bool is_wanted);
 
+/* Sets the report's two warnings from its free space and the size of the file system. */
+void conditions_rate_disk(struct peer_report *report, uint64_t disk_size);
+/* Whether every majority needs a member that has only its reserve left. */
+bool conditions_need_reserve(const struct conditions *conditions);
+
 #endif

@@ -40,6 +40,7 @@ static struct peer_report own_report(const struct leadership *leadership)
     report.is_serving = consensus_leads(consensus);
     report.disk_free = statistics.disk_free;
     report.is_disk_low = statistics.is_disk_low;
+    conditions_rate_disk(&report, statistics.disk_size);
     /* A member that is about to be removed hands over like one that is in trouble. */
     report.can_lead = report.can_lead && !report.is_disk_low && report.is_tpm_well &&
                       !membership_is_leaving(consensus_registry(consensus), consensus->raft_id);
@@ -115,6 +116,7 @@ static void hand_over_when_hindered(struct leadership *leadership, uint64_t now_
         conditions_find(&conditions, leadership->config.consensus->raft_id);
     uint64_t successor;
 
+    leadership->needs_reserve = conditions_need_reserve(&conditions);
     if (!self || self->hindrance != leadership->hindrance) {
         leadership->hindrance = self ? self->hindrance : HINDRANCE_NONE;
         leadership->hand_over_ms = now_ms + patience_ms[leadership->hindrance];
@@ -147,6 +149,8 @@ void leadership_tick(struct leadership *leadership, uint64_t now_ms)
     if (consensus_leads(leadership->config.consensus) ||
         leadership->config.consensus->is_checking_rollback) {
         hand_over_when_hindered(leadership, now_ms);
+    } else {
+        leadership->needs_reserve = false;
     }
 }
 

@@ -28,6 +28,7 @@ struct leadership {
     enum hindrance hindrance; /* as a leader, and when it may hand over because of that */
     uint64_t hand_over_ms;
     struct backoff hand_over_backoff;
+    bool needs_reserve; /* conditions_need_reserve(), as of the last tick as a leader */
 };
 void leadership_free(struct leadership *leadership);
 

@@ -282,8 +282,6 @@ static void round_start_next(struct replica *replica)
     }
     if (replica->ready_term == 0) {
         barrier_start(replica, ROUND_FIRST);
-    } else if (replica->is_disk_low && replica->waiting.first) {
-        proposals_finish(&replica->waiting, STATUS_BUSY);
     } else if (replica->waiting.first) {
         batch_start(replica);
     } else if (replica->waiting_reads.first) {
@@ -381,11 +379,14 @@ enum status replica_propose(struct replica *replica, struct view command, void *
         return STATUS_TOO_LARGE;
     }
     TRY(replica_check_leader(replica));
-    if (replica->is_disk_low || replica->waiting.count >= replica->config.queue_max) {
+    if (replica->waiting.count >= replica->config.queue_max) {
         return STATUS_BUSY;
     }
     if (machine->check) {
         TRY(machine->check(machine->context, command, proposer_slot));
+    }
+    if (replica->is_disk_low && !(machine->is_urgent && machine->is_urgent(proposer_slot))) {
+        return STATUS_BUSY;
     }
     proposal = malloc(sizeof *proposal + command.size);
     if (!proposal) {
@@ -462,6 +463,7 @@ static void replica_free(struct replica *replica)
 {
     raft_transport_free(replica->transport);
     replica_forget_deliveries(replica);
+    ballast_release(&replica->ballast);
     log_chain_free(&replica->macs.chain);
     bytes_free(&replica->last_loaded);
     bytes_free(&replica->postponed.entry);

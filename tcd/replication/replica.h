@@ -64,6 +64,8 @@ struct replica_machine {
     /* May the command be proposed? Anything but STATUS_OK is what replica_propose() returns. NULL:
      * every one may. What it finds out it may leave in the slot, for apply(). */
     enum status (*check)(void *context, struct view command, void *proposer_slot);
+    /* Whether the command that was just checked is proposed even on a full disk. May be NULL. */
+    bool (*is_urgent)(const void *proposer_slot);
     /* Makes the effects of applied commands durable. It runs on a thread after snapshot(), before
      * the log is shortened, and a failure is fatal. May be NULL. */
     enum status (*sync)(void *context);
@@ -149,7 +151,7 @@ struct replica_config {
     unsigned heartbeat_timeout_ms; /* 50 */
     unsigned disk_timeout_ms;      /* 10,000: a write that takes longer is fatal, unless the disk is
                                       full */
-    uint64_t disk_free_min;        /* 64 MiB: with less, it proposes nothing */
+    uint64_t disk_free_min;        /* 64 MiB: with less, it proposes only what is urgent */
     uint64_t snapshot_bytes;       /* 31 MiB of log between snapshots */
     uint64_t trailing_bytes;       /* 8 MiB of log kept behind a snapshot, for members that lag */
     size_t queue_max;              /* 65,536 proposals waiting */
@@ -303,7 +305,7 @@ struct replica_statistics {
     bool is_intact; /* A log without authentication is taken on trust. */
     uint64_t entries_proposed, commands_proposed; /* since the start */
     uint64_t snapshots_taken, snapshots_restored;
-    uint64_t disk_free; /* bytes */
+    uint64_t disk_size, disk_free; /* bytes; the space that it holds in reserve counts as free */
     bool is_disk_low;
     struct histogram commits, syncs; /* of its own batches, and of all writes to its log */
 };

@@ -86,15 +86,18 @@ static void space_check(struct replica *replica)
     uint64_t enough = replica->config.disk_free_min;
     struct statvfs about;
 
+    ballast_adjust(&replica->ballast, replica->config.directory, enough + enough / 2);
     if (statvfs(replica->config.directory, &about) != 0) {
         replica_fatal(replica, REPLICA_FAULT_DISK, "cannot ask for free space");
     }
-    replica->disk_free = (uint64_t)about.f_bavail * about.f_frsize;
+    replica->disk_free = (uint64_t)about.f_bavail * about.f_frsize + replica->ballast.size;
+    replica->disk_size = (uint64_t)about.f_blocks * about.f_frsize;
     /* Half as much again ends it, or each file that is made would begin it anew. */
     if (!replica->is_disk_low && replica->disk_free < enough) {
         replica->is_disk_low = true;
         log_event(LOG_ERROR, "disk-low", "free=%llu minimum=%llu",
                   (unsigned long long)replica->disk_free, (unsigned long long)enough);
+        proposals_finish(&replica->waiting, STATUS_BUSY);
     } else if (replica->is_disk_low && replica->disk_free >= enough + enough / 2) {
         replica->is_disk_low = false;
         log_event(LOG_NOTICE, "disk-enough", "free=%llu", (unsigned long long)replica->disk_free);

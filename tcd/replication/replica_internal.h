@@ -6,6 +6,7 @@
 #define TCCP_TCD_REPLICA_INTERNAL_H
 
 #include "lib/transport/timer.h"
+#include "tcd/replication/ballast.h"
 #include "tcd/replication/entry.h"
 #include "tcd/replication/raft_inbox.h"
 #include "tcd/replication/raft_transport.h"
@@ -131,7 +132,8 @@ struct replica {
     uint64_t append_progress_ms; /* when one began with none before it, or ended, or could not */
     bool holds_append;           /* the next one begins with replica_release_append() */
     struct append *held_append;
-    uint64_t disk_free;
+    uint64_t disk_size, disk_free;
+    struct ballast ballast;
     bool is_disk_low;
 
     struct promise *promises;   /* entries that are not acknowledged yet, in order */

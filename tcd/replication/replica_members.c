@@ -236,6 +236,7 @@ void replica_statistics(const struct replica *replica, struct replica_statistics
         .commands_proposed = replica->commands_proposed,
         .snapshots_taken = replica->snapshots_taken,
         .snapshots_restored = replica->snapshots_restored,
+        .disk_size = replica->disk_size,
         .disk_free = replica->disk_free,
         .is_disk_low = replica->is_disk_low,
         .commits = replica->commits,

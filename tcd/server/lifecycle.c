@@ -703,6 +703,7 @@ static enum status make_member_parts(struct tcd *tcd)
     TRY(backups_open(&(struct backups_config){.loop = tcd->loop,
                                               .consensus = &tcd->consensus,
                                               .keyring = &tcd->keyring,
+                                              .audit = &tcd->audit,
                                               .state_directory = tcd->config.state_directory,
                                               .member = tcd->config.member,
                                               .is_closed = tcd->drive != NULL,

@@ -203,7 +203,8 @@ struct installation {
     struct admin_call *call;
     struct recovery order;
     struct authority *authority;
-    struct bytes state;
+    struct bytes state, audit_tail;
+    struct merkle_frontier audit;
     struct digest state_digest;
     struct refusal refusal; /* Of this boot. */
 };
@@ -214,6 +215,7 @@ static void installation_free(void *argument)
 
     authority_free(installation->authority);
     bytes_free(&installation->state);
+    bytes_free(&installation->audit_tail);
     free(installation);
 }
 
@@ -246,6 +248,16 @@ static enum status log_install(const struct installation *installation)
     return tcd->drive ? lifecycle_keep_member(tcd, documents, raft_id) : STATUS_OK;
 }
 
+static enum status audit_install(const struct installation *installation)
+{
+    char directory[PATH_MAX];
+
+    (void)snprintf(directory, sizeof directory, "%s/audit",
+                   installation->tcd->config.state_directory);
+    return audit_tail_restore(bytes_view(&installation->audit_tail), &installation->audit,
+                              directory);
+}
+
 static enum status install(void *argument, struct tpm *tpm)
 {
     struct installation *installation = argument;
@@ -259,6 +271,7 @@ static enum status install(void *argument, struct tpm *tpm)
     TRY(tcd->drive ? closed_member_clear(tcd, authority, documents, tpm)
                    : set_aside(tcd->config.state_directory));
     TRY(log_install(installation));
+    TRY(audit_install(installation));
     return tcd->drive ? custody_keep_record(&tcd->custody, authority, manifest, tpm, record)
                       : custody_keep(&tcd->custody, authority, manifest, tpm);
 }
@@ -308,13 +321,15 @@ static enum status state_open(struct installation *installation, struct view ord
     OWN(registry) struct registry *registry = NULL;
     enum status status;
 
-    TRY(backup_file_open(&restore->backup, installation->authority, &installation->state));
+    TRY(backup_file_open_with_tail(&restore->backup, installation->authority, &installation->state,
+                                   &installation->audit_tail));
     status = registry_restore(bytes_view(&installation->state), &registry);
     if (status == STATUS_UNSUPPORTED) {
         return refuse(ret_refusal, REFUSAL_VERSION, "a later release wrote this backup");
     }
     TRY(status);
     installation->state_digest = registry_digest(registry);
+    installation->audit = *registry_audit(registry);
     TRY(split_bundle_of(bytes_view(&restore->documents->bundle_bytes), &documents));
     return catch_up_rehearse(&(struct catch_up){.bundle = restore->documents->bundle,
                                                 .documents = split_bundle_documents(&documents),

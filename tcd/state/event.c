@@ -18,6 +18,7 @@ static const struct {
     [COMMAND_MEMBER_JOINED] = {"joined the coordinator", NORMAL},
     [COMMAND_MEMBER_REMOVED] = {"left the coordinator", NORMAL},
     [COMMAND_AUDIT_NOTE] = {"note", NORMAL},
+    [COMMAND_AUDIT_PRUNED] = {"the audit log was pruned", WARNING},
     [COMMAND_USER_ADDED] = {"added", NORMAL},
     [COMMAND_USER_REMOVED] = {"removed", NORMAL},
     [COMMAND_NODE_CORDONED] = {"placement changed", NORMAL},

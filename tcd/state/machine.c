@@ -234,6 +234,20 @@ static enum status check(void *context, struct view bytes, void *proposer_slot)
     return registry_has_level_of(machine->registry, &command) ? STATUS_OK : STATUS_UNSUPPORTED;
 }
 
+/* Nobody can log in to a closed member, so the way to prune its audit log must stay open. */
+static bool is_urgent(const void *proposer_slot)
+{
+    static const bool kinds[COMMAND_KIND_COUNT] = {
+        [COMMAND_SESSION_OPENED] = true, [COMMAND_AUDIT_PRUNED] = true,
+        [COMMAND_LEVEL_RAISED] = true,   [COMMAND_ROLLBACK_SUSPECTED] = true,
+        [COMMAND_NODE_REVOKED] = true,   [COMMAND_USER_REMOVED] = true,
+    };
+    const struct proposal_slot *slot = proposer_slot;
+    OWN(read_command) struct command command = {0};
+
+    return command_read(&slot->checked, &command) == STATUS_OK && kinds[command.kind];
+}
+
 struct replica_machine machine_interface(struct machine *machine)
 {
     return (struct replica_machine){
@@ -243,6 +257,7 @@ struct replica_machine machine_interface(struct machine *machine)
         .restore = restore,
         .position = position,
         .check = check,
+        .is_urgent = is_urgent,
         .sync = effects_sync,
     };
 }

@@ -5,7 +5,7 @@
 
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
-SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/backup tcd/audit tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
+SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/audit tcd/backup tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
 nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/host
 nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm
 lib/client/base lib/client/session lib/client/image lib/client/vm lib/client/disk lib/client/store lib/client/launch

@@ -317,6 +317,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_MEMBER_REMOVED:
     case COMMAND_SESSION_OPENED:
     case COMMAND_AUDIT_NOTE:
+    case COMMAND_AUDIT_PRUNED:
     case COMMAND_USER_ADDED:
     case COMMAND_USER_REMOVED:
     case COMMAND_REFERENCE_CHUNK:

@@ -27,6 +27,7 @@ enum status audit_slice_parse(struct view bytes, struct audit_slice *ret_slice)
 {
     struct reader reader = reader_of(bytes);
 
+    ret_slice->has_only_hashes = false;
     ret_slice->size = reader_u64(&reader);
     ret_slice->first = reader_u64(&reader);
     ret_slice->count = reader_u32(&reader);
@@ -90,13 +91,23 @@ static void append_hashes(struct merkle_frontier *frontier, struct view hashes, 
     }
 }
 
+struct digest audit_slice_leaf(const struct audit_slice *slice, size_t number)
+{
+    struct digest hash;
+
+    if (!slice->has_only_hashes) {
+        return merkle_leaf_hash(slice->entries[number]);
+    }
+    return digest_of_view(slice->entries[number], &hash) == STATUS_OK ? hash : (struct digest){{0}};
+}
+
 struct digest audit_slice_root(const struct audit_slice *slice, const struct audit_visitor *visitor)
 {
     struct merkle_frontier frontier = {0};
 
     append_hashes(&frontier, slice->left, slice->first, visitor);
     for (size_t i = 0; i < slice->count; i++) {
-        audit_frontier_append(&frontier, 0, merkle_leaf_hash(slice->entries[i]), visitor);
+        audit_frontier_append(&frontier, 0, audit_slice_leaf(slice, i), visitor);
     }
     append_hashes(&frontier, slice->right, slice->size, visitor);
     return merkle_root(&frontier);

@@ -25,6 +25,9 @@ struct audit_slice {
     size_t count;
     struct view entries[AUDIT_SLICE_COUNT_MAX];
     struct view left, right; /* The hashes that cover [0, first) and [first + count, size). */
+    /* Each of `entries` is the hash of an entry. This is not packed: whoever has asked for hashes
+     * sets it after parsing. */
+    bool has_only_hashes;
 };
 
 /* STATUS_MALFORMED. The entries themselves are not parsed. */
@@ -48,6 +51,8 @@ struct audit_visitor {
 void audit_frontier_append(struct merkle_frontier *frontier, unsigned height, struct digest hash,
                            const struct audit_visitor *visitor);
 
+/* The hash of entries[number]. Zeroes, which never verify, for a hash of the wrong size. */
+struct digest audit_slice_leaf(const struct audit_slice *slice, size_t number);
 /* The root that the slice leads to. The visitor may be NULL. */
 struct digest audit_slice_root(const struct audit_slice *slice,
                                const struct audit_visitor *visitor);

@@ -30,6 +30,7 @@ void audit_verifier_free(struct audit_verifier *verifier)
 static void note_gap(struct audit_verifier *verifier, uint64_t last)
 {
     verifier->gap_count++;
+    verifier->gaps_end = last + 1;
     if (verifier->on_gap) {
         verifier->on_gap(verifier->argument, verifier->next, last);
     }
@@ -131,6 +132,30 @@ static enum status history_finish(struct audit_verifier *verifier, struct refusa
 
 /* --- both --- */
 
+static void note_prune(struct audit_verifier *verifier, const struct audit_entry *entry)
+{
+    /* The entry of a refused request has the same kind, but not this field. */
+    if (view_equal(entry->kind, view_string("audit-pruned")) &&
+        audit_entry_number(entry, "before") > verifier->pruned_before) {
+        verifier->pruned_before = audit_entry_number(entry, "before");
+        verifier->pruned_at_s = entry->time_s;
+    }
+}
+
+enum status audit_verifier_add_prune(struct audit_verifier *verifier, struct view bytes)
+{
+    struct audit_slice slice;
+    struct audit_entry entry;
+
+    if (audit_slice_parse(bytes, &slice) != STATUS_OK || slice.count != 1 ||
+        !audit_slice_holds(&slice, verifier->head.size, &verifier->head.root) ||
+        audit_entry_parse(slice.entries[0], &entry) != STATUS_OK) {
+        return STATUS_UNTRUSTED;
+    }
+    note_prune(verifier, &entry);
+    return STATUS_OK;
+}
+
 enum status audit_verifier_add(struct audit_verifier *verifier, struct view bytes,
                                struct refusal *ret_refusal)
 {
@@ -164,6 +189,7 @@ enum status audit_verifier_add(struct audit_verifier *verifier, struct view byte
                                               : history_follow(verifier, &entry, ret_refusal));
         verifier->next = entry.index + 1;
         verifier->entry_count++;
+        note_prune(verifier, &entry);
         verifier->release_count += audit_entry_is_release(&entry);
         if (verifier->on_entry) {
             verifier->on_entry(verifier->argument, &entry);

@@ -7,6 +7,7 @@
  * - An entry is passed on only after its slice has led to the head's root.
  * - Whatever is left out from `linked_from` on is a gap. Older entries may be absent without that,
  *   because earlier releases did not store them; `begins_late` then says so.
+ * - Pruned entries are a gap too. Only a verified "audit-pruned" entry can explain it.
  */
 #ifndef TCCP_PROTOCOL_AUDIT_VERIFIER_H
 #define TCCP_PROTOCOL_AUDIT_VERIFIER_H
@@ -25,6 +26,8 @@ struct audit_verifier {
 
     uint64_t entry_count, release_count, gap_count;
     bool begins_late;
+    uint64_t gaps_end;                   /* The index after the last gap. */
+    uint64_t pruned_before, pruned_at_s; /* From the last "audit-pruned" entry, or 0. */
 
     uint64_t next;        /* The index after the last entry that was seen. */
     uint64_t unseen_end;  /* In the whole log, everything from here to `next` was seen. */
@@ -43,5 +46,9 @@ WARN_UNUSED enum status audit_verifier_add(struct audit_verifier *verifier, stru
 /* The same. REFUSAL_AUDIT_GAP if a history that seems whole lacks releases that the head counts. */
 WARN_UNUSED enum status audit_verifier_finish(struct audit_verifier *verifier,
                                               struct refusal *ret_refusal);
+/* Adds the slice of an "audit-pruned" entry, at any time and without passing the entry on.
+ * STATUS_UNTRUSTED if the head does not prove it. */
+WARN_UNUSED enum status audit_verifier_add_prune(struct audit_verifier *verifier,
+                                                 struct view bytes);
 
 #endif

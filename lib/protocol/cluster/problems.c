@@ -122,10 +122,27 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
              "member %s cannot listen on its address in the manifest", member->name);
     }
     if (member->disk_low) {
-        tell(finder, PROBLEM_DISK_LOW, member->name,
-             "free some space for its state directory; see `df -h /var/lib/tccp`",
-             "member %s cannot lead: %llu MiB are left on its disk", member->name,
-             (unsigned long long)(member->disk_free >> 20));
+        tell(
+            finder, PROBLEM_DISK_LOW, member->name,
+            "free some space for its state directory, or run `tccpctl audit export --out FILE` and "
+            "`tccpctl audit prune FILE`",
+            "member %s cannot lead: %llu MiB are left on its disk", member->name,
+            (unsigned long long)(member->disk_free >> 20));
+    } else if (member->disk_in_reserve) {
+        tell(
+            finder, PROBLEM_DISK_RESERVE, member->name,
+            "free some space for its state directory, or run `tccpctl audit export --out FILE` and "
+            "`tccpctl audit prune FILE`",
+            "member %s has only its reserve of disk space left (%llu MiB); without a majority that "
+            "has more, only essential changes are accepted",
+            member->name, (unsigned long long)(member->disk_free >> 20));
+    } else if (member->disk_filling) {
+        tell(
+            finder, PROBLEM_DISK_FILLING, member->name,
+            "free some space for its state directory, or run `tccpctl audit export --out FILE` and "
+            "`tccpctl audit prune FILE`",
+            "the disk of member %s is filling up: %llu MiB are left", member->name,
+            (unsigned long long)(member->disk_free >> 20));
     }
     if (member->clock_wrong) {
         duration_print(off_s, duration, sizeof duration);
@@ -146,7 +163,6 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
     }
 }
 
-/* What all members lack is left to `audit verify`, because there may be no remedy for it. */
 static void look_at_audit_log(const struct finder *finder, const Tccp__MembersReply *members,
                               const Tccp__MemberStatus *member)
 {
@@ -189,6 +205,14 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
             look_at_condition(finder, member);
             look_at_audit_log(finder, members, member);
         }
+    }
+    if (members->audit_lost > 0) {
+        tell(
+            finder, PROBLEM_AUDIT_GAP, "",
+            "run `tccpctl audit import FILE` with each export, the newest first; if none has them, "
+            "`tccpctl audit prune` with a new export gives them up",
+            "no member that answers has some entries of the audit log (%llu)",
+            (unsigned long long)members->audit_lost);
     }
     if (members->clocks_differ) {
         tell(finder, PROBLEM_CLOCKS_DIFFER, "", "check each clock with `timedatectl`",

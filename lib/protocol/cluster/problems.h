@@ -29,11 +29,14 @@ const char *severity_name(enum severity severity);
 
 /* kind, stable code, severity */
 #define PROBLEM_LIST(X)                                                                            \
+    X(AUDIT_GAP, "audit-gap", TICKET)                                                              \
     X(BACKUP_OLD, "backup-old", TICKET)                                                            \
     X(CLOCK_WRONG, "clock-wrong", TICKET)                                                          \
     X(CLOCKS_DIFFER, "clocks-differ", TICKET)                                                      \
     X(DEVELOPMENT, "development", NONE)                                                            \
+    X(DISK_FILLING, "disk-filling", TICKET)                                                        \
     X(DISK_LOW, "disk-low", PAGE)                                                                  \
+    X(DISK_RESERVE, "disk-reserve", PAGE)                                                          \
     X(DISKS_FORGOTTEN, "disks-forgotten", NONE)                                                    \
     X(DISKS_NOT_ERASED, "disks-not-erased", TICKET)                                                \
     X(ENDORSEMENT_ENDED, "endorsement-ended", PAGE)                                                \

@@ -37,6 +37,7 @@
     X(MEMBER_REMOVED, "member-removed", RESTS_MANIFEST, BY_OPERATOR)                               \
     X(SESSION_OPENED, "session-opened", 0, BY_ANYONE)                                              \
     X(AUDIT_NOTE, "audit-note", 0, BY_ANYONE)                                                      \
+    X(AUDIT_PRUNED, "audit-pruned", 0, BY_OPERATOR)                                                \
     X(USER_ADDED, "user-added", RESTS_MANIFEST, BY_OPERATOR)                                       \
     X(USER_REMOVED, "user-removed", RESTS_MANIFEST, BY_OPERATOR)                                   \
     X(NODE_CORDONED, "node-cordoned", RESTS_MANIFEST, BY_OPERATOR)                                 \
@@ -472,6 +473,10 @@ struct command {
         struct {
             char text[AUDIT_NOTE_LENGTH_MAX + 1];
         } audit_note;
+        struct {
+            uint64_t before, export_size;
+            struct digest export_root;
+        } audit_pruned;
         struct {
             struct core_name name;
             enum user_role role;

@@ -33,6 +33,7 @@ enum {
     LEVEL_MAX_PAUSE = 7,      /* a policy can bound the pause of a migration */
     LEVEL_VTPM = 7,           /* VMs with a TPM */
     LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
+    LEVEL_AUDIT_PRUNING = 8,  /* audit entries can be pruned, and backups hold the newest ones */
     LEVEL_ROLLBACKS = 8,      /* closed members record that they may have been rolled back */
     LEVEL_LOST_EPOCHS = 8,    /* a backup from before a rotation can be restored */
     LEVEL_INTEGRITY = 8,      /* VMs of format 4 */

@@ -411,6 +411,10 @@ BODY(MEMBER_REMOVED, member_removed,
 BODY(SESSION_OPENED, session_opened_command);
 BODY(AUDIT_NOTE, audit_note_command,
     TEXT(text, audit_note.text));
+BODY(AUDIT_PRUNED, audit_pruned,
+    VALUE(before, audit_pruned.before),
+    VALUE(export_size, audit_pruned.export_size),
+    DIGEST(export_root, audit_pruned.export_root));
 BODY(USER_ADDED, user_added,
     NAME(name, user_added.name),
     ENUM(role, user_added.role, user_roles),
@@ -758,6 +762,8 @@ LAYOUT(snapshot_header, struct registry,
     VALUE(network_turn, network_turn),
     OPTIONAL_DIGEST(audit_salt, audit_salt),
     VALUE(audit_linked_from, audit_linked_from),
+    VALUE(audit_pruned_before, audit_pruning.before),
+    VALUE(audit_last_prune, audit_pruning.entry),
     VALUE(audit_last_purge, audit_last_purge));
 
 LAYOUT(perimeter_record, struct perimeter,

@@ -95,3 +95,43 @@ all_have_given_up() {
     as operator cluster step-down
     releases_are carol web launch-authorized migration-authorized restart-authorized
 }
+
+none_stores() {
+    refute grep -qa "$1" tc[123]/state/audit/entries
+}
+
+@test "pruned entries leave every member, and customers and auditors are told" {
+    local size
+
+    size=$(offline audit verify --file all.audit -o json | jq .tree_size)
+    as operator audit note not-exported
+    exits 5 as ada audit prune all.audit --yes
+    exits 1 as operator audit prune web.audit --yes
+    exits 64 as operator audit prune all.audit --before $((size + 1)) --yes
+    [ "$(field operator .pruned audit prune all.audit --yes)" = "$size" ]
+    [ "$(field operator .pruned audit prune all.audit --yes)" = 0 ]
+    eventually 60 tc1 tc2 tc3 -- none_stores launch-authorized
+    refused audit-gap as carol audit verify web
+    [[ $output == *"pruned those before entry $size"* ]]
+    refused audit-gap as ada audit verify
+    [ "$(field carol '[.complete, .key_releases]' audit verify web --allow-pruned)" = '[false,3]' ]
+    as ada audit export --out rest.audit
+    [ "$(offline audit verify --file rest.audit --allow-pruned -o json | jq .pruned_before)" = "$size" ]
+    [ "$(field operator .stored audit import all.audit)" = 0 ]
+    none_stores launch-authorized
+}
+
+@test "a member that lost its files fetches the hashes of pruned entries, and --allow-pruned excuses no other gap" {
+    local name
+
+    name=$(leader)
+    truncate -s 0 "$name/state/audit/tree"
+    as carol audit verify web --since web.audit --allow-pruned
+    as ada audit verify --allow-pruned
+    none_stores launch-authorized
+    for name in tc1 tc2 tc3; do
+        eventually 30 "$name" -- stores "$name" not-exported
+        overwrite "$name/state/audit/entries" not-exported
+    done
+    refused audit-gap as ada audit verify --allow-pruned
+}

@@ -226,3 +226,14 @@ swap_is_refused() {
     eventually 20 tc1 -- perimeter_ctl audit verify
     [ "$(perimeter_json length audit list --kind node-revoked)" = 1 ]
 }
+
+@test "pruned audit entries stay pruned after a power cut" {
+    perimeter_ctl audit export --out all.audit
+    perimeter_ctl audit prune all.audit --yes
+    power_cut tc1
+    closed_start tc1
+    eventually 20 tc1 -- perimeter_ctl audit verify --allow-pruned
+    eventually 20 tc1 -- refute grep -qa node-revoked tc1/drive/volume/tcd/audit/entries
+    run -3 perimeter_ctl audit verify
+    [[ $output == *"an operator pruned"* ]]
+}

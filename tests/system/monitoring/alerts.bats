@@ -193,8 +193,10 @@ fill() {
     resolves
 }
 
-@test "a member's disk that fills up pages" {
+@test "a member's disk that fills up is a ticket first, and then pages" {
     only_with_all
+    fill tc3/state 45
+    fires Problem "code='disk-filling'"
     fill tc3/state 15
     fires UrgentProblem "code='disk-low', severity='page'"
     rm tc3/state/filler

@@ -1,6 +1,7 @@
 /* The audit store on real files: crashes, snapshots, forks and edits. */
 #include "lib/base/text.h"
 #include "tcd/audit/audit_budget.h"
+#include "tcd/audit/audit_tail.h"
 #include "tests/unit/tcd/audit/store_fixture.h"
 
 #include <pthread.h>
@@ -105,6 +106,74 @@ static void flip(const struct stored *stored, const char *name, off_t offset)
     assert_int_equal(pread(fd, &byte, 1, offset), 1);
     byte ^= 0x41;
     assert_int_equal(pwrite(fd, &byte, 1, offset), 1);
+}
+
+static enum status copy_hashes(const struct stored *from, const struct stored *to, uint64_t end)
+{
+    const struct audit_tree theirs = audit_store_tree(from->store),
+                            ours = audit_store_tree(to->store);
+    OWN(bytes) struct bytes bytes = {0};
+    struct audit_slice slice;
+
+    TRY(audit_store_read_hashes(from->store, &theirs, 0, end, &bytes, &end));
+    assert_ok(audit_slice_parse(bytes_view(&bytes), &slice));
+    slice.has_only_hashes = true;
+    return audit_store_put(to->store, &ours, &slice);
+}
+
+TEST(a_damaged_location_never_makes_pruning_erase_an_entry_that_stays)
+{
+    OWN(stored) struct stored stored = stored_new();
+
+    grow(&stored, "true", 100);
+    flip(&stored, "tree", 5);
+    audit_store_prune(stored.store, 1);
+    assert_ok(copy_hashes(&stored, &stored, 100));
+    assert_int_equal(count_readable(&stored, 7), 99);
+}
+
+TEST(a_new_member_proves_every_earlier_head_without_storing_a_pruned_entry)
+{
+    OWN(stored) struct stored old = stored_new(), forked = stored_new(), joined = stored_new();
+    struct audit_tree tree;
+
+    grow(&old, "true", 100);
+    grow(&forked, "false", 100);
+    restart_at(&joined, 100);
+    audit_store_prune(joined.store, 77);
+    assert_int_equal(copy_hashes(&joined, &old, 77), STATUS_NOT_FOUND);
+    assert_int_equal(copy_hashes(&forked, &joined, 77), STATUS_UNTRUSTED);
+    assert_ok(copy_hashes(&old, &joined, 77));
+    for (uint64_t size = 1; size <= 77; size++) {
+        assert_ok(audit_store_tree_at(joined.store, size, &tree));
+    }
+    assert_ok(copy(&old, &joined, 0, 100));
+    assert_int_equal(size_of(&joined, "entries"), size_of(&old, "entries") / 100 * 23);
+}
+
+TEST(a_tail_has_the_newest_entries_and_connects_nearly_all_of_any_older_export)
+{
+    enum { SIZE = 4 * AUDIT_TAIL_ENTRY_COUNT }; /* The frontier is then a single hash. */
+    OWN(stored) struct stored old = stored_new(), recovered = stored_new();
+    OWN(writer) struct writer tail = writer_new(AUDIT_TAIL_SIZE_MAX);
+    const struct merkle_frontier frontier = frontier_of(SIZE), other = frontier_of(5);
+    struct audit_tree tree;
+    uint64_t provable = 0;
+
+    grow(&old, "true", SIZE);
+    audit_tail_write(old.store, &tail);
+    assert_int_equal(
+        audit_tail_restore((struct view){tail.data, tail.size}, &other, recovered.path),
+        STATUS_UNTRUSTED);
+    assert_ok(audit_tail_restore((struct view){tail.data, tail.size}, &frontier, recovered.path));
+    restart_at(&recovered, SIZE);
+    assert_int_equal(count_readable(&recovered, 256), AUDIT_TAIL_ENTRY_COUNT);
+    for (uint64_t size = 1; size <= SIZE; size++) {
+        if (audit_store_tree_at(recovered.store, size, &tree) == STATUS_OK) {
+            provable = size;
+        }
+        assert_true(size - provable <= (SIZE - size) / 16);
+    }
 }
 
 TEST(a_slice_of_another_history_is_not_stored)

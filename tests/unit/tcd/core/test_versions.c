@@ -26,6 +26,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_MEMBER_REMOVED] = "manifest",
     [COMMAND_SESSION_OPENED] = "",
     [COMMAND_AUDIT_NOTE] = "",
+    [COMMAND_AUDIT_PRUNED] = "",
     [COMMAND_USER_ADDED] = "manifest",
     [COMMAND_USER_REMOVED] = "manifest",
     [COMMAND_NODE_CORDONED] = "manifest",
@@ -548,6 +549,11 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         break;
     case COMMAND_LEVEL_RAISED:
         command.level_raised.level = LEVEL_FIRST + 1;
+        break;
+    case COMMAND_AUDIT_PRUNED:
+        fixture_raise_level(fixture->registry);
+        command.audit_pruned.before = command.audit_pruned.export_size = 1;
+        command.audit_pruned.export_root = sha256(view_string("root"));
         break;
     case COMMAND_AUDIT_NOTE:
         strcpy(command.audit_note.text, "note");

@@ -50,6 +50,27 @@ static uint64_t successor(struct world *world)
     return conditions_successor(&conditions, false);
 }
 
+static bool needs_reserve(struct world *world)
+{
+    const struct conditions conditions = conditions_make(&world->source);
+
+    return conditions_need_reserve(&conditions);
+}
+
+TEST(the_reserve_is_needed_only_without_a_majority_that_has_room)
+{
+    struct world world;
+
+    world_start(&world);
+    report_at(&world, 2)->is_disk_in_reserve = true;
+    assert_false(needs_reserve(&world));
+    world.members[2].is_behind = true;
+    assert_true(needs_reserve(&world));
+    world.members[2].is_behind = false;
+    report_at(&world, 3)->is_disk_low = true;
+    assert_true(needs_reserve(&world));
+}
+
 TEST(who_has_no_room_hands_over_to_who_has_or_stays)
 {
     struct world world;
