@@ -52,6 +52,7 @@ web_sees_all_members() {
     local old=/var/backups/tccp/coordinator-20200101T000000Z.backup
 
     lab in n1 systemctl is-active tccp-backup.timer
+    lab in n1 cp -p "$(lab in n1 find /var/backups/tccp -name '*.backup' | sort | sed -n 1p)" $old
     lab in n1 touch -d '8 days ago' $old
     lab in n1 systemctl start tccp-backup.service
     lab in n1 test ! -e $old

@@ -15,7 +15,7 @@ LONG_TESTS += %D%/apply/apply_faults.bats %D%/apply/apply_playbook.bats
 # Verdicts as traits in OpenStack Placement.
 TESTS += %D%/openstack/openstack.bats
 # Customers against operators and each other.
-TESTS += %D%/audit/audit.bats
+TESTS += %D%/audit/audit.bats %D%/audit/audit_storage.bats
 LONG_TESTS += %D%/audit/audit_faults.bats %D%/audit/audit_upgrade.bats
 TESTS += %D%/client/owners.bats %D%/client/certificates.bats
 TESTS += %D%/vms/vm_policy.bats
