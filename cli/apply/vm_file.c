@@ -218,6 +218,7 @@ static enum status disk_append(const struct vm_file_reader *reader, const char *
         return config_error(reader->config, "disk", reader->error,
                             "a VM can have at most %d data disks", SECOND_DISK_COUNT_MAX);
     }
+    file->size_lacks_unit[file->disk_count] = !size_has_unit(text + length + 1);
     file->disks[file->disk_count++] = disk;
     return STATUS_OK;
 }
@@ -273,6 +274,12 @@ enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file)
 {
     const struct spec_text given = {cli, file->option_count, file->options};
 
+    for (unsigned i = 0; i < file->disk_count; i++) {
+        if (file->size_lacks_unit[i]) {
+            disk_size_warn(cli, phrase_of("the size of the disk %s", file->disks[i].name).text,
+                           file->disks[i].size);
+        }
+    }
     CLI_TRY(image_folder_load(&cli->client, file->image, &file->source.image));
     file->source.key_file = spec_text_value(&given, "key-file");
     file->source.spec = vm_spec_of_image(&file->source.image.manifest);

@@ -22,6 +22,7 @@ struct vm_file {
     bool is_stopped;
     unsigned disk_count;
     struct vm_spec_disk disks[SECOND_DISK_COUNT_MAX];
+    bool size_lacks_unit[SECOND_DISK_COUNT_MAX];
     size_t option_count;
     struct given_option options[OPTION_COUNT_MAX];
     char *values[OPTION_COUNT_MAX]; /* what the options point to */

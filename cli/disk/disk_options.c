@@ -5,6 +5,17 @@
 
 #include <inttypes.h>
 
+void disk_size_warn(const struct cli *cli, const char *what, uint64_t size)
+{
+    /* Scripts do compute sizes in bytes, but none this small. */
+    if (size < (1 << 20)) {
+        client_alert(&cli->client, "size-without-unit",
+                     "%s has no unit, so it means %" PRIu64 " bytes; write %" PRIu64 "M or %" PRIu64
+                     "G for more",
+                     what, size, size, size);
+    }
+}
+
 enum exit_code disk_size_read(const struct cli *cli, const char *what, const char *text,
                               uint64_t *ret_size)
 {
@@ -24,6 +35,9 @@ enum exit_code disk_size_read(const struct cli *cli, const char *what, const cha
             "%s: %" PRIu64
             " bytes is not a whole number of sectors of %d bytes; is a unit missing?",
             what, size, DISK_SECTOR_SIZE);
+    }
+    if (!size_has_unit(text)) {
+        disk_size_warn(cli, what, size);
     }
     *ret_size = size;
     return EXIT_DONE;

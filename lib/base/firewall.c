@@ -82,6 +82,21 @@ static bool has_rule(const struct firewall *firewall, const struct firewall_rule
     return false;
 }
 
+static bool has_rules(const struct firewall *firewall, const struct firewall *wanted)
+{
+    for (unsigned i = 0; i < wanted->rule_count; i++) {
+        if (!has_rule(firewall, &wanted->rules[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool firewall_equal(const struct firewall *one, const struct firewall *other)
+{
+    return has_rules(one, other) && has_rules(other, one);
+}
+
 enum status firewall_parse(const char *text, struct firewall *ret_firewall,
                            struct refusal *ret_refusal)
 {

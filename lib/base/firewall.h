@@ -38,6 +38,9 @@ struct firewall_text {
 };
 struct firewall_text firewall_show(const struct firewall *firewall);
 
+/* Whether they have the same rules, in any order. */
+bool firewall_equal(const struct firewall *one, const struct firewall *other);
+
 /* Whether some rule lets anybody in on this TCP port. */
 bool firewall_opens_tcp(const struct firewall *firewall, uint16_t port);
 

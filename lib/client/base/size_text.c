@@ -63,6 +63,11 @@ enum status size_parse(const char *text, uint64_t *ret_size)
     return STATUS_OK;
 }
 
+bool size_has_unit(const char *text)
+{
+    return text[strspn(text, "0123456789")] != '\0';
+}
+
 struct size_shown size_show(uint64_t size)
 {
     struct size_shown shown;

@@ -4,6 +4,7 @@
 
 #include "lib/base/status.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Decimal digits and nothing else. STATUS_MALFORMED. */
@@ -11,6 +12,8 @@ WARN_UNUSED enum status number_parse(const char *text, uint64_t *ret_number);
 /* Bytes: a number, and K, M, G or T for powers of 1024 ("512M", "4GiB", "4GB"). STATUS_MALFORMED.
  */
 WARN_UNUSED enum status size_parse(const char *text, uint64_t *ret_size);
+/* Of a text that size_parse() accepts. */
+bool size_has_unit(const char *text);
 
 /* As size_parse() reads it, in its largest whole unit. */
 struct size_shown {

@@ -26,6 +26,8 @@ bool vm_settings_same_networks(const struct vm_settings *one, const struct vm_se
 bool vm_settings_equal(const struct vm_settings *one, const struct vm_settings *other);
 /* A policy that is not valid equals none. */
 bool launch_policy_equal(const struct launch_policy *one, const struct launch_policy *other);
+/* Sorts its lists, whose order means nothing, and drops repeated items. */
+void launch_policy_sort(struct launch_policy *policy);
 
 /* May this owner go from the one to the other? Refusals: NOT_AUTHORIZED, POLICY_CHANGE. */
 WARN_UNUSED enum status vm_settings_check_step(const struct vm_settings *from,

@@ -96,6 +96,40 @@ static bool disks_equal(const struct vm_spec *one, const struct vm_spec *other)
     return one->disk_count == other->disk_count;
 }
 
+static struct view line_next(struct reader *lines)
+{
+    const struct view rest = reader_rest(lines);
+    const uint8_t *end = memchr(rest.data, '\n', rest.size);
+    const size_t size = end ? (size_t)(end - rest.data) : rest.size;
+
+    *lines = reader_of(rest);
+    (void)reader_view(lines, size + (end != NULL));
+    return (struct view){rest.data, size};
+}
+
+static bool has_lines(struct view text, struct view wanted)
+{
+    bool is_found = true;
+
+    for (struct reader needles = reader_of(wanted); is_found && !reader_done(&needles);) {
+        const struct view needle = line_next(&needles);
+
+        is_found = false;
+        for (struct reader lines = reader_of(text); !is_found && !reader_done(&lines);) {
+            is_found = view_equal(line_next(&lines), needle);
+        }
+    }
+    return is_found;
+}
+
+/* The values of a repeatable field are lines, whose order means nothing. */
+static bool texts_equal(const struct vm_field *field, const struct view *one,
+                        const struct view *other)
+{
+    return field->is_repeatable ? has_lines(*one, *other) && has_lines(*other, *one)
+                                : view_equal(*one, *other);
+}
+
 bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
                     const struct vm_spec *other)
 {
@@ -112,7 +146,7 @@ bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
     case VM_FIELD_SIZE:
         return *(const uint64_t *)left == *(const uint64_t *)right;
     case VM_FIELD_BYTES:
-        return view_equal(*(const struct view *)left, *(const struct view *)right);
+        return texts_equal(field, left, right);
     case VM_FIELD_DIGEST:
         return digest_equal(left, right);
     case VM_FIELD_NAME:
@@ -123,8 +157,7 @@ bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
         return vm_settings_same_networks(&one->settings, &other->settings);
     case VM_FIELD_FIREWALL:
         return (one->settings.network_count == 0 && other->settings.network_count == 0) ||
-               strcmp(firewall_show(&one->firewall).text, firewall_show(&other->firewall).text) ==
-                   0;
+               firewall_equal(&one->firewall, &other->firewall);
     case VM_FIELD_DISKS:
         return disks_equal(one, other);
     }
