@@ -6,6 +6,7 @@ cli_libcli_a_SOURCES = \
 	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \
 	%D%/apply/apply_step.c %D%/apply/apply_step.h \
 	%D%/apply/apply_survey.c %D%/apply/apply_survey.h \
+	%D%/apply/apply_undo.c %D%/apply/apply_undo.h \
 	%D%/apply/vm_apply.c \
 	%D%/apply/vm_file.c %D%/apply/vm_file.h \
 	%D%/audit/audit.c \

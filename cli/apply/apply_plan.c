@@ -12,6 +12,7 @@ const char *apply_verb_name(enum apply_verb verb)
         [APPLY_ATTACH_DISK] = "attach-disk",
         [APPLY_GROW_DISK] = "grow-disk",
         [APPLY_START] = "start",
+        [APPLY_FIRST_BOOT] = "first boot",
     };
 
     return names[verb];
@@ -21,6 +22,16 @@ static void action_add(struct apply_plan *plan, enum apply_verb verb, unsigned d
 {
     ASSERT(plan->count < APPLY_ACTION_COUNT_MAX);
     plan->actions[plan->count++] = (struct apply_action){verb, disk};
+}
+
+bool apply_plan_has(const struct apply_plan *plan, enum apply_verb verb)
+{
+    for (unsigned i = 0; i < plan->count; i++) {
+        if (plan->actions[i].verb == verb) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool disk_grows(const struct apply_disk *disk)
@@ -64,7 +75,7 @@ static bool stop_needs_consent(const struct apply_difference *difference)
         return false;
     case APPLY_ABSENT:
     case APPLY_RUNNING:
-        return !difference->wants_stopped;
+        return !difference->wants_stopped && !difference->awaits_first_boot;
     case APPLY_LOST:
         return difference->is_ephemeral && !difference->wants_stopped;
     case APPLY_SAVED:
@@ -110,6 +121,9 @@ static bool power_prepare(struct apply_plan *plan, const struct apply_difference
         break;
     case APPLY_ABSENT:
         action_add(plan, APPLY_LAUNCH, 0);
+        if (difference->awaits_first_boot) {
+            return false;
+        }
         break;
     case APPLY_SAVED:
     case APPLY_LOST:
@@ -169,7 +183,12 @@ struct apply_plan apply_plan_make(const struct apply_difference *difference, boo
     }
     runs = power_prepare(&plan, difference);
     changes_add(&plan, difference);
-    if (!runs && !difference->wants_stopped) {
+    if (difference->awaits_first_boot) {
+        action_add(&plan, APPLY_FIRST_BOOT, 0);
+        if (difference->wants_stopped) {
+            action_add(&plan, APPLY_STOP, 0);
+        }
+    } else if (!runs && !difference->wants_stopped) {
         action_add(&plan, APPLY_START, 0);
     }
     return plan;

@@ -40,7 +40,8 @@ enum { APPLY_DISK_COUNT_MAX = 1 + SECOND_DISK_COUNT_MAX };
 struct apply_difference {
     enum apply_power power;
     bool wants_stopped, is_ephemeral, plugs_disks;
-    const char *fixed_key; /* a key that differs and cannot change, or NULL */
+    bool awaits_first_boot; /* It is, or will be, launched without a start to get its disks. */
+    const char *fixed_key;  /* a key that differs and cannot change, or NULL */
     bool name, networks, policy, size, allow;
     unsigned disk_count;
     struct apply_disk disks[APPLY_DISK_COUNT_MAX];
@@ -56,6 +57,7 @@ enum apply_verb {
     APPLY_ATTACH_DISK,
     APPLY_GROW_DISK,
     APPLY_START,
+    APPLY_FIRST_BOOT, /* The output counts it as a part of the launch. */
 };
 /* The name in the output, such as "add-disk". */
 const char *apply_verb_name(enum apply_verb verb);
@@ -81,6 +83,8 @@ struct apply_plan {
     unsigned count;
     struct apply_action actions[APPLY_ACTION_COUNT_MAX];
 };
+
+bool apply_plan_has(const struct apply_plan *plan, enum apply_verb verb);
 
 /* may_restart is --restart. */
 struct apply_plan apply_plan_make(const struct apply_difference *difference, bool may_restart);

@@ -33,21 +33,28 @@ static enum exit_code networks_check(const struct cli *cli, struct client_sessio
 }
 
 static enum exit_code launch_step(const struct cli *cli, struct client_session *session,
-                                  const struct vm_file *file, bool is_check)
+                                  const struct apply_survey *survey, bool is_check)
 {
+    const struct vm_file *file = survey->file;
+    struct vm_launch_request request = file->input.request;
     OWN(launch_source) struct launch_source source = {.key_file = file->source.key_file};
     OWN(launch_job)
-    struct launch_job launch = {
-        .client = &cli->client, .source = &source, .request = &file->input.request};
+    struct launch_job launch = {.client = &cli->client, .source = &source, .request = &request};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__LaunchPlaces *places;
     struct verified_proof proof;
 
+    request.stays_stopped = survey->difference.awaits_first_boot;
+    for (unsigned i = 0; i < survey->difference.disk_count; i++) {
+        const struct apply_disk *disk = &survey->difference.disks[i];
+
+        request.later_disk_size += disk->wanted_size - disk->size;
+    }
     CLI_TRY(launch_source_open(&cli->client, file->image, &source));
     CLI_TRY(launch_job_prepare(&launch));
     if (!is_check) {
         CLI_TRY(launch_perform(session, &launch));
-        return launch_prove(&launch, &proof);
+        return request.stays_stopped ? EXIT_DONE : launch_prove(&launch, &proof);
     }
     CLI_TRY(launch_try(session, &launch, &response));
     places = response->launch_places;
@@ -79,7 +86,7 @@ enum exit_code apply_step_check(const struct cli *cli, struct client_session *se
                                 const struct apply_survey *survey, struct apply_action action)
 {
     if (action.verb == APPLY_LAUNCH) {
-        return launch_step(cli, session, survey->file, true);
+        return launch_step(cli, session, survey, true);
     }
     return action.verb == APPLY_SET_POLICY ? policy_step(cli, session, survey, true) : EXIT_DONE;
 }
@@ -98,7 +105,7 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
     session_restart_timeout(session);
     switch (action.verb) {
     case APPLY_LAUNCH:
-        return launch_step(cli, session, survey->file, false);
+        return launch_step(cli, session, survey, false);
     case APPLY_STOP:
         CLI_TRY(grace_read(cli, true, &grace_ms));
         return client_vm_stop(session, &target, grace_ms, &result);
@@ -115,6 +122,11 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
         return client_disk_attach(session, &target, disk->name, &attachment);
     case APPLY_GROW_DISK:
         return client_disk_resize(session, &target, disk->name, disk->wanted_size, &result);
+    case APPLY_FIRST_BOOT:
+        CLI_TRY(client_vm_start(session, &target,
+                                &(struct start_options){.node = survey->file->input.request.node},
+                                &result));
+        return apply_step_prove(cli, session, survey);
     case APPLY_START:
         break;
     }

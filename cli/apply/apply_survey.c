@@ -208,3 +208,33 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
     }
     return EXIT_DONE;
 }
+
+struct vm_plan apply_survey_needs(const struct apply_survey *survey, const struct apply_plan *plan)
+{
+    const struct vm_spec *wanted = &survey->wanted;
+    struct vm_plan needs = {
+        .vm = survey->vm.id,
+        .settings = wanted->settings,
+        .vcpu_count = wanted->machine.vcpu_count,
+        .memory_size = wanted->machine.memory_size,
+        .changes_policy = apply_plan_has(plan, APPLY_SET_POLICY),
+        .starts = !survey->vm.status ||
+                  (apply_plan_has(plan, APPLY_START) && !survey->difference.wants_stopped),
+        .ends_stopped = survey->difference.wants_stopped,
+    };
+
+    for (unsigned i = 0; i < survey->difference.disk_count; i++) {
+        const struct apply_disk *disk = &survey->difference.disks[i];
+
+        needs.disk_growth += disk->wanted_size - disk->size;
+        needs.added_disk_count += disk->place != APPLY_DISK_ATTACHED;
+    }
+    if (!survey->vm.status) {
+        needs.disk_growth +=
+            wanted->disk_size ?: image_folder_disk_size(&survey->file->source.image);
+        for (unsigned i = 0; i < wanted->disk_count; i++) {
+            needs.disk_growth += wanted->disks[i].size;
+        }
+    }
+    return needs;
+}

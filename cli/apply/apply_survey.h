@@ -10,7 +10,7 @@
 #include "cli/apply/apply_plan.h"
 #include "cli/apply/vm_file.h"
 
-#include "lib/client/vm/vm_owner.h"
+#include "lib/client/vm/vm_plan.h"
 
 struct apply_survey {
     const struct vm_file *file;
@@ -26,6 +26,9 @@ DEFINE_OWN_VALUE(apply_survey, apply_survey_free)
 /* Reports failures. *survey starts as zeroes, and must be freed in either case. */
 enum exit_code apply_survey_make(const struct cli *cli, struct client_session *session,
                                  const struct vm_file *file, struct apply_survey *survey);
+
+/* What the plan needs from the quota and the nodes. */
+struct vm_plan apply_survey_needs(const struct apply_survey *survey, const struct apply_plan *plan);
 
 /* The VM's state as the planner sees it. An unknown state counts as held. Pure. */
 enum apply_power apply_power_of(const Tccp__VmStatus *vm, const struct launch_policy *policy);

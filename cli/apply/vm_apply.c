@@ -2,12 +2,15 @@
  * `vm apply`: makes VMs match their files (ADR 170).
  *
  * Invariants:
- * - Nothing is changed before every file has a plan without an obstacle.
+ * - Nothing is changed before every file has a plan without an obstacle, and all plans fit
+ * together.
+ * - A change after which a VM does not start is undone.
  * - Each action is the first of a fresh plan, and never follows a wait without a new survey. So a
  *   VM that its policy terminates during a restart is not started.
  * - A running VM counts as done only when this run has verified its proof.
  */
 #include "cli/apply/apply_step.h"
+#include "cli/apply/apply_undo.h"
 #include "cli/common/output.h"
 #include "cli/common/vm_command.h"
 #include "cli/vm/vm_policy.h"
@@ -20,6 +23,7 @@
 
 enum {
     APPLY_LEVEL = 7, /* the command level at which members list and change a VM's policy */
+    STOPPED_LAUNCH_LEVEL = 8,
     /* Each action may need a wait before it, and the last one a wait after it. */
     ROUND_COUNT_MAX = 2 * (APPLY_ACTION_COUNT_MAX + 1),
 };
@@ -28,13 +32,17 @@ struct apply_item {
     struct vm_file file;
     struct value *actions; /* those that were done, or with --dry-run those that are planned */
     struct value *row;
+    struct apply_undo undo;
+    bool awaits_first_boot;
 };
 
 struct apply_job {
     struct identity identity;
     size_t count;
     struct apply_item *items;
-    bool has_held;
+    size_t plan_count;
+    struct vm_plan *plans; /* of the items that have actions */
+    bool has_held, can_launch_stopped;
 };
 
 static void apply_job_free(struct apply_job *job)
@@ -45,6 +53,7 @@ static void apply_job_free(struct apply_job *job)
         value_free(job->items[i].row);
     }
     free(job->items);
+    free(job->plans);
     identity_free(&job->identity);
 }
 DEFINE_OWN_VALUE(apply_job, apply_job_free)
@@ -52,7 +61,8 @@ DEFINE_OWN_VALUE(apply_job, apply_job_free)
 static enum exit_code files_read(const struct cli *cli, struct apply_job *job)
 {
     job->items = calloc(cli->argument_count, sizeof *job->items);
-    if (!job->items) {
+    job->plans = calloc(cli->argument_count, sizeof *job->plans);
+    if (!job->items || !job->plans) {
         return report_status(cli, "read the files", STATUS_NO_MEMORY);
     }
     for (size_t i = 0; i < cli->argument_count; i++) {
@@ -79,13 +89,32 @@ static enum exit_code files_read(const struct cli *cli, struct apply_job *job)
     return EXIT_DONE;
 }
 
-static enum exit_code level_check(const struct cli *cli)
+static enum exit_code level_check(const struct cli *cli, struct apply_job *job)
 {
     OWN(client_session) struct client_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(session_ask_status(session, &response));
+    job->can_launch_stopped = response->status->level >= STOPPED_LAUNCH_LEVEL;
     return session_require_level(session, "apply the files", APPLY_LEVEL, "`vm apply` needs",
                                  "use `tccpctl vm launch`, or ask the operator to upgrade");
+}
+
+static enum exit_code item_survey(const struct cli *cli, struct client_session *session,
+                                  const struct apply_job *job, struct apply_item *item,
+                                  struct apply_survey *survey)
+{
+    struct apply_difference *difference = &survey->difference;
+
+    CLI_TRY(apply_survey_make(cli, session, &item->file, survey));
+    if (difference->power == APPLY_ABSENT) {
+        item->awaits_first_boot = job->can_launch_stopped && item->file.disk_count > 0;
+    } else if (difference->power != APPLY_STOPPED) {
+        item->awaits_first_boot = false;
+    }
+    difference->awaits_first_boot = item->awaits_first_boot;
+    return EXIT_DONE;
 }
 
 static enum exit_code plan_make(const struct cli *cli, const struct apply_survey *survey,
@@ -131,6 +160,14 @@ static struct phrase action_show(const struct apply_survey *survey, struct apply
     return phrase_of("%s%s%s", apply_verb_name(action.verb), disk ? ":" : "", disk ?: "");
 }
 
+static void action_record(struct apply_item *item, const struct apply_survey *survey,
+                          struct apply_action action)
+{
+    if (action.verb != APPLY_FIRST_BOOT) {
+        value_add(item->actions, value_string(action_show(survey, action).text));
+    }
+}
+
 /* Fills in the item's row, and reports a VM that is held. */
 static void item_finish(const struct cli *cli, struct apply_job *job, struct apply_item *item,
                         const struct apply_survey *survey)
@@ -162,7 +199,7 @@ static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
     struct apply_plan plan;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(apply_survey_make(cli, session, &item->file, &survey));
+    CLI_TRY(item_survey(cli, session, job, item, &survey));
     if (survey.vm.status) {
         vm_settings_note_changes(cli, &survey.vm.settings, &survey.wanted.settings);
     }
@@ -170,13 +207,30 @@ static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
     for (unsigned i = 0; i < plan.count; i++) {
         CLI_TRY(apply_step_check(cli, session, &survey, plan.actions[i]));
     }
+    if (!survey.vm.status && item->file.disk_count > 0 && !item->awaits_first_boot) {
+        client_warn(
+            &cli->client, "disks-after-boot",
+            "below command level %d, %s gets its data disks only after its first boot has begun",
+            STOPPED_LAUNCH_LEVEL, item->file.name);
+    }
+    if (plan.count > 0) {
+        job->plans[job->plan_count++] = apply_survey_needs(&survey, &plan);
+    }
     if (option_is_set(cli, "dry-run")) {
         for (unsigned i = 0; i < plan.count; i++) {
-            value_add(item->actions, value_string(action_show(&survey, plan.actions[i]).text));
+            action_record(item, &survey, plan.actions[i]);
         }
         item_finish(cli, job, item, &survey);
     }
     return EXIT_DONE;
+}
+
+static enum exit_code job_check(const struct cli *cli, const struct apply_job *job)
+{
+    OWN(client_session) struct client_session *session = NULL;
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    return vm_plans_check(session, job->plans, job->plan_count);
 }
 
 /* Whether something that is under way, perhaps from a killed run, has to end before the plan. */
@@ -220,6 +274,32 @@ static enum exit_code operation_await(struct cli *cli, struct client_session *se
                             });
 }
 
+static enum exit_code action_run(struct cli *cli, struct client_session *session,
+                                 struct apply_item *item, const struct apply_survey *survey,
+                                 const struct apply_plan *plan)
+{
+    const struct apply_action action = plan->actions[0];
+
+    /* Much time may have passed since all plans were checked. */
+    if (action.verb == APPLY_STOP && plan->count > 1) {
+        const struct vm_plan needs = apply_survey_needs(survey, plan);
+
+        CLI_TRY(vm_plans_check(session, &needs, 1));
+    }
+    apply_undo_prepare(&item->undo, survey, plan);
+    note(cli, "%s: %s ...", item->file.name, action_show(survey, action).text);
+    action_record(item, survey, action);
+    /* Only a launch has more to say than that line. */
+    cli->client.quiet |= action.verb != APPLY_LAUNCH;
+    session_wait_for_members(session);
+    CLI_TRY(apply_step_run(cli, session, survey, action));
+    if (action.verb == APPLY_START || action.verb == APPLY_FIRST_BOOT) {
+        item->undo = (struct apply_undo){0};
+        item->awaits_first_boot = false;
+    }
+    return EXIT_DONE;
+}
+
 /* Waits, does one action, or finishes the item. It may turn the messages off. */
 static enum exit_code item_advance(struct cli *cli, struct apply_job *job, struct apply_item *item,
                                    bool *ret_is_done)
@@ -229,21 +309,14 @@ static enum exit_code item_advance(struct cli *cli, struct apply_job *job, struc
     struct apply_plan plan;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(apply_survey_make(cli, session, &item->file, &survey));
+    CLI_TRY(item_survey(cli, session, job, item, &survey));
     CLI_TRY(plan_make(cli, &survey, &plan));
     if (survey.vm.status && survey.difference.power != APPLY_HELD &&
         must_wait(survey.vm.status, &plan)) {
         return operation_await(cli, session, survey.vm.status, &plan);
     }
     if (plan.count > 0) {
-        const struct phrase action = action_show(&survey, plan.actions[0]);
-
-        note(cli, "%s: %s ...", item->file.name, action.text);
-        value_add(item->actions, value_string(action.text));
-        /* Only a launch has more to say than that line. */
-        cli->client.quiet |= plan.actions[0].verb != APPLY_LAUNCH;
-        session_wait_for_members(session);
-        return apply_step_run(cli, session, &survey, plan.actions[0]);
+        return action_run(cli, session, item, &survey, &plan);
     }
     if (survey.difference.power == APPLY_RUNNING) {
         cli->client.quiet = true;
@@ -260,8 +333,13 @@ static enum exit_code item_apply(struct cli *cli, struct apply_job *job, struct 
     bool is_done = false;
 
     for (unsigned round = 0; round < ROUND_COUNT_MAX && !is_done; round++) {
-        CLI_TRY(item_advance(cli, job, item, &is_done));
+        const enum exit_code exit_code = item_advance(cli, job, item, &is_done);
+
         cli->client.quiet = is_quiet;
+        if (exit_code != EXIT_DONE && !digest_is_zero(&item->undo.vm)) {
+            apply_undo_run(cli, &item->undo);
+        }
+        CLI_TRY(exit_code);
     }
     return is_done ? EXIT_DONE
                    : report(cli, EXIT_FAILED, "`tccpctl events` shows who or what changes it",
@@ -305,12 +383,14 @@ static enum exit_code vm_apply(struct cli *cli)
     CLI_TRY(files_read(cli, &job));
     CLI_TRY(identity_load(cli, false, &job.identity));
     inner.unlocked_key = job.identity.key;
-    CLI_TRY(level_check(&inner));
+    CLI_TRY(level_check(&inner, &job));
     for (size_t i = 0; i < job.count; i++) {
         inner.client.subject = argument_at(cli, i);
         CLI_TRY(vm_file_resolve(&inner, &job.items[i].file));
         CLI_TRY(item_plan(&inner, &job, &job.items[i]));
     }
+    inner.client.subject = NULL;
+    CLI_TRY(job_check(&inner, &job));
     for (size_t i = 0; i < job.count && !option_is_set(cli, "dry-run"); i++) {
         inner.client.subject = argument_at(cli, i);
         CLI_TRY(item_apply(&inner, &job, &job.items[i]));
@@ -336,8 +416,10 @@ const struct cli_command vm_apply_commands[] = {
      "  network = {\"lan\"}\n"
      "  disk = {\"data=10G\"}\n"
      "  may-migrate = true\n"
-     "The command plans all files first. It then changes one VM at a time, and waits for each "
-     "action. If it is interrupted, run it again. With -o json, the key \"changed\" says whether "
+     "The command plans all files first, and checks them against the quota and the nodes. It then "
+     "changes one VM at a time, and waits for each "
+     "action. It undoes a change after which a VM does not start. If it is interrupted, run it "
+     "again. With -o json, the key \"changed\" says whether "
      "there was anything to do.\n"
      "It never deletes or replaces a VM or a disk. If a VM's policy has paused or stopped the VM, "
      "the command leaves it alone, and exits with status 3.\n"

@@ -10,6 +10,7 @@
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/snapshot.h"
 #include "lib/client/vm/vm_change.h"
+#include "lib/client/vm/vm_plan.h"
 #include "lib/client/vm/vm_tpm.h"
 
 #include <stdio.h>
@@ -174,6 +175,20 @@ enum exit_code vm_allow(struct cli *cli)
 
 /* --- memory and CPUs --- */
 
+/* If the caller cannot open the VM, the resize itself says what stands in its way. */
+static enum exit_code size_check(struct client_session *session, const char *word,
+                                 uint32_t vcpu_count, uint64_t memory_size)
+{
+    OWN(owned_vm) struct owned_vm vm = {0};
+    const Tccp__VmStatus *listed;
+    struct refusal refusal;
+
+    CLI_TRY(vm_look_up(session, word, true, &vm.response, &listed));
+    return owned_vm_take(session, listed, &vm, &refusal) == STATUS_OK
+               ? vm_warn_if_unfit(session, &vm, NULL, vcpu_count, memory_size)
+               : EXIT_DONE;
+}
+
 enum exit_code vm_resize(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -187,6 +202,7 @@ enum exit_code vm_resize(struct cli *cli)
         return report_usage(cli, "--memory or --vcpu is needed");
     }
     CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(size_check(session, target.word, vcpu_count, memory_size));
     CLI_TRY(client_vm_resize(session, &target, vcpu_count, memory_size, &result));
     note(cli, "%s has %s and %u vCPU from its next start: `tccpctl vm start %s`", result.vm->name,
          size_show(memory_size ?: result.vm->memory_size).text, vcpu_count ?: result.vm->vcpu_count,

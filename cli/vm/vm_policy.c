@@ -8,6 +8,7 @@
 #include "lib/client/base/launch_record.h"
 #include "lib/client/launch/policy_update.h"
 #include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,9 +34,12 @@ void vm_settings_note_changes(const struct cli *cli, const struct vm_settings *f
                                                                       {"network", "networks", 0}};
     OWN(value) struct value *before = value_object();
     OWN(value) struct value *after = value_object();
+    struct vm_settings sorted[] = {*from, *to};
 
-    settings_describe(from, before, columns + OWN_COLUMN_COUNT);
-    settings_describe(to, after, columns + OWN_COLUMN_COUNT);
+    launch_policy_sort(&sorted[0].policy);
+    launch_policy_sort(&sorted[1].policy);
+    settings_describe(&sorted[0], before, columns + OWN_COLUMN_COUNT);
+    settings_describe(&sorted[1], after, columns + OWN_COLUMN_COUNT);
     for (size_t i = 0; i < ARRAY_SIZE(columns); i++) {
         char *old_text = value_text(value_get(before, columns[i].key));
         char *new_text = value_text(value_get(after, columns[i].key));
@@ -123,6 +127,7 @@ static enum exit_code vm_policy_set(struct cli *cli)
         return unchanged_show(cli, "%s has these settings already", vm.name);
     }
     CLI_TRY(policy_update_check(&cli->client, &vm, &update));
+    CLI_TRY(vm_warn_if_unfit(session, &vm, wanted, 0, 0));
     if (!vm_is_in(vm.status, WIRE_VM_STOPPED) || vm_is_saved(vm.status)) {
         return report(cli, exit_code_of(REFUSAL_WRONG_STATE),
                       vm_hint_to_stop(vm.status, vm_argument(cli).text).text,

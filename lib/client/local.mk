@@ -73,6 +73,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/vm/vm_plan.c %D%/vm/vm_plan.h \
 	%D%/vm/vm_profile.c %D%/vm/vm_profile.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_state.c %D%/vm/vm_state.h \

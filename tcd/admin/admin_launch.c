@@ -1,5 +1,6 @@
 /* The launch of a VM. A customer's ticket is opened here for placing the VM; its key goes nowhere
  * before the commit. */
+#include "lib/base/arithmetic.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
@@ -100,10 +101,13 @@ static bool is_check(const struct admin_call *call)
 static struct placement_demand launch_demand(struct launch *launch)
 {
     const Tccp__VmLaunch *asked = launch->call->request->vm_launch;
+    struct placement_demand demand;
 
     launch_version_choose(admin_registry(launch->call->session->admin), asked->guest_version_max,
                           asked->node, &launch->command);
-    return placement_demand_of_launch(&launch->command);
+    demand = placement_demand_of_launch(&launch->command);
+    demand.new_disk_size += min_u64(asked->later_disk_size, DISK_SLOT_COUNT * DISK_SIZE_MAX);
+    return demand;
 }
 
 /* *ret_holder is the node for a VM that a recovery has forgotten, or NULL for a new one. */
@@ -203,7 +207,7 @@ static void launch_committed(void *argument, enum status status, const struct ou
         launch_refuse(launch, status, &refusal);
         return;
     }
-    if (!outcome->repeated) {
+    if (!outcome->repeated && !launch->command.launch_authorized.stays_stopped) {
         key_release_begin(call->session->admin->reconciler->keys, &launch->vm, ORDER_LAUNCH);
         reconciler_visit(call->session->admin->reconciler, &launch->vm);
     }
@@ -385,6 +389,11 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.policy = ticket->policy;
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
+    if (call->request->vm_launch->stays_stopped) {
+        TRY(level_check(admin_registry(admin), LEVEL_STOPPED_LAUNCH,
+                        "a launch without a start needs", ret_refusal));
+        command->launch_authorized.stays_stopped = true;
+    }
     TRY(size_choose(launch, &machine, command, ret_refusal));
     TRY(options_choose(call, machine.options, &command->launch_authorized.guest.traits,
                        ret_refusal));

@@ -67,6 +67,7 @@ enum admin_when {
     /* Only who sealed the ticket launches with it; the state checks whose VM it is too. */        \
     X(VM_LAUNCH, CUSTOMER, AT_ONCE, admin_vm_launch)                                               \
     X(VM_LAUNCH_CHECK, CUSTOMER, CONFIRMED, admin_vm_launch_check)                                 \
+    X(PLAN_CHECK, CUSTOMER, CONFIRMED, admin_plan_check)                                           \
     X(IMAGE_STORE_GET, CUSTOMER, CONFIRMED, admin_image_store_get)                                 \
     X(IMAGE_SEARCH, CUSTOMER, CONFIRMED, admin_image_search)                                       \
     X(VM_STOP, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_stop)                                        \

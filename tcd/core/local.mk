@@ -22,6 +22,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/codec/fields.c %D%/codec/fields.h \
 	%D%/vm/cpus.c %D%/vm/cpus.h \
 	%D%/vm/guests.c %D%/vm/guests.h \
+	%D%/vm/plan_check.c %D%/vm/plan_check.h \
 	%D%/vm/policy_changes.c %D%/vm/policy_changes.h \
 	%D%/vm/suspension.c %D%/vm/suspension.h \
 	%D%/health/health.c %D%/health/health.h \

@@ -47,6 +47,10 @@ struct vm_launch_request {
     const char *location; /* a URL or an absolute path; NULL: the image store or the directory */
     uint64_t validity_s;  /* of the ticket; 0: a day */
 
+    /* For a VM that is to get data disks before its first boot. They need command level 8. */
+    bool stays_stopped;
+    uint64_t later_disk_size; /* bytes */
+
     /* For an image that another identity has signed (image_trust.h). */
     const char *signed_by;
     bool trusts_first_owner;

@@ -562,6 +562,7 @@ struct command {
             struct guest_launch guest;
             unsigned disk_count;
             struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
+            bool stays_stopped;
         } launch_authorized;
         struct new_policy policy_changed;
         /* All the others that concern one VM or one disk; each uses what it needs. The vm stands

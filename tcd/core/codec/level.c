@@ -149,6 +149,7 @@ static const struct later {
     LATER(host_reported, [210 /* cpu */] = 8),
     LATER(launch_authorized,
           [11 /* guest */] = 4,
+          [440 /* stays_stopped */] = 8,
           [12 /* second_disks */] = 6),
     LATER(vm_stop_requested, [2 /* grace_ms */] = 4),
     LATER(vm_stopped,

@@ -497,6 +497,7 @@ BODY(LAUNCH_AUTHORIZED, launch_authorized,
     VALUE(ticket_expiry_s, launch_authorized.ticket_expiry_s),
     VALUE(vcpu_count, launch_authorized.vcpu_count),
     VALUE(memory_size, launch_authorized.memory_size),
+    VALUE(stays_stopped, launch_authorized.stays_stopped),
     OPTIONAL_PART(guest, launch_authorized.guest, guest_launch, guest_launch_is_empty),
     PART_LIST(second_disks, launch_authorized.disks, launch_authorized.disk_count, new_disk, 0,
               SECOND_DISK_COUNT_MAX));

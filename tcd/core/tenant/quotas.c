@@ -52,14 +52,12 @@ static struct amount_text amount_show(enum quota_bound bound, uint64_t amount)
     return shown;
 }
 
-static enum status check_more(const struct registry *registry, const struct digest *customer,
-                              const uint64_t more[BOUND_COUNT], struct refusal *ret_refusal)
+enum status quota_check_account(const struct registry *registry, const struct account *account,
+                                const uint64_t more[BOUND_COUNT], struct refusal *ret_refusal)
 {
-    const struct account account = registry_account(registry, customer);
-
     for (enum quota_bound bound = 0; bound < BOUND_COUNT; bound++) {
-        const uint64_t limit = registry_quota_limit(registry, customer, bound);
-        const uint64_t used = account.used[bound];
+        const uint64_t limit = registry_quota_limit(registry, &account->customer, bound);
+        const uint64_t used = account->used[bound];
 
         if (limit != QUOTA_UNLIMITED && more[bound] > (used < limit ? limit - used : 0)) {
             return refuse(ret_refusal, REFUSAL_QUOTA,
@@ -69,6 +67,14 @@ static enum status check_more(const struct registry *registry, const struct dige
         }
     }
     return STATUS_OK;
+}
+
+static enum status check_more(const struct registry *registry, const struct digest *customer,
+                              const uint64_t more[BOUND_COUNT], struct refusal *ret_refusal)
+{
+    const struct account account = registry_account(registry, customer);
+
+    return quota_check_account(registry, &account, more, ret_refusal);
 }
 
 enum status quota_check_launch(const struct registry *registry, const struct command *launch,

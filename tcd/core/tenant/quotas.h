@@ -21,6 +21,13 @@ WARN_UNUSED enum status quota_check_start(const struct registry *registry, const
 
 /* --- internal to the core --- */
 
+struct account;
+/* Whether an account, which need not be the present one, has room for that much more. */
+WARN_UNUSED enum status quota_check_account(const struct registry *registry,
+                                            const struct account *account,
+                                            const uint64_t more[BOUND_COUNT],
+                                            struct refusal *ret_refusal);
+
 enum refusal_code quota_set(struct registry *registry, const struct command *command);
 enum refusal_code quota_remove(struct registry *registry, const struct command *command);
 

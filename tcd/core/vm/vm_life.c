@@ -131,7 +131,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     ownership_note_action(registry, vm, ACTION_START);
     vm_insert(registry, vm);
     vm_set_owner(registry, vm, place_of(node));
-    vm_decide(registry, vm, VM_LAUNCHING);
+    vm_decide(registry, vm, command->launch_authorized.stays_stopped ? VM_STOPPED : VM_LAUNCHING);
     vm->start_generation = vm->generation;
     audit_digest(registry, "customer", &vm->customer);
     audit_digest(registry, "image", &vm->image);
@@ -281,6 +281,10 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
 {
     struct vm *vm = checked_vm(registry, command);
 
+    /* An operator could otherwise get around a policy that forbids a restart. */
+    if (vm->state == VM_LOST && !vm_disk_lasts(vm) && !vm_is_owned_by(vm, &command->actor)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is lost");
+    }
     ownership_note_action(registry, vm, ACTION_STOP);
     suspension_discard(vm);
     /* A running copy that turns up later must not undo the stop. */

@@ -79,7 +79,7 @@ static const unsigned vm_moves_later[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_STOPPED] = IN(VM_LOST),
 };
 
-/* ... and where its disk lasts, unless a recovery is still waiting for it. */
+/* ... and where its disk lasts or its start has failed, unless a recovery still awaits it. */
 static const unsigned vm_moves_lasting[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_STOP_REQUESTED] = IN(VM_LOST),
 };
@@ -159,7 +159,11 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     const bool is_awaited = registry_level(registry) >= LEVEL_DISK_LOCATION
                                 ? recovery_doubts(registry, vm)
                                 : recovery_seeks(registry, vm);
-    const unsigned lasting = vm_disk_lasts(vm) && !is_awaited ? vm_moves_lasting[kind] : 0;
+    /* Only a stopped VM can get back the settings with which it did start. */
+    const bool has_failed = registry_level(registry) >= LEVEL_FAILED_STARTS && vm_has_setup(vm) &&
+                            !vm->lost_with_node && vm->generation == vm->start_generation + 1;
+    const unsigned lasting =
+        (vm_disk_lasts(vm) || has_failed) && !is_awaited ? vm_moves_lasting[kind] : 0;
     const unsigned seconds = vm_data_disk_count(vm) > 0 ? vm_moves_seconds[kind] : 0;
     const unsigned examined =
         registry_level(registry) >= LEVEL_EXAMINATION ? vm_moves_examined[kind] : 0;

@@ -44,13 +44,13 @@ web() {
     applies "" other/web.vm
     web 'cpu-share = 50' 'max-pause = 2s' 'after = 300s' 'may-restart = true' 'tokens = {}' 'vtpm = false'
     applies "" site/web.vm
-    vm_has web '.generation == 1'
+    vm_has web '.generation == 2'
 }
 
 @test "rules and disks change while the VM runs, and a change by hand is undone" {
     web 'allow = {"tcp/443", "icmp"}' 'disk-size = "2M"' 'disk = {"data=2M", "logs=1M"}'
     applies "allow grow-disk grow-disk:data add-disk:logs" site/web.vm
-    vm_has web '.generation == 1 and .disk_size == 2097152 and (.allow | contains("tcp/443"))'
+    vm_has web '.generation == 2 and .disk_size == 2097152 and (.allow | contains("tcp/443"))'
     tccpctl vm allow web all
     web
     applies allow site/web.vm
@@ -74,7 +74,7 @@ web() {
     refused 1 "cannot shrink" site/web.vm
     describe bad 'disk = {"data=2M"}'
     refused 1 "attached to another VM" site/bad.vm
-    vm_has web '.generation == 1'
+    vm_has web '.generation == 2'
 }
 
 @test "size, policy, networks and name change only with --restart" {
@@ -89,7 +89,7 @@ web() {
     refused 4 "no network bakc" site/www.vm --restart
     sed -i s/bakc/back/ site/www.vm
     refused 1 "--yes" site/www.vm --restart
-    vm_has web '.generation == 1'
+    vm_has web '.generation == 2'
     applies "stop set-policy resize start" site/www.vm --restart --yes
     vm_has www ".vm == $id"' and .state == "running" and .memory_size == 100663296 and .networks == ["lan", "back"]'
     tccpctl vm policy show www -o json | jq -e '.policy_number == 1 and .may_migrate'
@@ -101,6 +101,81 @@ web() {
     tccpctl vm delete www --yes
     web 'disk = {"data=3M"}'
     applies "launch attach-disk:data grow-disk:data" site/web.vm
+}
+
+@test "a plan that does not fit the nodes or the quota stops nothing" {
+    local generation
+
+    generation=$(tccpctl vm get web -o json | jq .generation)
+    web 'memory = "128G"'
+    refused 1 "can get at most 512 MiB" site/web.vm --restart --dry-run
+    refused 1 "can get at most 512 MiB" site/web.vm --restart
+    web 'require = {"zone=moon"}'
+    refused 1 "not what its policy asks for" site/web.vm --restart
+    # Each of these fits alone, since a VM that is restarted gives its memory back.
+    web 'memory = "512M"'
+    describe extra 'disk = {"big=1G"}'
+    applies "stop resize start" site/web.vm --restart --dry-run
+    refused 1 "extra: it needs 64 MiB" site/{web,extra}.vm --restart
+    perimeter_ctl quota set carol --memory 128M --disk 100M
+    refused 5 "web: memory" site/web.vm --restart
+    refused 5 "extra: disk" site/extra.vm
+    perimeter_ctl quota remove carol --yes
+    run -1 tccpctl vm resize web --memory 128G
+    [[ $output == *"could not start"* ]]
+    run -1 tccpctl vm policy set web --require zone=moon
+    [[ $output == *"could not start"* ]]
+    vm_has web ".state == \"running\" and .generation == $generation"
+    run -4 tccpctl vm get extra
+}
+
+@test "a change after which the VM does not start is undone" {
+    local kind
+
+    # The node still offers this network, so only a start shows that it is broken.
+    ip link delete br1
+    for kind in 'no-restart = true' 'ephemeral = true'; do
+        describe frail 'network = {"lan"}' "$kind"
+        applies launch site/frail.vm
+        describe frail 'network = {"lan", "back"}' 'memory = "96M"' "$kind"
+        [[ $kind == eph* ]] || echo 'disk = {"spare=1M"}' >>site/frail.vm
+        run -1 tccpctl vm apply site/frail.vm --restart --grace 1s -o json
+        echo "$output"
+        jq -es 'length == 1 and (.[0] | .error and [.warnings[].code] == ["change-undone"])' <<<"$output"
+        vm_has frail '.state == "running" and .memory_size == 67108864 and .networks == ["lan"] and
+            (.second_disks | length) == 0'
+        tccpctl vm stop frail --force --wait
+        tccpctl vm delete frail --yes
+    done
+    ip link add br1 up type bridge
+}
+
+@test "a new VM has old and new data disks at its first boot, and a size without a unit is pointed out" {
+    tccpctl image seal raw --out site/q35 --vcpu 1 --memory 64M --machine q35
+    echo 'name = modern  image = q35  disk = {"spare=1M", "tiny=512"}  node = n1  state = stopped' >site/modern.vm
+    applies "launch attach-disk:spare add-disk:tiny stop" site/modern.vm -q 2>warnings
+    grep 'tiny has no unit, so it means 512 bytes' warnings
+    tccpctl vm proof verify site/q35/modern.proof
+    perimeter_ctl audit list -o json >entries
+    jq -e '[.[].kind | select(test("^(launch-authorized|disk-added|disk-attached|grant-issued)$"))][-4:] ==
+        ["launch-authorized", "disk-attached", "disk-added", "grant-issued"]' entries
+    tccpctl audit verify modern
+    run -0 tccpctl vm disk resize modern 1024 --disk tiny -q
+    [[ $output == *"means 1024 bytes"* ]]
+}
+
+@test "the order of keys and rules is no difference, but that of networks is" {
+    ssh-keygen -q -t ed25519 -N '' -f site/key2
+    describe sets 'ssh-key = {"key.pub", "key2.pub"}' 'allow = {"icmp", "tcp/22"}' 'require = {"zone=n1,moon"}' \
+        'on-unhealthy = {"startup-integrity=notify", "cpu-availability=notify"}' 'network = {"lan", "back"}'
+    applies launch site/sets.vm
+    sed -Ei '/^network/! s/\{(.*), (.*)\}/{\2, \1}/; s/n1,moon/moon,n1/' site/sets.vm
+    applies "" site/sets.vm
+    sed -i 's/"lan", "back"/"back", "lan"/' site/sets.vm
+    refused 1 "change its networks" site/sets.vm
+    sed -i 's/"key2.pub", //' site/sets.vm
+    refused 1 "ssh-key differs" site/sets.vm
+    tccpctl vm stop sets --force --wait
 }
 
 @test "a VM that its policy has terminated stays down, and the other files are applied" {

@@ -82,8 +82,10 @@ apply_despite_kills() {
 @test "a q35 machine is restarted for a new disk" {
     tccpctl image seal raw --out site/q35 --vcpu 1 --memory 64M --machine q35
     echo 'name = modern  image = q35  disk = {"extra=1M"}  on-quarantine = stop' >site/modern.vm
+    applies "launch add-disk:extra" site/modern.vm
+    sed -i s/extra/more/ site/modern.vm
     refused 1 "--restart" site/modern.vm
-    applies "launch stop add-disk:extra start" site/modern.vm --restart
+    applies "stop add-disk:more start" site/modern.vm --restart
 }
 
 @test "a VM that was stopped for its node's quarantine stays down" {

@@ -174,7 +174,19 @@ static void model_act(struct apply_difference *vm, struct apply_action action, b
     assert_int_equal(vm->power == APPLY_ABSENT, action.verb == APPLY_LAUNCH);
     switch (action.verb) {
     case APPLY_LAUNCH:
+        assert_false(runs);
+        vm->power = vm->awaits_first_boot ? APPLY_STOPPED : APPLY_RUNNING;
+        break;
+    case APPLY_FIRST_BOOT:
+        assert_true(is_stopped);
+        for (unsigned i = 0; i < vm->disk_count; i++) {
+            assert_int_equal(vm->disks[i].place, APPLY_DISK_ATTACHED);
+        }
+        vm->awaits_first_boot = false;
+        vm->power = APPLY_RUNNING;
+        break;
     case APPLY_START:
+        assert_false(vm->awaits_first_boot);
         assert_false(runs);
         vm->power = APPLY_RUNNING;
         break;
@@ -247,7 +259,7 @@ TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
     };
 
     for (enum apply_power power = APPLY_ABSENT; power <= APPLY_HELD; power++) {
-        for (unsigned bits = 0; bits < 1U << 13; bits++) {
+        for (unsigned bits = 0; bits < 1U << 14; bits++) {
             const struct apply_difference vm = {
                 .power = power,
                 .is_ephemeral = bits & 1,
@@ -259,7 +271,8 @@ TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
                 .size = bits & 64,
                 .allow = bits & 128,
                 .disk_count = bits & 1 ? 0 : 2,
-                .disks = {disks[bits >> 9 & 3], disks[bits >> 11]},
+                .disks = {disks[bits >> 9 & 3], disks[bits >> 11 & 3]},
+                .awaits_first_boot = power == APPLY_ABSENT && bits >> 13,
             };
 
             /* Only a persistent disk can hold a VM's memory. */

@@ -1,6 +1,7 @@
 /* A VM of guest version 2: its keys, its request, its order. */
 #include "tests/support/vm/vm.h"
 
+#include "lib/protocol/disk/backup_description.h"
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -331,4 +332,32 @@ TEST(two_vms_of_an_image_share_no_key_unless_they_are_of_guest_version_1)
     assert_false(view_equal(secret_view(&one), secret_view(&other)));
     assert_false(view_equal(secret_view(&one), image_key));
     assert_true(view_equal(secret_view(&first), image_key));
+}
+
+/* The peer has made the backup, whose launch request claims the customer as its first owner. */
+static enum backup_reader customer_as_reader(const struct vm_fixture *vm,
+                                             const struct signer *launcher)
+{
+    static const uint8_t nonce[AEAD_NONCE_SIZE];
+    struct backup_description description = {.image = vm->image,
+                                             .signer = public_key_spki(vm->peer_public)};
+    OWN(guest_setup) struct guest_setup *setup = setup_of(vm, vm->cust_public);
+    OWN(launch_request) struct launch_request request = {0};
+    OWN(bytes) struct bytes bytes = {0}, box = {0};
+    struct refusal refusal;
+
+    assert_ok(request_make(vm, setup, launcher, &bytes));
+    assert_ok(launch_request_parse(bytes_view(&bytes), &request, &refusal));
+    assert_ok(
+        backup_owners_seal(&request, &vm->scope, VIEW_OF_ARRAY(vm->key), &vm->image, nonce, &box));
+    description.owners = bytes_view(&box);
+    return backup_reader_of(&description, VIEW_OF_ARRAY(vm->key), public_key_spki(vm->cust_public));
+}
+
+TEST(only_the_first_owners_signature_makes_the_signer_of_a_backup_an_owner)
+{
+    const struct vm_fixture *vm = *state;
+
+    assert_int_equal(customer_as_reader(vm, &vm->by_peer), BACKUP_READER_STRANGER);
+    assert_int_equal(customer_as_reader(vm, &vm->by_customer), BACKUP_READER_FIRST_OWNER);
 }

@@ -17,6 +17,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_disk_snapshots \
 	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
+	tests/unit/tcd/core/test_plan_check \
 	tests/unit/tcd/core/test_policy_changes \
 	tests/unit/tcd/core/test_health \
 	tests/unit/tcd/core/test_level \
@@ -47,6 +48,7 @@ tests_unit_tcd_core_test_disk_labels_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_moves_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_snapshots_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_plan_check_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_policy_changes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_health_LDADD = $(LINK_CORE_TEST)
