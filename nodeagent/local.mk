@@ -236,6 +236,8 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/image/image_shelf.c %D%/image/image_shelf.h \
 	%D%/image/transfer_watch.c %D%/image/transfer_watch.h \
 	%D%/image/image_source.c %D%/image/image_source.h \
+	%D%/migration/disk_stream.c %D%/migration/disk_stream.h \
+	%D%/migration/disk_transfers.c %D%/migration/disk_transfers.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \
 	%D%/vm/vm_guest.c \
 	%D%/vm/vm_launch.c \

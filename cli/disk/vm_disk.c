@@ -105,9 +105,10 @@ const struct cli_command vm_disk_commands[] = {
      "  tccpctl vm disk add web data 100G --wait",
      NULL, vm_disk_add},
     {"vm", "disk attach", "NAME|ID DISK", 2, 2, "attach a detached data disk to a VM",
-     "DISK is the disk's name or id. The disk must be stored in the same place as the VM's "
-     "boot disk: on the same node, or in the same shared directory. You must own both the VM "
-     "and the disk. Afterwards all owners of the VM can read the disk.\n"
+     "DISK is the disk's name or id. A local disk that is on another node first moves to the "
+     "VM's node, and the command waits for that. A shared disk must be in the same directory as "
+     "the VM's boot disk. You must own both the VM and the disk. Afterwards all owners of the VM "
+     "can read the disk.\n"
      "With --wait, the command waits until a running guest has the disk.\n"
      "Example:\n"
      "  tccpctl vm disk attach web2 data --wait",

@@ -11,6 +11,7 @@
 #include "cli/node/node_commands.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/disk/disk_find.h"
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/migration_text.h"
 #include "lib/client/vm/vm_migrate.h"
@@ -336,6 +337,31 @@ static const char *policy_advice(const struct drain *drain)
     return "";
 }
 
+/* An operator who retires the node has to know that it still holds data. */
+static enum exit_code detached_disks_note(const struct drain *drain)
+{
+    OWN(admin_response) Tccp__AdminResponse *status = NULL, *response = NULL;
+    size_t count = 0;
+
+    CLI_TRY(session_ask_status(drain->session, &status));
+    if (status->status->second_disks_detached == 0) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(disks_ask(drain->session, "", &response));
+    for (size_t i = 0; i < response->disks->n_disks; i++) {
+        const Tccp__LastingDisk *disk = response->disks->disks[i];
+
+        count += disk->vm.len == 0 && !disk->removed && strcmp(disk->node, drain->node) == 0;
+    }
+    if (count > 0) {
+        note(drain->cli,
+             "detached disks stay on %s (%zu) until their owners attach them, so do not retire it "
+             "yet: `tccpctl vm disk list` shows them",
+             drain->node, count);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code drain_answer(const struct drain *drain)
 {
     char names[NAMES_SIZE], hint[2 * NAMES_SIZE];
@@ -352,6 +378,7 @@ static enum exit_code drain_answer(const struct drain *drain)
              "VMs that do not run were not moved (%" PRIu64 "); their local disks stay on %s",
              drain->resting, drain->node);
     }
+    CLI_TRY(detached_disks_note(drain));
     if (exit_code != EXIT_DONE || count_of(drain, DRAIN_LEFT) == 0) {
         return exit_code;
     }

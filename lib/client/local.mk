@@ -28,6 +28,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/disk/disk_change.c %D%/disk/disk_change.h \
 	%D%/disk/disk_copies.c %D%/disk/disk_copies.h \
 	%D%/disk/disk_find.c %D%/disk/disk_find.h \
+	%D%/disk/disk_move.c %D%/disk/disk_move.h \
 	%D%/disk/disk_key.c %D%/disk/disk_key.h \
 	%D%/disk/snapshot.c %D%/disk/snapshot.h \
 	%D%/disk/snapshot_restore.c %D%/disk/snapshot_restore.h \

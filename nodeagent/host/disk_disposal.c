@@ -138,6 +138,7 @@ enum status disk_dispose(const struct disk_place *place, const struct disk_order
     struct evidence files;
 
     TRY(evidence_read(place, &files, ret_refusal));
+    disk_discard_incoming(place);
     if (!is_obsolete(&files, &recorded->state, grounds)) {
         return set_aside(place, ret_refusal);
     }
@@ -162,6 +163,14 @@ enum status disk_make_way(const struct disk_place *place, struct refusal *ret_re
     /* The coordinator sends no disk to a node on which it knows of a copy. */
     TRY(evidence_read(place, &files, ret_refusal));
     return files.has_data ? set_aside(place, ret_refusal) : disk_folder_erase(place, ret_refusal);
+}
+
+void disk_discard_incoming(const struct disk_place *place)
+{
+    OWN(fd) int all = open(place->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    OWN(fd) int incoming = disk_subdirectory_open(all, DISK_INCOMING_DIRECTORY, false);
+
+    (void)kept_directory_erase(incoming, &place->disk, &(uint64_t){0});
 }
 
 void disk_mark_moving(const struct disk_place *place, uint64_t generation)

@@ -38,6 +38,11 @@ WARN_UNUSED enum status disk_dispose_snapshots(const struct disk_place *place, u
 /* Sets aside whatever lies where a copy of the disk is about to arrive. */
 WARN_UNUSED enum status disk_make_way(const struct disk_place *place, struct refusal *ret_refusal);
 
+/* A detached disk is received below this directory. It leaves it before the coordinator hears of
+ * the copy, so whatever lies there can be discarded. */
+#define DISK_INCOMING_DIRECTORY "incoming"
+void disk_discard_incoming(const struct disk_place *place);
+
 /* Records that these files are one of the two copies of the move at this generation, so that the
  * coordinator of its era knows them. After a failure they are set aside instead of erased. */
 void disk_mark_moving(const struct disk_place *place, uint64_t generation);

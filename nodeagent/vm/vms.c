@@ -6,6 +6,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/vm/run_grant.h"
 #include "nodeagent/host/host_memory.h"
+#include "nodeagent/migration/disk_transfers.h"
 #include "nodeagent/vm/vm_cpu.h"
 #include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
@@ -208,7 +209,14 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
         storage_watch_expect(vms->config.storage, &(struct known_file){.id = *vm});
         disks_do(vms, vm, command);
         break;
+    case TCCP__VM_ACTION__VM_ACTION_TRANSFER:
+        disk_transfers_command(vms->transfers, vm, command);
+        break;
     case TCCP__VM_ACTION__VM_ACTION_ERASE:
+        if (disk_transfers_cancel(vms->transfers, vm)) {
+            disks_do(vms, vm, command);
+        }
+        break;
     case TCCP__VM_ACTION__VM_ACTION_SNAPSHOT:
     case TCCP__VM_ACTION__VM_ACTION_TIDY:
     case TCCP__VM_ACTION__VM_ACTION_EXPORT:
@@ -704,6 +712,9 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         &vms->consoles));
     TRY(disks_open(vms));
     TRY(port_open(vms, ret_error));
+    vms->transfers = disk_transfers_new(
+        &(struct disk_transfers_config){config->loop, &vms->uplink, vms->disks, config->disk_folder,
+                                        vms->port, config->migration_address});
     TRY(launcher_open(vms, ret_error));
     if (config->launcher_fd >= 0 && config->must_keep_memory && !host_memory_stays_here(why)) {
         /* For the operator, before a customer hears of it. */
@@ -724,6 +735,7 @@ void vms_close(struct vms *vms)
     }
     vms->uplink.is_closing = true;
     image_jobs_close(vms->image_jobs);
+    disk_transfers_free(vms->transfers);
     disk_service_stop(vms->disks);
     file_searches_free(vms->searches);
     worker_close(vms->worker);

@@ -44,6 +44,7 @@ struct vms {
     struct consoles *consoles;
     struct health_service *health;
     struct disk_service *disks;
+    struct disk_transfers *transfers;
     struct file_searches *searches;
     struct table table;   /* struct vm_entry */
     uint64_t ended_count; /* VMs, since the agent started */

@@ -3,6 +3,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/reconcile/disk/blank_disks.h"
 
@@ -236,6 +237,48 @@ void admin_vm_disk_attach(struct admin_call *call)
                                  &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
     } else if (vm && box_take(call, request->key_box, &command)) {
+        admin_change_vm(call, vm, &command);
+    }
+}
+
+/* Answers a request that needs no command, or needs it only later. */
+static bool move_is_answered(struct admin_call *call, const struct disk *disk, const struct vm *vm)
+{
+    const struct disk_leftover *stale = leftover_on(disk, vm->disk.node);
+    const struct registry *registry = admin_registry(call->session->admin);
+    Tccp__Done done = TCCP__DONE__INIT;
+    struct refusal refusal;
+
+    if (blank_disks_check(call->session->admin->reconciler->listings, registry, disk, &refusal) !=
+        STATUS_OK) {
+        admin_refuse(call, &refusal);
+        return true;
+    }
+    done.disk_in_place = disks_lie_together(disk, &vm->disk);
+    if (done.disk_in_place || (stale && disk->destination == stale->node)) {
+        admin_answer(call, &done.base);
+        return true;
+    }
+    if (stale && leftover_eraser(registry, disk, stale)) {
+        admin_refuse_with(call, REFUSAL_NOT_READY, "the VM's node is erasing a stale copy of it");
+        return true;
+    }
+    return false;
+}
+
+void admin_vm_disk_move(struct admin_call *call)
+{
+    const Tccp__VmDiskMove *request = call->request->vm_disk_move;
+    struct command command = {.kind = COMMAND_DISK_MOVE_REQUESTED};
+    const struct vm *vm = admin_has_level(call, LEVEL_DISK_MOVES, "moves of detached disks") &&
+                                  second_id(call, request->disk, &command.vm.disk_id)
+                              ? admin_find_vm(call, request->vm)
+                              : NULL;
+    const struct disk *disk =
+        registry_second_disk(admin_registry(call->session->admin), &command.vm.disk_id);
+
+    if (vm && !(disk && disk_is_owned_by(disk, &call->session->key_id) &&
+                move_is_answered(call, disk, vm))) {
         admin_change_vm(call, vm, &command);
     }
 }

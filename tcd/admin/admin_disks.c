@@ -6,6 +6,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/vm/guest_control.h"
 
 #include <stdio.h>
@@ -124,7 +125,8 @@ static unsigned failed_snapshot_count(const struct disk *disk)
 /* Of a disk with which nothing is wrong. */
 static enum disk_condition condition_of_copies(const struct disk *disk)
 {
-    if (disk->vm && disk->vm->state == VM_MIGRATING && vm_disk_is_copied(disk->vm)) {
+    if (disk->destination != 0 ||
+        (disk->vm && disk->vm->state == VM_MIGRATING && vm_disk_is_copied(disk->vm))) {
         return CONDITION_MOVING;
     }
     if (snapshot_to_restore(disk)) {
@@ -340,6 +342,7 @@ static void data_disk_describe(const struct registry *registry, const struct dis
     item->detail = protobuf_string(disk->detail);
     item->has_origin = disk->origin.size > 0;
     item->removed = disk_is_deleted(disk);
+    item->can_move = !vm && disk_is_local(disk) && registry_level(registry) >= LEVEL_DISK_MOVES;
     if (vm) {
         item->vm = protobuf_data(digest_view(&vm->id));
         item->vm_name = protobuf_string(vm->name.text);
@@ -381,6 +384,13 @@ Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct 
     }
     if (disk->vm) {
         guest_describe(survey->session->admin->reconciler, disk, item);
+    } else if (disk->destination != 0) {
+        const struct copy_progress copy =
+            transfer_jobs_progress(survey->session->admin->reconciler->transfers, disk);
+
+        item->moving = true;
+        item->copied_size = copy.copied_size;
+        item->copy_size = copy.size;
     }
     if (disk->is_data) {
         data_disk_describe(registry, disk, item);

@@ -10,6 +10,7 @@
 #include "tcd/core/cluster/references.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/detached_moves.h"
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/disk/disk_labels.h"
@@ -324,6 +325,8 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_DISK_TIDIED] = snapshots_tidied,
     [COMMAND_DISK_ADDED] = second_disk_add,
     [COMMAND_DISK_ATTACHED] = second_disk_attach,
+    [COMMAND_DISK_MOVE_REQUESTED] = detached_move_request,
+    [COMMAND_DISK_MOVE_ENDED] = detached_move_end,
     [COMMAND_ATTACH_FAILED] = second_disk_not_attached,
     [COMMAND_DISK_DETACHED] = second_disk_detach,
     [COMMAND_DISK_REMOVED] = second_disk_remove,

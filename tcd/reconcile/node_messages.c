@@ -14,6 +14,7 @@
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/health/health_checks.h"
 #include "tcd/reconcile/host/host_reports.h"
 #include "tcd/reconcile/image/download_waits.h"
@@ -199,6 +200,8 @@ static void handle_vm_report(struct reconciler *reconciler, const struct node *n
         disk_cleanup_erased(reconciler->cleanup, disk, node);
     } else if (report && report->event == TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS) {
         download_waits_receive(reconciler->downloads, vm, node, report);
+    } else if (disk && report->transfer) {
+        transfer_jobs_receive(reconciler->transfers, disk, node, report);
     } else if (!vm || report->generation != vm->generation ||
                !handle_event(reconciler, vm, node, report)) {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);

@@ -16,6 +16,7 @@
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/fence/fencing.h"
 #include "tcd/reconcile/health/health_checks.h"
 #include "tcd/reconcile/host/host_reports.h"
@@ -229,6 +230,7 @@ static uint64_t visit_scheduled(void *argument, const struct digest *id)
         record_maps_forget(reconciler->context, RECORD_PER_DISK, id);
     } else {
         disk_cleanup_reconcile(reconciler->cleanup, disk);
+        transfer_jobs_reconcile(reconciler->transfers, disk);
         if (disk->is_data && disk_search_reconcile(reconciler->disk_search, disk)) {
             return reconciler->context->now_ms;
         }
@@ -351,6 +353,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->exports = export_jobs_new(context, config->store_logins);
     self->snapshots = snapshot_jobs_new(context, self->labels, self->exports);
     self->cleanup = disk_cleanup_new(context, self->exports);
+    self->transfers = transfer_jobs_new(context);
     self->checkpoints = checkpoints_new(context);
     self->hosts = host_reports_new(context);
     self->migrations = migrations_new(context, self->keys, self->snapshots, config->leases);

@@ -46,6 +46,7 @@ struct reconciler {
     struct export_jobs *exports;
     struct snapshot_jobs *snapshots;
     struct disk_cleanup *cleanup;
+    struct transfer_jobs *transfers;
     struct checkpoints *checkpoints;
     struct host_reports *hosts;
     struct migrations *migrations;

@@ -58,6 +58,8 @@ static const struct {
     [COMMAND_OWNERSHIP_REVERTED] = {"returned to the source of its migration", WARNING},
     [COMMAND_SNAPSHOT_FAILED] = {"snapshot failed", WARNING},
     [COMMAND_ATTACH_FAILED] = {"the disk could not be attached", WARNING},
+    [COMMAND_DISK_MOVE_REQUESTED] = {"moving to another node", NORMAL},
+    [COMMAND_DISK_MOVE_ENDED] = {"the move has ended", NORMAL},
     [COMMAND_SECOND_DISK_ERASED] = {"erased", NORMAL},
     [COMMAND_HEALTH_WATCHED] = {"health subscription changed", NORMAL},
     [COMMAND_HEALTH_JUDGED] = {"health checked", NORMAL},

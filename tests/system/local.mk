@@ -159,6 +159,7 @@ tests_support_tools_boot_volume_dump_LDADD = $(LINK_PROTOCOL)
 TESTS += %D%/vms/cloud_init.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
 TESTS += %D%/disks/second_disks.bats
+TESTS += %D%/disks/detached_moves.bats
 LONG_TESTS += %D%/disks/disk_rescue.bats
 TESTS += %D%/disks/disks.bats
 # Storage that is not mounted, or not marked.

@@ -1,6 +1,7 @@
 #include "lib/client/disk/data_disk.h"
 
 #include "lib/client/disk/disk_key.h"
+#include "lib/client/disk/disk_move.h"
 
 #include <stdio.h>
 
@@ -169,6 +170,10 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
         client_warn(client, "disk-key-shared",
                     "the key %s, which is not an owner of %s, also has access to the disk's key",
                     hex_short(digest_view(&job.key.stranger)).text, job.vm.name);
+    }
+    if (disk->can_move) {
+        CLIENT_TRY(vm_wait_for_rest(session, goal.what, job.vm.status, &attachment->vm_has_ended));
+        CLIENT_TRY(disk_move_to_vm(session, disk, job.vm.status));
     }
     attachment->size = disk->size;
     attach.disk = disk->id;

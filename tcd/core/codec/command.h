@@ -106,6 +106,8 @@
     X(DISK_TIDIED, "disk-tidied", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
     X(DISK_ADDED, "disk-added", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(DISK_ATTACHED, "disk-attached", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(DISK_MOVE_REQUESTED, "disk-move-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
+    X(DISK_MOVE_ENDED, "disk-move-ended", 0, 0)                                                    \
     X(ATTACH_FAILED, "attach-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                    \
     X(DISK_DETACHED, "disk-detached", RESTS_GENERATION, BY_CUSTOMER)                               \
     X(DISK_REMOVED, "disk-removed", 0, BY_USER)                                                    \

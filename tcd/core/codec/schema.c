@@ -675,6 +675,13 @@ BODY(DISK_ATTACHED, disk_attached,
     DIGEST(vm, vm.vm),
     DIGEST(disk_id, vm.disk_id),
     VIEW(key_box, vm.key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE));
+BODY(DISK_MOVE_REQUESTED, disk_move_requested,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id));
+BODY(DISK_MOVE_ENDED, disk_move_ended,
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation),
+    TEXT(detail, vm.detail));
 BODY(ATTACH_FAILED, attach_failed,
     DIGEST(vm, vm.vm),
     DIGEST(disk_id, vm.disk_id),
@@ -924,12 +931,16 @@ static LAYOUT(disk_snapshot, struct vm_snapshot,
     VALUE(time_s, time_s),
     TEXT(detail, detail));
 
+static LAYOUT(deleted_snapshot, struct deleted_snapshot,
+    VALUE_IN(number, number, 1, UINT64_MAX));
+
 static LAYOUT(disk_snapshots, struct vm_snapshots,
     PART_LIST(items, items, count, disk_snapshot, 0, DISK_SNAPSHOT_COUNT_MAX),
     VALUE(last_number, last_number),
     VALUE(untidy_below, untidy_below),
     VALUE(tidy_below, tidy_below),
     VALUE(restore, restore),
+    PART_LIST(deleted, deleted, deleted_count, deleted_snapshot, 0, DISK_SNAPSHOT_COUNT_MAX),
     OPTIONAL_PART(before_restore, before_restore, disk_state, disk_state_is_empty));
 
 static LAYOUT(health_watch, struct health_watch,
@@ -1037,6 +1048,7 @@ LAYOUT(second_disk_record, struct disk,
     VALUE(changed_at_s, changed_at_s),
     TEXT(detail, detail),
     BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX),
+    VALUE(destination, destination),
     VALUE(shares_name, shares_name),
     VALUE(may_have_discards, may_have_discards),
     VALUE_IN(hosts, hosts, 0, DISK_HOSTS_CLOSED));

@@ -85,7 +85,8 @@ const struct node *disk_heir(const struct registry *registry, const struct disk 
     const struct vm *vm = disk->vm;
     const struct node *heir;
 
-    if (!disk_is_local(disk) || (vm && (disk->is_data || is_undecided(registry, vm)))) {
+    if (!disk_is_local(disk) || disk->destination != 0 ||
+        (vm && (disk->is_data || is_undecided(registry, vm)))) {
         return NULL;
     }
     heir = heir_of_files(registry, disk);

@@ -52,7 +52,7 @@ const struct node *leftover_eraser(const struct registry *registry, const struct
     const struct node *node = node_find(registry, leftover->node);
 
     if ((disk->vm && leftover->node == disk->vm->peer.node) || leftover->node == disk->spare ||
-        is_out_of_reach(registry, leftover)) {
+        leftover->node == disk->destination || is_out_of_reach(registry, leftover)) {
         return NULL;
     }
     return node->standing == NODE_GOOD && node->registration.live ? node : NULL;
@@ -113,6 +113,7 @@ void leftovers_forget(struct registry *registry, struct disk *disk)
     disk_uncount(registry, disk);
     memset(disk->leftovers, 0, sizeof disk->leftovers);
     disk->leftover_count = 0;
+    disk->destination = 0;
     disk->spare = 0;
     disk_count(registry, disk);
 }
@@ -130,15 +131,45 @@ static const struct disk_leftover *find_out_of_reach(const struct registry *regi
     return NULL;
 }
 
+enum refusal_code leftover_check_room(struct registry *registry, const struct disk *disk)
+{
+    if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX && !find_out_of_reach(registry, disk)) {
+        return state_refuse(registry, REFUSAL_LIMIT,
+                            "%d nodes have yet to erase what they have of its disk",
+                            DISK_LEFTOVER_COUNT_MAX);
+    }
+    return REFUSAL_NONE;
+}
+
+void leftover_begin(struct registry *registry, struct disk *disk, uint64_t destination)
+{
+    disk_uncount(registry, disk);
+    if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX) {
+        leftover_remove(disk, find_out_of_reach(registry, disk));
+    }
+    leftover_add(disk, destination);
+    disk_count(registry, disk);
+    disk_decide(registry, disk);
+}
+
+void leftover_promote(struct registry *registry, struct disk *disk, uint64_t destination)
+{
+    const struct disk_leftover *leftover = leftover_on(disk, destination);
+
+    ASSERT(leftover);
+    disk_uncount(registry, disk);
+    leftover_remove(disk, leftover);
+    leftover_add(disk, disk->node);
+    disk->node = destination;
+    disk_count(registry, disk);
+    disk_decide(registry, disk);
+    snapshots_litter(disk);
+}
+
 enum refusal_code disk_move_check(struct registry *registry, const struct vm *vm)
 {
     for (unsigned i = 0; i < vm->disk_count; i++) {
-        if (vm->disks[i]->leftover_count == DISK_LEFTOVER_COUNT_MAX &&
-            !find_out_of_reach(registry, vm->disks[i])) {
-            return state_refuse(registry, REFUSAL_LIMIT,
-                                "%d nodes have yet to erase what they have of its disk",
-                                DISK_LEFTOVER_COUNT_MAX);
-        }
+        TRY_VERDICT(leftover_check_room(registry, vm->disks[i]));
     }
     return REFUSAL_NONE;
 }
@@ -146,33 +177,15 @@ enum refusal_code disk_move_check(struct registry *registry, const struct vm *vm
 void disk_move_begin(struct registry *registry, struct vm *vm, const struct node *destination)
 {
     for (unsigned i = 0; vm_disk_is_local(vm) && i < vm->disk_count; i++) {
-        struct disk *disk = vm->disks[i];
-
-        disk_uncount(registry, disk);
-        if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX) {
-            leftover_remove(disk, find_out_of_reach(registry, disk));
-        }
-        leftover_add(disk, destination->id);
-        disk_count(registry, disk);
-        disk_decide(registry, disk);
+        leftover_begin(registry, vm->disks[i], destination->id);
     }
 }
 
 void disk_move_to_owner(struct registry *registry, struct vm *vm)
 {
     for (unsigned i = 0; vm_disk_is_local(vm) && i < vm->disk_count; i++) {
-        struct disk *disk = vm->disks[i];
-        const struct disk_leftover *leftover = leftover_on(disk, vm->owner.node);
-
-        ASSERT(leftover);
-        disk_uncount(registry, disk);
-        leftover_remove(disk, leftover);
-        leftover_add(disk, disk->node);
-        disk->spare = disk->node;
-        disk->node = vm->owner.node;
-        disk_count(registry, disk);
-        disk_decide(registry, disk);
-        snapshots_litter(disk);
+        vm->disks[i]->spare = vm->disks[i]->node;
+        leftover_promote(registry, vm->disks[i], vm->owner.node);
     }
 }
 
@@ -239,6 +252,10 @@ bool leftovers_are_consistent(const struct registry *registry, const struct disk
     const struct vm *vm = disk->vm;
     const bool has_two_copies = vm && (vm->state == VM_MIGRATING || vm->peer_complete);
 
+    if (disk->destination != 0 &&
+        (vm || disk_is_deleted(disk) || !leftover_on(disk, disk->destination))) {
+        return false;
+    }
     /* A data disk may have moved with an earlier VM. */
     if (!disk_is_local(disk) || (!disk->is_data && !vm_may_have_migrated(vm))) {
         return disk->leftover_count == 0 && disk->spare == 0 &&

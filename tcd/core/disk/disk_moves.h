@@ -24,6 +24,12 @@ bool disk_spare_is_in_reach(const struct registry *registry, const struct vm *vm
 
 /* --- internal to the core; for a VM whose disk is not local all of it does nothing --- */
 
+/* The steps of a move for one disk. The destination gets a stale copy, which later becomes the
+ * disk, and then the source has one. */
+enum refusal_code leftover_check_room(struct registry *registry, const struct disk *disk);
+void leftover_begin(struct registry *registry, struct disk *disk, uint64_t destination);
+void leftover_promote(struct registry *registry, struct disk *disk, uint64_t destination);
+
 /* MIGRATION_AUTHORIZED: is there room for one more leftover; and the destination gets it. */
 enum refusal_code disk_move_check(struct registry *registry, const struct vm *vm);
 void disk_move_begin(struct registry *registry, struct vm *vm, const struct node *destination);

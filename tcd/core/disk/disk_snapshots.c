@@ -541,6 +541,12 @@ enum refusal_code snapshot_delete(struct registry *registry, const struct comman
                             "its disk is to become this snapshot at its next start");
     }
     deleted = *snapshot;
+    /* Without this, a node would take its files for those of a snapshot that was forgotten. */
+    if (registry_level(registry) >= LEVEL_DISPOSAL &&
+        era_of(deleted.number) < registry->perimeter.era &&
+        disk->snapshots.deleted_count < DISK_SNAPSHOT_COUNT_MAX) {
+        disk->snapshots.deleted[disk->snapshots.deleted_count++].number = deleted.number;
+    }
     disk_uncount(registry, disk);
     list_remove(&disk->snapshots, snapshot);
     disk_count(registry, disk);
@@ -565,6 +571,9 @@ enum refusal_code snapshots_tidied(struct registry *registry, const struct comma
                             node->name.text);
     }
     disk->snapshots.tidy_below = bound;
+    if (bound >= disk->snapshots.untidy_below && disk->leftover_count == 0) {
+        disk->snapshots.deleted_count = 0;
+    }
     disk_note_aside(registry, disk);
     audit_number(registry, "number", bound);
     return REFUSAL_NONE;

@@ -92,6 +92,7 @@ static void attach_in_slot(struct registry *registry, struct disk *disk, struct 
                            uint32_t slot, struct view key_box)
 {
     disk->slot = slot;
+    disk->destination = 0;
     second_disks_enlist(vm, disk);
     give_up_search(vm);
     disk->vm_id = vm->id;
@@ -284,13 +285,14 @@ static enum refusal_code check_detached(struct registry *registry, const struct 
 }
 
 static enum refusal_code check_fit(struct registry *registry, const struct disk *disk,
-                                   const struct vm *vm)
+                                   const struct vm *vm, bool may_move)
 {
     if (!digest_equal(&disk->customer, &vm->customer)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "the disk and the VM count for different customers");
     }
-    if (!disks_lie_together(disk, &vm->disk)) {
+    if (!disks_lie_together(disk, &vm->disk) &&
+        !(may_move && disk_is_local(disk) && vm_disk_is_local(vm))) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "the disk %s lies %s, and the VM's first disk %s: attach it to a VM "
                             "whose disk lies in the same place",
@@ -336,15 +338,24 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
     return REFUSAL_NONE;
 }
 
+enum refusal_code second_disk_check_attach(struct registry *registry, const struct command *command)
+{
+    const struct vm *vm = vm_of_command(registry, command);
+    const struct disk *disk = registry_second_disk(registry, &command->vm.disk_id);
+
+    TRY_VERDICT(check_detached(registry, disk, command));
+    TRY_VERDICT(check_vm(registry, vm, command));
+    ASSERT(disk);
+    return check_fit(registry, disk, vm, command->kind == COMMAND_DISK_MOVE_REQUESTED);
+}
+
 enum refusal_code second_disk_attach(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
     struct disk *disk = table_find(&registry->second_disks, &command->vm.disk_id);
 
-    TRY_VERDICT(check_detached(registry, disk, command));
-    TRY_VERDICT(check_vm(registry, vm, command));
+    TRY_VERDICT(second_disk_check_attach(registry, command));
     ASSERT(disk);
-    TRY_VERDICT(check_fit(registry, disk, vm));
     attach(registry, disk, vm, command->vm.key_box);
     disk_note_aside(registry, disk);
     return REFUSAL_NONE;
@@ -539,6 +550,7 @@ enum refusal_code second_disk_remove(struct registry *registry, const struct com
     snapshots_forget(disk);
     disk_count(registry, disk);
     disk->is_to_erase = true;
+    disk->destination = 0;
     disk->keeps_files = command->vm.keeps_files;
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, "");

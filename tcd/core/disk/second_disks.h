@@ -38,6 +38,9 @@ enum refusal_code second_disk_not_attached(struct registry *registry,
 enum refusal_code second_disk_detach(struct registry *registry, const struct command *command);
 enum refusal_code second_disk_remove(struct registry *registry, const struct command *command);
 
+/* The checks of DISK_ATTACHED. For DISK_MOVE_REQUESTED a local disk may lie on another node. */
+enum refusal_code second_disk_check_attach(struct registry *registry,
+                                           const struct command *command);
 /* For what has to wait until it is attached. */
 enum refusal_code second_disk_refuse_meanwhile(struct registry *registry, const struct disk *disk);
 

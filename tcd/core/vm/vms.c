@@ -63,10 +63,11 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_SNAPSHOT_RESTORED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_RESTORE_CANCELLED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_DISK_TIDIED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
-    /* Where these three cannot be, they say what to do first. */
+    /* Where these four cannot be, they say what to do first. */
     [COMMAND_DISK_ADDED] = ~IN(VM_DELETED),
     [COMMAND_DISK_ATTACHED] = ~IN(VM_DELETED),
     [COMMAND_DISK_DETACHED] = ~IN(VM_DELETED),
+    [COMMAND_DISK_MOVE_REQUESTED] = ~IN(VM_DELETED),
     [COMMAND_ATTACH_FAILED] = IN(VM_RUNNING),
     [COMMAND_HEALTH_WATCHED] = ~IN(VM_DELETED),
     [COMMAND_HEALTH_PROFILED] = ~IN(VM_DELETED),

@@ -67,7 +67,8 @@ struct disk_command {
     unsigned joint_count;
     const struct disk *disk; /* NULL: none */
     struct second_disk_orders seconds;
-    const struct image_store *store; /* NULL: none */
+    const struct image_store *store;      /* NULL: none */
+    const struct vm_snapshots *snapshots; /* of a command that removes files; else NULL */
 };
 
 static enum status send_command(struct reconcile_context *context, const struct node *node,
@@ -78,7 +79,16 @@ static enum status send_command(struct reconcile_context *context, const struct 
     struct disk_order_message room;
     struct disk_order order;
     Tccp__ImageStore store;
+    Tccp__DeletedSnapshots deleted = TCCP__DELETED_SNAPSHOTS__INIT;
+    uint64_t numbers[DISK_SNAPSHOT_COUNT_MAX];
 
+    if (command->snapshots && registry_level(context_registry(context)) >= LEVEL_DISPOSAL) {
+        for (; deleted.n_numbers < command->snapshots->deleted_count; deleted.n_numbers++) {
+            numbers[deleted.n_numbers] = command->snapshots->deleted[deleted.n_numbers].number;
+        }
+        deleted.numbers = numbers;
+        message.deleted_snapshots = &deleted;
+    }
     message.store = command->store ? image_store_to_message(command->store, &store) : NULL;
     message.generation = command->generation;
     message.action = command->action;
@@ -122,6 +132,8 @@ void disk_commands_send(struct reconcile_context *context, const struct disk *di
 
     if (action == TCCP__VM_ACTION__VM_ACTION_SNAPSHOT) {
         command.joint_count = snapshot_joint_count(disk);
+    } else if (action == TCCP__VM_ACTION__VM_ACTION_TIDY) {
+        command.snapshots = &disk->snapshots;
     }
     if (disk->is_data) {
         command.seconds.at[command.seconds.count++] = second_disk_order_of(disk);
@@ -134,9 +146,11 @@ void disk_commands_send(struct reconcile_context *context, const struct disk *di
 void disk_commands_send_erase(struct reconcile_context *context, const struct disk *disk,
                               const struct node *node)
 {
-    (void)send_command(context, node,
-                       &(struct disk_command){.id = &disk->id,
-                                              .generation = disk_generation(disk),
-                                              .action = TCCP__VM_ACTION__VM_ACTION_ERASE,
-                                              .disk = disk});
+    (void)send_command(
+        context, node,
+        &(struct disk_command){.id = &disk->id,
+                               .generation = disk_generation(disk),
+                               .action = TCCP__VM_ACTION__VM_ACTION_ERASE,
+                               .snapshots = disk_is_deleted(disk) ? NULL : &disk->snapshots,
+                               .disk = disk});
 }

@@ -372,6 +372,15 @@ request_renewal() {
     customer vm copy web twin --policy vm-policy --wait --timeout 90s
     proves twin true
     customer vm stop twin --force --yes --wait
+    customer vm launch image --name far --node n2 --needs-host-profile --wait --timeout 90s
+    customer vm disk add far far-data 1M --wait
+    customer vm stop far --force --yes --wait
+    customer vm delete far --yes
+    eventually 30 n2 -- compgen -G 'n2/state/disks/deleted/*/keys'
+    customer vm launch image --name near --node n1 --needs-host-profile --wait --timeout 90s
+    customer vm disk attach near far-data --wait
+    customer vm stop near --force --yes --wait
+    customer vm delete near --yes
 }
 
 @test "with the closed nodes cordoned, a forgotten flag sends no backup to the ordinary node" {

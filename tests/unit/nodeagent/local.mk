@@ -50,6 +50,7 @@ tests_unit_nodeagent_migration_test_migration_steps_LDADD = $(LINK_VM) $(LINK_TE
 UNIT_VMS = \
 	tests/unit/nodeagent/test_config \
 	tests/unit/nodeagent/vm/test_disk_disposal \
+	tests/unit/nodeagent/vm/test_disk_stream \
 	tests/unit/nodeagent/vm/test_disk_folder \
 	tests/unit/nodeagent/vm/test_label_file \
 	tests/unit/nodeagent/vm/test_host_memory \
@@ -63,6 +64,7 @@ TESTS += $(UNIT_VMS)
 tests_unit_nodeagent_test_config_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_label_file_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_disk_disposal_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_disk_stream_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_disk_folder_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_memory_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_image_overlay_LDADD = $(LINK_VMS) $(LINK_TEST)

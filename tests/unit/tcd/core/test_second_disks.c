@@ -1,5 +1,6 @@
 /* Second disks: adding, attaching, detaching and removing them, and their records. */
 #include "lib/protocol/disk/disk_layout.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);
@@ -378,6 +379,70 @@ TEST(a_local_one_is_attached_only_on_its_node)
     detach_data();
     run_other_on(ELSEWHERE);
     assert_refusal(of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA), "no-placement", "on another");
+}
+
+static struct command move_step(enum command_kind kind)
+{
+    struct command command = of_disk_on(kind, OTHER_VM, DATA);
+
+    command.vm.detail[0] = '\0';
+    return command;
+}
+
+static void detach_far_from_the_other_vm(uint64_t space)
+{
+    assert_done(fixture_storage(&fixture, ELSEWHERE, "", space));
+    run_with_data_on(ALONE);
+    detach_data();
+    run_other_on(ELSEWHERE);
+    fixture_upgrade(&fixture, ALONE);
+    assert_refusal(move_step(COMMAND_DISK_MOVE_REQUESTED), "no-placement", "upgrade");
+    fixture_upgrade(&fixture, ELSEWHERE);
+}
+
+TEST(a_move_needs_an_owner_space_and_both_nodes)
+{
+    detach_far_from_the_other_vm(FIXTURE_DISK_SIZE);
+    assert_verdict_as(FIXTURE_BOB, move_step(COMMAND_DISK_MOVE_REQUESTED), "not-authorized");
+    assert_refusal(move_step(COMMAND_DISK_MOVE_REQUESTED), "no-placement", "has space for");
+    fixture_expire(&fixture, ALONE);
+    assert_refusal(move_step(COMMAND_DISK_MOVE_REQUESTED), "no-placement", "not in service");
+}
+
+TEST(neither_copy_of_a_moving_disk_is_erased_before_it_has_arrived)
+{
+    detach_far_from_the_other_vm(0);
+    assert_done(move_step(COMMAND_DISK_MOVE_REQUESTED));
+    fixture_restore(&fixture);
+    assert_verdict(erased_on(ALONE), "wrong-state");
+    assert_null(leftover_eraser(fixture.registry, data(), &data()->leftovers[0]));
+    assert_verdict(move_step(COMMAND_DISK_ATTACHED), "no-placement");
+    assert_done(move_step(COMMAND_DISK_MOVE_ENDED));
+    assert_done(erased_on(ALONE));
+    assert_done(move_step(COMMAND_DISK_ATTACHED));
+}
+
+TEST(a_disk_that_was_attached_meanwhile_does_not_arrive)
+{
+    struct command arrival;
+
+    detach_far_from_the_other_vm(0);
+    assert_done(move_step(COMMAND_DISK_MOVE_REQUESTED));
+    arrival = move_step(COMMAND_DISK_MOVE_ENDED);
+    assert_done(OF_DISK(COMMAND_DISK_ATTACHED, DATA));
+    fixture_restore(&fixture);
+    assert_verdict(arrival, refusal_name(REFUSAL_GENERATION));
+    assert_done(erased_on(ELSEWHERE));
+}
+
+TEST(a_disk_does_not_arrive_on_a_node_that_was_lost)
+{
+    detach_far_from_the_other_vm(0);
+    assert_done(move_step(COMMAND_DISK_MOVE_REQUESTED));
+    fixture_expire(&fixture, ELSEWHERE);
+    assert_done(move_step(COMMAND_DISK_MOVE_ENDED));
+    assert_int_equal(data()->node, fixture_node(&fixture, ALONE)->id);
+    assert_says(data()->detail, "not in service");
 }
 
 TEST(its_writers_rise_although_it_goes_to_a_younger_vm)

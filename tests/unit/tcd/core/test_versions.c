@@ -97,6 +97,8 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_ATTACH_FAILED] = "registration generation",
     [COMMAND_DISK_DETACHED] = "generation",
     [COMMAND_DISK_REMOVED] = "",
+    [COMMAND_DISK_MOVE_REQUESTED] = "generation",
+    [COMMAND_DISK_MOVE_ENDED] = "",
     [COMMAND_SECOND_DISK_ERASED] = "registration",
     [COMMAND_DISK_INHERITED] = "registration",
     [COMMAND_DISK_FOUND] = "registration",
@@ -211,6 +213,19 @@ static struct command make_of_second_disk(struct fixture *fixture, enum command_
         must(fixture, fixture_disk_command(fixture, steps[i], 1, 0, 1));
     }
     return fixture_disk_command(fixture, kind, 1, 0, 1);
+}
+
+static struct command make_of_disk_move(struct fixture *fixture, enum command_kind kind)
+{
+    must(fixture, make_of_second_disk(fixture, COMMAND_DISK_DETACHED));
+    must(fixture, fixture_lasting_launch(fixture, 2, 1));
+    fixture_bring_up(fixture, 2);
+    fixture_upgrade(fixture, 0);
+    fixture_upgrade(fixture, 1);
+    if (kind == COMMAND_DISK_MOVE_ENDED) {
+        must(fixture, fixture_disk_command(fixture, COMMAND_DISK_MOVE_REQUESTED, 2, 1, 1));
+    }
+    return fixture_disk_command(fixture, kind, 2, 1, 1);
 }
 
 static struct command make_inheritance(struct fixture *fixture)
@@ -531,6 +546,10 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_DISK_REMOVED:
     case COMMAND_SECOND_DISK_ERASED:
         command = make_of_second_disk(fixture, kind);
+        break;
+    case COMMAND_DISK_MOVE_REQUESTED:
+    case COMMAND_DISK_MOVE_ENDED:
+        command = make_of_disk_move(fixture, kind);
         break;
     case COMMAND_DISK_INHERITED:
         command = make_inheritance(fixture);
