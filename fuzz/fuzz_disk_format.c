@@ -23,6 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         (void)disk_packing_detect(&claim, head);
     }
     (void)disk_vhd_has_exact_size(head, tail);
+    (void)disk_zstd_obstacle(head);
     (void)disk_foreign_kernel(head);
     (void)disk_has_boot_sector(head);
     (void)disk_has_efi_partition(head);

@@ -53,6 +53,16 @@ static const struct {
     {"\x28\xb5\x2f\xfd", 4, 0, "compressed: unpack it first (unzstd)"},
     {"\x04\x22\x4d\x18", 4, 0, "compressed: unpack it first (unlz4)"},
     {"PK\x03\x04", 4, 0, "an archive: unpack it first (unzip)"},
+    {"PK\x07\x08", 4, 0, "one part of a split archive: join and unpack it first (7z x)"},
+    {"LZIP\x01", 5, 0, "compressed: unpack it first (lzip -d)"},
+    {"\x89LZO", 4, 0, "compressed: unpack it first (lzop -d)"},
+    {"\x02\x21\x4c\x18", 4, 0, "compressed: unpack it first (unlz4)"},
+    {"\x5d\0\0\x80\0", 5, 0, "compressed: unpack it first (unlzma)"},
+    {"Salted__", 8, 0, "encrypted: decrypt it first (openssl enc -d)"},
+    {"\x8c\x0d\x04\x09", 4, 0, "encrypted: decrypt it first (gpg -d)"},
+    {"age-encryption.org/", 19, 0, "encrypted: decrypt it first (age -d)"},
+    {"version https://git-lfs", 23, 0, "only a pointer of Git LFS: get the file (git lfs pull)"},
+    {"<?xml ", 6, 0, "a text, not a disk: XML, such as a server's error or a VM's description"},
     {"7z\xbc\xaf", 4, 0, "an archive: unpack it first (7z x)"},
     {"ustar", 5, 257, "an archive: unpack it first (tar -xf)"},
     {"# Disk DescriptorFile", 21, 0,
@@ -326,6 +336,30 @@ enum disk_packing disk_packing_detect(const struct disk_claim *claim, struct vie
     return may_be_packed && stands_at(head, 1, "\x2a\x4d\x18", 3) && head.data[0] >> 4 == 5
                ? DISK_ZSTD
                : DISK_UNPACKED;
+}
+
+/* RFC 8878, section 3.1.1.1. */
+const char *disk_zstd_obstacle(struct view head)
+{
+    enum { HAS_DICTIONARY = 3, IS_SINGLE_SEGMENT = 1 << 5, WINDOW_SIZE_MAX = 128 << 20 };
+    struct reader reader = reader_from(head, packings[DISK_ZSTD].magic_size);
+    const uint8_t flags = reader_u8(&reader);
+    uint64_t window_size = 0;
+
+    if (!view_begins_with(head, packings[DISK_ZSTD].magic)) {
+        return NULL;
+    }
+    if (flags & HAS_DICTIONARY) {
+        return "compressed with a dictionary: unpack it first (unzstd -D)";
+    }
+    if (!(flags & IS_SINGLE_SEGMENT)) {
+        window_size = UINT64_C(1024) << (reader_u8(&reader) >> 3);
+    } else if (flags >> 6 >= 2) {
+        window_size = flags >> 6 == 2 ? reader_u32_le(&reader) : reader_u64_le(&reader);
+    }
+    return window_size > WINDOW_SIZE_MAX
+               ? "compressed with a window of more than 128 MiB: unpack it first (unzstd --long=31)"
+               : NULL;
 }
 
 static enum disk_format format_of_head(struct view head)

@@ -60,6 +60,8 @@ static inline bool disk_packing_is_archive(enum disk_packing packing)
 /* What has to be taken off first. Nothing, of what is claimed to be a raw disk, unless its name
  * ends as that of a packed file. */
 enum disk_packing disk_packing_detect(const struct disk_claim *claim, struct view head);
+/* Says why libarchive cannot unpack a zstd file that begins like this, or returns NULL. */
+const char *disk_zstd_obstacle(struct view head);
 
 /*
  * The file's first and last bytes. Refused with NO_DISK_IMAGE, in words that say what to do: an

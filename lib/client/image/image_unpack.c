@@ -29,12 +29,32 @@ struct unpacking {
     struct refusal *refusal;
 };
 
+/* An intact file that libarchive cannot read must not be called damaged. */
 static enum status refuse_damaged(const struct unpacking *unpacking)
 {
-    return image_progress_is_cancelled(unpacking->progress)
-               ? STATUS_CLOSED
-               : refuse(unpacking->refusal, REFUSAL_NO_DISK_IMAGE,
-                        "damaged or cut short, so that it cannot be unpacked: get it again");
+    static const char encrypted[] = "an encrypted archive: unpack it first (unzip, or 7z x)";
+    static const char *const causes[][2] = {
+        {"passphrase", encrypted},
+        {"encrypted", encrypted},
+        {"compression method",
+         "an archive with an unusual compression, such as Deflate64: unpack it first (7z x)"},
+        {"allocate", "too large to unpack in the memory that is free"},
+        {"error reading", "unreadable: check the drive that holds it"},
+    };
+    const char *error = archive_error_string(unpacking->archive) ?: "";
+    uint8_t head[16];
+    const char *cause = pread(unpacking->source_fd, head, sizeof head, 0) == sizeof head
+                            ? disk_zstd_obstacle(VIEW_OF_ARRAY(head))
+                            : NULL;
+
+    if (image_progress_is_cancelled(unpacking->progress)) {
+        return STATUS_CLOSED;
+    }
+    for (size_t i = 0; !cause && i < ARRAY_SIZE(causes); i++) {
+        cause = strcasestr(error, causes[i][0]) ? causes[i][1] : NULL;
+    }
+    return refuse(unpacking->refusal, REFUSAL_NO_DISK_IMAGE, "%s",
+                  cause ?: "damaged or cut short, so that it cannot be unpacked: get it again");
 }
 
 static enum status refuse_unwritten(const struct unpacking *unpacking)

@@ -253,6 +253,32 @@ static bool has_another_key(struct view comment)
     return false;
 }
 
+/* Says what a line without a public key is. */
+static const char *line_diagnose(struct view line)
+{
+    static const char identity[] = "is the public key of a TCCP identity, not an SSH key";
+    static const char *const kinds[][2] = {
+        {"-cert-v01@openssh.com", "is an SSH certificate, not a key: give the .pub file without "
+                                  "-cert, or the CA's key after `cert-authority `"},
+        {"BEGIN PUBLIC KEY",
+         "begins a key in PEM: `ssh-keygen -i -m PKCS8 -f FILE` converts one for RSA or ECDSA"},
+        {"BEGIN RSA PUBLIC KEY", "begins a key in PEM: `ssh-keygen -i -m PEM -f FILE` converts it"},
+        {"BEGIN CERTIFICATE", "begins an X.509 certificate, not an SSH key"},
+        {"BEGIN PGP ", "begins an OpenPGP key: `gpg --export-ssh-key` prints one for SSH"},
+        {"MCowBQYDK2Vw", identity},
+        {"MFkwEwYHKoZI", identity},
+        {"SHA256:",
+         "is the fingerprint of a key: give its .pub file, or the output of `ssh-add -L`"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        if (view_contains(line, kinds[i][0])) {
+            return kinds[i][1];
+        }
+    }
+    return "is no whole public key like `ssh-ed25519 AAAA... comment`";
+}
+
 /* Says what is wrong with the line; NULL if it is a key, empty, or a comment. */
 static const char *line_add(struct view line, struct writer *lines)
 {
@@ -268,7 +294,7 @@ static const char *line_add(struct view line, struct writer *lines)
         type = read_word(&reader);
         base64 = read_word(&reader);
         if (!is_key(type, base64)) {
-            return "is no whole public key like `ssh-ed25519 AAAA... comment`";
+            return line_diagnose(line);
         }
         if (!is_printable(options) || !options_are_known(options)) {
             return "has something before its key that is not a list of authorized_keys options in "

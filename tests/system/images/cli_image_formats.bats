@@ -205,6 +205,31 @@ partitioned() {
     refuses "sectors of 4,096 bytes"
 }
 
+@test "an intact file that cannot be unpacked is refused with its real cause" {
+    zstd -q --long=31 <raw >disk
+    seal disk
+    refuses "unzstd --long=31"
+    truncate -s 129M large
+    zstd -q -1 --long=31 -c large >disk
+    seal disk
+    refuses "unzstd --long=31"
+    xz -F lzma <raw >disk
+    seal disk
+    refuses unlzma
+    lz4 -ql <raw >disk
+    seal disk
+    refuses unlz4
+    openssl enc -aes-256-cbc -pbkdf2 -k secret <raw >disk
+    seal disk
+    refuses "decrypt it first"
+    zip -q -P secret locked.zip raw
+    seal locked.zip
+    refuses "an encrypted archive"
+    zip -q -0 -s 512k split.zip raw
+    seal split.z01
+    refuses "split archive"
+}
+
 @test "what the usual compressors and archivers write gives the same disk" {
     pzstd -q -p 2 -c raw >parallel.zst
     zstd -q --long -c raw >long.zst
