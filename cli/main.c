@@ -26,6 +26,12 @@ static bool is_option(const struct cli *cli, const char *word)
            option_find(cli->command, word + 2, strcspn(word + 2, "="));
 }
 
+/* Free text and URLs are passed on as they are. */
+static bool may_hold_secret(const char *takes)
+{
+    return takes && (strcmp(takes, "TEXT") == 0 || strcmp(takes, "URL") == 0);
+}
+
 static enum exit_code option_add(struct cli *cli, struct words *words,
                                  const struct option_spec *spec, const char *attached)
 {
@@ -39,6 +45,10 @@ static enum exit_code option_add(struct cli *cli, struct words *words,
             return report_usage(cli, "--%s needs a value: %s", spec->name, spec->argument);
         }
         value = words->words[words->at++];
+    }
+    if (value && !may_hold_secret(spec->argument) && strcmp(spec->name, "audience") != 0 &&
+        strcmp(spec->name, "jump") != 0) {
+        CLI_TRY(client_refuse_secret(&cli->client, phrase_of("--%s", spec->name).text, value));
     }
     if (cli->option_count == OPTION_COUNT_MAX) {
         return report_usage(cli, "more than %d options", OPTION_COUNT_MAX);
@@ -59,6 +69,7 @@ static enum exit_code option_read(struct cli *cli, struct words *words, const ch
 
         spec = option_find(cli->command, word + 2, length);
         if (!spec) {
+            CLI_TRY(client_refuse_secret(&cli->client, "an argument", word));
             return report_usage(cli, "unknown option --%.*s%s", (int)length, word + 2,
                                 cli->command ? "" : " (options of a command follow its name)");
         }
@@ -151,6 +162,12 @@ static enum exit_code report_verb(const struct cli *cli, const struct words *wor
 /* The noun, the verb of one word or two, then arguments. */
 static enum exit_code word_read(struct cli *cli, struct words *words, const char *word)
 {
+    const char *takes = cli->command ? cli->command->arguments : NULL;
+    const bool is_for_guest = takes && strstr(takes, "COMMAND") && cli->argument_count > 0;
+
+    if (!is_for_guest && !may_hold_secret(takes)) {
+        CLI_TRY(client_refuse_secret(&cli->client, "an argument", word));
+    }
     if (cli->command) {
         /* These two have no verbs, but people expect one. */
         if ((strcmp(words->noun, "config") == 0 || strcmp(words->noun, "status") == 0) &&

@@ -636,6 +636,7 @@ int main(int argc, char **argv)
     bool is_locked, inspects;
 
     argp_err_exit_status = EXIT_USAGE;
+    arguments_refuse_secrets(argc, argv);
     (void)argp_parse(&parser, argc, argv, 0, NULL, &options);
     if (options.check) {
         return node_checkup_run(options.config_path, CONFIG_PATH) ? EXIT_DONE : EXIT_FAILED;

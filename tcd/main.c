@@ -217,6 +217,7 @@ int main(int argc, char **argv)
     uv_loop_t loop;
     bool inspects;
 
+    arguments_refuse_secrets(argc, argv);
     (void)argp_parse(&argp, argc, argv, 0, NULL, &arguments);
     if (arguments.check) {
         return member_checkup_run(arguments.config_path ?: CONFIG_PATH) ? EXIT_SUCCESS

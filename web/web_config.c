@@ -115,6 +115,7 @@ void web_config_read_arguments(struct web_config *config, int argc, char **argv)
         .doc = "Serves the status page and the Prometheus metrics of a TCCP perimeter.",
     };
 
+    arguments_refuse_secrets(argc, argv);
     (void)argp_parse(&argp, argc, argv, 0, NULL, &arguments);
     config->path = given(&arguments, OPTION_CONFIG);
     config->only_checks = given(&arguments, OPTION_CHECK);

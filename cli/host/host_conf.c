@@ -126,7 +126,8 @@ static enum exit_code logins_pack(const struct packing *packing, const char *dir
     enum exit_code exit_code = EXIT_DONE;
 
     if (count < 0) {
-        return report_errno(packing->cli, "read the directory", directory);
+        return report_errno(packing->cli, "read the directory",
+                            strchr(directory, ':') ? "that image-store-logins names" : directory);
     }
     for (int i = 0; i < count; i++) {
         if (exit_code == EXIT_DONE && names[i]->d_name[0] != '.') {

@@ -23,6 +23,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/protobuf.c %D%/protobuf.h %D%/protobuf_within.c \
 	%D%/refusal.c %D%/refusal.h \
 	%D%/secret.c %D%/secret.h \
+	%D%/secret_shape.c %D%/secret_shape.h \
 	%D%/sha256.c %D%/sha256.h \
 	%D%/statement.c %D%/statement.h \
 	%D%/status.c %D%/status.h \

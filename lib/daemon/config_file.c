@@ -4,6 +4,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/format.h"
 #include "lib/base/plain_text.h"
+#include "lib/base/secret_shape.h"
 
 #include <confuse.h>
 #include <errno.h>
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 
 enum { KEY_COUNT_MAX = 128 };
 
@@ -274,6 +276,14 @@ static enum status value_check(const struct config_file *config, const struct co
         return error_of(STATUS_MALFORMED, config->path, line, ret_error,
                         "%s has more than %d entries", key->name, CONFIG_LIST_MAX);
     }
+    for (unsigned i = 0; option->type == CFGT_STR && i < cfg_opt_size(option); i++) {
+        const char *secret = secret_shape_find(cfg_opt_getnstr(option, i) ?: "").what;
+
+        if (secret && !key->may_hold_secret) {
+            return error_of(STATUS_MALFORMED, config->path, line, ret_error, "%s cannot be %s",
+                            key->name, secret);
+        }
+    }
     if (key->type != CONFIG_NUMBER) {
         return STATUS_OK;
     }
@@ -286,6 +296,28 @@ static enum status value_check(const struct config_file *config, const struct co
                         (unsigned long long)(key->number_max ? key->number_max : INT64_MAX));
     }
     return STATUS_OK;
+}
+
+/* libconfuse quotes what it stumbled over, which may be a part of a key or a passphrase. */
+static enum status syntax_error(const struct config_file *config, char *text, char *ret_error)
+{
+    const char *message = config->parsed->comment ?: " cannot be parsed", *secret;
+    const unsigned line = (unsigned)strtoul(message, NULL, 10);
+    const bool has_settings = strchr(text, '=');
+
+    for (unsigned i = 1; i < line && strchr(text, '\n'); i++) {
+        text = strchr(text, '\n') + 1;
+    }
+    text[strcspn(text, "\n")] = '\0';
+    secret = secret_shape_find(text).what ?: secret_shape_find(message).what;
+    if (secret || !has_settings) {
+        return error_of(STATUS_MALFORMED, config->path, line, ret_error,
+                        "expected KEY = \"VALUE\" with a known key%s%s",
+                        secret ? ", but found " : "", secret ?: "");
+    }
+    (void)snprintf(ret_error, CONFIG_ERROR_SIZE, "%s:%s", config->path, message);
+    ret_error[strcspn(ret_error, "\n")] = '\0';
+    return STATUS_MALFORMED;
 }
 
 static enum status text_parse(struct config_file *config, char *text, char *ret_error)
@@ -308,11 +340,7 @@ static enum status text_parse(struct config_file *config, char *text, char *ret_
     (void)cfg_set_error_function(config->parsed, on_error);
     /* An empty text is "no input" to libconfuse, and a file of defaults to us. */
     if (*text && cfg_parse_buf(config->parsed, text) != CFG_SUCCESS) {
-        (void)snprintf(ret_error, CONFIG_ERROR_SIZE, "%s:%s", config->path,
-                       config->parsed->comment ? config->parsed->comment : " cannot be parsed");
-        /* libconfuse quotes what it stumbled over. */
-        ret_error[strcspn(ret_error, "\n")] = '\0';
-        return STATUS_MALFORMED;
+        return syntax_error(config, text, ret_error);
     }
     for (size_t i = 0; i < config->count; i++) {
         TRY(value_check(config, &config->keys[i], ret_error));
@@ -365,6 +393,18 @@ void config_file_free(struct config_file *config)
     }
     free(config->path);
     free(config);
+}
+
+void arguments_refuse_secrets(int argc, char **argv)
+{
+    for (int i = 1; i < argc; i++) {
+        const char *secret = secret_shape_find(argv[i]).what;
+
+        if (secret) {
+            (void)fprintf(stderr, "%s: argument %d cannot be %s\n", basename(argv[0]), i, secret);
+            exit(EX_USAGE);
+        }
+    }
 }
 
 /* --- values --- */

@@ -22,6 +22,7 @@ struct config_key {
     const char *name;
     enum config_type type;
     bool is_required;
+    bool may_hold_secret; /* Other values are refused if they look like one. */
     /* Used when the key is absent and not required. */
     const char *default_string;      /* NULL: "" */
     uint64_t default_number;         /* flags: 0 or 1 */
@@ -62,5 +63,8 @@ bool config_has_list(const struct config_file *config, const char *name);
 PRINTF_LIKE(4, 5)
 WARN_UNUSED enum status config_error(const struct config_file *config, const char *name,
                                      char *ret_error, const char *format, ...);
+
+/* Exits with status 64 if an argument looks like a secret, because argp would repeat it. */
+void arguments_refuse_secrets(int argc, char **argv);
 
 #endif

@@ -16,7 +16,7 @@ static const struct config_key config_keys[] = {
     {.name = "perimeter", .type = CONFIG_STRING},
     {.name = "succession-pin", .type = CONFIG_STRING},
     {.name = "identity", .type = CONFIG_STRING},
-    {.name = "passphrase-command", .type = CONFIG_STRING},
+    {.name = "passphrase-command", .type = CONFIG_STRING, .may_hold_secret = true},
     {.name = "format", .type = CONFIG_STRING},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
 };
@@ -64,8 +64,15 @@ void user_state_locate(struct client_context *client)
 enum exit_code user_context_read(const struct client_context *client, const char *name,
                                  struct config_file **ret_file)
 {
+    static const char *const variables[] = {"TCCP_ADDR",          "TCCP_CONTEXT",  "TCCP_FORMAT",
+                                            "TCCP_HOSTS",         "TCCP_IDENTITY", "TCCP_PERIMETER",
+                                            "TCCP_SUCCESSION_PIN"};
     char path[PATH_MAX], file_name[NAME_MAX], error[CONFIG_ERROR_SIZE];
 
+    for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
+        CLIENT_TRY(
+            client_refuse_secret(client, variables[i], environment_value(variables[i]) ?: ""));
+    }
     name = name ? name : environment_value("TCCP_CONTEXT");
     if (name && (strchr(name, '/') ||
                  snprintf(file_name, sizeof file_name, "%s.conf", name) >= (int)sizeof file_name)) {

@@ -119,6 +119,7 @@ int main(int argc, char **argv)
         return EXIT_FAILED;
     }
     argp_err_exit_status = EXIT_USAGE;
+    arguments_refuse_secrets(argc, argv);
     if (argp_parse(&parser, argc, argv, 0, NULL, &options) != 0) {
         return EXIT_USAGE;
     }

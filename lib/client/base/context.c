@@ -1,6 +1,7 @@
 #include "lib/client/base/context.h"
 
 #include "lib/base/format.h"
+#include "lib/base/secret_shape.h"
 #include "lib/client/base/wire.h"
 
 #include <errno.h>
@@ -30,6 +31,46 @@ enum exit_code exit_code_of(enum refusal_code code)
     return (unsigned)code < REFUSAL_CODE_COUNT ? exit_codes[code] : EXIT_FAILED;
 }
 
+/* A secret can still come from a file, or from a value that may have one, such as a location. */
+static char *secrets_hide(char *text)
+{
+    struct secret_shape found;
+
+    for (char *rest = text; (found = secret_shape_find(rest)).what;) {
+        const size_t stars = found.end - found.start < 3 ? 1 : 3;
+
+        memset(rest + found.start, '*', stars);
+        memmove(rest + found.start + stars, rest + found.end, strlen(rest + found.end) + 1);
+        rest += found.start + stars;
+    }
+    return text;
+}
+
+/* An image's key is 32 random bytes. A name in any encoding has no control characters. */
+static bool is_binary(const char *value)
+{
+    enum { LENGTH_MIN = 16, HIGH_COUNT_MIN = 6 };
+    size_t control_count = 0, high_count = 0;
+
+    for (const char *at = value; *at; at++) {
+        control_count += (uint8_t)*at < ' ' && !strchr("\t\r\n", *at);
+        high_count += (uint8_t)*at > '~';
+    }
+    return strlen(value) >= LENGTH_MIN && control_count > 0 && high_count >= HIGH_COUNT_MIN;
+}
+
+enum exit_code client_refuse_secret(const struct client_context *client, const char *place,
+                                    const char *value)
+{
+    const char *what = is_binary(value) ? "binary data" : secret_shape_find(value).what;
+
+    return !what ? EXIT_DONE
+                 : client_fail(client, EXIT_USAGE,
+                               "the value is not shown, since it may be secret; where a file is "
+                               "expected, give its path",
+                               "%s cannot be %s", place, what);
+}
+
 static void event_send(const struct client_context *client, struct client_event event)
 {
     if (client->listener.on_event) {
@@ -41,10 +82,15 @@ static void failure_send(const struct client_context *client, const char *code, 
                          const char *hint)
 {
     struct client_failure failure = {.code = code};
+    char whole_hint[NOTE_SIZE];
 
     (void)snprintf(failure.text, sizeof failure.text, "%s%s%s", client->subject ?: "",
                    client->subject ? ": " : "", message);
-    (void)snprintf(failure.hint, sizeof failure.hint, "%s", hint ?: "");
+    (void)secrets_hide(failure.text);
+    (void)snprintf(whole_hint, sizeof whole_hint, "%s", hint ?: "");
+    hint = hint ? secrets_hide(whole_hint) : NULL;
+    (void)snprintf(failure.hint, sizeof failure.hint, "%.*s", (int)sizeof failure.hint - 1,
+                   whole_hint);
     if (client->failure) {
         *client->failure = failure;
     } else {
@@ -187,7 +233,7 @@ void client_note(const struct client_context *client, const char *format, ...)
 
     FORMAT_ARGUMENTS(text, sizeof text, format);
     if (!client->quiet) {
-        event_send(client, (struct client_event){CLIENT_NOTE, NULL, text, ""});
+        event_send(client, (struct client_event){CLIENT_NOTE, NULL, secrets_hide(text), ""});
     }
 }
 
@@ -197,7 +243,7 @@ void client_warn(const struct client_context *client, const char *code, const ch
 
     FORMAT_ARGUMENTS(text, sizeof text, format);
     if (!client->quiet) {
-        event_send(client, (struct client_event){CLIENT_WARNING, code, text, ""});
+        event_send(client, (struct client_event){CLIENT_WARNING, code, secrets_hide(text), ""});
     }
 }
 
@@ -206,7 +252,7 @@ void client_alert(const struct client_context *client, const char *code, const c
     char text[NOTE_SIZE];
 
     FORMAT_ARGUMENTS(text, sizeof text, format);
-    event_send(client, (struct client_event){CLIENT_WARNING, code, text, ""});
+    event_send(client, (struct client_event){CLIENT_WARNING, code, secrets_hide(text), ""});
 }
 
 void client_progress(const struct client_context *client, const char *line)

@@ -164,4 +164,8 @@ bool client_state_path(const struct client_context *client, const char *name,
 /* Wall clock, in seconds since 1970. */
 uint64_t now_s(void);
 
+/* Fails with EXIT_USAGE if the value looks like a secret. `place` is its option or variable. */
+enum exit_code client_refuse_secret(const struct client_context *client, const char *place,
+                                    const char *value);
+
 #endif

@@ -63,6 +63,23 @@ enum exit_code file_load_text(const struct client_context *client, const char *p
                : client_fail_text(client, path, &error);
 }
 
+/* A passphrase has no shape to recognize it by, so only what is evidently a path is repeated. */
+static bool is_evidently_path(const char *path)
+{
+    static const char *const endings[] = {".key", ".pub", ".pem", ".txt"};
+    const char *ending = strrchr(path, '.') ?: "";
+    char directory[PATH_MAX];
+
+    for (size_t i = 0; i < ARRAY_SIZE(endings); i++) {
+        if (view_begins_with(view_string(ending), endings[i])) {
+            return true;
+        }
+    }
+    path_beside(path, "", sizeof directory, directory);
+    return file_exists(path) || strncmp(path, "~/", 2) == 0 ||
+           (directory[strspn(directory, "/")] && file_exists(directory));
+}
+
 enum exit_code file_load_secret(const struct client_context *client, const char *path,
                                 struct secret *ret_content)
 {
@@ -71,7 +88,14 @@ enum exit_code file_load_secret(const struct client_context *client, const char 
     size_t size = 0;
 
     if (file < 0) {
-        return client_fail_errno(client, "open", path);
+        const int error = errno;
+        const bool is_path = error == EACCES || is_evidently_path(path);
+
+        errno = error;
+        return client_fail_errno(client, "open",
+                                 is_path ? path
+                                         : "the file of a key or passphrase (its name is not "
+                                           "shown, in case it is the secret itself)");
     }
     CLIENT_TRY(client_check(client, "read a file", secret_new(SECRET_SIZE_MAX, &content)));
     CLIENT_TRY(read_all(client, path, file, content.data, SECRET_SIZE_MAX - 1, &size));
