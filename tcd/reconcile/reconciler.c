@@ -187,6 +187,7 @@ static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
     is_busy |= guest_control_reconcile(reconciler->guests, vm);
     health_due_ms = health_checks_reconcile(reconciler->health, vm);
     is_busy |= vm_search_reconcile(reconciler->search, vm);
+    found_labels_reconcile(reconciler->labels, vm);
     for (unsigned i = 0; i < vm->disk_count; i++) {
         is_busy |= disk_search_reconcile(reconciler->disk_search, vm->disks[i]);
     }

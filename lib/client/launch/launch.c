@@ -1,5 +1,6 @@
 #include "lib/client/launch/launch.h"
 
+#include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_delivery.h"
 #include "lib/client/launch/launch_compat.h"
@@ -130,6 +131,15 @@ static enum exit_code request_submit(struct launch_job *launch, Tccp__AdminRespo
     struct refusal refusal;
     enum exit_code exit_code = request_send(launch, &refusal, ret_response);
 
+    if (launch->request->is_repeat && !launch->spec.is_ephemeral &&
+        (refusal.code == REFUSAL_TICKET || refusal.code == REFUSAL_TICKET_EXPIRED)) {
+        return client_refuse_with(
+            launch->client, "launch the VM", &refusal,
+            phrase_of("if the VM has run, `tccpctl vm rescue --from-nodes %s --out DIR` saves its "
+                      "disks; otherwise launch a new VM under another --name",
+                      hex_short(digest_view(&launch->record.vm)).text)
+                .text);
+    }
     if (refusal.code != REFUSAL_NONE) {
         CLIENT_TRY(launch_compat_fall_back(launch, refusal));
         CLIENT_TRY(launch_seal(launch));

@@ -6,6 +6,7 @@
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/codec/fields.h"
+#include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
@@ -91,16 +92,23 @@ static bool label_is_valid(const struct registry *registry, const struct disk_la
            state_is_earlier(registry, &label->state) && field_is_storage(label->storage);
 }
 
+/* A stop or a failed start ends the search for the VM, but the disk's node may come back later. */
+static bool is_unused_by_vm(const struct registry *registry, const struct disk *disk)
+{
+    return recovery_seeks(registry, disk->vm) ||
+           (registry_level(registry) >= LEVEL_DISK_LOCATION && vm_has_ended(disk->vm) &&
+            disk_may_be_behind(registry, disk));
+}
+
 /* Once a disk has been used or restored in this era, the state knows more than any label. */
 static bool is_untouched(const struct registry *registry, const struct disk *disk)
 {
     return !disk_is_deleted(disk) && disk->snapshots.restore == 0 && disk->leftover_count == 0 &&
            is_of_earlier_era(registry, disk->state.writer) &&
-           (!disk->vm || (vm_disk_lasts(disk->vm) && recovery_seeks(registry, disk->vm)));
+           (!disk->vm || (vm_disk_lasts(disk->vm) && is_unused_by_vm(registry, disk)));
 }
 
-/* A boot disk that has moved on is left to its owner's `vm disk accept`, as its VM's generation
- * bounds its writers. */
+/* A VM's generation bounds the writers of its boot disk, so those wait for DISK_LOCATED. */
 static bool has_later_writer(const struct disk *disk, const struct disk_label *label)
 {
     return disk->is_data && label->state.writer > disk->state.writer;

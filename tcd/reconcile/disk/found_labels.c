@@ -8,13 +8,27 @@
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/keys/lost_signer.h"
+#include "tcd/reconcile/base/record_map.h"
 
 enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature check */
+
+/* The newest verified label of a boot disk whose VM the state does not know. */
+struct orphan_label {
+    struct digest disk;
+    uint64_t node, generation;
+    struct bytes label;
+};
+
+static void orphan_finalize(void *record, UNUSED enum status status)
+{
+    bytes_free(&((struct orphan_label *)record)->label);
+}
 
 struct found_labels {
     struct reconcile_context *context;
     struct vm_search *search;
     struct disk_search *disks;
+    struct record_map *orphans;
     size_t undecided_count; /* of DISK_FOUND proposals */
 };
 
@@ -24,6 +38,8 @@ struct found_labels *found_labels_new(struct reconcile_context *context, struct 
     struct found_labels *labels = context_allocate(context, sizeof *labels);
 
     *labels = (struct found_labels){.context = context, .search = search, .disks = disks};
+    labels->orphans =
+        record_map_new(context, RECORD_PER_DISK, sizeof(struct orphan_label), orphan_finalize);
     return labels;
 }
 
@@ -43,6 +59,20 @@ static bool is_credible(const struct registry *registry, const struct node *node
     return node_is_credible(node, disk ? disk_needs_closed_hosts(disk) : label->needs_closed_hosts);
 }
 
+static enum status orphan_keep(struct found_labels *labels, const struct node *node,
+                               const struct disk_label *label, struct view bytes)
+{
+    struct orphan_label *orphan = record_map_get(labels->orphans, &label->id);
+
+    if (label->generation <= orphan->generation) {
+        return STATUS_OK;
+    }
+    orphan->node = node->id;
+    orphan->generation = label->generation;
+    bytes_free(&orphan->label);
+    return bytes_copy(bytes, &orphan->label);
+}
+
 static enum status handle_label(struct found_labels *labels, const struct node *node,
                                 struct view bytes, struct refusal *refusal)
 {
@@ -52,7 +82,7 @@ static enum status handle_label(struct found_labels *labels, const struct node *
     OWN(public_key) struct public_key *tc_sign = NULL;
     OWN(command) struct command *command = NULL;
     struct sighting *sighting;
-    bool is_new, is_wanted;
+    bool is_new, is_wanted, is_orphan;
 
     TRY(signed_message_parse(SIGNED_DISK_LABEL, bytes, &message, refusal));
     TRY(command_decode(bytes_view(&message.document), &command));
@@ -66,7 +96,9 @@ static enum status handle_label(struct found_labels *labels, const struct node *
     is_new = disk_label_is_news(registry, &command->disk_found);
     sighting = vm_search_sighting(labels->search, &command->disk_found.id, node);
     is_wanted = disk_search_wants_label(labels->disks, node, &command->disk_found);
-    if (!is_new && !is_wanted && !sighting) {
+    is_orphan =
+        command->disk_found.deed.size == 0 && !registry_disk(registry, &command->disk_found.id);
+    if (!is_new && !is_wanted && !is_orphan && !sighting) {
         return STATUS_OK;
     }
     TRY(public_key_parse(authority_tc_sign_public(authority), &tc_sign));
@@ -75,6 +107,9 @@ static enum status handle_label(struct found_labels *labels, const struct node *
         TRY(document_signature_check(SIGNED_DISK_LABEL, authority_scope(authority),
                                      bytes_view(&message.document), bytes_view(&message.signature),
                                      tc_sign, refusal));
+    }
+    if (is_orphan) {
+        return orphan_keep(labels, node, &command->disk_found, bytes);
     }
     if (sighting) {
         sighting->hardware = command->disk_found.hardware;
@@ -109,6 +144,22 @@ void found_labels_receive(struct found_labels *labels, const struct node *node,
     if (refused > 0) {
         log_event(LOG_WARNING, "labels-refused", "node=%s count=%zu detail=\"%s\"", node->name.text,
                   refused, refusal.detail);
+    }
+}
+
+void found_labels_reconcile(struct found_labels *labels, const struct vm *vm)
+{
+    struct orphan_label *orphan = record_map_find(labels->orphans, &vm->id);
+
+    if (orphan && vm_has_ended(vm)) {
+        const struct node *node = registry_node(context_registry(labels->context), orphan->node);
+        OWN(bytes) struct bytes label = TAKE(orphan->label);
+        struct refusal refusal;
+
+        record_map_remove(labels->orphans, &vm->id, STATUS_OK);
+        if (node) {
+            (void)handle_label(labels, node, bytes_view(&label), &refusal);
+        }
     }
 }
 

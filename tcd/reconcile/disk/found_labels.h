@@ -17,6 +17,8 @@ struct found_labels *found_labels_new(struct reconcile_context *context, struct 
 /* Call it after the inventory's copies have been handled. */
 void found_labels_receive(struct found_labels *labels, const struct node *node,
                           const Tccp__VmInventory *inventory);
+/* Gives a forgotten VM that was launched again what its label says, such as its disk's size. */
+void found_labels_reconcile(struct found_labels *labels, const struct vm *vm);
 /* Whether the node may have snapshots that the state has yet to learn from its labels. */
 bool found_labels_are_awaited(const struct found_labels *labels, const struct node *node);
 

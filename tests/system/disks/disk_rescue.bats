@@ -195,7 +195,7 @@ replace() {
     finds web data "$number"
 }
 
-@test "the data disk of a stopped VM comes back detached, and a forged label brings back nothing" {
+@test "the data disk of a stopped VM comes back, and a forged label brings back nothing" {
     local number forged
 
     only_with_all
@@ -217,14 +217,12 @@ replace() {
     LC_ALL=C sed -i 's/forged/forgee/' "$forged"
     recover second
 
-    eventually 60 n1 tc3 -- disk_has logs '.name == null'
+    eventually 60 n1 tc3 -- disk_has logs '.name == "web"'
     perimeter_logged tc3 'labels-refused.*count=1 '
     eventually 60 n2 tc3 -- disk_has extra '.name == null'
     [ "$(customer vm disk list -o json | jq -c '[.[].disk] | sort')" = '["data","extra","logs"]' ]
     eventually 60 n1 tc3 -- vm_is web lost
-    # A VM that the recovery still seeks cannot be stopped, but it can be started.
     customer vm start web --wait
-    customer vm disk attach web logs --wait
     finds web logs "$number"
 }
 
@@ -240,7 +238,7 @@ replace() {
     finds late extra "$(cat late.written)"
 }
 
-@test "a stopped VM whose move was forgotten starts once its directories are copied back" {
+@test "a stopped VM whose move was forgotten starts on its new node" {
     local number id ids
 
     only_with_all
@@ -257,16 +255,7 @@ replace() {
     crash tc1 tc2
     recover third
 
-    eventually 60 n1 n2 tc3 -- vm_is late lost
-    run -1 customer vm start late --wait
-    [[ $output == *disk-missing* ]]
-    for id in $ids; do
-        rm -rf "n2/state/disks/$id"
-        cp -a --sparse=always "n1/state/disks/$id" n2/state/disks/
-    done
-    run -3 customer vm start late --wait
-    [[ $output == *disk-newer* ]]
-    customer vm disk accept late --yes
+    eventually 60 n1 n2 tc3 -- perimeter_logged tc3 "disk-located.*disk=$(cut -c 1-16 late.id) node=n1"
     customer vm start late --wait
     finds late extra "$number"
 }

@@ -71,6 +71,8 @@ setup_file() {
     customer vm migrate unlabelled --wait
     power_off unlabelled
     launch late n2
+    customer vm disk resize late 16M --wait
+    customer vm snapshot create late monday
     power_off late
     launch spare n2
     customer vm disk add spare extra 8M --wait
@@ -153,6 +155,7 @@ is_refused() {
     customer vm disk accept late --yes
     customer vm start late --wait
     boots_as late 2
+    [ "$(customer vm disk list late -o json | jq -c '.[0] | [.size, .snapshot_count]')" = "[$((16 << 20)),1]" ]
     power_off late
     run -1 customer vm disk discard "$(copies late '.[0].copy')" --yes
 }
@@ -180,4 +183,31 @@ is_refused() {
     customer vm rescue --from-nodes "$copy" --out aside
     customer vm disk discard "$copy" --yes
     has_copies late 'current deleted'
+}
+
+@test "a long listing is complete, and follows no link" {
+    local directories
+
+    mapfile -t directories < <(seq -f 'n1/state/disks/abcdef01%056g' 1100)
+    mkdir "${directories[@]}"
+    truncate -s 4K "${directories[@]/%//0.log}"
+    ln -s "$PWD/${directories[0]}" "n1/state/disks/abcdef01$(printf %056d 0)"
+    [ "$(perimeter_json length vm disk copies abcdef01)" = 1100 ]
+    rm -r n1/state/disks/abcdef01*
+}
+
+@test "a download waits for a restart of its node and of the coordinator" {
+    local rescue
+
+    only_with_all
+    has_copies unlabelled current
+    process_end n2
+    customer vm rescue --from-nodes unlabelled --out patient 2>patient.log 3>&- &
+    rescue=$!
+    eventually 60 tc1 -- grep -q "waiting for the copy's node" patient.log
+    process_end tc1
+    perimeter_start tc1
+    perimeter_start n2
+    wait "$rescue"
+    customer image verify patient
 }

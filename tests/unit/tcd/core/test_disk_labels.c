@@ -365,6 +365,7 @@ TEST(a_vm_follows_a_late_label_after_a_start_has_failed)
     assert_string_equal(start_on(ALONE), "none");
     assert_string_equal(located_on(SHARING, MOVED_BOOT), "wrong-state");
     assert_done(refused((struct disk_state){0}));
+    assert_string_equal(found_on(SHARING, MOVED_DATA), "none");
     assert_string_equal(located_on(SHARING, MOVED_BOOT), "none");
     start_again(SHARING);
 }
