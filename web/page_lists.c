@@ -299,7 +299,7 @@ static struct page_item vm_item(const struct web_snapshot *snapshot, size_t inde
 
     if (vm->panicked_at_s || health_tone(vm) == TONE_BAD) {
         item.tone = TONE_BAD;
-    } else if (*vm->network_problem || *vm->boot_condition) {
+    } else if (*vm->network_problem || *vm->boot_condition || wire_detail_is_unconfirmed(vm)) {
         item.tone = worse(item.tone, TONE_WARN);
     }
     return item;

@@ -58,7 +58,7 @@ static struct host_diagnosis of_expiry(const struct host_facts *facts, bool is_c
     if (is_clock_confirmed) {
         return say("endorsement-expired",
                    "the cluster's endorsement has expired; get a request for a new one with "
-                   "`tccpctl cluster request --addr relay:MEMBER`");
+                   "`tccpctl cluster request --addr relay:MEMBER --challenge HEX`");
     }
     return say("wrong-clock",
                "the host's clock says %s, when the cluster's endorsement is not valid; %s, "

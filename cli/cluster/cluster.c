@@ -61,13 +61,12 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
     if (next) {
         note(cli, "Then `tccpctl %s --endorsement %s.endorsement` puts it into effect.", next, out);
     } else {
-        note(
-            cli,
-            "The last endorsement has expired, so copy the result of\n`tccpctl perimeter bundle "
-            "FILE --manifest SIGNED --endorsement %s.endorsement`\nover each member's bundle. Then "
-            "run\n`tccpctl perimeter apply --endorsement "
-            "%s.endorsement`.",
-            out, out);
+        note(cli,
+             "The last endorsement has expired, so copy the result of\n`tccpctl perimeter bundle "
+             "FILE --root ROOT --manifest SIGNED --endorsement %s.endorsement`\nover each member's "
+             "bundle, on closed ones with `tccpctl host configure HOST FILE`. Then run\n`tccpctl "
+             "perimeter apply --endorsement %s.endorsement`.",
+             out, out);
     }
     return output_object(cli, object, columns);
 }

@@ -37,6 +37,7 @@ static enum exit_code request_ask(const struct cli *cli, struct loaded_backup *b
 
 static enum exit_code request_get(const struct cli *cli, const char *out)
 {
+    const char *address = option_value(cli, "addr");
     OWN(loaded_backup) struct loaded_backup backup = {0};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = value_object();
@@ -55,8 +56,8 @@ static enum exit_code request_get(const struct cli *cli, const char *out)
                                bytes_view(&bytes)));
     note(cli,
          "Now the key holders run `tccpctl ete recover %s --manifest SIGNED --key KEY`,\nand then "
-         "`tccpctl cluster recover --order %s.order` completes the recovery.",
-         out, out);
+         "`tccpctl cluster recover --order %s.order%s%s` completes the recovery.",
+         out, out, address ? " --addr " : "", address ?: "");
     if (draft.has_backup) {
         note(cli, "Keep %s running until then, because a restart voids the request.", draft.member);
     }
@@ -73,8 +74,9 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
     enum exit_code exit_code = EXIT_DONE;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    session_set_waiting(session, "the member has accepted the order, but is not the leader yet",
-                        "`journalctl -u tcd` shows its progress");
+    session_set_waiting(
+        session, "the member has accepted the order, but is not the leader yet",
+        "`journalctl -u tcd` shows its progress, or `tccpctl host log HOST` for a closed member");
     while (exit_code == EXIT_DONE || exit_code == EXIT_NOT_READY) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
 

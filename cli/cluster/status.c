@@ -7,6 +7,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
+#include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/cluster/problems.h"
 
 #include <string.h>
@@ -133,6 +134,20 @@ static bool is_from_leader(const Tccp__StatusReply *status)
     return *status->leader && strcmp(status->member, status->leader) == 0;
 }
 
+/* A member's socket allows no change, lists no VM, and does not lead to the leader. */
+static void socket_note(const struct cli *cli, const struct client_session *session,
+                        const Tccp__StatusReply *status, const struct report_lists *lists)
+{
+    if (!session_trust(session) && *status->leader &&
+        (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE) &&
+        value_count(lists->problems) > (status->development ? 1U : 0U)) {
+        note(cli,
+             "This is the view of %s. The tccpctl commands under ATTENTION need an operator's "
+             "identity and the members' addresses.",
+             status->member);
+    }
+}
+
 /* Of one member, whoever leads. */
 enum exit_code cluster_status(struct cli *cli)
 {
@@ -144,11 +159,7 @@ enum exit_code cluster_status(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(session_ask_status(session, &response));
     object = status_value(response->status, response->status->members, &lists);
-    if (strcmp(response->status->phase, "empty") == 0) {
-        note(cli,
-             "This member has no state. If all members are empty, run `tccpctl cluster bootstrap` "
-             "for a new cluster, or `tccpctl cluster recover --backup FILE` for a lost one.");
-    }
+    socket_note(cli, session, response->status, &lists);
     return output_object(cli, object, status_columns);
 }
 
@@ -277,7 +288,7 @@ enum exit_code status_run(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *references = NULL;
     OWN(value) struct value *object = NULL;
     struct report_lists lists;
-    bool is_at_leader;
+    bool reaches_leader, is_at_leader;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(session_ask_status(session, &response));
@@ -285,19 +296,30 @@ enum exit_code status_run(struct cli *cli)
         return status_watch(cli, session);
     }
     session_restart_timeout(session);
-    is_at_leader =
-        *response->status->leader && session_ask(session, SESSION_READ, "list the members",
+    /* A local socket cannot redirect. */
+    reaches_leader =
+        *response->status->leader && (session_trust(session) || is_from_leader(response->status));
+    is_at_leader = reaches_leader && session_ask(session, SESSION_READ, "list the members",
                                                  ADMIN_EMPTY(members_list), &members) == EXIT_DONE;
-    if (is_at_leader && !is_from_leader(response->status) &&
+    if (is_at_leader &&
+        (!is_from_leader(response->status) ||
+         wire_phase_of(response->status->phase) == WIRE_PHASE_HANDED_OVER) &&
         session_ask_status(session, &leader) == EXIT_DONE) {
-        leader_counts_copy(leader->status, response->status);
+        /* What a member that has handed over knows is out of date. */
+        if (leader->status->epoch > response->status->epoch) {
+            admin_response_cleanup(&response);
+            response = TAKE(leader);
+        } else {
+            leader_counts_copy(leader->status, response->status);
+        }
     }
     object = status_value(response->status,
                           is_at_leader ? members->members : response->status->members, &lists);
-    if (*response->status->leader) {
+    if (reaches_leader) {
         const bool is_known = is_at_leader && policy_store_list(session, &references) == EXIT_DONE;
 
         problems_find_in_references(is_known ? references->references : NULL, problem_add, &lists);
     }
+    socket_note(cli, session, response->status, &lists);
     return output_object(cli, object, status_columns);
 }

@@ -188,7 +188,11 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     if (migration_progress_of(vm)) {
         value_set(object, "migration_progress", migration_progress_value(vm->migration_progress));
     }
-    if (migration_progress_of(vm) && !*vm->detail) {
+    /* All other remarks come from the node, and are out of date if that is silent. */
+    if (wire_detail_is_unconfirmed(vm)) {
+        value_set(object, "detail",
+                  value_format("%s%s", vm->stop_pending ? "is being stopped; " : "", vm->detail));
+    } else if (migration_progress_of(vm) && !*vm->detail) {
         value_set_string(object, "detail", migration_progress_show(vm->migration_progress).text);
     } else if (!yields && vm_disk_remark(vm, &remark)) {
         value_set_string(object, "detail", remark.text);

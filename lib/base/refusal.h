@@ -20,9 +20,9 @@ enum refusal_cause {
 
 /* `status` gives the same advice. */
 #define ENDORSEMENT_EXPIRED_REMEDY                                                                 \
-    "on a member's machine run `tccpctl cluster request --addr unix:/run/tccp/tcd.sock`, have it " \
-    "signed (`tccpctl ete endorse`), and copy the result of `tccpctl perimeter bundle "            \
-    "--endorsement` over each member's bundle (docs/operate/emergencies.md)"
+    "with a key holder's challenge, run `tccpctl cluster request --addr unix:/run/tccp/tcd.sock "  \
+    "--challenge HEX` on a member's machine (for a closed one, use --addr relay:HOST), and "       \
+    "follow the steps that it prints (docs/operate/emergencies.md)"
 
 /* code, stable name, exit status of tccpctl (EXIT_...), cause (REFUSAL_CAUSE_...), sentence, what
  * to do next ("" if the sentence says it all). Other processes, which may be of another release,
@@ -51,10 +51,12 @@ enum refusal_cause {
     X(UNDECLARED_REPLACEMENT, "undeclared-replacement", FAILED, ASKER,                             \
       "a host's TPM differs from the one in the current manifest, and `replaces` does not "        \
       "declare the change",                                                                        \
-      "`tccpctl node replace` writes it into the manifest, where its signers see it")              \
+      "`tccpctl node replace NAME --ek EK --manifest FILE` writes it into the manifest, where "    \
+      "its signers see it")                                                                        \
     X(OLD_VERSION, "old-version", UNTRUSTED, ASKER,                                                \
       "the manifest is not newer than the one in force",                                           \
-      "merge what others changed (`tccpctl perimeter diff` shows it), then raise `version`")       \
+      "merge what others changed (`tccpctl perimeter diff OLD NEW` shows it), then raise "         \
+      "`version`")                                                                                 \
     X(OLD_EPOCH, "old-epoch", UNTRUSTED, ASKER, "the epoch is older than one seen before", "")     \
     X(OLD_SUCCESSION, "old-succession", UNTRUSTED, ASKER,                                          \
       "the perimeter's keys are older than those seen before", "")                                 \
@@ -62,7 +64,8 @@ enum refusal_cause {
       "the documents are for different epochs",                                                    \
       "check for a file from before a rotation, and use its counterpart of the later epoch")       \
     X(MANIFEST_EXPIRED, "manifest-expired", UNTRUSTED, ASKER, "the manifest has expired",          \
-      "have its next version signed (`tccpctl ete sign`), and use or apply that one")              \
+      "have its next version signed (`tccpctl ete sign MANIFEST --key KEY`), and use or apply "    \
+      "that one")                                                                                  \
     X(NOT_YET_VALID, "not-yet-valid", UNTRUSTED, ASKER, "the document is not valid yet",           \
       "check this machine's clock")                                                                \
     X(ENDORSEMENT_EXPIRED, "endorsement-expired", UNTRUSTED, ASKER,                                \
@@ -82,15 +85,18 @@ enum refusal_cause {
       "members are lost too")                                                                      \
     X(RECOVERY_VOID, "recovery-void", FAILED, ASKER,                                               \
       "this recovery cannot be carried out any more",                                              \
-      "if the majority is still lost, make a new request with `tccpctl cluster recover`")          \
+      "if the majority is still lost, make a new request with `tccpctl cluster recover`, again "   \
+      "with --backup if you used one")                                                             \
     X(BACKUP_DAMAGED, "backup-damaged", UNTRUSTED, ASKER,                                          \
       "the backup is not as the coordinator wrote it", "use another copy, or an earlier backup")   \
     X(SHARE_DAMAGED, "share-damaged", UNTRUSTED, ASKER,                                            \
       "a key holder's share of the seed is damaged",                                               \
-      "that holder runs `tccpctl ete recover` again, which replaces the share in the order")       \
+      "that holder runs `tccpctl ete recover REQUEST --manifest SIGNED --key KEY` again, which "   \
+      "replaces the share in the order")                                                           \
     X(TOO_FEW_SHARES, "too-few-shares", UNTRUSTED, ASKER,                                          \
       "too few key holders have released their shares of the seed",                                \
-      "pass the order on to another key holder, who runs `tccpctl ete recover`")                   \
+      "pass the order on to another key holder, who runs `tccpctl ete recover REQUEST --manifest " \
+      "SIGNED --key KEY`")                                                                         \
     /* certificates and connections */                                                             \
     X(CERTIFICATE_CHAIN, "certificate-chain", UNTRUSTED, ASKER,                                    \
       "the certificate does not chain to the endorsed coordinator", "")                            \
@@ -172,20 +178,21 @@ enum refusal_cause {
       "or in a reference set's")                                                                   \
     X(POLICY_MISSING, "policy-missing", FAILED, ASKER,                                             \
       "there is no policy for this, or no host matches it",                                        \
-      "no host matches such a policy: `tccpctl policy lint` says what it lacks")                   \
+      "no host matches such a policy: `tccpctl policy lint POLICY` says what it lacks")            \
     X(NOT_PREDICTABLE, "not-predictable", FAILED, ASKER,                                           \
       "the boot measurements of this image cannot be predicted", "")                               \
     X(UNREADABLE, "unreadable", FAILED, ASKER, "a file cannot be read", "")                        \
     X(REFERENCE_MISSING, "reference-missing", FAILED, ASKER,                                       \
       "the coordinator does not have a reference set that the manifest names",                     \
-      "upload it: `tccpctl policy upload`, or `tccpctl perimeter apply --with FILE`")              \
+      "upload it: `tccpctl policy upload FILE`, or `tccpctl perimeter apply MANIFEST --with "      \
+      "FILE`")                                                                                     \
     X(REFERENCE_ENDED, "reference-ended", FAILED, ASKER,                                           \
       "every reference set that the policy enforces has expired",                                  \
       "`tccpctl policy enable POLICY SET --manifest FILE` names one; have the manifest signed, "   \
       "and apply it")                                                                              \
     X(REFERENCE_DIGEST, "reference-digest", UNTRUSTED, ASKER,                                      \
       "the reference set does not match its digest",                                               \
-      "upload the whole file again: `tccpctl policy upload`")                                      \
+      "upload the whole file again: `tccpctl policy upload FILE`")                                 \
     /* the replicated state */                                                                     \
     X(STALE_VERSION, "stale-version", FAILED, RACE,                                                \
       "the state changed while the request was being processed", "try again")                      \
@@ -234,12 +241,13 @@ enum refusal_cause {
       "remove `development` from its configuration, and let it lock memory")                       \
     X(NODE_ABSENT, "node-absent", NOT_READY, ASKER,                                                \
       "the node has no connection to the coordinator",                                             \
-      "start its agent, or check its log; `tccpctl node get` shows its last renewal")              \
+      "an operator starts its agent, or checks its log; `tccpctl node get NAME` shows its last "   \
+      "renewal")                                                                                   \
     /* documents that would end a coordinator that runs */                                         \
     X(OTHER_SEED, "other-seed", FAILED, ASKER,                                                     \
       "the documents are not for the running coordinator's seed, and would stop it permanently",   \
-      "for a new seed, use `tccpctl cluster rotate`; otherwise keep `epoch` in the manifest, and " \
-      "have a `tccpctl cluster request` endorsed")                                                 \
+      "for a new seed, use `tccpctl cluster rotate MANIFEST`; otherwise keep `epoch` in the "      \
+      "manifest, and have a `tccpctl cluster request` endorsed")                                   \
     X(MEMBERS_DROPPED, "members-dropped", FAILED, ASKER,                                           \
       "the manifest drops more than half of the members at once, and would stop the coordinator",  \
       "drop or replace them one by one, each with a manifest of its own; `tccpctl cluster "        \
@@ -249,7 +257,8 @@ enum refusal_cause {
       "allow its values too; or boot the members into what is allowed, one by one, and then "      \
       "`tccpctl cluster step-down`")                                                               \
     X(NO_OPERATOR, "no-operator", FAILED, ASKER, "no operator would be left to apply a manifest",  \
-      "name an operator in the manifest, or add one with `tccpctl user add`")                      \
+      "name an operator in the manifest, or add one with `tccpctl user add NAME --role operator "  \
+      "--public-key FILE`")                                                                        \
     /* networks, quotas, guests */                                                                 \
     X(NODES_TOO_OLD, "nodes-too-old", FAILED, ASKER,                                               \
       "the nodes that could run the VM have a release without networks, consoles and boot data",   \
@@ -271,16 +280,17 @@ enum refusal_cause {
     X(DISK_OLDER, "disk-older", UNTRUSTED, ASKER,                                                  \
       "the disk is older than the state that the coordinator recorded",                            \
       "have the operator restore its latest files; only if they are gone, continue from this "     \
-      "state with `tccpctl vm disk accept`")                                                       \
+      "state with `tccpctl vm disk accept NAME`")                                                  \
     X(DISK_NEWER, "disk-newer", UNTRUSTED, ASKER,                                                  \
       "the disk has writes that the coordinator has no record of",                                 \
-      "if the coordinator was recovered, continue from this state with `tccpctl vm disk accept`")  \
+      "if the coordinator was recovered, continue from this state with `tccpctl vm disk accept "   \
+      "NAME`")                                                                                     \
     X(DISK_CHANGED, "disk-changed", UNTRUSTED, ASKER,                                              \
       "the disk's files were changed, damaged or mixed",                                           \
       "have the operator restore its latest files")                                                \
     X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
-      "have the operator restore the directory, then run `tccpctl vm start`; `tccpctl vm disk "    \
-      "copies` lists other copies")                                                                \
+      "have the operator restore the directory, then run `tccpctl vm start NAME`; `tccpctl vm "    \
+      "disk copies` lists other copies")                                                           \
     X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot export the disk's files",             \
       "the disk is not harmed; ask the operator, then try again")                                  \
     X(REQUEST_NOT_FRESH, "request-not-fresh", UNTRUSTED, ASKER,                                    \
@@ -291,8 +301,8 @@ enum refusal_cause {
       "first repair the members that would not count, or drop those instead")                      \
     X(STRANDED_DISKS, "stranded-disks", FAILED, ASKER,                                             \
       "persistent disks would become unreachable",                                                 \
-      "keep a node that can use them; `tccpctl node drain` moves only running VMs that may "       \
-      "migrate, and owners can `tccpctl vm export` the others")                                    \
+      "keep a node that can use them; `tccpctl node drain NAME` moves only running VMs that may "  \
+      "migrate, and owners can `tccpctl vm export NAME DIR` the others")                           \
     X(DISPLACED_CUSTOMERS, "displaced-customers", FAILED, ASKER,                                   \
       "the manifest would remove customers, and operators could then delete their VMs",            \
       "give the manifest's operators and auditors names and keys that no customer has")            \
@@ -302,25 +312,27 @@ enum refusal_cause {
     /* snapshots */                                                                                \
     X(DISK_UNREACHABLE, "disk-unreachable", FAILED, ASKER,                                         \
       "no trusted node can read the disk now",                                                     \
-      "try again when an operator has brought its node back; `tccpctl vm get` shows its state")    \
+      "try again when an operator has brought its node back; `tccpctl vm get NAME` shows its "     \
+      "state")                                                                                     \
     /* images */                                                                                   \
     X(IMAGE_STORE, "image-store", FAILED, ASKER, "the image store cannot be used",                 \
       "run the command again, which keeps what was uploaded; if it fails again, tell the "         \
       "operator")                                                                                  \
     /* the audit log */                                                                            \
     X(AUDIT_ALTERED, "audit-altered", UNTRUSTED, ASKER, "the audit data were changed or cut off",  \
-      "do not rely on them; get a new copy with `tccpctl audit export`")                           \
+      "do not rely on them; get a new copy with `tccpctl audit export --out FILE`")                \
     X(AUDIT_FORK, "audit-fork", UNTRUSTED, ASKER,                                                  \
       "the audit log contradicts what the coordinator has signed",                                 \
       "keep your exports as evidence, and tell the ETE's key holders")                             \
     X(AUDIT_ROLLBACK, "audit-rollback", UNTRUSTED, ASKER, "the audit log was rolled back",         \
       "keep your exports as evidence, and tell the ETE's key holders")                             \
     X(AUDIT_GAP, "audit-gap", UNTRUSTED, ASKER, "entries of the audit log are missing",            \
-      "an operator can restore them from an export with `tccpctl audit import`")                   \
+      "an operator can restore them from an export with `tccpctl audit import FILE`")              \
     /* policy changes */                                                                           \
     X(POLICY_CHANGE, "policy-change", FAILED, ASKER,                                               \
       "the VM's policy cannot be changed in this way",                                             \
-      "launch a new VM with this policy; `tccpctl vm copy` keeps a persistent disk's contents")    \
+      "launch a new VM with this policy; `tccpctl vm copy NAME NEW-NAME` keeps a persistent "      \
+      "disk's contents")                                                                           \
     X(POLICY_OUTDATED, "policy-outdated", UNTRUSTED, ASKER,                                        \
       "the VM's latest policy change is missing",                                                  \
       "if the coordinator was recovered, an owner stops the VM and runs `tccpctl vm policy set "   \
@@ -330,7 +342,8 @@ enum refusal_cause {
     /* recoveries */                                                                               \
     X(DISK_MAY_EXIST, "disk-may-exist", FAILED, ASKER,                                             \
       "the disk would be blank, but may have data that a recovery has forgotten",                  \
-      "`tccpctl vm disk copies` lists the copies, and `tccpctl vm rescue --from-nodes` reads one")
+      "`tccpctl vm disk copies` lists the copies, and `tccpctl vm rescue --from-nodes NAME --out " \
+      "DIR` reads one")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

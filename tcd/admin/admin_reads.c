@@ -100,6 +100,7 @@ static bool count_vms(const struct admin_session *session, struct vm_tally *tall
     const struct registry *registry = admin_registry(session->admin);
     struct disk_survey survey = {.session = session};
     Tccp__StatusReply *reply = &tally->reply;
+    struct vm_observed observed;
     const struct vm *vm;
     size_t cursor = 0;
 
@@ -117,7 +118,9 @@ static bool count_vms(const struct admin_session *session, struct vm_tally *tall
         }
         reply->vms_sought += recovery_doubts(registry, vm);
         count_guest(session, &survey, vm, reply);
-        switch (vm_observe(registry, vm, time_wall_s()).state) {
+        observed = vm_observe(registry, vm, time_wall_s());
+        reply->vms_unconfirmed += observed.is_unconfirmed;
+        switch (observed.state) {
         case VM_RUNNING:
             reply->vms_running++;
             break;

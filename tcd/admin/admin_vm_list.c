@@ -13,6 +13,7 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
+#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/fence/fencing.h"
 #include "tcd/reconcile/image/download_waits.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
@@ -108,6 +109,11 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->memory_size = vm->memory_size;
     item->changed_at_s = vm->changed_at_s;
     item->detail = protobuf_string(observed.detail);
+    /* The leader sees a lost connection long before the state shows a missed renewal. */
+    if (observed.state == VM_RUNNING && !*item->detail && session->admin->node_server &&
+        !node_server_reaches(session->admin->node_server, vm->owner.registration)) {
+        item->detail = protobuf_string(PHRASE_UNCONFIRMED "its node is not connected");
+    }
     item->cause = protobuf_string(*item->detail ? cause_name(REFUSAL_NONE, item->detail) : "");
     if (download) {
         item->detail = protobuf_string(download);

@@ -11,6 +11,7 @@ static const struct {
 } causes[] = {
     {REFUSAL_NONE, false, PHRASE_QUARANTINE, "quarantine"},
     {REFUSAL_NONE, false, PHRASE_REVOCATION, "quarantine"},
+    {REFUSAL_NONE, false, PHRASE_UNCONFIRMED, "unconfirmed"},
     {REFUSAL_UNDECLARED_REPLACEMENT, false, PHRASE_MEMBER_REPLACED, "member-replaced"},
     {REFUSAL_NO_PLACEMENT, false, PHRASE_MIGRATION_FORBIDDEN, "migration-forbidden"},
     {REFUSAL_NO_PLACEMENT, false, PHRASE_RESTART_FORBIDDEN, "restart-forbidden"},

@@ -17,6 +17,7 @@
 #define PHRASE_DISK_COPY_REMAINS "still to erase an earlier copy of its disk"
 #define PHRASE_QUARANTINE "quarantine of node "
 #define PHRASE_REVOCATION "revocation of node "
+#define PHRASE_UNCONFIRMED "it may no longer be running: "
 #define PHRASE_REGISTRATION_REPLACED " was replaced"
 #define PHRASE_MEMBER_REPLACED "member "
 

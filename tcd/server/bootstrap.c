@@ -419,9 +419,9 @@ void admin_endorsement_ask(struct admin_call *call)
     }
     /* In these two phases the seed is known to be the endorsed one. */
     if (tcd->phase != PHASE_RUNNING && tcd->phase != PHASE_ENDORSEMENT_EXPIRED) {
-        admin_refuse_with(
-            call, REFUSAL_WRONG_STATE,
-            "this member runs in no coordinator: `tccpctl cluster bootstrap` founds one");
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "this member runs in no coordinator: ask another one; `tccpctl cluster "
+                          "status` here says what it needs");
         return;
     }
     member = own_entry(tcd, in_force->bundle->manifest);

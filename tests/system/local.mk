@@ -205,6 +205,8 @@ TESTS += %D%/recovery/recovery.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/recovery/cluster_backup.bats
 LONG_TESTS += %D%/recovery/cluster_backup_faults.bats %D%/recovery/cluster_backup_vms.bats
+# The printed hints are run in the states that print them.
+TESTS += %D%/operations/hints.bats
 # The backup is from before one or several rotations.
 TESTS += %D%/recovery/lost_epochs.bats
 LONG_TESTS += %D%/recovery/lost_epochs_closed.bats

@@ -27,6 +27,11 @@ bool wire_detail_is_quarantine(const Tccp__VmStatus *vm)
            view_begins_with(view_string(vm->detail), "revocation of node ");
 }
 
+bool wire_detail_is_unconfirmed(const Tccp__VmStatus *vm)
+{
+    return strcmp(vm->cause, "unconfirmed") == 0;
+}
+
 enum wire_disk_condition wire_disk_condition_of(const char *name)
 {
     static const char *const names[] = {

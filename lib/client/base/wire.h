@@ -33,6 +33,8 @@ enum wire_vm_state wire_vm_state_of(const char *name);
 
 /* Whether VmStatus.detail gives the quarantine or revocation of the VM's node as the cause. */
 bool wire_detail_is_quarantine(const Tccp__VmStatus *vm);
+/* Whether it says that a running VM's node is silent or no longer trusted. */
+bool wire_detail_is_unconfirmed(const Tccp__VmStatus *vm);
 
 /* VmStatus.suspension. */
 enum wire_suspension {

@@ -293,10 +293,11 @@ static void answer_failure(struct client_session *session, const Tccp__Failure *
                             : client_refuse(session->client, session->what, &refusal));
     } else if (reason == WIRE_FAILURE_NOT_LEADER || reason == WIRE_FAILURE_NO_QUORUM) {
         finish(session,
-               client_fail(session->client, EXIT_NOT_READY,
-                           "give --addr with the members' addresses",
-                           "this member is not the leader%s%s",
-                           *failure->leader_address ? "; ask " : "", failure->leader_address));
+               client_fail(
+                   session->client, EXIT_NOT_READY,
+                   "run it with an enrolled identity, and give --addr with the members' addresses",
+                   "this member is not the leader%s%s", *failure->leader_address ? "; ask " : "",
+                   failure->leader_address));
     } else {
         finish(session,
                client_fail(session->client, EXIT_FAILED,
@@ -450,7 +451,8 @@ static void time_is_up(struct client_session *session)
                            *session->detail ? "; last: " : "", session->detail));
     } else if (session->saw_no_leader) {
         finish(session, client_fail(session->client, EXIT_NOT_READY,
-                                    "run `tccpctl cluster status` on each member for details",
+                                    "run `tccpctl cluster status` on each member for details; for "
+                                    "a closed one, add --addr relay:HOST",
                                     "the cluster has no leader%s%s", *session->detail ? ": " : "",
                                     session->detail));
     } else {

@@ -27,9 +27,17 @@ bool disk_refusal(const struct listed_disk *disk, struct refusal *ret_refusal)
     return true;
 }
 
+/* The arguments that name this disk in a command, after a space. */
+static struct phrase arguments_of(const struct listed_disk *disk)
+{
+    const char *vm = disk->vm ? disk->vm->name : disk->status->vm_name;
+
+    return phrase_of(" %s%s", *vm ? vm : "VM", listed_disk_option(disk).text);
+}
+
 static struct phrase next_after(const struct listed_disk *disk, enum refusal_code code)
 {
-    const struct phrase option = listed_disk_option(disk);
+    const struct phrase option = arguments_of(disk);
 
     if (code == REFUSAL_DISK_OLDER) {
         return phrase_of("have its latest files restored and `tccpctl vm start` it; only if they "
@@ -49,7 +57,7 @@ struct phrase disk_refusal_hint(const struct listed_disk *disk, enum refusal_cod
     if (*disk->status->restore) {
         return phrase_of("these are a snapshot's files: have them restored and `tccpctl vm start` "
                          "it, restore another snapshot, or `tccpctl vm snapshot cancel-restore%s`",
-                         listed_disk_option(disk).text);
+                         arguments_of(disk).text);
     }
     return *disk->name ? next_after(disk, code) : phrase_of("%s", refusal_hint(code));
 }
@@ -130,7 +138,7 @@ static struct phrase condition_remark(const struct listed_disk *disk,
         return restore_remark(disk);
     case WIRE_DISK_SNAPSHOT_FAILED:
         return phrase_of("a snapshot has failed: see `tccpctl vm snapshot list%s`",
-                         listed_disk_option(disk).text);
+                         arguments_of(disk).text);
     case WIRE_DISK_REFUSED:
         return disk_refusal(disk, &refusal) ? next_after(disk, refusal.code) : (struct phrase){""};
     case WIRE_DISK_OTHER:

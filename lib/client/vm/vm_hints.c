@@ -50,11 +50,11 @@ struct phrase vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
                          word, word);
     }
     if (vm_is_saved(vm) || vm_is_being_saved(vm)) {
-        return phrase_of("%s`tccpctl vm resume %s` resumes it, and `tccpctl vm stop %s` discards "
-                         "its saved memory",
-                         disk_prevents_start(vm) ? "once the operator has brought its files back, "
-                                                 : "",
-                         word, word);
+        return phrase_of(
+            "%s`tccpctl vm resume %s` resumes it (after a recovery or rollback, an owner adds "
+            "--accept-replay), and `tccpctl vm stop %s` discards its saved memory",
+            disk_prevents_start(vm) ? "once the operator has brought its files back, " : "", word,
+            word);
     }
     if (disk_prevents_start(vm)) {
         return phrase_of("it cannot start yet: `tccpctl vm get %s` says what its disk needs", word);

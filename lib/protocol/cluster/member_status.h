@@ -54,6 +54,8 @@ enum wire_phase {
     WIRE_PHASE_OTHER,
     WIRE_PHASE_ENDORSEMENT_EXPIRED,
     WIRE_PHASE_RUNNING,
+    WIRE_PHASE_EMPTY,
+    WIRE_PHASE_HANDED_OVER,
     WIRE_PHASE_AWAITING_ENDORSEMENT
 };
 
@@ -62,6 +64,8 @@ static inline enum wire_phase wire_phase_of(const char *name)
     static const char *const names[] = {
         [WIRE_PHASE_ENDORSEMENT_EXPIRED] = "endorsement-expired",
         [WIRE_PHASE_RUNNING] = "running",
+        [WIRE_PHASE_EMPTY] = "empty",
+        [WIRE_PHASE_HANDED_OVER] = "handed-over",
         [WIRE_PHASE_AWAITING_ENDORSEMENT] = "awaiting-endorsement",
     };
 

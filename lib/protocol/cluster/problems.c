@@ -11,6 +11,11 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Nobody can log in to a closed host. */
+#define OR_HOST_LOG " (for a closed host, `tccpctl host log HOST`)"
+#define OR_HOST_STATUS " (for a closed host, see `tccpctl host status HOST`)"
+#define OR_RELAY " (for a closed one, with --addr relay:HOST)"
+
 static const struct {
     const char *code;
     enum severity severity;
@@ -117,8 +122,8 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
     }
     if (member->address_unbound) {
         tell(finder, PROBLEM_MEMBER_ADDRESS_UNBOUND, member->name,
-             "give the machine that address before tcd restarts; `journalctl -u tcd` shows the "
-             "error",
+             "give the machine that address before tcd restarts; `journalctl -u tcd`" OR_HOST_LOG
+             " shows the error",
              "member %s cannot listen on its address in the manifest", member->name);
     }
     if (member->disk_low) {
@@ -147,12 +152,13 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
     if (member->clock_wrong) {
         duration_print(off_s, duration, sizeof duration);
         tell(finder, PROBLEM_CLOCK_WRONG, member->name,
-             "set that machine's clock with `timedatectl`", "the clock of member %s is %s %s",
-             member->name, duration, member->clock_ahead_s < 0 ? "behind" : "ahead");
+             "set that machine's clock with `timedatectl`" OR_HOST_STATUS,
+             "the clock of member %s is %s %s", member->name, duration,
+             member->clock_ahead_s < 0 ? "behind" : "ahead");
     }
     if (member->reported && !member->tpm_well) {
         tell(finder, PROBLEM_TPM_UNAVAILABLE, member->name,
-             "`journalctl -u tcd` on that machine says why",
+             "`journalctl -u tcd`" OR_HOST_LOG " on that machine says why",
              "the TPM of member %s does not work, so it cannot register any host", member->name);
     }
     if (member->ek_needs_decision) {
@@ -194,13 +200,13 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
         } else if (wire_contact_of(member->contact) == WIRE_CONTACT_SILENT) {
             time_said_print(member->silent_since_s, since);
             tell(finder, PROBLEM_MEMBER_SILENT, member->name,
-                 "run `systemctl status tcd` on that machine; if its disk is lost, it rejoins "
-                 "automatically",
+                 "run `systemctl status tcd` on that machine" OR_HOST_STATUS
+                 "; if its disk is lost, it rejoins automatically",
                  "member %s has not answered since %s", member->name, since);
         } else if (wire_role_of(member->role) == WIRE_ROLE_ABSENT) {
             tell(finder, PROBLEM_MEMBER_ABSENT, member->name,
-                 "start tcd on that machine, with the same bundle", "member %s has not joined",
-                 member->name);
+                 "start that member, with the bundle from `tccpctl perimeter show --out FILE`",
+                 "member %s has not joined", member->name);
         } else {
             look_at_condition(finder, member);
             look_at_audit_log(finder, members, member);
@@ -210,12 +216,13 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
         tell(
             finder, PROBLEM_AUDIT_GAP, "",
             "run `tccpctl audit import FILE` with each export, the newest first; if none has them, "
-            "`tccpctl audit prune` with a new export gives them up",
+            "`tccpctl audit prune FILE` with a new export gives them up",
             "no member that answers has some entries of the audit log (%llu)",
             (unsigned long long)members->audit_lost);
     }
     if (members->clocks_differ) {
-        tell(finder, PROBLEM_CLOCKS_DIFFER, "", "check each clock with `timedatectl`",
+        tell(finder, PROBLEM_CLOCKS_DIFFER, "",
+             "check each clock with `timedatectl`" OR_HOST_STATUS,
              "the members' clocks differ, and too few agree to tell whose is wrong");
     }
     if (quorum.voters >= 3 && quorum.tolerance == 0 && *finder->status->leader) {
@@ -252,12 +259,13 @@ static void look_at_endorsement(const struct finder *finder)
     time_said_print(status->endorsement_not_after_s, end);
     if (is_waiting(status) && !is_cut_off(status)) {
         tell(finder, PROBLEM_CLOCK_WRONG, status->member,
-             "set that machine's clock with `timedatectl`",
+             "set that machine's clock with `timedatectl`" OR_HOST_STATUS,
              "by the clock of member %s, its endorsement is not valid yet", status->member);
     } else if (is_cut_off(status)) {
         tell(finder, PROBLEM_ENDORSEMENT_ENDED, "",
-             "check the clock, then " ENDORSEMENT_EXPIRED_REMEDY ". If the others were renewed "
-             "already, this member only needs their bundle (`tccpctl perimeter show --out`)",
+             "check the clock, then " ENDORSEMENT_EXPIRED_REMEDY
+             ". If the others were renewed already, this member only needs their bundle (`tccpctl "
+             "perimeter show --out FILE`)",
              "the endorsement ended at %s", end);
     } else if (is_past(status, status->endorsement_not_after_s)) {
         tell(finder, PROBLEM_ENDORSEMENT_ENDED, "",
@@ -270,8 +278,8 @@ static void look_at_endorsement(const struct finder *finder)
     } else if (status->endorsement_not_after_s &&
                status->endorsement_not_after_s < status->now_s + DOCUMENT_ENDS_SOON_S) {
         tell(finder, PROBLEM_ENDORSEMENT_ENDS, "",
-             "run `tccpctl cluster request`, have the key holders sign it (`tccpctl ete endorse`), "
-             "then run `tccpctl perimeter apply --endorsement`",
+             "get a challenge from a key holder (`tccpctl ete challenge`), run `tccpctl cluster "
+             "request --challenge HEX`, and follow the steps that it prints",
              "the endorsement expires at %s", end);
     }
 }
@@ -280,12 +288,13 @@ static void look_at_expired_manifest(const struct finder *finder)
 {
     if (is_cut_off(finder->status)) {
         tell(finder, PROBLEM_MANIFEST_EXPIRED, "",
-             "sign a newer one (`tccpctl ete sign`), and use it in each step that renews the "
-             "endorsement",
+             "sign a newer one (`tccpctl ete sign MANIFEST --key KEY`), and use it in each step "
+             "that renews the endorsement",
              "the manifest has expired, and so has the endorsement");
     } else {
         tell(finder, PROBLEM_MANIFEST_EXPIRED, "",
-             "sign a newer one (`tccpctl ete sign`), then run `tccpctl perimeter apply`",
+             "sign a newer one (`tccpctl ete sign MANIFEST --key KEY`), then run `tccpctl "
+             "perimeter apply SIGNED`",
              "the manifest has expired, which blocks new nodes, launches, restarts and migrations");
     }
 }
@@ -299,7 +308,7 @@ static void look_at_documents(const struct finder *finder)
     if (status->manifest_version < status->manifest_version_min) {
         tell(
             finder, PROBLEM_MANIFEST_BEHIND, "",
-            "apply that version or a newer one with `tccpctl perimeter apply`",
+            "apply that version or a newer one with `tccpctl perimeter apply SIGNED`",
             "nobody can register: the member that was recovered lacks version %llu of the manifest",
             (unsigned long long)status->manifest_version_min);
     } else if (status->manifest_expired || is_past(status, status->manifest_not_after_s)) {
@@ -307,7 +316,8 @@ static void look_at_documents(const struct finder *finder)
     } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
         time_said_print(status->manifest_not_after_s, end);
         tell(finder, PROBLEM_MANIFEST_ENDS, "",
-             "sign a newer one (`tccpctl ete sign`), then run `tccpctl perimeter apply`",
+             "sign a newer one (`tccpctl ete sign MANIFEST --key KEY`), then run `tccpctl "
+             "perimeter apply SIGNED`",
              "the manifest expires at %s", end);
     }
     look_at_endorsement(finder);
@@ -327,22 +337,33 @@ static void look_at_leader(const struct finder *finder)
              "the state of member %s is intact, but %s", status->member, own->rejoin_reason);
     } else if (is_rejoining) {
         tell(finder, PROBLEM_MEMBER_REJOINING, status->member,
-             "it rejoins by itself while another member leads; `journalctl -u tcd` shows its "
-             "attempts",
+             "it rejoins by itself while another member leads; `journalctl -u tcd`" OR_HOST_LOG
+             " shows its attempts",
              "member %s cannot continue from its state: %s", status->member, own->rejoin_reason);
     }
     if (*status->leader) {
         return;
     }
-    if (is_rejoining || is_cut_off(status) || is_waiting(status)) {
+    if (wire_phase_of(status->phase) == WIRE_PHASE_EMPTY) {
         tell(finder, PROBLEM_NO_LEADER, "",
-             "`tccpctl cluster status` on each other member shows its state",
+             "it joins by itself while another member leads. Only if all members are empty, run "
+             "`tccpctl cluster recover --backup FILE` for a lost cluster, or `tccpctl cluster "
+             "bootstrap` for a new one",
+             "this member has no state, so it knows no leader");
+    } else if (wire_phase_of(status->phase) == WIRE_PHASE_AWAITING_ENDORSEMENT) {
+        tell(finder, PROBLEM_NO_LEADER, "",
+             "have its request endorsed, and repeat the command that wrote it with --endorsement "
+             "FILE",
+             "this member has made a seed, and waits for its endorsement");
+    } else if (is_rejoining || is_cut_off(status) || is_waiting(status)) {
+        tell(finder, PROBLEM_NO_LEADER, "",
+             "`tccpctl cluster status` on each other member" OR_RELAY " shows its state",
              "this member cannot take part in the coordinator, so it knows no leader");
     } else {
         tell(finder, PROBLEM_NO_LEADER, "",
              "a majority of the members must be running and connected: `tccpctl cluster status` on "
-             "each says what it needs; use `tccpctl cluster recover` only if a majority is lost "
-             "for good",
+             "each" OR_RELAY " says what it needs; use `tccpctl cluster recover` only if a "
+             "majority is lost for good",
              "no member leads");
     }
 }
@@ -355,13 +376,13 @@ static void look_at_guests(const struct finder *finder)
 
     if (status->nodes_untrusted) {
         tell(finder, PROBLEM_NODES_UNTRUSTED, "",
-             "`tccpctl node list` names them, `tccpctl node explain NAME` says why",
+             "for operators, `tccpctl node list` names them, `tccpctl node explain NAME` says why",
              "nodes are not trusted (%u)", status->nodes_untrusted);
     }
     if (status->nodes_expired) {
         tell(finder, PROBLEM_NODES_EXPIRED, "",
-             "`tccpctl node list` names them; run `systemctl status tccp-launcher nodeagent` on "
-             "each",
+             "for operators, `tccpctl node list` names them; run `systemctl status tccp-launcher "
+             "nodeagent` on each" OR_HOST_STATUS,
              "nodes have lost their leases (%u)", status->nodes_expired);
     }
     if (status->nodes_unmarked) {
@@ -373,7 +394,8 @@ static void look_at_guests(const struct finder *finder)
     }
     if (status->nodes_revoked) {
         tell(finder, PROBLEM_NODES_REVOKED, "",
-             "remove them from the manifest, or run `tccpctl node replace NAME`",
+             "an operator removes them from the manifest; `tccpctl node explain NAME` says how to "
+             "bring one back",
              "the manifest names nodes that were revoked (%u)", status->nodes_revoked);
     }
     if (status->nodes_ek_ending) {
@@ -381,15 +403,23 @@ static void look_at_guests(const struct finder *finder)
 
         time_said_print(status->nodes_ek_first_end_s, end);
         tell(finder, PROBLEM_NODES_EK_END, "",
-             "`tccpctl node list -o wide` has the dates; " EK_EXPIRED_REMEDY,
+             "for operators, `tccpctl node list -o wide` has the dates; " EK_EXPIRED_REMEDY,
              "nodes have EK certificates that expire soon or have expired (%u), the first at %s: "
              "after that they cannot register again",
              status->nodes_ek_ending, end);
     }
+    if (status->vms_unconfirmed) {
+        tell(finder, PROBLEM_VMS_UNCONFIRMED, "",
+             "`tccpctl vm list` names them; unless an operator brings their nodes back, they are "
+             "fenced when the lease and their --after are over",
+             "VMs count as running, but their nodes are silent or no longer trusted (%u)",
+             status->vms_unconfirmed);
+    }
     if (status->vms_lost) {
         tell(finder, PROBLEM_VMS_LOST, "",
-             "`tccpctl vm list` says why, `tccpctl vm start NAME` starts one", "VMs are lost (%u)",
-             status->vms_lost);
+             "`tccpctl vm list` says why, and `tccpctl vm get NAME` what one waits for; once a "
+             "node can run it, its owner runs `tccpctl vm start NAME`",
+             "VMs are lost (%u)", status->vms_lost);
     }
     if (status->vms_panicked) {
         tell(finder, PROBLEM_VMS_PANICKED, "",
@@ -413,7 +443,8 @@ static void look_at_guests(const struct finder *finder)
              "VMs have a problem with a NIC (%u)", status->vms_network_problem);
     }
     if (status->vms_sought) {
-        tell(finder, PROBLEM_VMS_SOUGHT, "", "`tccpctl node list` says which nodes are not back",
+        tell(finder, PROBLEM_VMS_SOUGHT, "",
+             "for operators, `tccpctl node list` says which nodes are not back",
              "after the recovery, VMs are waiting for all nodes to return, for at most a lease "
              "plus their --after (%u)",
              status->vms_sought);
@@ -421,15 +452,15 @@ static void look_at_guests(const struct finder *finder)
     if (status->disks_forgotten) {
         tell(finder, PROBLEM_DISKS_FORGOTTEN, "",
              "`tccpctl vm disk copies` lists them; their owners save them with `tccpctl vm rescue "
-             "--from-nodes`, and then use `tccpctl vm disk discard`",
+             "--from-nodes NAME --out DIR`, and then use `tccpctl vm disk discard COPY`",
              "nodes have disks that the recovered coordinator does not know (%u)",
              status->disks_forgotten);
     }
     if (status->vms_unknown) {
         tell(finder, PROBLEM_VMS_UNKNOWN, "",
              "`tccpctl vm list` names them; only the coordinator that launched them can resume "
-             "them. If it is gone for good, let their owners use `tccpctl vm rescue` before "
-             "`tccpctl vm delete NAME`",
+             "them. If it is gone for good, let their owners use `tccpctl vm rescue --from-nodes "
+             "NAME --out DIR` before `tccpctl vm delete NAME`",
              "nodes hold frozen VMs that this coordinator does not know (%u)", status->vms_unknown);
     }
 }
@@ -440,8 +471,8 @@ static void look_at_disks(const struct finder *finder)
 
     if (status->nodes_disk_low) {
         tell(finder, PROBLEM_NODE_DISK_LOW, "",
-             "`tccpctl node list` names the directories; free some space, because guests are "
-             "paused when theirs is full",
+             "for operators, `tccpctl node list` names the directories; free some space, because "
+             "guests are paused when theirs is full",
              "nodes have a directory with less than a tenth of its space free (%u)",
              status->nodes_disk_low);
     }
@@ -518,7 +549,8 @@ static void look_at_backups(const struct finder *finder)
     }
     if (status->seed_has_former_holders) {
         tell(finder, PROBLEM_SEED_FORMER_HOLDERS, "",
-             "replace the seed with `tccpctl cluster rotate`",
+             "have a manifest with the next epoch signed, and replace the seed with `tccpctl "
+             "cluster rotate MANIFEST`; closed members also need --to",
              "the key holders have changed, and the former ones can open this seed's earlier "
              "backups");
     }
@@ -533,6 +565,14 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
         tell(&finder, PROBLEM_DEVELOPMENT, "",
              "for real VMs, sign a manifest without `development`",
              "this is a development perimeter: its PCRs protect nothing");
+    }
+    /* Its state is final, and a recovery of it would make a second coordinator. */
+    if (wire_phase_of(status->phase) == WIRE_PHASE_HANDED_OVER) {
+        tell(&finder, PROBLEM_MEMBER_HANDED_OVER, status->member,
+             "if the rotation was interrupted, repeat its last command; otherwise fetch a backup "
+             "from the successor, and replace this member",
+             "member %s has handed the coordinator over", status->member);
+        return;
     }
     look_at_leader(&finder);
     /* All else follows from this, and no other remedy works before the rotation. */
@@ -590,8 +630,8 @@ static void check_reference_use(const struct finder *finder,
              "reference set %s ended at %s: nodes of policy %s (%u) %s", digest.text, end,
              use->policy, use->node_count,
              is_enforced_after(references, use->policy, references->now_s)
-                 ? "must match another set; `tccpctl policy rollback` removes this one from the "
-                   "manifest"
+                 ? "must match another set; `tccpctl policy rollback POLICY SET --manifest FILE` "
+                   "removes this one from the manifest"
                  : "are refused: no other set is enforced");
     } else {
         tell(finder, PROBLEM_REFERENCE_ENDS, digest.text,

@@ -49,6 +49,7 @@ const char *severity_name(enum severity severity);
     X(MEMBER_ADDRESS_UNBOUND, "member-address-unbound", TICKET)                                    \
     X(MEMBER_BEHIND, "member-behind", TICKET)                                                      \
     X(MEMBER_EK_ENDS, "member-ek-ends", TICKET)                                                    \
+    X(MEMBER_HANDED_OVER, "member-handed-over", TICKET)                                            \
     X(MEMBER_LEAVING, "member-leaving", TICKET)                                                    \
     X(MEMBER_REJOINING, "member-rejoining", TICKET)                                                \
     X(MEMBER_SILENT, "member-silent", TICKET)                                                      \
@@ -77,6 +78,7 @@ const char *severity_name(enum severity severity);
     X(VMS_NOT_ERASED, "vms-not-erased", TICKET)                                                    \
     X(VMS_PANICKED, "vms-panicked", NONE)                                                          \
     X(VMS_SOUGHT, "vms-sought", TICKET)                                                            \
+    X(VMS_UNCONFIRMED, "vms-unconfirmed", TICKET)                                                  \
     X(VMS_UNHEALTHY, "vms-unhealthy", NONE)                                                        \
     X(VMS_UNKNOWN, "vms-unknown", TICKET)                                                          \
     X(VMS_WAITING_FOR_NODE, "vms-waiting-for-node", TICKET)

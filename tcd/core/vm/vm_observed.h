@@ -9,7 +9,8 @@
 
 struct vm_observed {
     enum vm_state state;
-    const char *detail; /* lives as long as the VM's record is unchanged */
+    const char *detail;  /* lives as long as the VM's record is unchanged */
+    bool is_unconfirmed; /* It counts as running, but its node is silent or no longer trusted. */
 };
 
 /* The recorded state, except that a running VM whose grant has run out is VM_PAUSED. */

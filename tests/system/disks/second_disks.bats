@@ -434,7 +434,7 @@ has_no_snapshots() {
     rm -r "$folder"
     cp -a older "$folder"
     refused 3 'data: disk-older' vm start db --wait
-    [[ $output == *'accept --disk data'* ]]
+    [[ $output == *'accept db --disk data'* ]]
     [ "$(customer vm disk list db -o json | jq -c '[.[].condition]')" = '[null,"disk-older",null]' ]
     refused 1 '--disk data' vm disk accept db --yes
     run -5 perimeter_ctl vm disk accept db --disk data --yes

@@ -156,7 +156,7 @@ stop() {
     run -3 operator 'tccpctl status 2>&1'
     [[ $output == *"cluster request --addr unix:"* ]]
     run -0 follow 'Find the cause' 1
-    [[ $output == *"the endorsement ended"*"tccpctl perimeter bundle"* ]]
+    [[ $output == *"the endorsement ended"*"tccpctl cluster request"* ]]
     follow 'The endorsement has expired' 1 2 3
     says tc1 'any(.problems[]; .code == "endorsement-ended" and (.next | test("perimeter apply")))'
     follow 'The endorsement has expired' 4

@@ -115,6 +115,12 @@ is_back() {
     [[ $output == *"key holders have ordered a recovery"* ]]
 }
 
+@test "the owner rescues the VM of the lost epoch" {
+    only_with_all
+    eventually 60 n1 -- customer vm rescue --from-nodes young --out rescued
+    customer image verify rescued
+}
+
 @test "recoveries from a later, an earlier and the same backup repeat no era or generation" {
     local epoch=4 backup generation others=(tc2)
 

@@ -72,6 +72,7 @@ hands_over() {
     endorse 2
     endorse 3
     rotation_complete --to "unix:$perimeter/tc2/sock" "${@:2}"
+    [ "$(perimeter_local_json tc1 '.problems[0].code' cluster status)" = member-handed-over ]
     power_cut tc1
     eventually 90 n1 tc2 -- vm_is old running
     eventually 60 n1 tc2 -- is_proved old

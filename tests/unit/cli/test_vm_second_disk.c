@@ -231,7 +231,7 @@ TEST(a_refused_disk_is_named_with_the_command_that_accepts_it)
 {
     struct story story = {.is_refused = true};
 
-    expect(&story, LINE("list", {NULL}, NULL), EXIT_DONE, "vm disk accept --disk data");
+    expect(&story, LINE("list", {NULL}, NULL), EXIT_DONE, "vm disk accept web --disk data");
     expect(&story, LINE("disk list", {"web"}, NULL), EXIT_DONE, "\"condition\": null");
     expect(&story, LINE("disk accept", {"web"}, NULL), EXIT_FAILED, "accept web --disk data");
     assert_int_equal(story.changes, 0);

@@ -79,6 +79,23 @@ TEST(a_name_that_a_shell_would_interpret_is_in_no_command)
     assert_false(has(&page, "explain a;b"));
 }
 
+TEST(a_running_vm_on_a_silent_node_has_a_remark)
+{
+    OWN(web_sample) struct web_sample sample = {0};
+    OWN(writer) struct writer page = {0};
+    Tccp__VmStatus vm = TCCP__VM_STATUS__INIT, *original;
+
+    vm.state = protobuf_string("running");
+    vm.cause = protobuf_string("unconfirmed");
+    vm.detail = protobuf_string("its node has stopped answering");
+    web_sample_make(&sample, "a", 1, false);
+    original = sample.snapshot.vms->vms[0];
+    sample.snapshot.vms->vms[0] = &vm;
+    render(&page, &sample, (struct page_query){"", "", ""});
+    sample.snapshot.vms->vms[0] = original;
+    assert_true(has(&page, vm.detail));
+}
+
 TEST(only_staff_see_or_search_for_a_node)
 {
     for (int is_staff = 0; is_staff <= 1; is_staff++) {

@@ -176,10 +176,16 @@ TEST(a_vm_is_shown_as_paused_as_soon_as_its_grant_has_run_out)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         start(LEVEL_LATEST);
         assert_int_equal(observed_after(GRANT_S + 1).state, VM_RUNNING);
+        assert_false(observed_after(FIXTURE_LEASE_S / 2).is_unconfirmed);
+        assert_non_null(strstr(observed_after(FIXTURE_LEASE_S).detail, "stopped answering"));
         assert_verdict(cases[i].kind == COMMAND_NODE_REGISTERED
                            ? fixture_registration(&fixture, 0)
                            : fixture_node_command(&fixture, cases[i].kind, 0),
                        REFUSAL_NONE);
+        if (cases[i].kind != COMMAND_NODE_REGISTERED) {
+            assert_true(observed_after(0).is_unconfirmed);
+            assert_non_null(strstr(observed_after(0).detail, cases[i].reason));
+        }
         assert_int_equal(observed_after(GRANT_S).state, VM_RUNNING);
         assert_int_equal(observed_after(GRANT_S + 1).state, VM_PAUSED);
         assert_non_null(strstr(observed_after(GRANT_S + 1).detail, cases[i].reason));
