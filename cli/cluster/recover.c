@@ -141,7 +141,7 @@ static enum exit_code order_bring(const struct cli *cli, const char *path)
         note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.");
     }
     if (order.has_backup) {
-        note(cli, "A backup has no audit entries. As the last step, an operator runs `tccpctl "
+        note(cli, "A backup lacks older audit entries. Finally, an operator runs `tccpctl "
                   "audit import FILE` with the latest export.");
     }
     return recovery_show(cli, object, &order);

@@ -186,21 +186,23 @@ enum status audit_store_open(const char *directory, struct audit_store **ret_sto
 
 enum status audit_store_clone(struct audit_store *store, struct audit_store **ret_clone)
 {
-    OWN(audit_store) struct audit_store *clone = calloc(1, sizeof *clone);
+    struct audit_store *clone;
 
+    TRY(audit_store_flush(store));
+    clone = calloc(1, sizeof *clone);
     if (!clone) {
         return STATUS_NO_MEMORY;
     }
     files_init(clone);
-    TRY(audit_store_flush(store));
     clone->frontier = store->frontier;
     clone->pruned_before = store->pruned_before;
     clone->entries.fd = fcntl(store->entries.fd, F_DUPFD_CLOEXEC, 0);
     clone->tree.fd = fcntl(store->tree.fd, F_DUPFD_CLOEXEC, 0);
     if (clone->entries.fd < 0 || clone->tree.fd < 0) {
+        audit_store_free(clone);
         return STATUS_IO;
     }
-    *ret_clone = TAKE(clone);
+    *ret_clone = clone;
     return STATUS_OK;
 }
 

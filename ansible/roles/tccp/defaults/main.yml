@@ -108,4 +108,5 @@ tccp_web_page_listen: unix:/run/tccp-web/page.sock
 tccp_backup_directory: /var/backups/tccp
 # A calendar event of systemd.time(7).
 tccp_backup_schedule: hourly
+# Older files stay if they hold what later ones lack, as after a recovery or `tccpctl audit prune`.
 tccp_backup_keep_days: 7
