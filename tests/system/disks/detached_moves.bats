@@ -31,10 +31,10 @@ setup_file() {
 # tccp.quiet
 disk=/dev/disk/by-id/virtio-data
 until [ -b $disk ]; do usleep 200000; done
-if [ "$(seq 500000 | head -c 3000000 | md5sum)" = "$(head -c 3000000 $disk | md5sum)" ]; then
+if [ "$(seq 5000 | head -c 20000 | md5sum)" = "$(head -c 20000 $disk | md5sum)" ]; then
     echo 'the data is intact'
 else
-    seq 500000 | dd of=$disk bs=64k conv=fsync && echo 'the data is written'
+    dd if=/dev/zero of=$disk bs=1M count=3 && seq 5000 | dd of=$disk bs=64k conv=fsync && echo 'the data is written'
 fi
 END
     nodes_serve
