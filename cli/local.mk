@@ -15,11 +15,13 @@ cli_libcli_a_SOURCES = \
 	%D%/audit/audit_file.c %D%/audit/audit_file.h \
 	%D%/audit/audit_import.c %D%/audit/audit_import.h \
 	%D%/audit/audit_prune.c %D%/audit/audit_prune.h \
+	%D%/audit/lost_decisions.c %D%/audit/lost_decisions.h \
 	%D%/audit/audit_show.c %D%/audit/audit_show.h \
 	%D%/audit/audit_source.c %D%/audit/audit_source.h \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
 	%D%/backup/vm_backup.c \
 	%D%/cluster/backup_expiry.c %D%/cluster/backup_expiry.h \
+	%D%/cluster/acknowledge.c \
 	%D%/cluster/cluster.c \
 	%D%/cluster/cluster_commands.h \
 	%D%/cluster/events.c \

@@ -1,5 +1,6 @@
 /* The input as an audit entry, as a signed head, and as a slice that a lying coordinator has
  * signed. */
+#include "lib/protocol/audit/audit_fact.h"
 #include "lib/protocol/audit/audit_verifier.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -27,7 +28,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     ASSERT(audit_head_check(input, &known.scope.perimeter_id, &head, NULL) == STATUS_REFUSED);
     if (audit_entry_parse(input, &entry) == STATUS_OK) {
+        struct audit_fact fact;
+
         ASSERT(entry.previous == 0 || entry.previous < entry.index);
+        if (audit_fact_of(&entry, &fact)) {
+            (void)audit_fact_topic(&fact);
+        }
     }
     if (audit_slice_parse(input, &slice) != STATUS_OK) {
         return 0;

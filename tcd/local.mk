@@ -50,6 +50,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_health.c %D%/admin/admin_health.h \
 	%D%/admin/admin_launch.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \
+	%D%/admin/admin_lost_history.c \
 	%D%/admin/admin_members.c %D%/admin/admin_members.h \
 	%D%/admin/admin_networks.c %D%/admin/admin_networks.h \
 	%D%/admin/admin_nodes.c \
@@ -81,6 +82,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/backup/backup_file.c %D%/backup/backup_file.h \
 	%D%/backup/backups.c %D%/backup/backups.h \
 	%D%/backup/catch_up.c %D%/backup/catch_up.h \
+	%D%/backup/excerpt.c %D%/backup/excerpt.h \
 	%D%/backup/handover_check.c %D%/backup/handover_check.h \
 	%D%/state/machine_snapshot.c %D%/state/machine_snapshot.h \
 	%D%/state/state_stream.c %D%/state/state_stream.h \
@@ -164,6 +166,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/reconciler.c %D%/reconcile/reconciler.h \
 	%D%/reconcile/token/token_issuer.c %D%/reconcile/token/token_issuer.h \
 	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
+	%D%/reconcile/vm/firewall_records.c %D%/reconcile/vm/firewall_records.h \
 	%D%/reconcile/vm/grants.c %D%/reconcile/vm/grants.h \
 	%D%/reconcile/vm/guest_control.c %D%/reconcile/vm/guest_control.h
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)

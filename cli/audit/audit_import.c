@@ -1,6 +1,7 @@
 #include "cli/audit/audit_import.h"
 
 #include "cli/audit/audit_source.h"
+#include "cli/audit/lost_decisions.h"
 #include "cli/common/output.h"
 
 #include "lib/base/fields.h"
@@ -81,6 +82,8 @@ enum exit_code audit_import(struct cli *cli)
     source.file.damage = &damage;
     CLI_TRY(find_slices(&source, &verifier, &offsets));
     CLI_TRY(cli_session_open(cli, false, &session));
+    /* These are urgent, and the entries can take minutes. */
+    CLI_TRY(lost_decisions_import(cli, session, source.file.path, result));
     /* The newest slice goes first, because each one brings the hashes that prove the one before. */
     for (size_t left = offsets.size; left > 0; left -= sizeof(uint64_t)) {
         struct reader reader =
@@ -101,7 +104,7 @@ enum exit_code audit_import(struct cli *cli)
         note(cli, "%" PRIu64 " entries were pruned, so only their hashes were restored",
              pruned_count);
     }
-    if (stored_count + pruned_count == 0) {
+    if (stored_count + pruned_count == 0 && value_count(value_get(result, "lost_decisions")) == 0) {
         return report(
             cli, EXIT_FAILED,
             "import a later export first; `tccpctl audit list --file` still reads this one",

@@ -337,6 +337,7 @@ OPTIONS(recover_options) = {
     {"backup", 0, "FILE", "recover from this backup, because no member has survived"},
     {"out", 0, "FILE", "write the request to this file (default: recovery-request)"},
     {"order", 0, "FILE", "carry out this recovery order, which the key holders have signed"},
+    {"audit", 0, "FILE", "with --order: restore the later decisions in this audit export"},
     OPTIONS_END,
 };
 
@@ -381,6 +382,8 @@ const struct cli_command cluster_commands[] = {
      "The second run, with --order, makes this member the only one. The nodes then register "
      "again, VMs continue on the nodes where they are found, and other members can join as new "
      "members do.\n"
+     "With --audit, removed users, revoked nodes and closed ports that the export shows stay that "
+     "way from the first moment. That needs command level 8, and raises the level.\n"
      "If no member has survived, give the first run a --backup, on a member that is empty or "
      "cannot "
      "open its seed. That member must not restart between the two runs. For a closed member, add "
@@ -391,8 +394,13 @@ const struct cli_command cluster_commands[] = {
      "Examples:\n"
      "  tccpctl cluster recover --out recovery\n"
      "  tccpctl cluster recover --backup coordinator.backup --out recovery\n"
-     "  tccpctl cluster recover --order recovery.order",
+     "  tccpctl cluster recover --order recovery.order --audit latest.audit",
      recover_options, cluster_recover},
+    {"cluster", "acknowledge", "", 0, 0, "confirm that you have checked what a recovery forgot",
+     "After a recovery, `status`, `vm list` and `vm get` say since when changes may be forgotten, "
+     "and what to check. This command ends that notice for you alone: each customer and operator "
+     "runs it. Auditors and alerts have the notice until the first operator has.",
+     NULL, cluster_acknowledge},
     {"cluster", "rotate", "MANIFEST", 1, 1, "replace the cluster's seed while the VMs run",
      "MANIFEST is a signed manifest with the next epoch. Run this command twice. The first run has "
      "a member make the new seed, and writes a request for the key holders (see `ete endorse`). "

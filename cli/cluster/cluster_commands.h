@@ -5,6 +5,7 @@
 #include "cli/common/cli.h"
 
 enum exit_code cluster_recover(struct cli *cli);
+enum exit_code cluster_acknowledge(struct cli *cli);
 enum exit_code cluster_status(struct cli *cli);
 enum exit_code events_run(struct cli *cli);
 enum exit_code status_run(struct cli *cli);

@@ -1,5 +1,6 @@
 /* `cluster recover`: a coordinator that lost its majority goes on from one
  * member, or from a backup (docs/internals/protocol.md, section 12). */
+#include "cli/audit/lost_decisions.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/unlock.h"
 #include "cli/common/connect.h"
@@ -96,8 +97,22 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
     return exit_code;
 }
 
+/* The member gets the decisions of an export before it gets the order. */
+static enum exit_code member_open(const struct cli *cli, const struct recovery *order,
+                                  struct lost_decisions *decisions, struct client_session **member)
+{
+    const char *path = option_value(cli, "audit");
+
+    if (path) {
+        CLI_TRY(lost_decisions_read(decisions, cli, path, &order->scope.perimeter_id,
+                                    order->state_time_s));
+    }
+    CLI_TRY(cli_session_open(cli, false, member));
+    return path ? lost_decisions_deposit(decisions, *member) : EXIT_DONE;
+}
+
 static enum exit_code order_send(const struct cli *cli, const char *path,
-                                 struct recovery *ret_order)
+                                 struct lost_decisions *decisions, struct recovery *ret_order)
 {
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -109,7 +124,7 @@ static enum exit_code order_send(const struct cli *cli, const char *path,
     CLI_TRY(file_load(&cli->client, path, SIGNED_DOCUMENT_SIZE_MAX, &file));
     if (restore_order_parse(bytes_view(&file), &with_shares, NULL) == STATUS_OK) {
         *ret_order = with_shares.recovery;
-        CLI_TRY(cli_session_open(cli, false, &member));
+        CLI_TRY(member_open(cli, ret_order, decisions, &member));
         CLI_TRY(unlock_shares(cli, member, with_shares.message));
         return session_ask(member, SESSION_READ, "recover",
                            ADMIN_REQUEST(restore_order, with_shares.message), &response);
@@ -118,7 +133,7 @@ static enum exit_code order_send(const struct cli *cli, const char *path,
         recovery_parse(protobuf_view(document->document), ret_order, &refusal) != STATUS_OK) {
         return report_about(cli, "recover with", path, STATUS_REFUSED, &refusal);
     }
-    CLI_TRY(cli_session_open(cli, false, &member));
+    CLI_TRY(member_open(cli, ret_order, decisions, &member));
     CLI_TRY(unlock_signatures(cli, member, path, document));
     return session_ask(member, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document),
                        &response);
@@ -127,10 +142,16 @@ static enum exit_code order_send(const struct cli *cli, const char *path,
 static enum exit_code order_bring(const struct cli *cli, const char *path)
 {
     OWN(value) struct value *object = value_object();
+    OWN(lost_decisions) struct lost_decisions decisions = {0};
+    OWN(client_session) struct client_session *leader = NULL;
     struct recovery order = {0};
 
-    CLI_TRY(order_send(cli, path, &order));
+    CLI_TRY(order_send(cli, path, &decisions, &order));
     CLI_TRY(era_wait(cli, &order));
+    if (option_value(cli, "audit")) {
+        CLI_TRY(cli_session_open(cli, false, &leader));
+        CLI_TRY(lost_decisions_restore(&decisions, leader, object));
+    }
     if (order.lost_epoch != 0) {
         client_warn(&cli->client, "seed-replaced",
                     "the recovery is not complete: have a manifest with `epoch = %" PRIu64
@@ -158,6 +179,9 @@ enum exit_code cluster_recover(struct cli *cli)
     if (order && option_value(cli, "backup")) {
         return report_usage(cli,
                             "give --order without --backup: the member has the backup already");
+    }
+    if (!order && option_value(cli, "audit")) {
+        return report_usage(cli, "give --audit in the second run, together with --order");
     }
     return order ? order_bring(cli, order) : request_get(cli, out ? out : "recovery-request");
 }

@@ -48,6 +48,8 @@ static const struct answer_rule status_rules[] = {
     {"backup_outdated", .show = SHOW_NEVER},
     {"seed_has_former_holders", .show = SHOW_NEVER},
     {"vms_sought", .show = SHOW_NEVER},
+    {"vms_firewall_partial", .show = SHOW_NEVER},
+    {"for_customer", .show = SHOW_NEVER},
     {"nodes_expired", .show = SHOW_NEVER},
     {"nodes_disk_low", .show = SHOW_NEVER},
     {"nodes_revoked", .show = SHOW_NEVER},
@@ -273,6 +275,7 @@ static void leader_counts_copy(const Tccp__StatusReply *leader, Tccp__StatusRepl
     status->nodes_disk_low = leader->nodes_disk_low;
     status->vms_unknown = leader->vms_unknown;
     status->disks_forgotten = leader->disks_forgotten;
+    status->unreviewed_since_s = leader->unreviewed_since_s;
     status->vms_panicked = leader->vms_panicked;
     status->vms_network_problem = leader->vms_network_problem;
     status->vms_disk_waiting = leader->vms_disk_waiting;

@@ -341,7 +341,8 @@ static enum exit_code release_confirm(const struct release *release, bool has_sh
         release->cli,
         "Member %s was appraised. The backup has the state of %s, and all later changes are lost.\n"
         "A node that was revoked since then is trusted again, unless version %" PRIu64
-        " of the manifest omits it.\nSign only if this is the latest backup, and you know that no "
+        " of the manifest omits it, or the operator adds an audit export that shows it.\nSign only "
+        "if this is the latest backup, and you know that no "
         "member is still running with the seed.",
         order->member, time_show(order->state_time_s).text, order->manifest_version);
     if (!has_share) {

@@ -56,7 +56,8 @@ static enum exit_code order_confirm(const struct cli *cli, const struct recovery
     note(cli,
          "Member %s was appraised. Its state is that of %s, and all later changes are lost.\nA "
          "node that was revoked since then is trusted again, unless version %" PRIu64
-         " of the manifest omits it.\nSign only if you know that the other members are off. "
+         " of the manifest omits it, or the operator adds an audit export that shows it.\nSign "
+         "only if you know that the other members are off. "
          "Otherwise there will be two coordinators.",
          order->member, state_time, order->manifest_version);
     return confirm(cli, "Let %s continue alone, in era %" PRIu64, order->member, order->era);

@@ -11,6 +11,7 @@
 #include "cli/vm/vm_launch.h"
 #include "cli/vm/vm_migrate.h"
 
+#include "lib/base/time_text.h"
 #include "lib/client/base/wire.h"
 #include "lib/client/vm/health_text.h"
 #include "lib/client/vm/migration_text.h"
@@ -37,6 +38,7 @@ static const struct column columns[] = {
     {"SINCE", "changed_at", 0},
     {"DETAIL", "detail", 0},
     {"NEXT", "next", COLUMN_ALONE},
+    {"RECOVERY", "recovery", COLUMN_ALONE},
     {"RESTORE", "restore", COLUMN_ALONE},
     {"NODE", "node", COLUMN_WIDE},
     {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
@@ -100,6 +102,9 @@ static const struct answer_rule vm_rules[] = {
     {"policy_change", .show = SHOW_NEVER},
     {"launch_policy", .show = SHOW_NEVER},
     {"forgotten_policy_number", .show = SHOW_IF_SET},
+    {"unreviewed_since_s", .show = SHOW_IF_SET},
+    {"firewall_partial", .show = SHOW_IF_SET},
+    {"deletion_forgotten", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
     {"restart_pending", .show = SHOW_NEVER},
     {0},
@@ -174,6 +179,26 @@ static const char *remark_on(const Tccp__VmStatus *vm)
     return *vm->network_problem ? vm->network_problem : NULL;
 }
 
+/* What a recovery is known to have lost, or NULL. */
+static const char *loss_of(const Tccp__VmStatus *vm)
+{
+    if (vm->deletion_forgotten) {
+        return "the recovery has undone its deletion: an owner runs `tccpctl vm delete` again";
+    }
+    return vm->firewall_partial
+               ? "the recovery has lost its latest firewall rules, which last only until it stops "
+                 "or moves: an owner runs `tccpctl vm allow` again"
+               : NULL;
+}
+
+static struct value *review_request(uint64_t since_s)
+{
+    return value_format(
+        "the coordinator was recovered, and may have forgotten changes since %s: check firewalls, "
+        "policies, disks and deletions, and then run `tccpctl cluster acknowledge`",
+        time_show(since_s <= TIME_TEXT_MAX_S ? since_s : 0).text);
+}
+
 static struct value *vm_shown(const struct cli *cli, const struct answer_plan *plan,
                               const Tccp__VmStatus *vm)
 {
@@ -199,6 +224,9 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     } else if (*vm->health_response ||
                (*health.text && vm_is_in(vm, WIRE_VM_RUNNING) && !remark_on(vm))) {
         value_set_string(object, "detail", health.text);
+    } else if (loss_of(vm) && !remark_on(vm)) {
+        value_set(object, "detail",
+                  value_format("%s%s%s", vm->detail, *vm->detail ? "; " : "", loss_of(vm)));
     } else if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
     }
@@ -211,6 +239,7 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
 struct vm_table {
     struct output_rows rows;
     struct answer_plan plan;
+    uint64_t unreviewed_since_s;
 };
 
 static void row_add(void *argument, const struct name_scope *scope, const Tccp__VmStatus *vm)
@@ -219,6 +248,7 @@ static void row_add(void *argument, const struct name_scope *scope, const Tccp__
     OWN(value) struct value *object = vm_shown(table->rows.cli, &table->plan, vm);
 
     name_scope_mark(table->rows.cli, scope, vm->name, vm_listed_owner(vm), object);
+    table->unreviewed_since_s = vm->unreviewed_since_s ?: table->unreviewed_since_s;
     output_rows_add(&table->rows, object);
 }
 
@@ -234,6 +264,13 @@ enum exit_code vm_list(struct cli *cli)
     output_rows_narrow(&table.rows, &table.plan);
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_vm_list(session, &request));
+    if (table.unreviewed_since_s != 0 && unprinted) {
+        OWN(value) struct value *request_text = review_request(table.unreviewed_since_s);
+        char *text = value_text(request_text);
+
+        note(cli, "Warning: %s.", text);
+        free(text);
+    }
     table.rows.table = TAKE(unprinted);
     return output_rows_end(&table.rows);
 }
@@ -324,6 +361,9 @@ enum exit_code vm_get(struct cli *cli)
     object = vm_shown(cli, &plan, vm);
     cpu_values_set(object, vm->cpu);
     next_set(object, vm);
+    if (vm->unreviewed_since_s != 0) {
+        value_set(object, "recovery", review_request(vm->unreviewed_since_s));
+    }
     value_set_string(object, "restore", vm->disk && *vm->disk->restore ? vm->disk->restore : NULL);
     value_set(object, "last_lines", last_lines_of(session, vm));
     value_set(object, "actions", actions_of(vm));

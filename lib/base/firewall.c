@@ -163,6 +163,44 @@ struct firewall_text firewall_show(const struct firewall *firewall)
     return shown;
 }
 
+static bool firewall_covers(const struct firewall *firewall, const struct firewall_rule *inner)
+{
+    for (unsigned i = 0; i < firewall->rule_count; i++) {
+        const struct firewall_rule *rule = &firewall->rules[i];
+        const bool has_ports =
+            rule->protocol == FIREWALL_ALL ||
+            (rule->protocol == inner->protocol && rule->port_first <= inner->port_first &&
+             inner->port_last <= rule->port_last);
+        const bool has_source = rule->source.address.size == 0 ||
+                                (rule->source.address.size == inner->source.address.size &&
+                                 rule->source.length <= inner->source.length &&
+                                 ip_prefix_contains(&rule->source, &inner->source.address));
+
+        if (has_ports && has_source) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct firewall firewall_common(const struct firewall *one, const struct firewall *other)
+{
+    struct firewall common = {0};
+
+    for (unsigned i = 0; i < one->rule_count; i++) {
+        if (firewall_covers(other, &one->rules[i])) {
+            common.rules[common.rule_count++] = one->rules[i];
+        }
+    }
+    for (unsigned i = 0; i < other->rule_count && common.rule_count < FIREWALL_RULE_COUNT_MAX;
+         i++) {
+        if (firewall_covers(one, &other->rules[i]) && !firewall_covers(&common, &other->rules[i])) {
+            common.rules[common.rule_count++] = other->rules[i];
+        }
+    }
+    return common;
+}
+
 bool firewall_opens_tcp(const struct firewall *firewall, uint16_t port)
 {
     for (unsigned i = 0; i < firewall->rule_count; i++) {

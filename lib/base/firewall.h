@@ -40,6 +40,8 @@ struct firewall_text firewall_show(const struct firewall *firewall);
 
 /* Whether they have the same rules, in any order. */
 bool firewall_equal(const struct firewall *one, const struct firewall *other);
+/* Allows nothing that either of the two forbids. Rules that overlap only in part are left out. */
+struct firewall firewall_common(const struct firewall *one, const struct firewall *other);
 
 /* Whether some rule lets anybody in on this TCP port. */
 bool firewall_opens_tcp(const struct firewall *firewall, uint16_t port);

@@ -9,6 +9,7 @@ lib/protocol/cloudinit/token_script.c: lib/protocol/cloudinit/tccp-token
 
 lib_protocol_libprotocol_a_SOURCES = \
 	%D%/audit/audit_entry.c %D%/audit/audit_entry.h \
+	%D%/audit/audit_fact.c %D%/audit/audit_fact.h \
 	%D%/audit/audit_head.c %D%/audit/audit_head.h \
 	%D%/audit/audit_slice.c %D%/audit/audit_slice.h \
 	%D%/audit/audit_verifier.c %D%/audit/audit_verifier.h \

@@ -124,7 +124,7 @@ static void status_take(struct port_cards *cards, const struct port_status *stat
 {
     cards->unanswered = 0;
     /* Of a problem tccp-port reports the end by itself. */
-    if (status->allow_number == cards->request.allow_number || status->problem[0]) {
+    if (status->allow_number >= cards->request.allow_number || status->problem[0]) {
         timer_stop(cards->timer);
     } else if (!timer_is_running(cards->timer)) {
         timer_start(cards->timer, REPEAT_MS);

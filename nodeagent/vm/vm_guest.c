@@ -1,5 +1,6 @@
 /* What a VM of guest version 2 has beside its disk: boot data, cards and a console. */
 #include "lib/base/descriptor.h"
+#include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/cloudinit/boot_volume.h"
 #include "nodeagent/vm/vms_internal.h"
@@ -132,6 +133,21 @@ static enum status cards_take(struct vm_entry *entry, const struct ordered_guest
                           &(struct port_events){on_taps, on_cards_status, entry}, &guest->port);
 }
 
+/* A status with a larger record might be too large to send. */
+enum { ALLOW_RECORD_SIZE_MAX = FIREWALL_TEXT_LENGTH_MAX + 512 };
+
+static void record_keep(struct entry_guest *guest, const Tccp__VmCommand *command)
+{
+    struct bytes copy;
+
+    if (command->number >= guest->allow_number && command->label.len > 0 &&
+        command->label.len <= ALLOW_RECORD_SIZE_MAX &&
+        bytes_copy(protobuf_view(command->label), &copy) == STATUS_OK) {
+        bytes_free(&guest->allow_record);
+        guest->allow_record = copy;
+    }
+}
+
 void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command)
 {
     struct refusal refusal = {0};
@@ -139,6 +155,7 @@ void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command)
     enum status status = firewall_parse(command->allow, &firewall, &refusal);
 
     if (status == STATUS_OK) {
+        record_keep(entry->guest, command);
         firewall_set(entry->guest, &firewall, command->number);
     } else {
         log_vm_refusal("firewall-refused", &entry->record.vm, status, &refusal);
@@ -316,6 +333,7 @@ void entry_guest_free(struct vm_entry *entry)
         entry_guest_drop_log(entry);
         secret_free(&entry->guest->last_words_key);
         bytes_free(&entry->guest->last_words);
+        bytes_free(&entry->guest->allow_record);
         free(TAKE(entry->guest));
     }
 }

@@ -86,8 +86,9 @@ struct entry_guest {
     int taps[GUEST_CARD_COUNT_MAX];
     unsigned tap_count;
 
-    struct port_cards *port; /* NULL: it has no cards, or has ended */
-    uint64_t allow_number;   /* in force */
+    struct port_cards *port;   /* NULL: it has no cards, or has ended */
+    uint64_t allow_number;     /* in force */
+    struct bytes allow_record; /* signed by the coordinator, which needs it after a recovery */
     char problem[REFUSAL_DETAIL_SIZE];
 
     /* From QEMU's start on, and for a while after its end. */

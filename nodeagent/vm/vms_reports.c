@@ -81,6 +81,7 @@ void vms_tell_guest(struct vm_entry *entry)
     message.vm = protobuf_data(digest_view(&entry->record.vm));
     message.generation = entry->record.generation;
     message.allow_number = guest->allow_number;
+    message.allow_record = protobuf_data(bytes_view(&guest->allow_record));
     message.reboot_number = notes->reboot_done;
     message.panicked_at_s = notes->panicked_at_s;
     message.last_words = protobuf_data(bytes_view(&last_words));

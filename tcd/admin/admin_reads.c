@@ -9,6 +9,7 @@
 #include "tcd/admin/admin_networks.h"
 #include "tcd/admin/admin_slices.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/index.h"
 #include "tcd/core/vm/vm_observed.h"
@@ -83,6 +84,7 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
+    reply->vms_firewall_partial += vm->recall.is_firewall_partial && vm->state != VM_DELETED;
     admin_disk_count(survey, vm, reply);
     admin_health_count(vm, reply);
 }
@@ -223,6 +225,9 @@ static void status_answer(struct admin_call *call, const struct vm_tally *tally)
     reply.audit_size = registry_audit(registry)->size;
     reply.audit_root = digest_data(&root);
     reply.rollback_suspected_at_s = registry_perimeter(registry)->rollback_suspected_s;
+    reply.lost_since_s = registry_perimeter(registry)->lost.since_s;
+    reply.unreviewed_since_s = lost_history_unreviewed_s(registry, &call->session->key_id);
+    reply.for_customer = call->session->caller == CALLER_CUSTOMER;
     reply.version = protobuf_string(PACKAGE_VERSION);
     reply.now_s = time_wall_s();
     count_nodes(admin, &reply);

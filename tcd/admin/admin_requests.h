@@ -109,6 +109,9 @@ enum admin_when {
     X(VM_TPM_CA_GET, CUSTOMER, CONFIRMED, admin_vm_tpm_ca_get)                                     \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \
+    /* The lost coordinator has signed these decisions, so their sender needs no name. */          \
+    X(AUDIT_RECALL, OPERATOR | LOCAL, CONFIRMED, admin_audit_recall)                               \
+    X(RECOVERY_ACKNOWLEDGE, CUSTOMER | OPERATOR, AT_ONCE, admin_recovery_acknowledge)              \
     /* A backup is encrypted, and the record of a fetch only silences a warning. */                \
     X(BACKUP_GET, OPERATOR | AUDITOR | LOCAL, AT_ONCE, admin_backup_get)                           \
     X(BACKUP_FETCHED, OPERATOR | AUDITOR | LOCAL, AT_ONCE, admin_backup_fetched)                   \
@@ -117,6 +120,7 @@ enum admin_when {
     /* Without a majority nobody can say who is an operator. */                                    \
     X(TPM_UNLOCK, LOCAL, AT_ONCE, admin_tpm_unlock)                                                \
     X(HANDOVER_TAKE, LOCAL, AT_ONCE, admin_handover_take)                                          \
+    X(RECOVERY_EXCERPT, LOCAL, AT_ONCE, admin_recovery_excerpt)                                    \
     X(RESTORE_UPLOAD, LOCAL, AT_ONCE, admin_restore_upload)                                        \
     X(RESTORE_ASK, LOCAL, AT_ONCE, admin_restore_ask)                                              \
     X(RESTORE_ORDER, LOCAL, AT_ONCE, admin_restore_order)                                          \

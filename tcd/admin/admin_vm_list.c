@@ -8,6 +8,7 @@
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cause.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/index.h"
 #include "tcd/core/vm/placement.h"
@@ -124,6 +125,12 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->last_migration = vm->last_migration;
     item->last_migration_done = vm->last_migration_done;
     item->stop_pending = vm->stop_requested;
+    if (vm->state != VM_DELETED) {
+        item->unreviewed_since_s =
+            lost_history_unreviewed_s(admin_registry(session->admin), &session->key_id);
+        item->firewall_partial = vm->recall.is_firewall_partial;
+        item->deletion_forgotten = vm->recall.was_deleted;
+    }
     item->customer_name = protobuf_string(customer ? customer->name.text : "");
 }
 

@@ -45,6 +45,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/codec/records_pack.c %D%/codec/records_pack.h \
 	%D%/codec/records_restore.c \
 	%D%/cluster/rotation.c %D%/cluster/rotation.h \
+	%D%/cluster/lost_history.c %D%/cluster/lost_history.h \
 	%D%/cluster/recovery.c %D%/cluster/recovery.h \
 	%D%/cluster/references.c %D%/cluster/references.h \
 	%D%/registry.c %D%/registry.h \

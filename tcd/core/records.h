@@ -50,8 +50,10 @@ struct perimeter {
     uint64_t succession_epoch;     /* The last epoch during which the key holders changed, or 0. */
     struct bytes former_seeds;     /* See tcd/keys/former_seeds.h. */
     struct successor successor;
-    uint64_t handover_era; /* The last era that a handover began, from LEVEL_LOST_EPOCHS on. */
-    uint64_t lost_epoch;   /* The last epoch whose seed a recovery has declared lost, or 0. */
+    uint64_t handover_era;    /* The last era that a handover began, from LEVEL_LOST_EPOCHS on. */
+    uint64_t lost_epoch;      /* The last epoch whose seed a recovery has declared lost, or 0. */
+    struct lost_history lost; /* By the last recovery. */
+    uint64_t unreviewed_s;    /* As for a user, until any operator has acknowledged it. */
 };
 
 /* The bytes of a reference set. They stay while anybody holds them, who may then read them on
@@ -104,6 +106,8 @@ struct user {
     bool from_manifest;
     uint64_t added_at_s;
     struct digest sponsor; /* see sponsors.h; zero: none, or not known */
+    uint64_t decided;      /* A position; see lost_history.h. */
+    uint64_t unreviewed_s; /* Changes since then may be forgotten; 0 once that is acknowledged. */
 };
 
 enum node_standing { NODE_GOOD, NODE_QUARANTINED, NODE_REVOKED };
@@ -158,6 +162,8 @@ struct node {
     char detail[CORE_DETAIL_LENGTH_MAX + 1];
     struct finding finding; /* what its quarantine is about; empty texts where there is nothing */
     uint64_t standing_since_s; /* 0: it never was anything but good */
+    /* These are positions; see lost_history.h. */
+    uint64_t standing_decided, cordon_decided;
     struct registration registration;
     struct host_resources host;
     unsigned vm_count;     /* owned, or a copy of which lies there */
@@ -397,6 +403,13 @@ struct vm_suspension {
     uint64_t former_grant; /* from a resume's grant until the guest runs, the memory's label */
 };
 
+/* See lost_history.h. */
+struct vm_recall {
+    uint64_t policy_decided, hold_decided, deletion_decided; /* These are positions. */
+    bool was_deleted;         /* The recovery has undone its deletion. */
+    bool is_firewall_partial; /* Its owner's last rules may allow more than the record does. */
+};
+
 struct vm_place {
     uint64_t node;         /* node.id; 0: nowhere */
     uint64_t registration; /* under which it got there */
@@ -453,6 +466,7 @@ struct vm {
     struct disk *disks[DISK_SLOT_COUNT];
     struct vm_health health;
     struct vm_suspension suspension;
+    struct vm_recall recall;
     struct cpu_reference cpu; /* of the guest that runs, or that ran last */
     unsigned action_count;
     struct vm_action *actions; /* the last one of each kind, the oldest first */

@@ -3,6 +3,7 @@
 #include "lib/base/format.h"
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/manifest.h"
 #include "tcd/core/cluster/members.h"
 #include "tcd/core/cluster/nodes.h"
@@ -268,6 +269,8 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_REFERENCE_CHUNK] = reference_add_chunk,
     [COMMAND_LEVEL_RAISED] = level_raise,
     [COMMAND_RECOVERED] = recovery_apply,
+    [COMMAND_FACTS_RECALLED] = lost_history_recall,
+    [COMMAND_RECOVERY_ACKNOWLEDGED] = lost_history_acknowledge,
     [COMMAND_ROLLBACK_SUSPECTED] = recovery_suspect_rollback,
     [COMMAND_HANDED_OVER] = rotation_hand_over,
     [COMMAND_BACKUP_FETCHED] = recovery_note_backup,
@@ -371,7 +374,10 @@ static enum refusal_code decide(struct registry *registry, const struct command 
     TRY_VERDICT(user_authorize(registry, command));
     TRY_VERDICT(check_vm(registry, command));
     TRY_VERDICT(rests_check(registry, command));
-    return appliers[command->kind](registry, command);
+    TRY_VERDICT(lost_history_check(registry, command));
+    TRY_VERDICT(appliers[command->kind](registry, command));
+    lost_history_note(registry, command);
+    return REFUSAL_NONE;
 }
 
 /* A refusal is a decision of the audit log when a known user had asked for it. */

@@ -284,6 +284,7 @@ static void handle_inventory(struct reconciler *reconciler, const struct node *n
             handle_copy(reconciler, &id, node, inventory->copies[i]);
         }
     }
+    guest_control_receive_labels(reconciler->guests, node, inventory);
     found_labels_receive(reconciler->labels, node, inventory);
     disk_listings_receive_inventory(reconciler->listings, node, inventory);
     while ((vm = registry_node_vm_next(registry, node->id, &cursor))) {

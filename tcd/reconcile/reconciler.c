@@ -370,6 +370,7 @@ static void parts_clear(struct reconciler *reconciler, enum status status)
     record_maps_clear(reconciler->context, status);
     checkpoints_clear(reconciler->checkpoints);
     fencing_clear(reconciler->fencing);
+    guest_control_clear(reconciler->guests);
     schedule_clear(&reconciler->context->schedule);
     unknown_vms_clear(reconciler->unknown);
     copy_requests_clear(reconciler->copy_requests, status);

@@ -9,6 +9,7 @@
 #include "tcd/admin/admin_call.h"
 #include "tcd/backup/backup_file.h"
 #include "tcd/backup/catch_up.h"
+#include "tcd/backup/excerpt.h"
 #include "tcd/replication/replica_import.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/closed_member.h"
@@ -27,6 +28,8 @@
 struct restore {
     struct private_key *recipient;
     struct writer upload;
+    struct bytes
+        excerpt; /* It is stored with the state, since a closed member has no volume yet. */
     /* These are set once the upload has been verified. */
     struct cluster_backup backup;
     struct in_force *documents;
@@ -43,6 +46,7 @@ void restore_free(struct restore *restore)
     if (restore) {
         backup_forget(restore);
         writer_free(&restore->upload);
+        bytes_free(&restore->excerpt);
         private_key_free(restore->recipient);
         free(restore);
     }
@@ -196,6 +200,41 @@ void admin_restore_ask(struct admin_call *call)
     }
 }
 
+/* --- the audit export --- */
+
+static enum status excerpt_accept(struct tcd *tcd, const Tccp__AuditExcerpt *message,
+                                  struct refusal *ret_refusal)
+{
+    OWN(excerpt) struct excerpt excerpt = {0};
+    OWN(bytes) struct bytes packed = {0};
+
+    TRY(excerpt_verify(&excerpt, message, &(struct scope){tcd->config.perimeter_id, 0},
+                       &(struct lost_history){0}, ret_refusal));
+    TRY(protobuf_pack(&message->base, EXCERPT_SIZE_MAX, &packed));
+    if (tcd->phase == PHASE_RUNNING) {
+        /* A member that leads has been through its recovery. */
+        return consensus_leads(&tcd->consensus)
+                   ? STATUS_OK
+                   : excerpt_store(tcd->config.state_directory, bytes_view(&packed));
+    }
+    TRY(phase_check(tcd, ret_refusal));
+    /* Without a backup the order that follows is refused, with the reason. */
+    if (tcd->restore) {
+        bytes_free(&tcd->restore->excerpt);
+        tcd->restore->excerpt = TAKE(packed);
+    }
+    return STATUS_OK;
+}
+
+void admin_recovery_excerpt(struct admin_call *call)
+{
+    struct refusal refusal = {0};
+
+    survivor_answer(call,
+                    excerpt_accept(tcd_of_call(call), call->request->recovery_excerpt, &refusal),
+                    &refusal);
+}
+
 /* --- installing the seed and the state --- */
 
 struct installation {
@@ -242,6 +281,9 @@ static enum status log_install(const struct installation *installation)
         .revision = installation->order.last_index,
         .digest = installation->state_digest,
     }));
+    if (tcd->restore->excerpt.size > 0) {
+        TRY(excerpt_store(tcd->config.state_directory, bytes_view(&tcd->restore->excerpt)));
+    }
     TRY(anchored_file_write(tcd->anchor, tcd->config.state_directory, ANCHORED_RECOVERY,
                             protobuf_view(installation->call->request->restore_order->order)));
     /* A closed member may have an older seed record, so only a complete anchor names the member. */

@@ -5,6 +5,7 @@
 #include "lib/base/protobuf.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/backup/catch_up.h"
+#include "tcd/backup/excerpt.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/server/api_server.h"
@@ -280,6 +281,9 @@ static void committed(void *argument, enum status status, const struct outcome *
     if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE) {
         lifecycle_halt(tcd, HALT_PERMANENT, "recovery", outcome->detail);
     }
+    if (status == STATUS_OK && consensus_is_in_its_era(&tcd->consensus)) {
+        excerpt_remove(tcd->config.state_directory);
+    }
 }
 
 static struct command next_command(const struct tcd *tcd, const struct kept_order *order)
@@ -311,6 +315,35 @@ static struct command next_command(const struct tcd *tcd, const struct kept_orde
     return command;
 }
 
+/* The lost decisions take effect together with RECOVERED, so nobody is served without them. */
+static void lost_history_add(const struct tcd *tcd, const struct recovery *order,
+                             struct excerpt *excerpt, struct command *command)
+{
+    const struct registry *registry = tcd_registry(tcd);
+    const struct scope trusted = {order->scope.perimeter_id,
+                                  order->lost_epoch ?: order->scope.epoch};
+    const struct lost_history lost = {
+        .since_s = order->state_time_s,
+        .revision = order->has_backup ? order->last_index : registry_revision(registry),
+        .epoch = registry_perimeter(registry)->epoch,
+        .first_era = registry_perimeter(registry)->era,
+        .end_era = order->era,
+    };
+    const enum status status = excerpt_load(excerpt, tcd->config.state_directory, &trusted, &lost);
+
+    /* The client sends them again once this member leads. */
+    if (status != STATUS_OK) {
+        log_event(LOG_ERROR, "audit-export-unreadable", "status=\"%s\"", status_text(status));
+    }
+    if (registry_level(registry) >= LEVEL_LOST_HISTORY) {
+        command->recovered.lost = lost;
+        command->recovered.facts = excerpt->facts;
+    } else if (excerpt->stored) {
+        *command = (struct command){.kind = COMMAND_LEVEL_RAISED,
+                                    .level_raised = {registry_level(registry) + 1}};
+    }
+}
+
 /* A state that was handed over to this member's seed is continued like one from a backup. */
 static bool order_of_handover(const struct tcd *tcd, struct kept_order *order)
 {
@@ -328,6 +361,7 @@ static bool order_of_handover(const struct tcd *tcd, struct kept_order *order)
 
 void survivor_tick(struct tcd *tcd)
 {
+    OWN(excerpt) struct excerpt excerpt = {0};
     OWN(kept_order) struct kept_order order = {0};
     struct command command;
 
@@ -340,6 +374,10 @@ void survivor_tick(struct tcd *tcd)
                        "the order in its state directory cannot be read");
     }
     command = next_command(tcd, &order);
+    /* A handover loses nothing, and its order has no time. */
+    if (command.kind == COMMAND_RECOVERED && order.recovery.state_time_s != 0) {
+        lost_history_add(tcd, &order.recovery, &excerpt, &command);
+    }
     tcd->is_proposing_recovery = true;
     consensus_propose(&tcd->consensus, &command, committed, tcd);
 }

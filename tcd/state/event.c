@@ -26,6 +26,8 @@ static const struct {
     [COMMAND_REFERENCE_CHUNK] = {"a reference set was uploaded", NORMAL},
     [COMMAND_LEVEL_RAISED] = {"the command level was raised", NORMAL},
     [COMMAND_RECOVERED] = {"the cluster was recovered", WARNING},
+    [COMMAND_FACTS_RECALLED] = {"a decision that the recovery had lost was restored", WARNING},
+    [COMMAND_RECOVERY_ACKNOWLEDGED] = {"acknowledged the recovery", NORMAL},
     [COMMAND_ROLLBACK_SUSPECTED] = {"the members may have been rolled back", WARNING},
     [COMMAND_NETWORK_ADDED] = {"added", NORMAL},
     [COMMAND_NETWORK_REMOVED] = {"removed", NORMAL},

@@ -324,6 +324,8 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_LEVEL_RAISED:
     case COMMAND_BACKUP_FETCHED:
     case COMMAND_ROLLBACK_SUSPECTED:
+    case COMMAND_FACTS_RECALLED:
+    case COMMAND_RECOVERY_ACKNOWLEDGED:
     case COMMAND_HANDED_OVER:
     case COMMAND_NODE_CORDONED:
     case COMMAND_TOMBSTONES_PURGED:

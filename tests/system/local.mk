@@ -202,6 +202,7 @@ TESTS += %D%/operations/operations.bats
 # Sequences of operations, against a model of what each disk must hold.
 TESTS += %D%/sequences/sequences.bats
 TESTS += %D%/recovery/recovery.bats
+TESTS += %D%/recovery/lost_decisions.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/recovery/cluster_backup.bats
 LONG_TESTS += %D%/recovery/cluster_backup_faults.bats %D%/recovery/cluster_backup_vms.bats

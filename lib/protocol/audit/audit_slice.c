@@ -113,6 +113,49 @@ struct digest audit_slice_root(const struct audit_slice *slice, const struct aud
     return merkle_root(&frontier);
 }
 
+/* The subtrees on both sides of one entry, in the order in which they become known. */
+struct neighbors {
+    size_t count, found;
+    struct audit_node nodes[3 * AUDIT_HEIGHT_MAX];
+    struct digest hashes[3 * AUDIT_HEIGHT_MAX];
+};
+
+static struct view neighbors_expect(struct neighbors *neighbors, uint64_t first, uint64_t end)
+{
+    const size_t before = neighbors->count;
+
+    for (struct audit_node node = {.end = first}; audit_node_next(&node, end);) {
+        neighbors->nodes[neighbors->count++] = node;
+    }
+    return (struct view){(const uint8_t *)&neighbors->hashes[before],
+                         (neighbors->count - before) * SHA256_SIZE};
+}
+
+static void neighbors_visit(void *argument, struct audit_node node, const struct digest *hash)
+{
+    struct neighbors *neighbors = argument;
+    const struct audit_node *next = &neighbors->nodes[neighbors->found];
+
+    if (neighbors->found < neighbors->count && node.end == next->end &&
+        node.height == next->height) {
+        neighbors->hashes[neighbors->found++] = *hash;
+    }
+}
+
+enum status audit_slice_pack_entry(const struct audit_slice *slice, size_t index,
+                                   struct bytes *ret_bytes)
+{
+    struct audit_slice single = {.size = slice->size, .first = slice->first + index, .count = 1};
+    struct neighbors neighbors = {0};
+
+    ASSERT(index < slice->count);
+    single.entries[0] = slice->entries[index];
+    single.left = neighbors_expect(&neighbors, 0, single.first);
+    single.right = neighbors_expect(&neighbors, single.first + 1, single.size);
+    (void)audit_slice_root(slice, &(struct audit_visitor){neighbors_visit, &neighbors});
+    return audit_slice_pack(&single, ret_bytes);
+}
+
 bool audit_slice_holds(const struct audit_slice *slice, uint64_t size, const struct digest *root)
 {
     const struct digest reached = audit_slice_root(slice, NULL);

@@ -33,6 +33,9 @@ struct audit_slice {
 /* STATUS_MALFORMED. The entries themselves are not parsed. */
 WARN_UNUSED enum status audit_slice_parse(struct view bytes, struct audit_slice *ret_slice);
 WARN_UNUSED enum status audit_slice_pack(const struct audit_slice *slice, struct bytes *ret_bytes);
+/* Packs a slice of the same log that has only entries[index]. */
+WARN_UNUSED enum status audit_slice_pack_entry(const struct audit_slice *slice, size_t index,
+                                               struct bytes *ret_bytes);
 
 /* The complete subtree of the 2^height entries before `end`. */
 struct audit_node {

@@ -556,6 +556,32 @@ static void look_at_backups(const struct finder *finder)
     }
 }
 
+static void check_recovery(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+    char since[TIME_TEXT_SIZE];
+
+    time_said_print(status->unreviewed_since_s, since);
+    if (status->unreviewed_since_s && status->for_customer) {
+        tell(finder, PROBLEM_RECOVERY_UNREVIEWED, "",
+             "check your firewalls, policies, health checks, disks and snapshots, and look for VMs "
+             "that are missing or were deleted; then run `tccpctl cluster acknowledge`",
+             "the coordinator was recovered, and may have forgotten your changes since %s", since);
+    } else if (status->unreviewed_since_s) {
+        tell(finder, PROBLEM_RECOVERY_UNREVIEWED, "",
+             "as an operator, run `tccpctl audit import FILE` with the latest export, check the "
+             "manifest, users, revoked and cordoned nodes, networks and quotas, and then run "
+             "`tccpctl cluster acknowledge`",
+             "the coordinator was recovered, and may have forgotten changes since %s", since);
+    }
+    if (status->vms_firewall_partial) {
+        tell(finder, PROBLEM_VMS_FIREWALL_LOST, "",
+             "`tccpctl vm list` names the VMs, and their owners run `tccpctl vm allow NAME RULES`",
+             "the recovery could not verify the latest firewall rules of VMs (%u)",
+             status->vms_firewall_partial);
+    }
+}
+
 void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *members,
                    problem_found found, void *argument)
 {
@@ -590,6 +616,7 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
     }
     look_at_documents(&finder);
     look_at_backups(&finder);
+    check_recovery(&finder);
     look_at_guests(&finder);
     look_at_disks(&finder);
     look_at_networks(&finder);

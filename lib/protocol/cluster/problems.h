@@ -63,6 +63,7 @@ const char *severity_name(enum severity severity);
     X(NODES_REVOKED, "nodes-revoked", TICKET)                                                      \
     X(NODES_UNMARKED, "nodes-unmarked", TICKET)                                                    \
     X(NODES_UNTRUSTED, "nodes-untrusted", TICKET)                                                  \
+    X(RECOVERY_UNREVIEWED, "recovery-unreviewed", TICKET)                                          \
     X(REFERENCE_ENDS, "reference-ends", TICKET)                                                    \
     X(REFERENCES_UNKNOWN, "references-unknown", TICKET)                                            \
     X(SEED_FORMER_HOLDERS, "seed-former-holders", TICKET)                                          \
@@ -72,6 +73,7 @@ const char *severity_name(enum severity severity);
     X(TPM_UNAVAILABLE, "tpm-unavailable", TICKET)                                                  \
     X(VMS_DISK_REFUSED, "vms-disk-refused", TICKET)                                                \
     X(VMS_DISK_WAITING, "vms-disk-waiting", PAGE)                                                  \
+    X(VMS_FIREWALL_LOST, "vms-firewall-lost", NONE)                                                \
     X(VMS_HELD, "vms-held", NONE)                                                                  \
     X(VMS_LOST, "vms-lost", NONE)                                                                  \
     X(VMS_NETWORK_PROBLEM, "vms-network-problem", TICKET)                                          \

@@ -197,7 +197,7 @@ static void vm_make(struct port_server *server, struct served_vm *vm)
     }
 }
 
-static void request_serve(struct port_server *server, const struct port_request *request)
+static void request_serve(struct port_server *server, struct port_request *request)
 {
     struct served_vm *vm;
 
@@ -207,6 +207,12 @@ static void request_serve(struct port_server *server, const struct port_request 
         return;
     }
     vm = vm_of_mac(server, request->cards[0].mac);
+    /* An agent that has restarted may have older rules from a recovered coordinator. */
+    if (vm && request->kind == PORT_KEEP &&
+        request->allow_number <= vm->wiring.wanted.allow_number) {
+        request->firewall = vm->wiring.wanted.firewall;
+        request->allow_number = vm->wiring.wanted.allow_number;
+    }
     if (vm && vm->wiring.wanted.tag == request->tag) {
         /* The taps are on their way. */
         if (request->kind == PORT_MAKE) {

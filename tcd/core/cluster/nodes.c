@@ -1,6 +1,7 @@
 #include "tcd/core/cluster/nodes.h"
 
 #include "tcd/core/audit.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/vm/cpus.h"
@@ -155,6 +156,11 @@ static void node_take_entry(const struct registry *registry, struct node *node,
         memcpy(node->attributes, entry->attributes,
                entry->attribute_count * sizeof *node->attributes);
     }
+    /* A manifest that a recovery only catches up with is older than the lost decisions. */
+    if (!node->in_manifest &&
+        registry->perimeter.manifest_version > registry->perimeter.manifest_version_min) {
+        node->standing_decided = node->cordon_decided = lost_history_now(registry);
+    }
     if (!node->in_manifest && node->id != 0) {
         /* It was out: what it proved before counts no more, until it registers anew. */
         node->cordoned = false;
@@ -251,11 +257,23 @@ enum refusal_code node_cordon(struct registry *registry, const struct command *c
         return verdict;
     }
     node->cordoned = command->node_cordoned.cordoned;
+    node->cordon_decided = lost_history_now(registry);
     audit_begin(registry);
     audit_text(registry, "node", node->name.text);
     audit_text(registry, "cordoned", node->cordoned ? "yes" : "no");
     digest_touch_node(registry, node);
     return REFUSAL_NONE;
+}
+
+void node_revoke_for(struct registry *registry, struct node *node, const char *reason)
+{
+    node_stand(registry, node, NODE_REVOKED, refusal_name(REFUSAL_NODE_REVOKED), reason);
+    audit_begin_effect(registry, command_kind_name(COMMAND_NODE_REVOKED));
+    audit_text(registry, "node", node->name.text);
+    audit_text(registry, "reason", node->detail);
+    if (registry->level >= LEVEL_LOST_HISTORY) {
+        audit_digest(registry, "ek", &node->ek_id);
+    }
 }
 
 enum refusal_code node_revoke(struct registry *registry, const struct command *command)
@@ -270,11 +288,7 @@ enum refusal_code node_revoke(struct registry *registry, const struct command *c
         return state_refuse(registry, REFUSAL_NODE_REVOKED, "%s was revoked before",
                             node->name.text);
     }
-    node_stand(registry, node, NODE_REVOKED, refusal_name(REFUSAL_NODE_REVOKED),
-               command->node_revoked.reason);
-    audit_begin(registry);
-    audit_text(registry, "node", node->name.text);
-    audit_text(registry, "reason", node->detail);
+    node_revoke_for(registry, node, command->node_revoked.reason);
     digest_touch_node(registry, node);
     return REFUSAL_NONE;
 }

@@ -21,6 +21,8 @@ enum refusal_code nodes_check_count(struct registry *registry, const struct mani
 void nodes_of_manifest(struct registry *registry, const struct manifest_facts *facts);
 
 enum refusal_code node_cordon(struct registry *registry, const struct command *command);
+/* Also writes the audit entry. */
+void node_revoke_for(struct registry *registry, struct node *node, const char *reason);
 enum refusal_code node_revoke(struct registry *registry, const struct command *command);
 enum refusal_code node_register(struct registry *registry, const struct command *command);
 enum refusal_code node_quarantine(struct registry *registry, const struct command *command);

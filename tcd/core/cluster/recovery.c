@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "tcd/core/audit.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/codec/digest.h"
@@ -251,6 +252,7 @@ enum refusal_code recovery_apply(struct registry *registry, const struct command
     if (command->recovered.lost_epoch != 0) {
         audit_number(registry, "lost-epoch", command->recovered.lost_epoch);
     }
+    lost_history_begin(registry, command);
     return REFUSAL_NONE;
 }
 

@@ -62,6 +62,10 @@ void read_command_cleanup(struct command *command)
         free(command->renewal_batch.items);
     } else if (command->kind == COMMAND_DISKS_NOTED) {
         free(command->disks_noted.items);
+    } else if (command->kind == COMMAND_RECOVERED) {
+        free(command->recovered.facts.items);
+    } else if (command->kind == COMMAND_FACTS_RECALLED) {
+        free(command->facts_recalled.items);
     } else if (command->kind == COMMAND_HOST_REPORTED) {
         free(command->host_reported.networks);
     } else if (command->kind == COMMAND_MANIFEST_APPLIED ||

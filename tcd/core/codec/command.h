@@ -15,6 +15,7 @@
 #include "lib/base/ip_range.h"
 #include "lib/base/refusal.h"
 #include "lib/health/verdict.h"
+#include "lib/protocol/audit/audit_fact.h"
 #include "lib/protocol/disk/storage_role.h"
 #include "lib/protocol/migration/migration_side.h"
 #include "lib/protocol/net/guest_card.h"
@@ -45,6 +46,8 @@
     X(REFERENCE_CHUNK, "reference-chunk", 0, BY_OPERATOR)                                          \
     X(LEVEL_RAISED, "level-raised", 0, BY_OPERATOR)                                                \
     X(RECOVERED, "recovered", 0, 0)                                                                \
+    X(FACTS_RECALLED, "decision-restored", 0, BY_OPERATOR)                                         \
+    X(RECOVERY_ACKNOWLEDGED, "recovery-acknowledged", 0, BY_USER)                                  \
     X(ROLLBACK_SUSPECTED, "rollback-suspected", 0, 0)                                              \
     X(HANDED_OVER, "handed-over", RESTS_MANIFEST | RESTS_EPOCH, BY_OPERATOR)                       \
     X(BACKUP_FETCHED, "backup-fetched", 0, BY_OPERATOR | BY_AUDITOR)                               \
@@ -371,6 +374,8 @@ struct disk_label {
     struct view deed, origin;
     bool may_have_discards;
     bool needs_closed_hosts;
+    struct view allow; /* A boot disk has its VM's firewall, if that has changed. */
+    uint64_t allow_number;
 };
 
 /* What is known of a disk's newest files (disk_location.h). Without a label it is only the id. */
@@ -447,6 +452,17 @@ struct health_judgement {
     struct kernel_baseline baseline;
 };
 
+/* The part of the history that a recovery has lost (tcd/core/cluster/lost_history.h). */
+struct lost_history {
+    uint64_t since_s, revision, epoch, first_era; /* These describe the recovered state. */
+    uint64_t end_era; /* The recovery began this era. It is 0 if nothing was lost. */
+};
+
+struct fact_list {
+    unsigned count;
+    struct audit_fact *items;
+};
+
 struct command {
     enum command_kind kind;
     uint64_t time_s;
@@ -509,7 +525,10 @@ struct command {
             struct core_name member;
             struct digest order;
             struct view signed_order;
+            struct lost_history lost;
+            struct fact_list facts;
         } recovered;
+        struct fact_list facts_recalled;
         struct {
             struct digest id;
             uint64_t epoch, succession;

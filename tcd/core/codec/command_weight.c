@@ -25,6 +25,7 @@ bool command_takes_trust(struct view command)
                    field == TCCP__LOG__COMMAND__KIND_MEMBER_JOINED ||
                    field == TCCP__LOG__COMMAND__KIND_MEMBER_REMOVED ||
                    field == TCCP__LOG__COMMAND__KIND_RECOVERED ||
+                   (field == TCCP__LOG__COMMAND__KIND_FACTS_RECALLED && has_actor) ||
                    field == TCCP__LOG__COMMAND__KIND_USER_REMOVED ||
                    field == TCCP__LOG__COMMAND__KIND_HANDED_OVER ||
                    field == TCCP__LOG__COMMAND__KIND_NODE_REVOKED ||

@@ -36,6 +36,7 @@ enum {
     LEVEL_AUDIT_PRUNING = 8,  /* audit entries can be pruned, and backups hold the newest ones */
     LEVEL_ROLLBACKS = 8,      /* closed members record that they may have been rolled back */
     LEVEL_LOST_EPOCHS = 8,    /* a backup from before a rotation can be restored */
+    LEVEL_LOST_HISTORY = 8,   /* a recovery restores lost decisions, and users review it */
     LEVEL_INTEGRITY = 8,      /* VMs of format 4 */
     LEVEL_EXPORT_QUOTA = 8,   /* the snapshots of an export may exceed the quota */
     LEVEL_STOPPED_LAUNCH = 8, /* a VM can be created without starting it */

@@ -79,6 +79,19 @@ static bool host_is_empty(const void *part)
            !host->version[0] && !host->commit[0];
 }
 
+static bool lost_is_empty(const void *lost)
+{
+    return ((const struct lost_history *)lost)->end_era == 0;
+}
+
+static bool recall_is_empty(const void *part)
+{
+    const struct vm_recall *recall = part;
+
+    return !recall->policy_decided && !recall->hold_decided && !recall->deletion_decided &&
+           !recall->was_deleted && !recall->is_firewall_partial;
+}
+
 static bool subnet_is_empty(const void *part)
 {
     const struct subnet *subnet = part;
@@ -325,6 +338,22 @@ LAYOUT(command, struct command,
     OPTIONAL_DIGEST(actor, actor),
     OPTIONAL_PART(rests, rests, rests, NULL));
 
+static LAYOUT(lost_history, struct lost_history,
+    VALUE(since_s, since_s),
+    VALUE(revision, revision),
+    VALUE(epoch, epoch),
+    VALUE_IN(first_era, first_era, 0, ERA_MAX),
+    VALUE_IN(end_era, end_era, 1, ERA_MAX));
+
+static LAYOUT(fact, struct audit_fact,
+    VALUE_IN(kind, kind, 0, FACT_MANUAL),
+    OPTIONAL_DIGEST(id, id),
+    TEXT(name, name),
+    VALUE(number, number),
+    VIEW(allow, allow, 0, FIREWALL_TEXT_LENGTH_MAX),
+    VALUE(position, position),
+    VALUE(trusted, is_trusted));
+
 static LAYOUT(renewal, struct renewal,
     VALUE(registration, registration),
     VALUE(renewal, number),
@@ -447,11 +476,16 @@ BODY(ROLLBACK_SUSPECTED, rollback_suspected,
     VALUE(term, rollback_suspected.term));
 BODY(RECOVERED, recovered,
     VALUE_IN(era, recovered.era, 0, ERA_MAX),
+    OPTIONAL_PART(lost, recovered.lost, lost_history, lost_is_empty),
+    PART_LIST(facts, recovered.facts.items, recovered.facts.count, fact, 0, EXCERPT_COUNT_MAX),
     NAME(member, recovered.member),
     VALUE(manifest_version, recovered.manifest_version),
     VALUE(lost_epoch, recovered.lost_epoch),
     DIGEST(order, recovered.order),
     VIEW(signed_order, recovered.signed_order, 0, COMMAND_SIZE_MAX));
+BODY(FACTS_RECALLED, facts_recalled,
+    PART_LIST(facts, facts_recalled.items, facts_recalled.count, fact, 1, EXCERPT_COUNT_MAX));
+BODY(RECOVERY_ACKNOWLEDGED, recovery_acknowledged);
 BODY(NETWORK_ADDED, network_added,
     PART(network, network_added, network_settings));
 BODY(NETWORK_REMOVED, network_removed,
@@ -708,6 +742,8 @@ BODY(DISK_FOUND, disk_found,
     VALUE(size, disk_found.size),
     OPTIONAL_PART(state, disk_found.state, disk_state, disk_state_is_empty),
     TEXT(storage, disk_found.storage),
+    VIEW(allow, disk_found.allow, 0, FIREWALL_TEXT_LENGTH_MAX),
+    VALUE(allow_number, disk_found.allow_number),
     PART_LIST(snapshots, disk_found.snapshots, disk_found.snapshot_count, label_snapshot, 0,
               DISK_SNAPSHOT_COUNT_MAX),
     OPTIONAL_PART(hardware, disk_found.hardware, vm_hardware, hardware_is_empty),
@@ -780,6 +816,8 @@ LAYOUT(perimeter_record, struct perimeter,
     BYTES(manifest, manifest, 0, SNAPSHOT_RECORD_SIZE_MAX),
     BYTES(endorsement, endorsement, 0, SNAPSHOT_RECORD_SIZE_MAX),
     VALUE(expired, expired),
+    OPTIONAL_PART(lost, lost, lost_history, lost_is_empty),
+    VALUE(unreviewed_s, unreviewed_s),
     VALUE(era, era),
     VALUE(manifest_version_min, manifest_version_min),
     VALUE(lost_epoch, lost_epoch),
@@ -811,6 +849,8 @@ LAYOUT(user_record, struct user,
     BY_HAND(key),
     VALUE(from_manifest, from_manifest),
     VALUE(added_at_s, added_at_s),
+    VALUE(decided, decided),
+    VALUE(unreviewed_s, unreviewed_s),
     OPTIONAL_DIGEST(sponsor, sponsor));
 
 static LAYOUT_OF(attribute, tccp__attribute, struct core_attribute,
@@ -833,6 +873,8 @@ LAYOUT(node_record, struct node,
     TEXT(detail, detail),
     OPTIONAL_PART(finding, finding, finding, finding_is_empty),
     VALUE(standing_since_s, standing_since_s),
+    VALUE(standing_decided, standing_decided),
+    VALUE(cordon_decided, cordon_decided),
     OPTIONAL_PART(host, host, host_resources, host_is_empty),
     OPTIONAL_DIGEST(cpu_id, host.cpu.id));
 
@@ -982,6 +1024,13 @@ static LAYOUT(vm_action, struct vm_action,
     TEXT(user, user),
     VALUE(by_operator, by_operator));
 
+static LAYOUT(vm_recall, struct vm_recall,
+    VALUE(policy_decided, policy_decided),
+    VALUE(hold_decided, hold_decided),
+    VALUE(deletion_decided, deletion_decided),
+    VALUE(was_deleted, was_deleted),
+    VALUE(firewall_partial, is_firewall_partial));
+
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
     ENUM(state, state, vm_states),
@@ -997,6 +1046,7 @@ LAYOUT(vm_record, struct vm,
     BYTES(policy_change, policy_change, 0, CORE_POLICY_CHANGE_SIZE_MAX),
     VALUE(policy_number, policy_number),
     VALUE(forgotten_policy_number, forgotten_policy_number),
+    OPTIONAL_PART(recall, recall, vm_recall, recall_is_empty),
     FIXED(pseudonym, pseudonym),
     VALUE(ticket_expiry_s, ticket_expiry_s),
     VALUE(vcpu_count, vcpu_count),

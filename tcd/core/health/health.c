@@ -116,6 +116,14 @@ static struct health_watch *watch_make(struct vm *vm, enum health_property prope
     return watch;
 }
 
+void health_hold(struct vm *vm, enum health_property cause)
+{
+    if (!health_holds(vm)) {
+        vm->health.cause = watch_make(vm, cause)->property;
+        vm->health.response = HEALTH_SUSPEND;
+    }
+}
+
 /* The oldest one makes room. */
 static void event_add(const struct registry *registry, struct vm *vm,
                       const struct health_watch *watch, enum health_response response)

@@ -34,6 +34,8 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
 
 /* No response or grace period is in force any more, and bad verdicts are counted anew. */
 void health_begin_anew(struct vm *vm);
+/* Suspends it until an owner resumes or starts it, unless it is held already. */
+void health_hold(struct vm *vm, enum health_property cause);
 /* Its last start resumes the run that began at `former_start`, so an intruder gets no fresh start.
  */
 void health_continue_boot(struct vm *vm, uint64_t former_start);

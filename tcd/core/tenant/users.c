@@ -1,6 +1,7 @@
 #include "tcd/core/tenant/users.h"
 
 #include "tcd/core/audit.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/tenant/sponsors.h"
 
@@ -19,7 +20,7 @@ void user_insert(struct registry *registry, struct user *user)
     table_insert(&registry->users_by_key, user);
 }
 
-static void user_drop(struct registry *registry, struct user *user)
+void user_drop(struct registry *registry, struct user *user)
 {
     ASSERT(table_remove(&registry->users, &user->name) == user);
     ASSERT(table_remove(&registry->users_by_key, &user->key_id) == user);
@@ -76,6 +77,8 @@ enum refusal_code user_add(struct registry *registry, const struct command *comm
     user = user_new(&command->user_added.name, command->user_added.role, command->user_added.key);
     user->added_at_s = registry->time_s;
     user->sponsor = sponsor_for(registry, &command->actor, user->role);
+    user->decided = lost_history_now(registry);
+    user->unreviewed_s = registry->perimeter.unreviewed_s;
     user_insert(registry, user);
     audit_begin(registry);
     audit_text(registry, "user", user->name.text);
@@ -106,12 +109,14 @@ enum refusal_code user_remove(struct registry *registry, const struct command *c
 
 void users_of_manifest(struct registry *registry, const struct manifest_facts *facts)
 {
+    uint64_t unreviewed_s[CORE_OPERATOR_COUNT_MAX] = {0};
     struct departures departures;
     struct user *user;
     size_t cursor = 0;
 
     departures_begin(registry, &departures);
     for (unsigned i = 0; i < facts->operator_count; i++) {
+        unreviewed_s[i] = lost_history_unreviewed_s(registry, &facts->operators[i].key_id);
         if (facts->operators[i].role == USER_OPERATOR) {
             departures_exempt(&departures, &facts->operators[i].key_id);
         }
@@ -139,6 +144,7 @@ void users_of_manifest(struct registry *registry, const struct manifest_facts *f
         }
         user = user_new(&entry->name, entry->role, (struct view){entry->key, entry->key_size});
         user->from_manifest = true;
+        user->unreviewed_s = unreviewed_s[i];
         user->added_at_s = registry->time_s;
         user_insert(registry, user);
         digest_touch_user(registry, user);

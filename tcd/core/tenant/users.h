@@ -15,5 +15,6 @@ void users_of_manifest(struct registry *registry, const struct manifest_facts *f
  */
 enum refusal_code user_authorize(struct registry *registry, const struct command *command);
 void user_insert(struct registry *registry, struct user *user);
+void user_drop(struct registry *registry, struct user *user); /* It frees the record. */
 
 #endif

@@ -18,7 +18,7 @@ bool vm_has_setup(const struct vm *vm)
     return guest_format_has(vm->guest_version, FEATURE_SETUP);
 }
 
-static void set_allow(struct vm_guest *guest, const struct firewall_text *allow)
+void guest_set_allow(struct vm_guest *guest, const struct firewall_text *allow)
 {
     free(guest->allow);
     guest->allow = strdup(allow->text);
@@ -30,7 +30,7 @@ void guest_launch(struct registry *registry, struct vm *vm, const struct guest_l
     vm->guest_version = guest_launch_version(launch);
     if (vm_has_setup(vm)) {
         vm->guest.traits = launch->traits;
-        set_allow(&vm->guest, &launch->allow);
+        guest_set_allow(&vm->guest, &launch->allow);
         cards_give_out(registry, launch, &vm->guest);
     }
 }
@@ -97,9 +97,10 @@ void guest_stopped(struct registry *registry, struct vm *vm, const struct node *
 
 void guest_doubt(const struct registry *registry, struct vm *vm)
 {
-    if (vm_has_setup(vm)) {
+    vm->guest.reboot_requested = false;
+    /* A new number makes the node replace its rules, although those may be the later ones. */
+    if (vm_has_setup(vm) && registry->level < LEVEL_LOST_HISTORY) {
         vm->guest.allow_number = state_number_after(registry, vm->guest.allow_number);
-        vm->guest.reboot_requested = false;
     }
 }
 
@@ -151,10 +152,13 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
     if (!vm_has_setup(vm)) {
         return refuse_first_version(registry, "has no network card");
     }
-    set_allow(&vm->guest, &command->vm.allow);
+    guest_set_allow(&vm->guest, &command->vm.allow);
     vm->guest.allow_number = state_number_after(registry, vm->guest.allow_number);
     vm_note_aside(registry, vm);
     audit_text(registry, "allow", vm->guest.allow);
+    if (registry->level >= LEVEL_LOST_HISTORY) {
+        audit_number(registry, "allow-number", vm->guest.allow_number);
+    }
     return REFUSAL_NONE;
 }
 

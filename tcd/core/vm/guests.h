@@ -11,6 +11,7 @@
 enum refusal_code guest_request_reboot(struct registry *registry, const struct command *command);
 enum refusal_code guest_rebooted(struct registry *registry, const struct command *command);
 enum refusal_code guest_allow(struct registry *registry, const struct command *command);
+void guest_set_allow(struct vm_guest *guest, const struct firewall_text *allow);
 enum refusal_code guest_resize(struct registry *registry, const struct command *command);
 
 /* Before the VM has an owner; and into the leaf of its launch. */
@@ -23,7 +24,7 @@ void guest_follow_state(struct vm *vm);
 /* After VM_STOPPED from this node has ended it. */
 void guest_stopped(struct registry *registry, struct vm *vm, const struct node *node,
                    const struct command *command);
-/* After a recovery: its node may have heard of changes that the state has lost. */
+/* After a recovery: its node may have heard of reboots that the state has lost. */
 void guest_doubt(const struct registry *registry, struct vm *vm);
 
 #endif

@@ -179,6 +179,12 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
         !recovery_doubts(registry, vm)) {
         return REFUSAL_NONE;
     }
+    /* It cannot start before its policy is set again, which needs a stopped VM. */
+    if (kind == COMMAND_VM_STOP_REQUESTED && vm->state == VM_LOST &&
+        vm->forgotten_policy_number != 0 && !recovery_doubts(registry, vm) &&
+        registry_level(registry) >= LEVEL_LOST_HISTORY) {
+        return REFUSAL_NONE;
+    }
     if (((vm_moves[kind] | later | lasting | seconds | examined) & IN(vm->state)) == 0) {
         return state_refuse(registry,
                             vm->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_WRONG_STATE,

@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "lib/protocol/disk/second_disk_message.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/disk/disk_labels.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
@@ -31,6 +32,10 @@ static enum status label_send(struct reconcile_context *context, const struct di
     OWN(bytes) struct bytes label = {0};
 
     disk_label_of(disk, &command.disk_found);
+    if (!disk->is_data && firewall_needs_record(context_registry(context), disk->vm)) {
+        command.disk_found.allow = view_string(disk->vm->guest.allow);
+        command.disk_found.allow_number = disk->vm->guest.allow_number;
+    }
     TRY(command_encode(&command, &document));
     TRY(signed_message_make(SIGNED_DISK_LABEL, authority_scope(context->keyring->authority),
                             bytes_view(&document), &signer, &label));

@@ -2,9 +2,13 @@
 
 #include "lib/base/log.h"
 #include "lib/base/message.h"
+#include "tcd/core/cluster/lost_history.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/disk/disk_commands.h"
+#include "tcd/reconcile/vm/firewall_records.h"
 
 #include <stdlib.h>
 
@@ -29,7 +33,9 @@ struct guest_record {
     unsigned disk_count;
     struct disk_sighting *disks; /* the first, then the second ones that its node holds */
     struct last_attempt sent_allow, sent_reboot, sent_stop, sent_suspend, sent_disks;
-    uint64_t rebooted_ms; /* when that was proposed last */
+    uint64_t labeled_number;      /* of the firewall in the last label that was sent for its sake */
+    uint64_t recorded_generation; /* at which an ALLOW was last sent */
+    uint64_t rebooted_ms;         /* when that was proposed last */
 };
 
 static void record_finalize(void *argument, UNUSED enum status status)
@@ -43,6 +49,7 @@ static void record_finalize(void *argument, UNUSED enum status status)
 struct guest_control {
     struct reconcile_context *context;
     struct record_map *records;
+    struct firewall_records firewalls;
 };
 
 struct guest_control *guest_control_new(struct reconcile_context *context)
@@ -52,7 +59,19 @@ struct guest_control *guest_control_new(struct reconcile_context *context)
     *guests = (struct guest_control){.context = context};
     guests->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct guest_record), record_finalize);
+    firewall_records_init(&guests->firewalls, context);
     return guests;
+}
+
+void guest_control_clear(struct guest_control *guests)
+{
+    firewall_records_clear(&guests->firewalls);
+}
+
+void guest_control_receive_labels(struct guest_control *guests, const struct node *node,
+                                  const Tccp__VmInventory *inventory)
+{
+    firewall_records_receive(&guests->firewalls, node, inventory);
 }
 
 /* Of its present run; NULL where its node has said nothing of that. */
@@ -178,13 +197,62 @@ static void disks_send(struct guest_control *guests, const struct vm *vm, const 
     }
 }
 
+static void allow_send(struct guest_control *guests, const struct vm *vm, const struct node *node,
+                       struct guest_record *record)
+{
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+    OWN(bytes) struct bytes signed_record = {0};
+
+    message.action = TCCP__VM_ACTION__VM_ACTION_ALLOW;
+    message.generation = vm->generation;
+    message.number = vm->guest.allow_number;
+    message.allow = vm->guest.allow;
+    if (context_is_due_for(guests->context, vm->generation, &record->sent_allow, message.number,
+                           REPEAT_MS)) {
+        signed_record = firewall_record_make(guests->context, vm);
+        message.label = protobuf_data(bytes_view(&signed_record));
+        record->recorded_generation = vm->generation;
+        (void)context_send_command(guests->context, &vm->id, node, &message);
+    }
+}
+
+/* Puts a changed firewall into the boot disk's label, and returns true while that has to wait.
+ * If the disk has not been used since a recovery, its label may say more than its record does, and
+ * is left alone. */
+static bool label_update(struct guest_control *guests, const struct vm *vm)
+{
+    const struct registry *registry = context_registry(guests->context);
+    struct guest_record *record;
+    const struct node *node;
+
+    if (!firewall_needs_record(registry, vm) || !vm_disk_lasts(vm) || vm->disk.is_opening ||
+        vm->state == VM_MIGRATING || recovery_seeks(registry, vm) ||
+        (vm_has_ended(vm) && vm->disk.state.writer <= lost_history_now(registry))) {
+        return false;
+    }
+    record = record_map_get(guests->records, &vm->id);
+    if (record->labeled_number == vm->guest.allow_number) {
+        return false;
+    }
+    node = snapshots_holder(registry, &vm->disk, vm->owner.node);
+    if (!node || !context_reaches(guests->context, node)) {
+        return node != NULL;
+    }
+    record->labeled_number = vm->guest.allow_number;
+    disk_commands_send_labels(guests->context, vm, node);
+    return false;
+}
+
 bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm)
 {
     const struct vm_guest *guest = &vm->guest;
-    Tccp__VmCommand allow = TCCP__VM_COMMAND__INIT, reboot = TCCP__VM_COMMAND__INIT;
+    Tccp__VmCommand reboot = TCCP__VM_COMMAND__INIT;
     const struct node *node;
     struct guest_record *record;
 
+    if (firewall_records_adopt(&guests->firewalls, vm) || label_update(guests, vm)) {
+        return true;
+    }
     if ((guest->allow_number == 0 && !guest->reboot_requested && !vm_disk_lasts(vm)) ||
         vm->state == VM_LAUNCHING || vm_has_ended(vm)) {
         return false;
@@ -202,10 +270,7 @@ bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm)
     }
     record = record_map_get(guests->records, &vm->id);
     if (is_allow_pending(vm, record_of(guests, vm))) {
-        allow.action = TCCP__VM_ACTION__VM_ACTION_ALLOW;
-        allow.number = guest->allow_number;
-        allow.allow = guest->allow;
-        command_send(guests, vm, node, &record->sent_allow, allow.number, &allow);
+        allow_send(guests, vm, node, record);
     }
     if (are_disks_pending(vm, record_of(guests, vm))) {
         disks_send(guests, vm, node, record);
@@ -305,6 +370,13 @@ void guest_control_receive(struct guest_control *guests, const struct node *node
 
     if (vm) {
         record_update(vm, status, record);
+        firewall_records_compare(&guests->firewalls, vm, node, status);
+        /* An order brings the rules without their signed record. */
+        if (status->allow_record.len == 0 && record->recorded_generation != vm->generation &&
+            status->allow_number == vm->guest.allow_number && !vm_disk_lasts(vm) &&
+            firewall_needs_record(context_registry(guests->context), vm)) {
+            allow_send(guests, vm, node, record);
+        }
     } else {
         /* The destination of a migration speaks before it is the owner. */
         log_event(LOG_DEBUG, "guest-status-ignored", "node=%s", node->name.text);

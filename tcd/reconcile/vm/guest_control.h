@@ -25,6 +25,10 @@ struct disk_in_guest {
 };
 
 struct guest_control *guest_control_new(struct reconcile_context *context);
+void guest_control_clear(struct guest_control *guests);
+/* Restores the firewalls that a recovery has lost (firewall_records.h). */
+void guest_control_receive_labels(struct guest_control *guests, const struct node *node,
+                                  const Tccp__VmInventory *inventory);
 /* Sends any outstanding reboot, firewall or disk change. Returns true while there is one. */
 bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm);
 /* These carry out PENDING_STOP and PENDING_SUSPEND. */

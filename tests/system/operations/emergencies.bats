@@ -119,7 +119,7 @@ has_problem() {
 is_well() {
     [ "$(operator 'tccpctl status -o json --timeout 5s' |
         jq '.members_answering == 3 and .nodes_live == 2 and
-            [.problems[].code] - ["backup-old", "seed-former-holders"] == ["development"]')" = true ]
+            [.problems[].code] - ["backup-old", "recovery-unreviewed", "seed-former-holders"] == ["development"]')" = true ]
 }
 
 leases() {

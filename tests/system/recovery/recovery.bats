@@ -74,6 +74,8 @@ has_problem() {
     perimeter_start tc2
     eventually 30 tc1 tc2 tc3 -- cluster_is_whole
     customer vm launch image --name web --node n1 --may-migrate --after 1s --wait --timeout 90s
+    perimeter_tool user new dave --no-passphrase --out dave.key
+    perimeter_ctl user add dave --role operator --public-key dave.key.pub
     eventually 20 tc1 tc2 tc3 -- digests_agree
     run -1 perimeter_local tc3 cluster recover --order early.order
     [[ $output == *"a member leads"* ]]
@@ -91,6 +93,8 @@ has_problem() {
     perimeter_sign
     mv bundle-1 bundle
     perimeter_ctl perimeter apply manifest.signed --yes
+    perimeter_ctl user remove dave --yes
+    perimeter_ctl audit export --out latest.audit
     perimeter_qemus n2 >web.pid
     crash tc1 tc2
 
@@ -114,7 +118,7 @@ has_problem() {
 @test "the survivor is killed at each step of its recovery, and leads in the end" {
     local event client
 
-    perimeter_local tc3 cluster recover --order asked.order --timeout 120s >answer 2>&1 3>&- &
+    perimeter_local tc3 cluster recover --order asked.order --audit latest.audit --timeout 120s >answer 2>&1 3>&- &
     client=$!
     for event in recovering running leading; do
         timeout 60 grep -q " $event " <(tail --pid "$(process_pid tc3)" -n +1 -f "$run/tc3.log" 3>&-)
@@ -126,6 +130,8 @@ has_problem() {
     wait "$client" || true
     perimeter_local tc3 cluster recover --order asked.order --wait --timeout 60s
     [ "$(perimeter_json '"\(.era) \(.leader) \(.members)"' status)" = "2 tc3 1" ]
+    [ "$(perimeter_json 'any(.name == "dave")' user list)" = false ]
+    has_problem recovery-unreviewed
 }
 
 @test "nobody registers before the key holders' last manifest is in force, and no VM is decided on" {

@@ -12,6 +12,7 @@ UNIT_TCD = \
 	tests/unit/tcd/admin/test_change_effect \
 	tests/unit/tcd/admin/test_forecast \
 	tests/unit/tcd/backup/test_backups \
+	tests/unit/tcd/backup/test_excerpt \
 	tests/unit/tcd/backup/test_handover_check \
 	tests/unit/tcd/keys/test_authority \
 	tests/unit/tcd/keys/test_custody \
@@ -96,6 +97,7 @@ tests_unit_tcd_keys_test_custody_LDADD = tests/support/libswtpm.a $(LINK_SESSION
 tests_unit_tcd_backup_test_backups_SOURCES = tests/unit/tcd/backup/test_backups.c \
 	tests/support/cluster/backup_fixture.c tests/support/cluster/backup_fixture.h
 tests_unit_tcd_backup_test_backups_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTEST)
+tests_unit_tcd_backup_test_excerpt_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_backup_test_handover_check_SOURCES = tests/unit/tcd/backup/test_handover_check.c \
 	tests/support/cluster/backup_fixture.c tests/support/cluster/backup_fixture.h
 tests_unit_tcd_backup_test_handover_check_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTEST)

@@ -18,6 +18,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
 	tests/unit/tcd/core/test_plan_check \
+	tests/unit/tcd/core/test_lost_history \
 	tests/unit/tcd/core/test_policy_changes \
 	tests/unit/tcd/core/test_health \
 	tests/unit/tcd/core/test_level \
@@ -51,6 +52,7 @@ tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_plan_check_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_policy_changes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_lost_history_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_core_test_health_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_networks_LDADD = $(LINK_CORE_TEST)

@@ -204,8 +204,9 @@ TEST(after_a_recovery_no_number_is_one_that_a_node_has_heard)
     fixture_must(&fixture, OF_GUEST(COMMAND_VM_REBOOT_REQUESTED));
     fixture_must(&fixture, fixture_recovery(&fixture));
     assert_false(guest()->reboot_requested);
-    assert_int_equal(guest()->allow_number, era_floor(1) + 1);
+    assert_int_equal(guest()->allow_number, 0);
     assert_verdict(allow(GUEST, "none"), "none");
+    assert_int_equal(guest()->allow_number, era_floor(1) + 1);
     assert_int_equal(fixture_vm(&fixture, PLAIN)->guest.allow_number, 0);
 }
 

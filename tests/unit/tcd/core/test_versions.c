@@ -36,6 +36,8 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_RECOVERED] = "",
     [COMMAND_BACKUP_FETCHED] = "",
     [COMMAND_ROLLBACK_SUSPECTED] = "",
+    [COMMAND_FACTS_RECALLED] = "",
+    [COMMAND_RECOVERY_ACKNOWLEDGED] = "",
     [COMMAND_HANDED_OVER] = "manifest epoch",
     [COMMAND_NETWORK_ADDED] = "",
     [COMMAND_NETWORK_REMOVED] = "",
@@ -461,6 +463,17 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_BACKUP_FETCHED:
         fixture_raise_level(fixture->registry);
         command.backup_fetched.id = sha256(view_string("backup"));
+        break;
+    case COMMAND_FACTS_RECALLED: {
+        static struct audit_fact fact = {.kind = FACT_MANUAL};
+
+        fixture_raise_level(fixture->registry);
+        command.facts_recalled = (struct fact_list){1, &fact};
+        break;
+    }
+    case COMMAND_RECOVERY_ACKNOWLEDGED:
+        fixture_raise_level(fixture->registry);
+        command.actor = fixture_key_id(FIXTURE_OPERATOR);
         break;
     case COMMAND_RECOVERED:
         command = fixture_recovery(fixture);
