@@ -1,5 +1,6 @@
 #include "lib/settings/user_settings.h"
 
+#include "lib/base/secret_shape.h"
 #include "lib/client/base/files.h"
 #include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"
@@ -64,9 +65,8 @@ void user_state_locate(struct client_context *client)
 enum exit_code user_context_read(const struct client_context *client, const char *name,
                                  struct config_file **ret_file)
 {
-    static const char *const variables[] = {"TCCP_ADDR",          "TCCP_CONTEXT",  "TCCP_FORMAT",
-                                            "TCCP_HOSTS",         "TCCP_IDENTITY", "TCCP_PERIMETER",
-                                            "TCCP_SUCCESSION_PIN"};
+    static const char *const variables[] = {"TCCP_ADDR",  "TCCP_CONTEXT",   "TCCP_FORMAT",
+                                            "TCCP_HOSTS", "TCCP_PERIMETER", "TCCP_SUCCESSION_PIN"};
     char path[PATH_MAX], file_name[NAME_MAX], error[CONFIG_ERROR_SIZE];
 
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
@@ -112,7 +112,13 @@ const char *user_perimeter(const struct user_settings *settings)
 
 const char *user_identity(const struct user_settings *settings)
 {
-    return settings->identity ?: user_setting(settings, "TCCP_IDENTITY", "identity");
+    const char *path = settings->identity ?: user_setting(settings, "TCCP_IDENTITY", "identity");
+
+    /* CI jobs keep the key in this variable, save it to a file, and pass --identity. So only a
+     * command that opens the path may fail, and it names this text instead of the key. */
+    return path && secret_shape_find(path).what
+               ? "$TCCP_IDENTITY (which holds a secret instead of a path)"
+               : path;
 }
 
 /* Reports a wrong value, with its place in the file and any character that cannot be seen. */

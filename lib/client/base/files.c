@@ -77,6 +77,7 @@ static bool is_evidently_path(const char *path)
     }
     path_beside(path, "", sizeof directory, directory);
     return file_exists(path) || strncmp(path, "~/", 2) == 0 ||
+           view_begins_with(view_string(path), "$TCCP_") ||
            (directory[strspn(directory, "/")] && file_exists(directory));
 }
 

@@ -55,7 +55,7 @@ places_try() (
         read -ra words <<<"${rest% VALUE}"
         if [ "$kind" = variable ]; then
             try "$name" env "$name=$1" "$tccpctl" config
-            try "$name" env "$name=$1" "$tccpctl" image seal raw --out /dev/null/image
+            try "$name" env "$name=$1" "$tccpctl" image seal raw --out /dev/null/image --vcpu 1 --memory 64M
         elif ! program_of "$name"; then
             continue
         elif [ "$kind" = key ]; then
@@ -76,7 +76,8 @@ places_try() (
         places_try "$secret"
     done
     nothing_leaked 200
-    grep -q 'TCCP_IDENTITY cannot be the content of a key file' said
+    grep -q 'cannot open .TCCP_IDENTITY (which holds a secret' said
+    TCCP_IDENTITY=${secrets[0]} "$tccpctl" image seal raw --out image --vcpu 1 --memory 64M --identity carol.key
 }
 
 @test "nor does a file that holds a secret instead of what is expected" {
