@@ -15,6 +15,7 @@ void apply_undo_prepare(struct apply_undo *undo, const struct apply_survey *surv
     const struct owned_vm *vm = &survey->vm;
 
     if (digest_is_zero(&undo->vm) && vm->status && has_change &&
+        vm->status->forgotten_policy_number == 0 &&
         plan->actions[plan->count - 1].verb == APPLY_START) {
         *undo = (struct apply_undo){vm->id, vm->settings, vm->status->vcpu_count,
                                     vm->status->memory_size, survey->difference};
@@ -24,7 +25,7 @@ void apply_undo_prepare(struct apply_undo *undo, const struct apply_survey *surv
 static enum exit_code settings_restore(struct client_session *session, const struct owned_vm *vm,
                                        const struct vm_settings *settings)
 {
-    struct policy_update update = {.may_rerun_user_data = true, .accepts_lost_change = true};
+    struct policy_update update = {.may_rerun_user_data = true};
     OWN(policy_change) struct policy_change change = {0};
 
     if (vm_settings_equal(&vm->settings, settings)) {
@@ -54,7 +55,9 @@ static enum exit_code changes_revert(struct client_session *session, const struc
             CLI_TRY(client_disk_detach(session, target, disk->name, &detached));
         }
     }
-    return settings_restore(session, vm, &undo->settings);
+    return undo->difference.policy || undo->difference.networks || undo->difference.name
+               ? settings_restore(session, vm, &undo->settings)
+               : EXIT_DONE;
 }
 
 static enum exit_code vm_restore(const struct cli *cli, const struct apply_undo *undo)

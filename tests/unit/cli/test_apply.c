@@ -1,5 +1,5 @@
 /* The pure parts of `vm apply`: its file reader, and its planner against a model of a VM. */
-#include "cli/apply/apply_survey.h"
+#include "cli/apply/apply_undo.h"
 #include "cli/commands.h"
 #include "cli/vm/policy_options.h"
 
@@ -281,4 +281,19 @@ TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
             }
         }
     }
+}
+
+TEST(an_undo_does_not_return_to_settings_that_a_recovery_has_brought_back)
+{
+    Tccp__VmStatus status = {.forgotten_policy_number = 1};
+    const struct apply_survey survey = {.vm = {.status = &status, .id = {{1}}},
+                                        .difference = {.power = APPLY_STOPPED, .policy = true}};
+    const struct apply_plan plan = apply_plan_make(&survey.difference, false);
+    struct apply_undo undo = {0};
+
+    apply_undo_prepare(&undo, &survey, &plan);
+    assert_true(digest_is_zero(&undo.vm));
+    status.forgotten_policy_number = 0;
+    apply_undo_prepare(&undo, &survey, &plan);
+    assert_false(digest_is_zero(&undo.vm));
 }
