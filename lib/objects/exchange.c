@@ -562,6 +562,10 @@ static const char *meaning_of(const struct http_exchange *exchange)
             return meanings[i][1];
         }
     }
+    /* S3 does not tell a login that may not list a directory what is missing there. */
+    if (exchange->code == EXCHANGE_FORBIDDEN && exchange->sink && !exchange->is_anonymous) {
+        return ": it lacks the file, or the login may not read it";
+    }
     if (exchange->code == CODE_UNAUTHORIZED || exchange->code == EXCHANGE_FORBIDDEN) {
         return exchange->is_anonymous ? ": it is private, so customers and nodes need logins"
                                       : ": it does not accept the login for that";
