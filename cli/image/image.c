@@ -258,7 +258,7 @@ static enum exit_code trust_read(const struct cli *cli, const char *signed_by,
     const char *identity = setting_identity(cli);
     char beside[IMAGE_PATH_SIZE];
 
-    *ret_trust = (struct image_trust){.signed_by = signed_by, .has_consent = cli->assume_yes};
+    *ret_trust = (struct image_trust){.signed_by = signed_by};
     CLI_TRY(setting_perimeter_id(cli, &ret_trust->perimeter_id));
     if (signed_by) {
         return EXIT_DONE;

@@ -337,7 +337,6 @@ enum exit_code launch_input_read(const struct spec_text *given, const struct lau
         .proof_demand = profile_demand_of(*given),
         .is_repeat = spec_text_has(given, "again"),
         .signed_by = spec_text_value(given, "signed-by"),
-        .trusts_first_owner = given->cli->assume_yes,
         .node = spec_text_value(given, "node"),
         .location = spec_text_value(given, "location"),
     };

@@ -96,6 +96,10 @@ static enum status description_read(const struct image_folder *image, struct bac
     struct refusal refusal;
 
     TRY(file_read(image, description_file, &file));
+    /* Earlier releases ignored this name, so the file may be the user's own text. */
+    if (file.size > 0 && !memchr(file.data, 0, file.size)) {
+        return STATUS_NOT_FOUND;
+    }
     TRY(signed_message_parse(SIGNED_BACKUP_DESCRIPTION, bytes_view(&file), &info->message,
                              &refusal));
     TRY(backup_description_parse(bytes_view(&info->message.document), &info->description));

@@ -21,28 +21,30 @@ static enum exit_code owner_accept(const struct client_context *client,
 {
     const struct backup_description *description = &info->description;
     const struct digest signer = sha256(description->signer);
+    char name[REQUEST_NAME_LENGTH_MAX + 1];
 
     if (key.size == 0) {
         return signer_refuse(client, info, "not you");
     }
-    switch (backup_reader_of(description, key, public_key_spki(trust->caller))) {
+    switch (backup_reader_of(description, key, public_key_spki(trust->caller), name)) {
     case BACKUP_READER_STRANGER:
         return signer_refuse(client, info, "who does not share its VM with you");
     case BACKUP_READER_FIRST_OWNER:
-        client_note(client, "the backup was made by %s, whom you made a second owner",
-                    hex_digest(&signer).text);
+        client_alert(client, "signed-by-second-owner",
+                     "the backup was made by %s, whom you made the second owner of %s",
+                     hex_digest(&signer).text, name);
         return EXIT_DONE;
     case BACKUP_READER_SECOND_OWNER:
         break;
     }
-    if (!trust->has_consent && !client_can_ask(client)) {
-        return signer_refuse(client, info, "who made you a second owner; --yes accepts that");
+    if (!client_can_ask(client)) {
+        return signer_refuse(client, info, "who made you a second owner, as anybody can");
     }
     client_alert(client, "signer-unverified",
                  "the backup was made by %s, who made you the second owner of %s; anybody can do "
                  "that, so check the key, or name it with --signed-by",
-                 hex_digest(&signer).text, description->name);
-    return trust->has_consent ? EXIT_DONE : client_confirm_step(client, "Trust this key");
+                 hex_digest(&signer).text, name);
+    return client_confirm_step(client, "Trust this key");
 }
 
 static enum exit_code signer_choose(const struct client_context *client,

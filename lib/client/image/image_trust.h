@@ -3,7 +3,8 @@
  *
  * - If the caller names a signer, no other will do.
  * - Otherwise the signer is the caller, or shares the backup's VM with the caller.
- * - Anybody can make the caller a VM's second owner, so that case needs the caller's consent.
+ * - Anybody can make the caller a VM's second owner, so a person has to confirm that case. Scripts
+ *   pass --yes for other reasons, so it does not count.
  * - A backup's description has the same signer as its manifest.
  */
 #ifndef TCCP_CLIENT_IMAGE_TRUST_H
@@ -15,7 +16,6 @@ struct image_trust {
     struct digest perimeter_id;
     const char *signed_by;           /* a public key's file, a key id, or NULL */
     const struct public_key *caller; /* needed without `signed_by` */
-    bool has_consent;                /* A second owner is not asked. */
 };
 
 /* Verifies the signatures, but not the blobs. Without its key, a backup does not show its owners.

@@ -50,11 +50,11 @@ static void unused_settings_warn(const struct launch_job *launch)
 static enum exit_code signer_check(const struct launch_job *launch, const struct public_key *caller)
 {
     const struct launch_source *source = launch->source;
-    const struct image_trust trust = {launch->bundle->root.id, launch->request->signed_by, caller,
-                                      launch->request->trusts_first_owner};
+    const struct image_trust trust = {launch->bundle->root.id, launch->request->signed_by, caller};
+    /* Only an import accepts a VM's other owner, who could otherwise replace any of our images. */
+    const struct view key = source->is_backup ? secret_view(&source->key) : (struct view){0};
 
-    CLIENT_TRY(image_trust_check(launch->client, &trust, &source->image, &source->info,
-                                 secret_view(&source->key)));
+    CLIENT_TRY(image_trust_check(launch->client, &trust, &source->image, &source->info, key));
     /* A person may have taken long to answer. */
     if (client_can_ask(launch->client)) {
         session_restart_timeout(launch->session);

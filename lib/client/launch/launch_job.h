@@ -53,7 +53,6 @@ struct vm_launch_request {
 
     /* For an image that another identity has signed (image_trust.h). */
     const char *signed_by;
-    bool trusts_first_owner;
 };
 _Static_assert(VM_FIELD_COUNT_MAX <= 32, "named_fields has a bit for each row");
 

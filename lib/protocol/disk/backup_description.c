@@ -4,6 +4,8 @@
 #include "lib/protocol/types/protocol_text.h"
 #include "lib/protocol/vm/vm_box.h"
 
+#include <string.h>
+
 enum { FORMAT = 1, OWNERS_SIZE_MAX = SHA256_SIZE + sizeof(uint64_t) + REQUEST_SIZE_MAX };
 
 enum status backup_description_build(const struct backup_description *description,
@@ -106,13 +108,15 @@ static bool has_owners(const struct guest_setup *setup, struct view first, struc
 }
 
 enum backup_reader backup_reader_of(const struct backup_description *description,
-                                    struct view image_key, struct view reader)
+                                    struct view image_key, struct view reader,
+                                    char ret_name[REQUEST_NAME_LENGTH_MAX + 1])
 {
     OWN(launch_request) struct launch_request request = {0};
 
     if (request_open(description, image_key, &request) != STATUS_OK) {
         return BACKUP_READER_STRANGER;
     }
+    memcpy(ret_name, request.name, sizeof request.name);
     if (has_owners(request.guest, reader, description->signer)) {
         return BACKUP_READER_FIRST_OWNER;
     }

@@ -51,8 +51,10 @@ enum backup_reader {
     BACKUP_READER_FIRST_OWNER,  /* The reader's own signature makes the signer an owner. */
     BACKUP_READER_SECOND_OWNER, /* The signer has named the reader, which anybody can do. */
 };
-/* How the key `reader` is related to the description's signer. */
+/* How the key `reader` is related to the description's signer. For an owner, ret_name is the name
+ * under which their shared VM was launched, whatever the description claims. */
 enum backup_reader backup_reader_of(const struct backup_description *description,
-                                    struct view image_key, struct view reader);
+                                    struct view image_key, struct view reader,
+                                    char ret_name[REQUEST_NAME_LENGTH_MAX + 1]);
 
 #endif

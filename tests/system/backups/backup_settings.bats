@@ -33,6 +33,7 @@ setup_file() {
     printf '%512s' 'the last sector' >>disk.raw
     printf '#!/bin/sh\n' >user-data
     customer image seal disk.raw --out image --guest-kernel kernel-1 --memory 64M --vcpu 1
+    echo 'A note of the user, under the name that backups use.' >image/description
     customer vm launch image --name web --memory 80M --vtpm --user-data user-data --hostname shop --wait
     customer vm profile add web kernel-2 -o json >added
     customer vm stop web --force --wait
@@ -160,13 +161,16 @@ is_like_web() {
 
 @test "each owner restores the other's backup, and a new identity names the signer" {
     as ci vm export db by-ci --owner carol --complete
-    as carol image verify by-ci
+    run -0 as carol image verify by-ci -q
+    [[ $output == *"the second owner of db"* ]]
+    run -3 as carol vm launch by-ci --name restored
     run -3 as carol vm import by-ci --name restored --signed-by heir.key.pub
     as carol vm import by-ci --name restored --wait
     as carol vm stop restored --force --wait
     as carol vm export db by-carol
     run -3 as ci vm import by-carol --name of-ci
-    as ci vm import by-carol --name of-ci --yes --dry-run
+    run -3 as ci vm import by-carol --name of-ci --yes
+    as ci vm import by-carol --name of-ci --signed-by carol.key.pub --dry-run
     run -3 as heir vm import by-ci --name inherited --yes
     run -3 as heir vm import by-ci --name inherited --signed-by "$(as heir image inspect by-carol -o json | jq -r .signed_by)"
     as heir image verify by-ci --signed-by "$(as heir image inspect by-ci -o json | jq -r .signed_by)"

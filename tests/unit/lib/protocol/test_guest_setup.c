@@ -351,7 +351,8 @@ static enum backup_reader customer_as_reader(const struct vm_fixture *vm,
     assert_ok(
         backup_owners_seal(&request, &vm->scope, VIEW_OF_ARRAY(vm->key), &vm->image, nonce, &box));
     description.owners = bytes_view(&box);
-    return backup_reader_of(&description, VIEW_OF_ARRAY(vm->key), public_key_spki(vm->cust_public));
+    return backup_reader_of(&description, VIEW_OF_ARRAY(vm->key), public_key_spki(vm->cust_public),
+                            description.name);
 }
 
 TEST(only_the_first_owners_signature_makes_the_signer_of_a_backup_an_owner)
