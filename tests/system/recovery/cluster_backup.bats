@@ -33,6 +33,7 @@ setup() {
     [[ $output == *"is not a backup"* ]]
     [ "$(perimeter_json .backup_fetched_at status)" = null ]
     perimeter_ctl cluster backup saved
+    customer_user_make
     perimeter_ctl node revoke n1 --reason stolen-from-the-rack --yes
     [ "$(perimeter_ctl cluster backup saved -o json | jq -c '[.closed, .shares, .threshold]')" = '[true,3,2]' ]
     refute grep -a stolen-from-the-rack saved
@@ -41,6 +42,8 @@ setup() {
     [[ $output == *"will not count this backup"* ]]
     run -1 asks tc1 saved
     [[ $output == *"has a seed of its own"* ]]
+    perimeter_ctl user remove carol --yes
+    perimeter_ctl audit export --out latest.audit
 }
 
 @test "an endorsement doubles as a drill, and still works without one" {
@@ -108,12 +111,14 @@ setup() {
 }
 
 @test "two key holders recover the coordinator, and the other members join it" {
-    restores tc2
-    restores tc2
+    restores tc2 --audit latest.audit
+    restores tc2 --audit latest.audit
     power_cut tc2
     closed_start tc1 tc2 tc3
     all_is_well
     [ "$(perimeter_json '"\(.era) \(.manifest_version)"' status)" = "1 3" ]
+    perimeter_ctl audit list -o json |
+        jq -e 'map(select(.kind | IN("recovered", "user-removed")).revision) | length == 2 and .[0] == .[1]'
     node_is n1 revoked
 }
 
