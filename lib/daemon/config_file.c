@@ -310,7 +310,7 @@ static enum status syntax_error(const struct config_file *config, char *text, ch
     }
     text[strcspn(text, "\n")] = '\0';
     secret = secret_shape_find(text).what ?: secret_shape_find(message).what;
-    if (secret || !has_settings) {
+    if (secret || (!has_settings && strchr(message, '\''))) {
         return error_of(STATUS_MALFORMED, config->path, line, ret_error,
                         "expected KEY = \"VALUE\" with a known key%s%s",
                         secret ? ", but found " : "", secret ?: "");
