@@ -70,7 +70,13 @@ static enum status evidence_read(const struct disk_place *place, struct evidence
 static bool is_obsolete(const struct evidence *files, const struct disk_state *recorded,
                         const struct disposal_grounds *grounds)
 {
-    if (!files->has_data || (files->writer != 0 && files->writer == recorded->writer)) {
+    /* A detached disk keeps its writer when it moves. After a forgotten move, what looks like a
+     * stale copy can be the only one. Older coordinators do not say which copies are stale. */
+    const bool may_be_only_copy = grounds->lists_deleted_snapshots && !grounds->is_deleted &&
+                                  era_of(files->writer) != grounds->era;
+
+    if (!files->has_data ||
+        (files->writer != 0 && files->writer == recorded->writer && !may_be_only_copy)) {
         return true;
     }
     /* A restored state repeats the orders of its time, and the files may be younger. */

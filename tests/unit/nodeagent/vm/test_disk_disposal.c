@@ -108,6 +108,13 @@ TEST(a_move_that_never_began_here_erases_nothing)
     assert_true(is_set_aside());
 }
 
+TEST(a_failed_move_does_not_erase_the_result_of_a_forgotten_one)
+{
+    recorded.state.writer = 5;
+    dispose();
+    assert_true(is_set_aside());
+}
+
 TEST(a_move_of_an_earlier_era_proves_nothing)
 {
     disk_mark_moving(&place, ERA_SPAN + 2);
