@@ -8,6 +8,7 @@
 
 #include "lib/client/backup/backup.h"
 #include "lib/client/backup/rescue_download.h"
+#include "lib/protocol/disk/stored_copy.h"
 
 struct export_command {
     struct client_session *session;
@@ -192,6 +193,10 @@ static enum exit_code vm_rescue(struct cli *cli)
         .needs_host_profile = option_is_set(cli, "needs-host-profile"),
     };
 
+    CLI_TRY(option_count(cli, "nth-snapshot", STORED_COPY_SNAPSHOT_MAX, &request.snapshot));
+    if (request.snapshot != 0 && !from_nodes) {
+        return report_usage(cli, "--nth-snapshot needs --from-nodes");
+    }
     if (request.image ? !*request.image : !from_nodes) {
         return report_usage(cli, "--image is missing: the directory of the VM's image");
     }
@@ -221,6 +226,7 @@ OPTIONS(vm_export_options) = {
 };
 OPTIONS(vm_rescue_options) = {
     {"from-nodes", 0, NULL, "download the disks from their nodes, through the coordinator"},
+    {"nth-snapshot", 0, "N", "with --from-nodes: read a snapshot of the disk, 1 being the newest"},
     {"image", 0, "DIR", "the directory with the VM's image (required without --from-nodes)"},
     {"out", 0, "DIR", "the directory to create for the backup (required)"},
     {"image-key", 0, "FILE",

@@ -144,15 +144,17 @@ const struct cli_command vm_disk_commands[] = {
      "The command asks all nodes, and warns if one does not answer. Customers see only their own "
      "disks. NAME|ID selects a VM, a data disk or a copy.\n"
      "STATUS is `current` for the files that the coordinator uses, and `stale` for other files of "
-     "a disk that it knows. A disk that it does not know, for example after a recovery, is "
-     "`forgotten`. A `deleted` copy is kept for up to 7 days. A `set-aside` copy is one that its "
+     "a disk that it knows. Files that it has lost sight of, for example in a recovery, are "
+     "`forgotten`, and may hold data that no other copy has. A `deleted` copy is kept for up to 7 "
+     "days. A `set-aside` copy is one that its "
      "node was to overwrite or erase, and could not prove to be obsolete.\n"
      "Owners can read a copy with `vm rescue --from-nodes`. Only that verifies it.",
      NULL, vm_disk_copies},
     {"vm", "disk discard", "COPY", 1, 1, "delete a forgotten, stale or set-aside copy",
      "COPY is an id from `vm disk copies`. The files are kept for up to 7 more days, under a new "
      "id. The command asks for confirmation, unless you pass --yes.\n"
-     "Only the disk's owners can discard a copy, and the audit log records it.",
+     "Only the disk's owners can discard a copy, or an operator once they have all been removed as "
+     "users. The audit log records it.",
      NULL, vm_disk_discard},
     {0},
 };

@@ -201,23 +201,68 @@ static enum status listed_open(int all, const struct stored_copy *copy, int *dir
                                                  "the copy has changed since it was listed");
 }
 
+/* Returns 0 if there is none. A snapshot without its tree was never finished. */
+static uint64_t snapshot_before(DIR *files, uint64_t bound)
+{
+    const struct dirent *entry;
+    uint64_t number, newest = 0;
+
+    rewinddir(files);
+    while ((entry = readdir(files))) {
+        if (disk_file_number(entry->d_name, &number) && number < bound &&
+            strcmp(entry->d_name, disk_file_name(number, STORE_FILE_TREE).text) == 0) {
+            newest = max_u64(newest, number);
+        }
+    }
+    return newest;
+}
+
+static enum status file_find(int directory, unsigned file, struct disk_file_name *ret_name,
+                             struct refusal *ret_refusal)
+{
+    const unsigned rank = file / STORED_COPY_FILE_COUNT, kind = file % STORED_COPY_FILE_COUNT;
+    uint64_t number = UINT64_MAX;
+    unsigned count = 0;
+    DIR *files;
+
+    (void)snprintf(ret_name->text, sizeof ret_name->text, "%s", stored_copy_file_name(kind));
+    if (rank == 0 || kind == STORED_COPY_KEYS_FILE) {
+        return STATUS_OK;
+    }
+    files = fd_open_listing(directory);
+    if (!files) {
+        return refuse_errno("the copy's directory", ret_refusal);
+    }
+    while (count < rank && (number = snapshot_before(files, number)) != 0) {
+        count++;
+    }
+    (void)closedir(files);
+    *ret_name = disk_file_name(number, (enum store_file)kind);
+    return count == rank ? STATUS_OK
+                         : refuse(ret_refusal, REFUSAL_DISK_MISSING, "the copy has %u snapshot%s",
+                                  count, count == 1 ? "" : "s");
+}
+
 enum status copy_files_read(int all, const struct stored_copy *copy, unsigned file, uint64_t offset,
                             struct copy_piece *ret_piece, struct refusal *ret_refusal)
 {
     OWN(fd) int directory = -1, fd = -1;
+    struct disk_file_name name;
     off_t start, end;
     ssize_t size = -1;
 
-    if (file >= STORED_COPY_FILE_COUNT || offset > INT64_MAX) {
+    if (file / STORED_COPY_FILE_COUNT > STORED_COPY_SNAPSHOT_MAX || offset > INT64_MAX) {
         return STATUS_MALFORMED;
     }
     TRY(listed_open(all, copy, &directory, ret_refusal));
+    TRY(file_find(directory, file, &name, ret_refusal));
     ret_piece->offset = offset;
     ret_piece->size = 0;
-    fd = fd_open_regular(directory, stored_copy_file_name(file), O_RDONLY | O_NOFOLLOW);
+    fd = fd_open_regular(directory, name.text, O_RDONLY | O_NOFOLLOW);
     start = fd < 0 ? -1 : lseek(fd, (off_t)offset, SEEK_DATA);
     /* Agents of release 0.2 wrote no keys. */
-    if (start < 0 && (errno == ENXIO || (errno == ENOENT && file == STORED_COPY_KEYS_FILE))) {
+    if (start < 0 &&
+        (errno == ENXIO || (errno == ENOENT && strcmp(name.text, DISK_KEYS_FILE) == 0))) {
         return STATUS_OK;
     }
     end = start < 0 ? -1 : lseek(fd, start, SEEK_HOLE);
@@ -226,7 +271,7 @@ enum status copy_files_read(int all, const struct stored_copy *copy, unsigned fi
                      start);
     }
     if (size < 0) {
-        return refuse_errno(stored_copy_file_name(file), ret_refusal);
+        return refuse_errno(name.text, ret_refusal);
     }
     ret_piece->offset = (uint64_t)start;
     ret_piece->size = (size_t)size;

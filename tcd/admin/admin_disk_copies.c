@@ -7,6 +7,7 @@
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/tenant/ownership.h"
 #include "tcd/reconcile/inventory/disk_listings.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 
@@ -233,6 +234,7 @@ static void node_ask(struct admin_call *call, const struct listed_copy *copy,
 
     request.storage = protobuf_string(copy->place->storage);
     request.copy = stored_copy_to_message(&copy->stored, &room);
+    room.id = protobuf_data(digest_view(&copy->id_on_node));
     if (!node || !copy_requests_send(call->session->admin->reconciler->copy_requests, node,
                                      &request, node_replied, call)) {
         node_replied(call, STATUS_BUSY, NULL);
@@ -282,13 +284,33 @@ static const char *discard_obstacle(const struct admin *admin, const struct list
     return NULL;
 }
 
+/* An operator may discard only what removed customers have left behind. */
+static enum status discard_check_right(const struct admin_session *session,
+                                       const struct stored_copy *copy, struct refusal *ret_refusal)
+{
+    const struct registry *registry = admin_registry(session->admin);
+    const struct disk *disk = registry_disk(registry, &copy->disk);
+
+    if (!disk && digest_is_zero(&copy->customer)) {
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "its owners are not known");
+    }
+    return ownership_check_deletion(registry, &session->key_id,
+                                    disk ? &disk->customer : &copy->customer,
+                                    disk ? &disk->second_key : &copy->second_key, ret_refusal);
+}
+
 /* NULL: the call was answered. */
 static const struct listed_copy *discardable_find(struct admin_call *call)
 {
     const Tccp__DiskCopyDiscard *asked = call->request->disk_copy_discard;
     const struct listed_copy *copy = copy_find(call, asked->disk, asked->copy);
     const char *obstacle = copy ? discard_obstacle(call->session->admin, copy) : NULL;
+    struct refusal refusal;
 
+    if (copy && discard_check_right(call->session, &copy->stored, &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+        return NULL;
+    }
     if (obstacle) {
         admin_refuse_with(call, REFUSAL_WRONG_STATE, "%s", obstacle);
         return NULL;

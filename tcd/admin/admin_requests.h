@@ -92,7 +92,7 @@ enum admin_when {
     X(DISKS_LIST, ENROLLED, CONFIRMED, admin_disks_list)                                           \
     X(DISK_COPIES_LIST, ENROLLED, CONFIRMED, admin_disk_copies_list)                               \
     X(DISK_COPY_READ, CUSTOMER, CONFIRMED, admin_disk_copy_read)                                   \
-    X(DISK_COPY_DISCARD, CUSTOMER, CONFIRMED, admin_disk_copy_discard)                             \
+    X(DISK_COPY_DISCARD, CUSTOMER | OPERATOR, CONFIRMED, admin_disk_copy_discard)                  \
     X(VM_SNAPSHOT_CREATE, CUSTOMER, AT_ONCE, admin_vm_snapshot_create)                             \
     X(VM_SNAPSHOTS_CREATE, CUSTOMER, AT_ONCE, admin_vm_snapshots_create)                           \
     X(VM_SNAPSHOT_RESTORE, CUSTOMER, AT_ONCE, admin_vm_snapshot_restore)                           \

@@ -64,6 +64,7 @@ struct rescue_request {
     const struct private_key *identity;
     const struct public_key *launched_by; /* NULL unless the identity is the VM's second key */
     struct digest perimeter_id;           /* into which the backup will be imported */
+    unsigned snapshot; /* With a session, N selects the Nth newest snapshot instead of the disk. */
     bool accepts_older, needs_host_profile;
 };
 

@@ -104,6 +104,11 @@ enum exit_code backup_rescue_from_nodes(const struct rescue_request *request,
     for (size_t i = 0; i < request->disk_count; i++) {
         CLIENT_TRY(downloads_choose(client, &downloads, &copies, request->disks[i]));
     }
+    if (request->snapshot != 0 && downloads.count > 1) {
+        return client_fail(client, EXIT_USAGE,
+                           "name one copy by its id, which `tccpctl vm disk copies` shows",
+                           "snapshots are rescued one disk at a time");
+    }
     CLIENT_TRY(parent_make(client, &downloads, request->out));
     for (size_t i = 0; i < downloads.count; i++) {
         const struct known_copy *copy = downloads.copies[i];
@@ -112,8 +117,9 @@ enum exit_code backup_rescue_from_nodes(const struct rescue_request *request,
         CLIENT_TRY(path_in(client, downloads.parent, hex_digest(&copy->stored.disk).text,
                            downloads.directories[i]));
         CLIENT_TRY(folder_make(client, directories[i]));
-        CLIENT_TRY(known_copy_download(request->session, copy, directories[i]));
+        CLIENT_TRY(known_copy_download(request->session, copy, request->snapshot, directories[i]));
     }
+    local.accepts_older |= request->snapshot != 0;
     local.disks = directories;
     local.disk_count = downloads.count;
     return backup_rescue(client, &local, ret_result);

@@ -99,9 +99,10 @@ enum exit_code disk_copies_list(struct client_session *session, struct disk_copi
         qsort(copies->items, copies->count, sizeof *copies->items, compare_copies);
     }
     if (copies->is_incomplete) {
-        client_alert(session_context(session), "nodes-not-listed",
-                     "copies may be missing: a node is away, is not trusted, cannot read its "
-                     "storage, or runs an earlier release");
+        client_alert(
+            session_context(session), "nodes-not-listed",
+            "copies may be missing: a node is away or slow, is not trusted, cannot read its "
+            "storage, or runs an earlier release");
     }
     return EXIT_DONE;
 }
@@ -146,6 +147,7 @@ struct phrase known_copy_title(const struct known_copy *copy)
 struct copy_download {
     struct client_session *session;
     const struct known_copy *copy;
+    unsigned snapshot;
     struct progress progress;
     uint64_t size;
 };
@@ -213,7 +215,7 @@ static enum exit_code file_download(struct copy_download *download, unsigned fil
     }
     message.disk = protobuf_data(digest_view(&stored->disk));
     message.copy = protobuf_data(digest_view(&stored->id));
-    message.file = file;
+    message.file = download->snapshot * STORED_COPY_FILE_COUNT + file;
     for (;;) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
         const Tccp__DiskCopyPiece *piece;
@@ -244,9 +246,9 @@ static enum exit_code file_download(struct copy_download *download, unsigned fil
 }
 
 enum exit_code known_copy_download(struct client_session *session, const struct known_copy *copy,
-                                   const char *directory)
+                                   unsigned snapshot, const char *directory)
 {
-    struct copy_download download = {.session = session, .copy = copy};
+    struct copy_download download = {.session = session, .copy = copy, .snapshot = snapshot};
     enum exit_code exit_code = EXIT_DONE;
 
     client_note(session_context(session), "downloading %s ...", known_copy_title(copy).text);

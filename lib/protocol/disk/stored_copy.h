@@ -16,6 +16,7 @@
 enum {
     STORED_COPY_FILE_COUNT = 5,
     STORED_COPY_KEYS_FILE = 4,
+    STORED_COPY_SNAPSHOT_MAX = 64,
     STORED_COPY_PIECE_SIZE = 384 * 1024, /* bytes of a file in one message */
     STORED_COPY_PAGE_COUNT = 1024,       /* descriptions in one message */
 };
@@ -38,7 +39,8 @@ struct stored_copy {
     uint64_t writer, sequence;
 };
 
-/* The files that a rescue needs: "0.data" and so on, and then "keys". */
+/* The files that a rescue needs: "0.data" and so on, and then "keys". A request adds
+ * N * STORED_COPY_FILE_COUNT to the number to get the same file of the Nth newest snapshot. */
 const char *stored_copy_file_name(unsigned file);
 /* Fills in what the file `keys` says. A file that is damaged or another disk's changes nothing. */
 void stored_copy_parse_keys(struct stored_copy *copy, struct view file);

@@ -5,8 +5,10 @@
 #include "lib/perimeter/era.h"
 #include "lib/protocol/disk/storage_role.h"
 #include "tcd/core/disk/disk_location.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +20,7 @@ enum {
     REST_FACTOR = 3,        /* times as long as the last listing took */
     REST_MIN_MS = 200,
     RETRY_MS = 2000,
+    PENDING_MAX_MS = 20000,     /* This is less than the default timeout of clients. */
     FORGOTTEN_AGAIN_MS = 60000, /* An operator may have removed the files. */
     LABEL_COUNT_MAX = 2048,
 };
@@ -58,9 +61,16 @@ enum listed_status listed_copy_status(const struct listed_copy *copy,
     if (!disk) {
         return COPY_STATUS_FORGOTTEN;
     }
-    return !disk_is_deleted(disk) && disk->node == copy->place->node &&
-                   strcmp(disk->storage, copy->place->storage) == 0
-               ? COPY_STATUS_CURRENT
+    if (disk_is_deleted(disk) || leftover_on(disk, copy->place->node)) {
+        return COPY_STATUS_STALE;
+    }
+    if (disk->node == copy->place->node && strcmp(disk->storage, copy->place->storage) == 0) {
+        return COPY_STATUS_CURRENT;
+    }
+    /* The VM may have started from older files, or from none, while this node was away. */
+    return era_of(copy->stored.writer) < registry_perimeter(registry)->era &&
+                   !disk_may_be_behind(registry, disk)
+               ? COPY_STATUS_FORGOTTEN
                : COPY_STATUS_STALE;
 }
 
@@ -141,10 +151,20 @@ static void copy_link(struct table *disks, struct listed_copy *copy)
     table_insert(disks, copy);
 }
 
+static int compare_disks(const void *left, const void *right)
+{
+    const struct listed_copy *one = left, *other = right;
+
+    return memcmp(&one->stored.disk, &other->stored.disk, sizeof one->stored.disk);
+}
+
+/* The copies are sorted, so each disk's chain is walked once, however often a node lists it. */
 static void copies_unlink(struct table *disks, const struct listing *listing)
 {
     for (size_t i = 0; i < listing->copies.count; i++) {
-        struct listed_copy *copy = table_remove(disks, &listing->copies.items[i].stored.disk);
+        const struct listed_copy *own = &listing->copies.items[i];
+        const bool is_repeat = i > 0 && compare_disks(own - 1, own) == 0;
+        struct listed_copy *copy = is_repeat ? NULL : table_remove(disks, &own->stored.disk);
 
         for (struct listed_copy *next; copy; copy = next) {
             next = copy->next;
@@ -164,6 +184,14 @@ static void incoming_reserve(struct listing *listing, size_t more)
     ASSERT(incoming->items);
 }
 
+static struct digest id_in_place(const struct digest *id, const struct listing_place *place)
+{
+    char text[32 + sizeof place->storage];
+
+    (void)snprintf(text, sizeof text, "%" PRIu64 " %s", place->node, place->storage);
+    return sha256_two(digest_view(id), view_string(text));
+}
+
 static void incoming_commit(struct listing *listing)
 {
     struct reconcile_context *context = listing->all->context;
@@ -172,6 +200,7 @@ static void incoming_commit(struct listing *listing)
     copies_unlink(&listing->all->disks, listing);
     free(listing->copies.items);
     listing->copies = TAKE(listing->incoming);
+    qsort(listing->copies.items, listing->copies.count, sizeof(struct listed_copy), compare_disks);
     listing->is_listed = true;
     listing->has_forgotten = false;
     for (size_t i = 0; i < listing->copies.count; i++) {
@@ -179,6 +208,8 @@ static void incoming_commit(struct listing *listing)
         enum listed_status status;
 
         copy->place = &listing->place;
+        copy->id_on_node = copy->stored.id;
+        copy->stored.id = id_in_place(&copy->id_on_node, copy->place);
         copy_link(&listing->all->disks, copy);
         status = listed_copy_status(copy, registry);
         listing->has_forgotten |= status == COPY_STATUS_FORGOTTEN && is_recovered(listing->all);
@@ -291,6 +322,11 @@ static enum listing_state listing_refresh(struct listing *listing, uint64_t sinc
         table_insert(&listing->all->active, listing);
     }
     listing_advance(listing);
+    /* One slow node must not hold up the launches and rescues of everybody. */
+    if ((since_ms != 0 || listing->is_reading) &&
+        listing->all->context->clock_ms() > (since_ms ?: listing->begun_ms) + PENDING_MAX_MS) {
+        return LISTING_UNAVAILABLE;
+    }
     return listing_reader(listing) && (listing->failed_ms == 0 || listing->failed_ms < since_ms)
                ? LISTING_PENDING
                : LISTING_UNAVAILABLE;

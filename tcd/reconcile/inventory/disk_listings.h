@@ -22,14 +22,15 @@ struct listing_place {
 
 /* It is valid until the next message of a node. */
 struct listed_copy {
-    struct stored_copy stored;
+    struct stored_copy stored; /* Its id covers the place, so no node can use another's. */
+    struct digest id_on_node;
     const struct listing_place *place;
     struct listed_copy *next; /* of the same disk */
 };
 
 enum listed_status {
     COPY_STATUS_CURRENT,   /* These are the files of a disk that the state knows. */
-    COPY_STATUS_FORGOTTEN, /* The state does not know the disk. */
+    COPY_STATUS_FORGOTTEN, /* The state does not know the disk, or has gone on without them. */
     COPY_STATUS_STALE,     /* The state has the disk elsewhere, or has deleted it. */
     COPY_STATUS_DELETED,
     COPY_STATUS_SET_ASIDE,
@@ -62,7 +63,7 @@ const struct node *disk_listings_reader(const struct disk_listings *listings,
 enum listing_state {
     LISTING_FRESH,
     LISTING_PENDING,
-    LISTING_UNAVAILABLE, /* Its node is away or too old, or cannot read the directory. */
+    LISTING_UNAVAILABLE, /* Its node is away, too old or too slow, or cannot read the directory. */
 };
 /* Has the node's directories listed, unless that has begun since this time. */
 enum listing_state disk_listings_refresh(struct disk_listings *listings, const struct node *node,

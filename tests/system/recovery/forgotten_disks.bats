@@ -65,6 +65,8 @@ setup_file() {
     customer vm disk add moved data 8M --wait
     launch unlabelled n1
     perimeter_ctl cluster backup saved
+    launch brief n1 --validity 30s
+    power_off brief
     customer vm disk add moved logs 8M --wait
     customer vm migrate moved --wait
     customer vm suspend moved --wait
@@ -163,7 +165,6 @@ is_refused() {
 @test "an owner rescues a forgotten disk without a login on any host, even after discarding it" {
     customer vm rescue --from-nodes spare --out first
     customer vm disk discard "$(copies spare '.[0].copy')" --yes
-    refute has_problem disks-forgotten
     has_copies spare 'current deleted'
     is_refused vm launch image --name spare --again
     [ "$(customer vm rescue --from-nodes spare --out second -o json | jq -c .second_disks)" = '["extra"]' ]
@@ -183,6 +184,32 @@ is_refused() {
     customer vm rescue --from-nodes "$copy" --out aside
     customer vm disk discard "$copy" --yes
     has_copies late 'current deleted'
+}
+
+@test "a rescue reads a snapshot of a copy" {
+    local copy
+
+    copy=$(copies late '.[] | select(.status == "deleted").copy')
+    run -1 customer vm rescue --from-nodes "$copy" --nth-snapshot 2 --out monday
+    [[ $output == *"has 1 snapshot"* ]]
+    customer vm rescue --from-nodes "$copy" --nth-snapshot 1 --out monday
+    customer vm import monday --name monday --wait
+    boots_as monday 2
+    power_off monday
+}
+
+has_expired() {
+    [[ $(customer vm launch image --name "$1" --again --dry-run -o json 2>&1) == *ticket-expired* ]]
+}
+
+@test "after its ticket has expired, a forgotten VM comes back by a rescue" {
+    eventually 60 tc1 -- has_expired brief
+    run ! customer vm launch image --name brief --again
+    [[ $output =~ vm\ rescue\ --from-nodes\ ([0-9a-f]+) ]]
+    customer vm rescue --from-nodes "${BASH_REMATCH[1]}" --out brief
+    customer vm import brief --name brief --wait
+    boots_as brief 2
+    power_off brief
 }
 
 @test "a long listing is complete, and follows no link" {
@@ -210,4 +237,14 @@ is_refused() {
     perimeter_start n2
     wait "$rescue"
     customer image verify patient
+}
+
+@test "an operator discards what a removed customer has left" {
+    local copy
+
+    copy=$(copies brief '.[] | select(.status == "forgotten").copy')
+    perimeter_ctl user remove carol --yes
+    has_problem disks-forgotten
+    perimeter_ctl vm disk discard "$copy" --yes
+    refute has_problem disks-forgotten
 }

@@ -243,6 +243,46 @@ TEST(an_ordinary_node_supplies_neither_the_place_nor_the_state_of_a_protected_di
     assert_int_equal(vm()->disk.size, FIXTURE_DISK_SIZE);
 }
 
+static const struct listed_copy *listed(const struct digest *disk)
+{
+    return disk_listings_find(world.leader.reconciler->listings, disk);
+}
+
+TEST(files_that_return_after_a_start_without_them_count_as_forgotten)
+{
+    comes_back(HOME);
+    fixture_must(&world.core, fixture_lasting_launch(&world.core, VM + 1, HOME));
+    fixture_bring_up(&world.core, VM + 1);
+    stores(AWAY, fixture_vm(&world.core, VM + 1)->id, COPY_AREA_LIVE);
+    comes_back(AWAY);
+    assert_int_equal(
+        listed_copy_status(listed(&fixture_vm(&world.core, VM + 1)->id), world.core.registry),
+        COPY_STATUS_FORGOTTEN);
+}
+
+TEST(a_node_cannot_use_the_id_of_a_copy_on_another_node)
+{
+    stores(HOME, vm()->id, COPY_AREA_SET_ASIDE);
+    comes_back(HOME);
+    stores(AWAY, vm()->id, COPY_AREA_SET_ASIDE);
+    world.nodes[AWAY].copies[0].id = listed(&vm()->id)->stored.id;
+    comes_back(AWAY);
+    assert_false(digest_equal(&listed(&vm()->id)->stored.id, &listed(&vm()->id)->next->stored.id));
+}
+
+TEST(nobody_waits_long_for_a_slow_listing)
+{
+    struct disk_listings *listings = world.leader.reconciler->listings;
+    const struct node *node = fixture_node(&world.core, AWAY);
+    uint64_t since_ms;
+
+    comes_back(AWAY);
+    since_ms = world.now_ms;
+    assert_int_equal(disk_listings_refresh(listings, node, since_ms), LISTING_PENDING);
+    world.now_ms += 25000;
+    assert_int_equal(disk_listings_refresh(listings, node, since_ms), LISTING_UNAVAILABLE);
+}
+
 static void ask_as(unsigned user, void (*handler)(struct admin_call *), Tccp__AdminRequest request)
 {
     struct admin_session session =
@@ -258,13 +298,15 @@ TEST(another_customer_neither_sees_nor_reads_a_copy)
 {
     const struct digest disk = fixture_disk_id(1);
     Tccp__DiskCopiesList list = {.max_age_ms = UINT64_MAX};
-    Tccp__DiskCopyRead read = {.disk = protobuf_data(digest_view(&disk)),
-                               .copy = protobuf_data(digest_view(&disk))};
+    Tccp__DiskCopyRead read = {.disk = protobuf_data(digest_view(&disk))};
+    struct digest id;
 
     stores(AWAY, disk, COPY_AREA_LIVE);
     stores(AWAY, vm()->id, COPY_AREA_SET_ASIDE);
     world.nodes[AWAY].copies[1].customer = fixture_key_id(FIXTURE_BOB);
     comes_back(AWAY);
+    id = listed(&disk)->stored.id;
+    read.copy = protobuf_data(digest_view(&id));
     ask_as(FIXTURE_ALICE, admin_disk_copies_list, (Tccp__AdminRequest){.disk_copies_list = &list});
     assert_int_equal(world.listed_count, 2);
     ask_as(FIXTURE_BOB, admin_disk_copies_list, (Tccp__AdminRequest){.disk_copies_list = &list});
