@@ -590,6 +590,7 @@ rule_no_assertion_is_ignored()
 
     texts | grep -E '^(tests|demo|guest)/(.*\.(bats|bash|sh)|system/[a-z_/]+)$' | grep -v '^tests/rules/' |
         while read -r file; do
+            [[ $(head -n 1 "$top/$file") != '#!'*python* ]] || continue
             shfmt --to-json --filename "$file" <"$top/$file"
         done 2>&3 | jq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3
 } 3>&1
