@@ -4,6 +4,7 @@
 
 #include "lib/base/character.h"
 #include "lib/base/secret.h"
+#include "lib/base/secret_shape.h"
 
 #include <signal.h>
 #include <string.h>
@@ -32,6 +33,17 @@ static bool may_hold_secret(const char *takes)
     return takes && (strcmp(takes, "TEXT") == 0 || strcmp(takes, "URL") == 0);
 }
 
+/* An audience, a jump host and the value of a node's attribute can be any URL. */
+static bool option_may_hold_secret(const struct option_spec *spec, const char *value)
+{
+    const char *equals = strchr(value, '=');
+
+    return may_hold_secret(spec->argument) || strcmp(spec->name, "audience") == 0 ||
+           strcmp(spec->name, "jump") == 0 ||
+           (strcmp(spec->name, "require") == 0 && equals &&
+            secret_shape_find(value).start > (size_t)(equals - value));
+}
+
 static enum exit_code option_add(struct cli *cli, struct words *words,
                                  const struct option_spec *spec, const char *attached)
 {
@@ -46,8 +58,7 @@ static enum exit_code option_add(struct cli *cli, struct words *words,
         }
         value = words->words[words->at++];
     }
-    if (value && !may_hold_secret(spec->argument) && strcmp(spec->name, "audience") != 0 &&
-        strcmp(spec->name, "jump") != 0) {
+    if (value && !option_may_hold_secret(spec, value)) {
         CLI_TRY(client_refuse_secret(&cli->client, phrase_of("--%s", spec->name).text, value));
     }
     if (cli->option_count == OPTION_COUNT_MAX) {

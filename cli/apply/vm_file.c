@@ -73,7 +73,8 @@ static size_t keys_make(struct config_key ret_keys[FILE_KEY_COUNT_MAX])
                         : spec->argument ? CONFIG_STRING
                                          : CONFIG_FLAG,
                 .is_required = strcmp(spec->name, "name") == 0,
-                .may_hold_secret = strcmp(spec->name, "location") == 0,
+                .may_hold_secret =
+                    strcmp(spec->name, "location") == 0 || strcmp(spec->name, "require") == 0,
             };
         }
     }

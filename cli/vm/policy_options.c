@@ -2,6 +2,7 @@
 
 #include "cli/health/health_options.h"
 
+#include "lib/base/secret_shape.h"
 #include "lib/base/time_text.h"
 #include "lib/daemon/config_file.h"
 
@@ -9,7 +10,7 @@
 #include <strings.h>
 
 static const struct config_key keys[] = {
-    {.name = "require", .type = CONFIG_STRINGS},
+    {.name = "require", .type = CONFIG_STRINGS, .may_hold_secret = true},
     {.name = "on-lost-lease", .type = CONFIG_STRING},
     {.name = "on-quarantine", .type = CONFIG_STRING},
     {.name = "after", .type = CONFIG_STRING},
@@ -70,7 +71,7 @@ enum status policy_require(struct launch_policy *policy, const char *text,
         return refuse(ret_refusal, REFUSAL_MALFORMED,
                       "key=value is expected, not %.100s (or secure-boot, hardware-tpm, "
                       "memory-isolation, host-profile)",
-                      text);
+                      secret_shape_find(text).what ?: text);
     }
     do {
         size_t length = strcspn(++at, ",");

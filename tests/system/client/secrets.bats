@@ -78,6 +78,10 @@ places_try() (
     nothing_leaked 200
     grep -q 'cannot open .TCCP_IDENTITY (which holds a secret' said
     TCCP_IDENTITY=${secrets[0]} "$tccpctl" image seal raw --out image --vcpu 1 --memory 64M --identity carol.key
+
+    # A node's attribute can be such a URL, so this launch fails only for its address.
+    try require "$tccpctl" vm launch image --name a --require 'rack=https://inventory/?id=7'
+    tail -n 2 said | grep 'not its local socket'
 }
 
 @test "nor does a file that holds a secret instead of what is expected" {
