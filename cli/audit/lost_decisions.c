@@ -197,12 +197,14 @@ static void result_add(const struct cli *cli, struct view proof, const char *res
     struct value *object = value_object();
     struct audit_slice slice;
     struct audit_entry entry;
+    struct view restored;
 
     ASSERT(audit_slice_parse(proof, &slice) == STATUS_OK);
     ASSERT(audit_entry_parse(slice.entries[0], &entry) == STATUS_OK);
+    restored = audit_entry_text(&entry, "decision");
     value_set_number(object, "index", entry.index);
     value_set_time(object, "time", entry.time_s);
-    value_set(object, "kind", value_of_view(entry.kind));
+    value_set(object, "kind", value_of_view(restored.size > 0 ? restored : entry.kind));
     value_set(object, "subject", value_of_view(subject_of(&entry)));
     value_set_string(object, "result", result);
     if (value_count(list) == 0) {

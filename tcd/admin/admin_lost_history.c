@@ -2,6 +2,7 @@
 #include "tcd/admin/admin_call.h"
 #include "tcd/backup/excerpt.h"
 #include "tcd/core/cluster/lost_history.h"
+#include "tcd/keys/lost_signer.h"
 
 #include "lib/base/protobuf.h"
 
@@ -63,12 +64,13 @@ void admin_audit_recall(struct admin_call *call)
 {
     const struct admin *admin = call->session->admin;
     const struct registry *registry = admin_registry(admin);
-    const struct scope scope = registry_scope(registry);
+    const struct excerpt_trust trust = {admin->perimeter_id,
+                                        lost_signer_of_history(admin->consensus, NULL)};
     struct command command = {.kind = COMMAND_FACTS_RECALLED, .actor = call->session->key_id};
     OWN(recall) struct recall *recall = calloc(1, sizeof *recall);
     struct refusal refusal = {0};
     const enum status status =
-        recall ? excerpt_verify(&recall->excerpt, call->request->audit_recall, &scope,
+        recall ? excerpt_verify(&recall->excerpt, call->request->audit_recall, &trust,
                                 &registry_perimeter(registry)->lost, &refusal)
                : STATUS_NO_MEMORY;
 

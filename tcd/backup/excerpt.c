@@ -31,7 +31,7 @@ static bool is_lost(const struct lost_history *lost, const struct audit_head *he
 }
 
 enum status excerpt_verify(struct excerpt *excerpt, const Tccp__AuditExcerpt *message,
-                           const struct scope *scope, const struct lost_history *lost,
+                           const struct excerpt_trust *trust, const struct lost_history *lost,
                            struct refusal *ret_refusal)
 {
     struct audit_head head;
@@ -41,7 +41,7 @@ enum status excerpt_verify(struct excerpt *excerpt, const Tccp__AuditExcerpt *me
         tccp__audit_excerpt__get_packed_size(message) > EXCERPT_SIZE_MAX) {
         return STATUS_TOO_LARGE;
     }
-    TRY(audit_head_check(protobuf_view(message->head), &scope->perimeter_id, &head, ret_refusal));
+    TRY(audit_head_check(protobuf_view(message->head), &trust->perimeter_id, &head, ret_refusal));
     excerpt->facts.items = calloc(message->n_slices + 1, sizeof *excerpt->facts.items);
     if (!excerpt->facts.items) {
         return STATUS_NO_MEMORY;
@@ -60,7 +60,7 @@ enum status excerpt_verify(struct excerpt *excerpt, const Tccp__AuditExcerpt *me
         }
         if (is_lost(lost, &head, &entry) && audit_fact_of(&entry, fact)) {
             fact->position = era_floor(head.era) + entry.index;
-            fact->is_trusted = head.scope.epoch >= scope->epoch;
+            fact->is_trusted = digest_equal(&head.signer, &trust->signer);
             excerpt->slices[count++] = (uint16_t)i;
         }
     }
@@ -83,8 +83,8 @@ enum status excerpt_store(const char *directory, struct view packed)
     return file_replace(path, packed);
 }
 
-enum status excerpt_load(struct excerpt *excerpt, const char *directory, const struct scope *scope,
-                         const struct lost_history *lost)
+enum status excerpt_load(struct excerpt *excerpt, const char *directory,
+                         const struct excerpt_trust *trust, const struct lost_history *lost)
 {
     OWN(bytes) struct bytes packed = {0};
     struct refusal refusal;
@@ -98,7 +98,7 @@ enum status excerpt_load(struct excerpt *excerpt, const char *directory, const s
     }
     excerpt->stored = (Tccp__AuditExcerpt *)protobuf_unpack(&tccp__audit_excerpt__descriptor,
                                                             bytes_view(&packed), EXCERPT_SIZE_MAX);
-    return excerpt->stored ? excerpt_verify(excerpt, excerpt->stored, scope, lost, &refusal)
+    return excerpt->stored ? excerpt_verify(excerpt, excerpt->stored, trust, lost, &refusal)
                            : STATUS_MALFORMED;
 }
 

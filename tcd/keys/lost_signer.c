@@ -2,6 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/recovery.h"
+#include "tcd/core/cluster/rotation.h"
 
 static enum status order_verify(const struct perimeter *perimeter,
                                 const struct perimeter_root *root, struct recovery *ret_order)
@@ -20,6 +21,24 @@ static bool may_be_closed(const struct perimeter *perimeter)
 {
     return perimeter->closed_members.size > 0 ||
            (perimeter->handover_era != 0 && !perimeter->development);
+}
+
+struct digest lost_signer_of_history(const struct consensus *consensus,
+                                     const struct recovery *order)
+{
+    const struct registry *registry = consensus_registry(consensus);
+    const struct perimeter *perimeter = registry_perimeter(registry);
+    const struct endorsement *own = &consensus->kept->bundle->endorsement;
+    const struct digest none = {{0}};
+    struct recovery last;
+
+    if (!order && order_verify(perimeter, &consensus->kept->bundle->root, &last) == STATUS_OK) {
+        order = &last;
+    }
+    if (order && order->lost_epoch != 0) {
+        return order->lost_was_closed || !may_be_closed(perimeter) ? order->lost_tc_sign.id : none;
+    }
+    return own->epoch >= registry_last_epoch(registry) ? own->tc_sign.id : none;
 }
 
 bool lost_signer_has_signed(const struct consensus *consensus, enum signed_kind kind,

@@ -16,4 +16,10 @@
 bool lost_signer_has_signed(const struct consensus *consensus, enum signed_kind kind,
                             struct view document, struct view signature);
 
+/* The id of the key that vouches for the history that a recovery has lost, or zeroes if there is
+ * none. `order` is the verified order of a recovery that is under way, or NULL for the last one. */
+struct recovery;
+struct digest lost_signer_of_history(const struct consensus *consensus,
+                                     const struct recovery *order);
+
 #endif

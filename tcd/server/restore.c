@@ -208,7 +208,8 @@ static enum status excerpt_accept(struct tcd *tcd, const Tccp__AuditExcerpt *mes
     OWN(excerpt) struct excerpt excerpt = {0};
     OWN(bytes) struct bytes packed = {0};
 
-    TRY(excerpt_verify(&excerpt, message, &(struct scope){tcd->config.perimeter_id, 0},
+    TRY(excerpt_verify(&excerpt, message,
+                       &(struct excerpt_trust){.perimeter_id = tcd->config.perimeter_id},
                        &(struct lost_history){0}, ret_refusal));
     TRY(protobuf_pack(&message->base, EXCERPT_SIZE_MAX, &packed));
     if (tcd->phase == PHASE_RUNNING) {

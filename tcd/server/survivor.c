@@ -7,6 +7,7 @@
 #include "tcd/backup/catch_up.h"
 #include "tcd/backup/excerpt.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/keys/lost_signer.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/server/api_server.h"
 #include "tcd/server/expiry.h"
@@ -320,8 +321,8 @@ static void lost_history_add(const struct tcd *tcd, const struct recovery *order
                              struct excerpt *excerpt, struct command *command)
 {
     const struct registry *registry = tcd_registry(tcd);
-    const struct scope trusted = {order->scope.perimeter_id,
-                                  order->lost_epoch ?: order->scope.epoch};
+    const struct excerpt_trust trust = {order->scope.perimeter_id,
+                                        lost_signer_of_history(&tcd->consensus, order)};
     const struct lost_history lost = {
         .since_s = order->state_time_s,
         .revision = order->has_backup ? order->last_index : registry_revision(registry),
@@ -329,7 +330,7 @@ static void lost_history_add(const struct tcd *tcd, const struct recovery *order
         .first_era = registry_perimeter(registry)->era,
         .end_era = order->era,
     };
-    const enum status status = excerpt_load(excerpt, tcd->config.state_directory, &trusted, &lost);
+    const enum status status = excerpt_load(excerpt, tcd->config.state_directory, &trust, &lost);
 
     /* The client sends them again once this member leads. */
     if (status != STATUS_OK) {

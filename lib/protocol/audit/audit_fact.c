@@ -74,8 +74,16 @@ static bool is_decision(const struct audit_entry *entry, enum fact_kind kind)
 
 bool audit_fact_of(const struct audit_entry *entry, struct audit_fact *ret_fact)
 {
+    const bool is_restored = view_equal(entry->kind, view_string("decision-restored"));
+    const struct view kind = is_restored ? audit_entry_text(entry, "decision") : entry->kind;
+
+    /* Restored rules have no number unless they are known to be the owner's. */
+    if (is_restored && field_is(entry, "decision", "vm-allowed") &&
+        audit_entry_number(entry, "allow-number") == 0) {
+        return false;
+    }
     for (const struct source *source = sources; source < sources + ARRAY_SIZE(sources); source++) {
-        if (view_equal(entry->kind, view_string(source->entry))) {
+        if (view_equal(kind, view_string(source->entry))) {
             return is_decision(entry, source->kind) && fact_fill(entry, source, ret_fact);
         }
     }

@@ -75,6 +75,7 @@ static enum status head_verify(struct view bytes, const struct digest *perimeter
     TRY(public_key_parse(perimeter_key_view(&trust.endorsement.tc_sign), &tc_sign));
     ret_head->scope = (struct scope){*perimeter_id, trust.endorsement.epoch};
     ret_head->succession = trust.root.succession;
+    ret_head->signer = trust.endorsement.tc_sign.id;
     return document_signature_check(SIGNED_AUDIT_HEAD, &ret_head->scope, parts.statement,
                                     parts.signature, tc_sign, ret_refusal);
 }

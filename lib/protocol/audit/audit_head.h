@@ -30,6 +30,7 @@ struct audit_head {
     /* audit_head_check() takes these from the certificate. */
     struct scope scope;
     uint64_t succession;
+    struct digest signer; /* The id of the key. */
 };
 
 WARN_UNUSED enum status audit_head_make(const struct audit_head *head, struct view ca_certificate,

@@ -5,6 +5,7 @@
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/health/health.h"
+#include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/policy_changes.h"
@@ -41,6 +42,32 @@ enum refusal_code lost_history_acknowledge(struct registry *registry, const stru
     return REFUSAL_NONE;
 }
 
+static bool owns_anything(const struct registry *registry, const struct digest *key_id)
+{
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    while ((vm = table_next(&registry->vms, &cursor))) {
+        if (vm_is_owned_by(vm, key_id)) {
+            return true;
+        }
+    }
+    return registry_account(registry, key_id).second_disk_count > 0;
+}
+
+/* An operator must not be able to end an owner's notice by removing and adding that user. */
+void lost_history_add_user(const struct registry *registry, struct user *user)
+{
+    const struct perimeter *perimeter = &registry->perimeter;
+
+    user->decided = lost_history_now(registry);
+    user->unreviewed_s = perimeter->unreviewed_s;
+    if (user->unreviewed_s == 0 && perimeter->lost.end_era != 0 &&
+        owns_anything(registry, &user->key_id)) {
+        user->unreviewed_s = perimeter->lost.since_s;
+    }
+}
+
 /* --- the subjects of facts --- */
 
 static struct node *node_of(const struct registry *registry, const struct audit_fact *fact)
@@ -61,6 +88,7 @@ static enum fact_fate fate_by_order(uint64_t of_fact, uint64_t of_record)
     return of_fact > of_record ? FATE_NEW : FATE_OUTDATED;
 }
 
+/* These entries are facts too, because the next recovery may start from the same backup. */
 static void entry_begin(struct registry *registry, const char *decision)
 {
     audit_begin_effect(registry, command_kind_name(COMMAND_FACTS_RECALLED));
@@ -89,10 +117,18 @@ static void manifest_recall(struct registry *registry, const struct audit_fact *
     audit_number(registry, "version", fact->number);
 }
 
+static bool confirms_user(const struct audit_fact *fact, const struct user *user)
+{
+    return fact->kind == FACT_USER_ADDED && strcmp(fact->name, user_role_name(user->role)) == 0;
+}
+
 static enum fact_fate user_fate(const struct user *user, const struct audit_fact *fact)
 {
     if (!user) {
         return fact->kind == FACT_USER_REMOVED ? FATE_IN_FORCE : FATE_MANUAL;
+    }
+    if (confirms_user(fact, user) && !fact->is_trusted) {
+        return FATE_IN_FORCE;
     }
     return user->from_manifest ? FATE_OUTDATED : fate_by_order(fact->position, user->decided);
 }
@@ -100,7 +136,7 @@ static enum fact_fate user_fate(const struct user *user, const struct audit_fact
 /* A key that was added with another role must have been removed before. */
 static void user_recall(struct registry *registry, struct user *user, const struct audit_fact *fact)
 {
-    if (fact->kind == FACT_USER_ADDED && strcmp(fact->name, user_role_name(user->role)) == 0) {
+    if (confirms_user(fact, user)) {
         user->decided = fact->position;
         digest_touch_user(registry, user);
         return;
@@ -116,6 +152,9 @@ static enum fact_fate node_fate(const struct node *node, const struct audit_fact
     if (!node || (fact->kind == FACT_NODE_CORDONED && !fact->number && !fact->is_trusted) ||
         (fact->kind == FACT_NODE_ADMITTED && node->standing == NODE_REVOKED)) {
         return FATE_MANUAL;
+    }
+    if (fact->kind == FACT_NODE_ADMITTED && !fact->is_trusted) {
+        return FATE_IN_FORCE;
     }
     return fate_by_order(fact->position, fact->kind == FACT_NODE_CORDONED ? node->cordon_decided
                                                                           : node->standing_decided);
@@ -146,11 +185,14 @@ bool firewall_needs_record(const struct registry *registry, const struct vm *vm)
            vm->state != VM_DELETED && !vm->recall.is_firewall_partial;
 }
 
+/* An owner who was removed or added after the recovery may have reviewed it before that. */
 static bool firewall_may_open(const struct registry *registry, const struct vm *vm,
                               const struct audit_fact *fact)
 {
-    return fact->is_trusted && fact->number != 0 &&
-           lost_history_unreviewed_s(registry, &vm->customer) != 0;
+    const struct user *owner = registry_user_by_key(registry, &vm->customer);
+
+    return fact->is_trusted && fact->number != 0 && owner && owner->unreviewed_s != 0 &&
+           owner->decided < lost_history_now(registry);
 }
 
 /* Returns whether these are exactly the fact's rules. Rules that are unknown allow nothing. */
@@ -208,6 +250,9 @@ static void firewall_recall(struct registry *registry, struct vm *vm, const stru
     vm->guest.allow_number = fact->number ?: vm->guest.allow_number + 1;
     entry_begin(registry, command_kind_name(COMMAND_VM_ALLOWED));
     audit_text(registry, "allow", vm->guest.allow);
+    if (!vm->recall.is_firewall_partial && fact->is_trusted) {
+        audit_number(registry, "allow-number", fact->number);
+    }
 }
 
 /* --- VMs --- */
@@ -228,6 +273,9 @@ static enum fact_fate vm_fate(const struct registry *registry, const struct vm *
         (fact->kind == FACT_VM_HELD && !health_property_by_name(fact->name, &property))) {
         return FATE_MANUAL;
     }
+    if (fact->kind == FACT_VM_RELEASED && !fact->is_trusted) {
+        return FATE_IN_FORCE;
+    }
     if (fact->kind == FACT_POLICY) {
         return fact->position < vm->recall.policy_decided
                    ? FATE_OUTDATED
@@ -246,6 +294,7 @@ static void vm_recall(struct registry *registry, struct vm *vm, const struct aud
     } else if (fact->kind == FACT_POLICY) {
         vm->forgotten_policy_number = fact->number;
         entry_begin(registry, command_kind_name(COMMAND_POLICY_CHANGED));
+        audit_number(registry, "policy-number", fact->number);
     } else if (fact->kind == FACT_VM_DELETED) {
         vm->recall.deletion_decided = fact->position;
         vm->recall.was_deleted = true;
@@ -255,6 +304,8 @@ static void vm_recall(struct registry *registry, struct vm *vm, const struct aud
         vm->recall.hold_decided = fact->position;
         health_hold(vm, property);
         entry_begin(registry, command_kind_name(COMMAND_HEALTH_JUDGED));
+        audit_text(registry, "property", fact->name);
+        audit_text(registry, "response", "suspend");
     } else {
         vm->recall.hold_decided = fact->position;
         entry_begin(registry, command_kind_name(COMMAND_HEALTH_RESUMED));

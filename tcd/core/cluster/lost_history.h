@@ -6,6 +6,7 @@
  * - A record holds the position of the last decision about it, and only a later fact changes it.
  *   Whatever is decided after the recovery is later than every lost fact.
  * - A fact never adds a user, admits a node, ends a hold or erases anything.
+ * - A fact that is not trusted never outdates a removal, a revocation or a hold.
  * - A fact opens a port only if it is trusted, and the owner has not reviewed the recovery yet.
  */
 #ifndef TCCP_CORE_LOST_HISTORY_H
@@ -37,6 +38,7 @@ enum refusal_code lost_history_check(struct registry *registry, const struct com
 void lost_history_note(struct registry *registry, const struct command *command);
 /* The position of a decision that is made now. It is 0 if nothing was ever lost. */
 uint64_t lost_history_now(const struct registry *registry);
+void lost_history_add_user(const struct registry *registry, struct user *user);
 
 enum refusal_code lost_history_recall(struct registry *registry, const struct command *command);
 enum refusal_code lost_history_acknowledge(struct registry *registry,

@@ -77,8 +77,7 @@ enum refusal_code user_add(struct registry *registry, const struct command *comm
     user = user_new(&command->user_added.name, command->user_added.role, command->user_added.key);
     user->added_at_s = registry->time_s;
     user->sponsor = sponsor_for(registry, &command->actor, user->role);
-    user->decided = lost_history_now(registry);
-    user->unreviewed_s = registry->perimeter.unreviewed_s;
+    lost_history_add_user(registry, user);
     user_insert(registry, user);
     audit_begin(registry);
     audit_text(registry, "user", user->name.text);

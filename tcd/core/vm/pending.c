@@ -183,8 +183,9 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
         return !(peer && peer->registration.live);
     }
     return vm->state == VM_LOST && vm->lost_with_node && vm->policy.may_restart &&
-           vm->forgotten_policy_number == 0 && !health_holds(vm) && !may_be_back(vm, owner) &&
-           !waits_for_node(vm, owner) && !(peer && peer->registration.live);
+           vm->forgotten_policy_number == 0 && !vm->recall.was_deleted && !health_holds(vm) &&
+           !may_be_back(vm, owner) && !waits_for_node(vm, owner) &&
+           !(peer && peer->registration.live);
 }
 
 static bool has_work_on_snapshots(const struct vm *vm)

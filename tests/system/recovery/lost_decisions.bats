@@ -159,6 +159,9 @@ results() {
     node_is n2 revoked
     perimeter_ctl audit import latest.audit
     perimeter_ctl audit list -o json >entries
+    # Only a trusted export can open this port, which the backup had closed.
+    jq -ec 'map(select(.kind == "recovered"))[0].revision as $first | map(select(.revision == $first))' entries |
+        grep -F tcp/4433
     jq -e 'map(select(.kind | IN("recovered", "user-removed", "node-revoked")).revision) |
         length == 3 and (unique | length) == 1' entries
     has_problem recovery-unreviewed

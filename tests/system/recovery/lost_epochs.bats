@@ -53,6 +53,9 @@ is_back() {
 }
 
 @test "the member says how to restore a backup of an earlier epoch" {
+    perimeter_ctl node cordon n1
+    perimeter_ctl node uncordon n1
+    perimeter_ctl audit export --out replaced.audit
     rotates_to 2
     cp request.endorsement second.endorsement
     perimeter_ctl cluster backup second --wait
@@ -63,6 +66,7 @@ is_back() {
     customer vm start old --wait
     customer vm launch image --name young --wait
     customer audit verify old
+    perimeter_ctl audit export --out lost.audit
     perimeter_qemus n1 >qemus
     restart_with 3
     fails_with "has \`epoch = 1\`" asks tc1 first
@@ -84,7 +88,9 @@ is_back() {
 }
 
 @test "the replaced seed serves no host or customer, and no client forgets its epoch" {
-    run -0 restores tc1
+    # Only a trusted export lifts a cordon, and what the replaced seed has signed is not trusted.
+    run -0 restores tc1 --audit replaced.audit
+    grep 'repeat .*node-cordoned n1' <<<"$output"
     [[ $output == *"epoch = 4"*"cluster rotate MANIFEST --old-epoch"* ]]
     power_cut tc1
     for name in tc1 tc2; do
@@ -104,6 +110,8 @@ is_back() {
     fails_with "epoch 3 was lost" rotation_complete --old-epoch
     rotates_to 4 --old-epoch
     refute has_problem seed-replaced
+    run -0 perimeter_ctl audit import lost.audit
+    grep 'restored .*node-cordoned n1' <<<"$output"
 }
 
 @test "the older VM runs on with the disk that it got in a lost epoch, and the younger one is kept" {

@@ -15,6 +15,7 @@ static struct bytes signed_head, proofs[COUNT];
 static ProtobufCBinaryData slices[COUNT];
 static Tccp__AuditExcerpt sent = TCCP__AUDIT_EXCERPT__INIT;
 static struct scope scope;
+static struct excerpt_trust trust;
 
 /* Entries 4 and 5 are of second 2, and the recovered state has the first of them. */
 static const struct lost_history lost = {
@@ -58,6 +59,8 @@ static int start(UNUSED void **state)
     struct bytes entries[COUNT];
 
     scope = (struct scope){perimeter->root.id, EPOCH};
+    trust =
+        (struct excerpt_trust){scope.perimeter_id, sha256(private_key_spki(perimeter->tc_sign))};
     for (size_t i = 0; i < COUNT; i++) {
         entries[i] = entry_make(i);
         whole.entries[i] = bytes_view(&entries[i]);
@@ -91,14 +94,14 @@ static void assert_yields(const struct lost_history *history, enum status status
 {
     OWN(excerpt) struct excerpt excerpt = {0};
 
-    assert_int_equal(excerpt_verify(&excerpt, &sent, &scope, history, NULL), status);
+    assert_int_equal(excerpt_verify(&excerpt, &sent, &trust, history, NULL), status);
     assert_int_equal(excerpt.facts.count, count);
 }
 
 TEST(one_changed_byte_or_another_perimeter_spoils_all_facts)
 {
     uint8_t *const places[] = {&proofs[COUNT - 1].data[proofs[COUNT - 1].size - 20],
-                               &signed_head.data[15], scope.perimeter_id.bytes};
+                               &signed_head.data[15], trust.perimeter_id.bytes};
 
     for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
         *places[i] ^= 1;
@@ -115,13 +118,14 @@ TEST(only_entries_between_the_state_and_the_recovery_are_facts)
     assert_yields(&(struct lost_history){.epoch = EPOCH + 1, .end_era = 9}, STATUS_OK, 0);
 }
 
-TEST(what_a_replaced_seed_has_signed_is_not_trusted)
+TEST(another_key_is_not_trusted_although_it_is_endorsed)
 {
-    for (; scope.epoch <= EPOCH + 1; scope.epoch++) {
+    for (unsigned i = 0; i < 2; i++) {
         OWN(excerpt) struct excerpt excerpt = {0};
 
-        assert_ok(excerpt_verify(&excerpt, &sent, &scope, &lost, NULL));
+        assert_ok(excerpt_verify(&excerpt, &sent, &trust, &lost, NULL));
         assert_int_equal(excerpt.facts.items[0].position, era_floor(ERA) + 5);
-        assert_int_equal(excerpt.facts.items[0].is_trusted, scope.epoch == EPOCH);
+        assert_int_equal(excerpt.facts.items[0].is_trusted, i == 0);
+        trust.signer.bytes[0] ^= 1;
     }
 }

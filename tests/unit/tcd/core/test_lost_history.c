@@ -183,6 +183,81 @@ TEST(a_user_who_was_added_again_stays_unless_the_role_changed)
     assert_null(registry_user(fixture.registry, "bob"));
 }
 
+static void alice_remove_and_add(void)
+{
+    struct command remove = fixture_command(&fixture, COMMAND_USER_REMOVED);
+    struct command add = fixture_command(&fixture, COMMAND_USER_ADDED);
+    uint8_t key[CORE_KEY_SIZE_MAX];
+
+    remove.user_removed.name = add.user_added.name = (struct core_name){"alice"};
+    add.user_added.key = fixture_key(FIXTURE_ALICE, key);
+    add.user_added.role = USER_CUSTOMER;
+    fixture_must(&fixture, remove);
+    fixture_must(&fixture, add);
+}
+
+TEST(adding_an_owner_again_does_not_end_the_notice)
+{
+    acknowledge(FIXTURE_OPERATOR);
+    alice_remove_and_add();
+    assert_int_equal(unreviewed_s(FIXTURE_ALICE), SINCE_S);
+}
+
+TEST(adding_an_owner_again_lets_no_fact_open_a_reviewed_firewall)
+{
+    acknowledge(FIXTURE_ALICE);
+    alice_remove_and_add();
+    recall(lose(allow(&lost, "tcp/22,tcp/443")));
+    assert_string_equal(guest()->guest.allow, "tcp/22");
+}
+
+TEST(an_unverified_fact_outdates_no_removal_revocation_or_hold)
+{
+    const struct digest bob = fixture_key_id(FIXTURE_BOB), ek = fixture_node(&fixture, 1)->ek_id;
+    const struct audit_fact facts[] = {
+        {.kind = FACT_USER_ADDED, .id = bob, .name = "customer", .position = 99},
+        {.kind = FACT_NODE_ADMITTED, .id = ek, .position = 99},
+        {.kind = FACT_VM_RELEASED, .id = guest()->id, .position = 99},
+        {.kind = FACT_USER_REMOVED, .id = bob, .position = 9},
+        {.kind = FACT_NODE_REVOKED, .id = ek, .position = 9},
+        {.kind = FACT_VM_HELD, .id = guest()->id, .name = "runtime-integrity", .position = 9},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(facts); i++) {
+        recall(facts[i]);
+    }
+    assert_null(registry_user(fixture.registry, "bob"));
+    assert_int_equal(fixture_node(&fixture, 1)->standing, NODE_REVOKED);
+    assert_true(health_holds(guest()));
+}
+
+TEST(a_restored_decision_is_a_fact_for_the_next_recovery)
+{
+    const struct digest id = guest()->id;
+    struct audit_fact facts[] = {
+        lose(allow(&lost, "tcp/443")),
+        {.kind = FACT_POLICY, .id = id, .number = 3, .position = 9, .is_trusted = true},
+        {.kind = FACT_VM_HELD, .id = id, .name = "runtime-integrity", .position = 9},
+        {.kind = FACT_VM_DELETED, .id = id, .position = 9},
+        {.kind = FACT_MANIFEST, .number = 9, .is_trusted = true},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(facts); i++) {
+        struct audit_entry entry;
+        struct audit_fact again;
+
+        fixture_must(&fixture, (struct command){.kind = COMMAND_FACTS_RECALLED,
+                                                .facts_recalled = {1, &facts[i]}});
+        assert_ok(audit_entry_parse(fixture.outcome.leaves[0], &entry));
+        assert_true(audit_fact_of(&entry, &again));
+        assert_int_equal(again.kind, facts[i].kind);
+        assert_int_equal(again.number, facts[i].number);
+        assert_string_equal(again.name, facts[i].name);
+        assert_true(digest_equal(&again.id, &facts[i].id));
+        assert_true(view_equal(again.allow, facts[i].allow));
+    }
+}
+
 TEST(a_node_stays_revoked_until_the_key_holders_admit_it_again)
 {
     struct command revoke = fixture_command(&lost, COMMAND_NODE_REVOKED);
