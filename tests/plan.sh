@@ -55,3 +55,7 @@ part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=20 closed_rebo
 part alone "Closed hosts: reboots" TCCP_REBOOTS=30 TCCP_UPDATES=0 closed_reboots
 part alone "Closed hosts: a perimeter of five" closed_perimeter
 part plain "Closed hosts: an update from 0.3, and clocks" closed_upgrade clock_rate
+part plain "Random sequences 1 to 50" TCCP_SEQUENCES=1-50 random_sequences
+part plain "Random sequences 51 to 100" TCCP_SEQUENCES=51-100 random_sequences
+part plain "Random sequences 101 to 150" TCCP_SEQUENCES=101-150 random_sequences
+part plain "Random sequences 151 to 200" TCCP_SEQUENCES=151-200 random_sequences

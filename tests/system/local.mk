@@ -201,6 +201,8 @@ TESTS += %D%/operations/operations.bats
 
 # Sequences of operations, against a model of what each disk must hold.
 TESTS += %D%/sequences/sequences.bats
+LONG_TESTS += %D%/sequences/random_sequences.bats
+tests/system/sequences/random_sequences.log: TEST_LIMIT_S = 5400
 TESTS += %D%/recovery/recovery.bats
 TESTS += %D%/recovery/lost_decisions.bats
 # All members are lost, and the key holders recover from a backup.

@@ -5,7 +5,7 @@ the wrong content fails the sequence at once.
 """
 import time
 
-from cloud import Failure, NotYet, patiently
+from cloud import Failure, NotYet, Refused, patiently
 from generator import NODES
 from model import Model
 from owner import WAIT, Owner
@@ -26,6 +26,8 @@ class Driver:
         self.ids = self.owner.ids
         self.position = None
         self.has_member = True
+        self.forgotten_snapshots = set()
+        self.snapshots_in_backup = {}
 
     def run(self, steps):
         self.perform("the start", ("create",))
@@ -104,9 +106,15 @@ class Driver:
         disk = self.model.disks[name]
         option = "" if disk.serial == "boot" else f"--disk {disk.serial}"
         vm_id = self.settle(disk.vm)
-        if (name, snapshot) in self.owner.lost_snapshots:
-            return SKIPPED
-        return self.cloud.customer(f"vm snapshot restore {vm_id} {snapshot} {option} --yes {WAIT}")
+        try:
+            return self.cloud.customer(f"vm snapshot restore {vm_id} {snapshot} {option} --yes {WAIT}")
+        except Refused as refusal:
+            # This is the only loss that is tolerated. A snapshot that the backup lacks comes back from its disk's
+            # label, which cannot be verified once its seed has been replaced.
+            may_be_lost = name in self.owner.stranded and (name, snapshot) in self.forgotten_snapshots
+            if refusal.code == "not-found" and may_be_lost:
+                return SKIPPED
+            raise
 
     def on_add(self, vm, disk):
         self.ids[disk] = self.cloud.customer(f"vm disk add {self.settle(vm)} {disk} 1M {WAIT}")["disk_id"]
@@ -161,16 +169,19 @@ class Driver:
     def on_rotate(self):
         before = self.registrations()
         self.cloud.hosts("rotate")
+        self.owner.stranded |= self.owner.unchecked
         patiently(self.expect_nodes, before.items())
 
     def on_backup(self, backup):
         self.cloud.hosts("backup", backup)
+        self.snapshots_in_backup[backup] = self.model.snapshots() - self.forgotten_snapshots
 
     def on_lose(self):
         self.cloud.hosts("lose")
         self.has_member = False
 
     def on_recover(self, backup):
+        self.forgotten_snapshots |= self.model.snapshots() - self.snapshots_in_backup[backup]
         self.owner.unchecked = set(self.model.disks)
         if self.cloud.epoch(backup) != self.cloud.epoch():
             self.owner.stranded = set(self.model.disks)

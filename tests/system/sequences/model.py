@@ -35,6 +35,9 @@ class Model:
     def contents(self, vm):
         return {disk.serial: disk.blocks for disk in self.disks_of(vm).values()}
 
+    def snapshots(self):
+        return {(name, snapshot) for name, disk in self.disks.items() for snapshot in disk.snapshots}
+
     def on_launch(self, vm, _node):
         self.disks[vm] = Disk("boot", vm)
 

@@ -17,11 +17,12 @@ class Owner:
         self.launches = {}  # The options that repeat each VM's launch.
         self.images = {}  # The image that each boot disk or imported disk is based on.
         self.unchecked = set()  # No guest has read these disks since a recovery. Only they may need repair.
-        self.stranded = set()  # These disks have outlived a lost epoch. Only they may need a rescue.
-        self.lost_snapshots = set()
+        self.stranded = set()  # These were unchecked when an epoch ended. Only they may need a rescue.
         self.rescue_count = 0
 
     def launch(self, vm, verb, image, name, options=""):
+        if self.cloud.kind == "closed":
+            options += " --needs-host-profile"
         self.launches[vm] = f"{image} --name {name}"
         self.ids[vm] = self.run(f"vm {verb} {self.launches[vm]} --may-migrate {options} {WAIT}")["vm"]
         self.images[vm] = image
@@ -48,7 +49,7 @@ class Owner:
         return backup
 
     def replace(self, name):
-        """Replaces a disk of a lost epoch by a rescued copy, which has no snapshots."""
+        """Replaces a forgotten disk of another epoch by a rescued copy, which has no snapshots."""
         disk = self.model.disks[name]
         backup = self.rescue(name)
         if disk.serial == "boot":
@@ -56,7 +57,6 @@ class Owner:
         else:
             self.restore_backup(backup, backup, backup)
             self.ids[name], self.images[name] = self.ids[f"{backup}.{disk.serial}"], backup
-        self.lost_snapshots |= {(name, snapshot) for snapshot in disk.snapshots}
 
     def end_unknown_vms(self, is_wanted):
         for vm in self.cloud.operator("vm list"):
@@ -96,7 +96,8 @@ class Owner:
 
     def attach(self, vm, disk):
         self.detach(disk)
-        if self.status(vm)["state"] != "running":
+        # Files that are newer than the coordinator remembers can be accepted only at a start.
+        if self.status(vm)["state"] != "running" or disk in self.stranded & self.unchecked:
             self.power_off(self.ids[vm])
         self.run(f"vm disk attach {self.ids[vm]} {self.ids[disk]} {WAIT}")
 
