@@ -45,15 +45,6 @@ enum exit_code cluster_backup_load(const struct cli *cli, const char *path,
     return status == STATUS_OK ? EXIT_DONE : report_about(cli, "use", path, status, &refusal);
 }
 
-bool cluster_backup_supersedes(const struct cluster_backup *newer,
-                               const struct cluster_backup *older)
-{
-    return digest_equal(&newer->bundle->root.id, &older->bundle->root.id) &&
-           era_of(newer->content.raft_id) == era_of(older->content.raft_id) &&
-           newer->bundle->manifest->epoch >= older->bundle->manifest->epoch &&
-           newer->content.revision >= older->content.revision;
-}
-
 enum exit_code cluster_backup_show(const struct cli *cli, const char *path,
                                    const struct loaded_backup *backup)
 {

@@ -23,9 +23,6 @@ enum exit_code cluster_backup_load(const struct cli *cli, const char *path,
 /* The same for a fresh backup from the coordinator. */
 enum exit_code cluster_backup_download(const struct cli *cli, struct client_session *session,
                                        struct loaded_backup *backup);
-/* Whether `newer` is a later state of the same history, as far as their summaries can tell. */
-bool cluster_backup_supersedes(const struct cluster_backup *newer,
-                               const struct cluster_backup *older);
 /* Sends the file to the member that is to recover from it. */
 enum exit_code cluster_backup_upload(struct client_session *session, struct view file);
 enum exit_code cluster_backup_show(const struct cli *cli, const char *path,

@@ -3,6 +3,7 @@
 #include "lib/base/message.h"
 #include "lib/base/time_text.h"
 #include "lib/crypto/aead.h"
+#include "lib/perimeter/era.h"
 
 #include <endian.h>
 #include <string.h>
@@ -162,6 +163,15 @@ enum status cluster_backup_verify_summary(struct view summary, const struct dige
     }
     *ret_backup = TAKE(backup);
     return STATUS_OK;
+}
+
+bool cluster_backup_supersedes(const struct cluster_backup *newer,
+                               const struct cluster_backup *older)
+{
+    return digest_equal(&newer->bundle->root.id, &older->bundle->root.id) &&
+           era_of(newer->content.raft_id) == era_of(older->content.raft_id) &&
+           newer->bundle->manifest->epoch >= older->bundle->manifest->epoch &&
+           newer->content.revision >= older->content.revision;
 }
 
 /* Cuts `size` bytes off the reader's end. */

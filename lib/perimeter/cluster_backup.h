@@ -55,6 +55,9 @@ WARN_UNUSED enum status cluster_backup_verify_summary(struct view summary,
                                                       const struct digest *perimeter_id,
                                                       struct cluster_backup *ret_backup,
                                                       struct refusal *ret_refusal);
+/* Whether `newer` is a later state of the same history, as far as their summaries can tell. */
+bool cluster_backup_supersedes(const struct cluster_backup *newer,
+                               const struct cluster_backup *older);
 /* Returns STATUS_UNTRUSTED under a wrong key. */
 WARN_UNUSED enum status cluster_backup_open_state(const struct cluster_backup *backup,
                                                   struct view key, struct bytes *ret_state);

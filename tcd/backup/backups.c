@@ -2,6 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
+#include "lib/base/text.h"
 #include "lib/daemon/file.h"
 #include "lib/daemon/worker.h"
 #include "lib/transport/timer.h"
@@ -9,6 +10,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -28,6 +30,7 @@ struct job {
     struct backup_input source;
     struct in_force *in_force;
     uint64_t began_ms;
+    bool checks_former;
     struct stored_backup written;
     enum status status;
     int error_number;
@@ -84,12 +87,39 @@ static enum status job_fill(void *argument, int file)
     return STATUS_OK;
 }
 
+/* After a recovery, the file may be the only copy of a later state, or even of a later seed. */
+static enum status former_keep(const struct job *job, const char *path)
+{
+    const struct cluster_backup next = {.content = job->source.content,
+                                        .bundle = job->in_force->bundle};
+    OWN(cluster_backup) struct cluster_backup former = {0};
+    OWN(bytes) struct bytes file = {0};
+    char kept[PATH_MAX + 32];
+
+    if (file_read(path, CLUSTER_BACKUP_SIZE_MAX, &file) != STATUS_OK ||
+        cluster_backup_verify(bytes_view(&file), NULL, &former, NULL) != STATUS_OK ||
+        cluster_backup_supersedes(&next, &former)) {
+        return STATUS_OK;
+    }
+    (void)snprintf(kept, sizeof kept, "%s.%s", path, hex_short(digest_view(&former.id)).text);
+    if (rename(path, kept) != 0) {
+        return STATUS_IO;
+    }
+    log_event(LOG_WARNING, "backup-kept", "file=\"%s\" epoch=%" PRIu64 " revision=%" PRIu64, kept,
+              former.bundle->manifest->epoch, former.content.revision);
+    return STATUS_OK;
+}
+
 static void job_run(void *argument)
 {
     struct backups *backups = argument;
+    struct job *job = &backups->job;
 
-    backups->job.status = file_replace_with(backups->path, job_fill, &backups->job);
-    backups->job.error_number = errno;
+    job->status = job->checks_former ? former_keep(job, backups->path) : STATUS_OK;
+    if (job->status == STATUS_OK) {
+        job->status = file_replace_with(backups->path, job_fill, job);
+    }
+    job->error_number = errno;
 }
 
 static void failure_report(struct backups *backups, const char *reason)
@@ -169,6 +199,8 @@ static void job_begin(struct backups *backups)
                                .bundle = bytes_view(&in_force->bundle_bytes)}},
         .in_force = in_force,
         .began_ms = time_boot_ms(),
+        /* Nobody could read or remove a file that a closed member keeps. */
+        .checks_former = backups->stored.size == 0 && !config->is_closed,
         .written.revision = registry_revision(registry),
         .status = STATUS_CLOSED,
     };

@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - The file is replaced as a whole, and only by a complete backup.
+ * - An ordinary member keeps a file that its state does not supersede, as "backup.ID".
  * - None is written while the log replays older documents, whose key holders may have retired.
  * - A failure never stops the member. It is logged, and reported to whoever asks for a backup.
  */

@@ -84,8 +84,10 @@ entries_take_less_than() {
     good=$(newest audit) backup=$(newest backup)
     as operator audit note after-the-export
     as operator cluster backup saved.backup
+    as operator cluster backup later.backup
     crash tc1
     rm -r tc1/state/*
+    cp later.backup tc1/state/backup
     start_each tc1
     eventually 30 tc1 -- perimeter_local tc1 cluster recover --backup saved.backup --out restore
     for key in 1 2; do
@@ -95,6 +97,7 @@ entries_take_less_than() {
     eventually 60 tc1 -- problems_are audit-gap
     touch -d '8 days ago' kept/*
     timer
+    cmp later.backup tc1/state/backup.????????*
     [ ! -e "$first" ]
     [ "$(printf '%s ' kept/*.backup)" = "$backup $(newest backup) " ]
     cp "$good" good.audit
