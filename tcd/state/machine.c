@@ -241,6 +241,7 @@ static bool is_urgent(const void *proposer_slot)
         [COMMAND_SESSION_OPENED] = true, [COMMAND_AUDIT_PRUNED] = true,
         [COMMAND_LEVEL_RAISED] = true,   [COMMAND_ROLLBACK_SUSPECTED] = true,
         [COMMAND_NODE_REVOKED] = true,   [COMMAND_USER_REMOVED] = true,
+        [COMMAND_FACTS_RECALLED] = true,
     };
     const struct proposal_slot *slot = proposer_slot;
     OWN(read_command) struct command command = {0};

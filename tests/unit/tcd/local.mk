@@ -7,6 +7,7 @@ UNIT_TCD = \
 	tests/unit/tcd/admin/test_admin_server \
 	tests/unit/tcd/admin/test_admin_slices \
 	tests/unit/tcd/admin/test_admin_vms \
+	tests/unit/tcd/admin/test_admission \
 	tests/unit/tcd/admin/test_authorize \
 	tests/unit/tcd/admin/test_change_check \
 	tests/unit/tcd/admin/test_change_effect \
@@ -86,6 +87,7 @@ tests_unit_tcd_nodes_test_refusals_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_state_test_activity_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_evidence_tap_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_admin_test_admin_vms_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_admin_test_admission_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_guests_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_second_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_change_check_LDADD = $(LINK_LEADER_TEST)
