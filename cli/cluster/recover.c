@@ -89,9 +89,11 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
         }
         if (exit_code == EXIT_DONE &&
             wire_phase_of(response->status->phase) == WIRE_PHASE_ENDORSEMENT_EXPIRED) {
-            return report(cli, EXIT_NOT_READY, ENDORSEMENT_EXPIRED_REMEDY,
-                          "the member has the seed and the state, and will continue as soon as "
-                          "its endorsement is renewed");
+            return report(
+                cli, EXIT_NOT_READY, ENDORSEMENT_EXPIRED_REMEDY,
+                "the member has the seed and the state, and will continue as soon as "
+                "its endorsement is renewed%s",
+                order->lost_epoch != 0 ? "; from then on, add --old-epoch to your commands" : "");
         }
     }
     return exit_code;

@@ -94,9 +94,9 @@ blocks() {
         /^#+ / { heading = $0; sub(/^#+ /, "", heading); number = 0 }' "$page"
 }
 
-# follow HEADING NUMBER...: runs these blocks of a section, one after the other.
+# follow HEADING NUMBER...: runs these blocks of a section, one after the other, with these $variables.
 follow() {
-    local heading=$1 number commands=''
+    local heading=$1 number commands=${variables:-}$'\n'
 
     shift
     for number in "$@"; do
@@ -295,6 +295,32 @@ boot_unapproved() {
 
 @test "every block of the page was run" {
     diff <(blocks | cut -f 1 | sort -u) <(sort -u "$folder/followed")
+}
+
+@test "a backup of an earlier epoch is restored after its endorsement has expired" {
+    local section='Restore an earlier epoch' rotation=$TOP_SRCDIR/docs/operate/rotation.md epoch variables
+
+    only_with_all
+    epoch=$(operator 'tccpctl status -o json' | jq .epoch)
+    variables="epoch=$epoch lost=$((epoch + 1))"
+    operator 'tccpctl cluster backup old.backup'
+    follow 'The seed may have leaked' 1
+    follow 'Sign the next manifest' 1
+    follow 'The seed may have leaked' 2
+    all_is_well
+    time_passes endorsement_not_after $day_s
+    stop tc1 tc2 tc3
+    rm -r "$folder"/tc?/var/lib/tccp/tcd
+    operator 'mv old.backup coordinator.backup'
+    page=$rotation follow "$section" 1
+    follow 'Sign the next manifest' 1
+    page=$rotation run -2 follow "$section" 2
+    has_problem tc1 endorsement-ended
+    page=$rotation follow "$section" 3 4
+    follow 'Sign the next manifest' 1
+    page=$rotation follow "$section" 5
+    all_is_well
+    says tc3 ".epoch == $epoch + 2"
 }
 
 @test "the key holders replace one of their keys as their guide says" {
