@@ -332,6 +332,12 @@ static void discard_audited(void *argument, enum status status, const struct out
         admin_refuse_with(call, outcome->verdict, "%s", outcome->detail ?: "");
         return;
     }
+    /* A repeated id makes no audit entry, and its first request may have named another copy. */
+    if (outcome->repeated) {
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "the request was interrupted; run the command again");
+        return;
+    }
     copy = discardable_find(call);
     if (copy) {
         request.discard = true;
