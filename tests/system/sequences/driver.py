@@ -4,47 +4,48 @@ A step that is refused is repeated for a while, because the hosts may be recover
 the wrong content fails the sequence at once.
 """
 import time
+from collections.abc import Iterable, Iterator
 
-from cloud import Failure, NotYet, Refused, patiently
+from cloud import Cloud, Failure, NotYet, Refused, patiently
 from generator import NODES
-from model import Model
+from model import Model, Step
 from owner import WAIT, Owner
 
 SKIPPED = "skipped"
 
 
-def compare(what, found, expected):
+def compare(what: str, found: object, expected: object) -> None:
     if found != expected:
         raise Failure(f"{what} holds {found}, but must hold {expected}")
 
 
 class Driver:
-    def __init__(self, cloud):
+    def __init__(self, cloud: Cloud) -> None:
         self.cloud = cloud
         self.model = Model()
         self.owner = Owner(cloud, self.model)
         self.ids = self.owner.ids
-        self.position = None
+        self.position = ""
         self.has_member = True
-        self.forgotten_snapshots = set()
-        self.snapshots_in_backup = {}
+        self.forgotten_snapshots: set[tuple[str, str]] = set()
+        self.snapshots_in_backup: dict[str, set[tuple[str, str]]] = {}
 
-    def run(self, steps):
+    def run(self, steps: list[Step]) -> None:
         self.perform("the start", ("create",))
         for number, step in enumerate(steps, 1):
             self.perform(f"step {number}", step)
         for step in self.read_back():
             self.perform("the read-back", step)
 
-    def perform(self, phase, step):
+    def perform(self, phase: str, step: Step) -> None:
         self.position = f"{phase} ({' '.join(step)})"
         self.cloud.log(f"--- {self.position}")
         if patiently(getattr(self, "on_" + step[0]), *step[1:]) != SKIPPED:
             self.model.apply(step)
         if step[0] in ("write", "restore"):
-            patiently(self.on_start, self.model.disks[step[1]].vm)
+            patiently(self.on_start, self.model.vm_of(step[1]))
 
-    def read_back(self):
+    def read_back(self) -> Iterator[Step]:
         """Yields steps that read every disk, snapshot and export."""
         for vm in self.model.vms():
             yield "start", vm
@@ -61,126 +62,126 @@ class Driver:
         for export in self.model.exports:
             yield "unseal", export
 
-    def on_rescue(self, name):
+    def on_rescue(self, name: str) -> None:
         disk = self.model.disks[name]
         compare(name, self.cloud.unseal(self.owner.rescue(name)).get(disk.serial), disk.blocks)
 
-    def on_unseal(self, export):
+    def on_unseal(self, export: str) -> None:
         compare(export, self.cloud.unseal(export), self.model.exports[export])
 
-    def on_start(self, vm):
+    def on_start(self, vm: str) -> None:
         self.owner.start(vm)
         compare(vm, self.cloud.guest(self.ids[vm]), self.model.contents(vm))
         self.owner.unchecked -= self.model.disks_of(vm).keys()
 
-    def settle(self, vm):
+    def settle(self, vm: str) -> str:
         """Leaves the VM either running or stopped, with the right disks. Returns its id."""
         if (self.owner.unchecked & self.model.disks_of(vm).keys()
                 or self.owner.status(vm)["state"] not in ("running", "stopped")):
             self.on_start(vm)
         return self.ids[vm]
 
-    def on_launch(self, vm, node):
+    def on_launch(self, vm: str, node: str) -> None:
         self.owner.launch(vm, "launch", "image", vm, f"--node {node}")
 
-    def on_write(self, name, block, stamp):
-        disk = self.model.disks[name]
-        self.on_start(disk.vm)
-        patiently(self.cloud.guest, self.ids[disk.vm], disk.serial, block, stamp)
+    def on_write(self, name: str, block: str, stamp: str) -> None:
+        vm = self.model.vm_of(name)
+        self.on_start(vm)
+        patiently(self.cloud.guest, self.ids[vm], self.model.disks[name].serial, block, stamp)
 
-    def on_stop(self, vm):
+    def on_stop(self, vm: str) -> None:
         self.owner.power_off(self.settle(vm))
 
-    def on_migrate(self, vm):
+    def on_migrate(self, vm: str) -> None:
         self.on_start(vm)
         self.cloud.operator(f"vm migrate {self.ids[vm]} {WAIT}")
 
-    def on_suspend(self, vm):
+    def on_suspend(self, vm: str) -> None:
         self.on_start(vm)
         self.cloud.customer(f"vm suspend {self.ids[vm]} {WAIT}")
 
-    def on_snapshot(self, vm, snapshot):
+    def on_snapshot(self, vm: str, snapshot: str) -> None:
         self.cloud.customer(f"vm snapshot create {self.settle(vm)} {snapshot} --all-disks {WAIT}")
 
-    def on_restore(self, name, snapshot):
+    def on_restore(self, name: str, snapshot: str) -> object:
         disk = self.model.disks[name]
         option = "" if disk.serial == "boot" else f"--disk {disk.serial}"
-        vm_id = self.settle(disk.vm)
+        vm_id = self.settle(self.model.vm_of(name))
         try:
             return self.cloud.customer(f"vm snapshot restore {vm_id} {snapshot} {option} --yes {WAIT}")
         except Refused as refusal:
-            # This is the only loss that is tolerated. A snapshot that the backup lacks comes back from its disk's
-            # label, which cannot be verified once its seed has been replaced.
+            # A snapshot that the backup lacks comes back from its disk's label, which cannot be verified once its
+            # seed has been replaced. Only a rescue can read such a snapshot, and the sequences do not check that.
             may_be_lost = name in self.owner.stranded and (name, snapshot) in self.forgotten_snapshots
             if refusal.code == "not-found" and may_be_lost:
                 return SKIPPED
             raise
 
-    def on_add(self, vm, disk):
+    def on_add(self, vm: str, disk: str) -> None:
         self.ids[disk] = self.cloud.customer(f"vm disk add {self.settle(vm)} {disk} 1M {WAIT}")["disk_id"]
 
-    def on_attach(self, vm, disk):
+    def on_attach(self, vm: str, disk: str) -> None:
         self.settle(vm)
         self.owner.attach(vm, disk)
 
-    def on_detach(self, disk):
-        self.settle(self.model.disks[disk].vm)
+    def on_detach(self, disk: str) -> None:
+        self.settle(self.model.vm_of(disk))
         self.owner.detach(disk)
 
-    def on_policy(self, vm):
+    def on_policy(self, vm: str) -> None:
         self.on_stop(vm)
         change = "--unset may-suspend" if self.owner.status(vm)["may_suspend"] else "--may-suspend"
         self.cloud.customer(f"vm policy set {self.ids[vm]} {change}")
 
-    def on_export(self, vm, export):
+    def on_export(self, vm: str, export: str) -> None:
         self.cloud.customer(f"vm export {self.settle(vm)} {export} --complete {WAIT}")
 
-    def on_import(self, export, vm):
+    def on_import(self, export: str, vm: str) -> None:
         self.owner.restore_backup(export, vm, vm)
 
-    def on_delete(self, vm):
+    def on_delete(self, vm: str) -> None:
         self.on_stop(vm)
         self.cloud.customer(f"vm delete {self.ids[vm]} --yes")
 
-    def on_remove(self, disk):
+    def on_remove(self, disk: str) -> None:
         self.owner.detach(disk)
         self.cloud.customer(f"vm disk remove {self.ids[disk]} --yes")
 
     # The remaining steps are the operator's, or nobody's.
 
-    def registrations(self):
+    def registrations(self) -> dict[str, int]:
         return {node["name"]: node["registration"] for node in self.cloud.operator(f"node list {WAIT}")
                 if node["state"] == "live" and node["guest_version"]}
 
-    def expect_nodes(self, outdated=()):
+    def expect_nodes(self, outdated: Iterable[object] = ()) -> None:
         current = self.registrations()
         if len(current) < len(NODES) or current.items() & outdated:
             raise NotYet("a node has not registered")
 
-    def on_create(self):
+    def on_create(self) -> None:
         self.cloud.hosts("create")
         patiently(self.expect_nodes)
 
-    def on_drain(self, node):
+    def on_drain(self, node: str) -> None:
         self.owner.end_unknown_vms(lambda vm: vm["node"] == node)
         self.cloud.operator(f"node drain {node} {WAIT}")
         self.cloud.operator(f"node uncordon {node}")
 
-    def on_rotate(self):
+    def on_rotate(self) -> None:
         before = self.registrations()
         self.cloud.hosts("rotate")
         self.owner.stranded |= self.owner.unchecked
         patiently(self.expect_nodes, before.items())
 
-    def on_backup(self, backup):
+    def on_backup(self, backup: str) -> None:
         self.cloud.hosts("backup", backup)
         self.snapshots_in_backup[backup] = self.model.snapshots() - self.forgotten_snapshots
 
-    def on_lose(self):
+    def on_lose(self) -> None:
         self.cloud.hosts("lose")
         self.has_member = False
 
-    def on_recover(self, backup):
+    def on_recover(self, backup: str) -> None:
         self.forgotten_snapshots |= self.model.snapshots() - self.snapshots_in_backup[backup]
         self.owner.unchecked = set(self.model.disks)
         if self.cloud.epoch(backup) != self.cloud.epoch():
@@ -190,13 +191,13 @@ class Driver:
         patiently(self.expect_nodes)
         patiently(self.owner.latest_copies, self.model.disks)
 
-    def on_kill(self, victim, *node):
+    def on_kill(self, victim: str, *node: str) -> None:
         before = self.registrations() if self.has_member and victim in ("host", "agent") else {}
         self.cloud.hosts("kill", victim, *node)
         if self.has_member:
             patiently(self.expect_nodes, {(name, before.get(name)) for name in node})
 
-    def on_interrupt(self, verb, vm, delay_ms, *victim):
+    def on_interrupt(self, verb: str, vm: str, delay_ms: str, *victim: str) -> None:
         """Kills something during a migration or suspension, which may then end either way."""
         self.on_start(vm)
         self.cloud.customer(f"vm {verb} {self.ids[vm]}")

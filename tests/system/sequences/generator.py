@@ -4,37 +4,41 @@ The steps depend only on the seed. They need not track whether a VM runs, becaus
 step requires. That also keeps a sequence valid when you remove steps from it to narrow a failure down.
 """
 import hashlib
+from collections.abc import Iterable, Sequence
 from itertools import product
+from typing import TypeVar
 
-from model import BLANK, Model
+from model import BLANK, Model, Step
+
+Choice = TypeVar("Choice")
 
 KINDS = ("closed", "local", "closed", "shared")
 NODES = ("n1", "n2")
-VICTIMS = [("member",)] * 2 + list(product(("host", "agent", "qemu", "disk"), NODES))
+VICTIMS: list[Step] = [("member",), ("member",), *product(("host", "agent", "qemu", "disk"), NODES)]
 CHOICE_COUNT = 20
 VM_COUNT_MAX = 3
 DISKS_PER_VM_MAX = 3
 
 
 class Generator:
-    def __init__(self, seed):
+    def __init__(self, seed: int) -> None:
         self.state = str(seed).encode()
         self.model = Model()
-        self.steps = []
+        self.steps: list[Step] = []
 
-    def pick(self, choices):
+    def pick(self, choices: Sequence[Choice]) -> Choice:
         # The random module may change between versions of Python.
         self.state = hashlib.sha256(self.state).digest()
         return choices[int.from_bytes(self.state, "big") % len(choices)]
 
-    def emit(self, *words):
+    def emit(self, *words: object) -> None:
         self.steps.append(tuple(map(str, words)))
         self.model.apply(self.steps[-1])
 
-    def new_name(self, letter):
+    def new_name(self, letter: str) -> list[str]:
         return [f"{letter}{len(self.steps) + 1}"]
 
-    def operations(self):
+    def operations(self) -> dict[str, tuple[int, list[Step]]]:
         """Returns the weight of each operation, and all arguments that it could have now."""
         model = self.model
         vms = model.vms()
@@ -42,7 +46,7 @@ class Generator:
         with_room = [vm for vm in vms if len(model.disks_of(vm)) < DISKS_PER_VM_MAX]
         attached = [name for vm in vms for name in model.disks_of(vm)]
         detached = model.disks_of(None)
-        table = {
+        table: dict[str, tuple[int, Iterable[Step]]] = {
             "launch": (4, product(new_vm, NODES)),
             "write": (5, product(attached)),
             "stop": (5, product(vms)),
@@ -66,14 +70,14 @@ class Generator:
             "recover": (3, (step[1:] for step in self.steps if step[0] == "backup")),
             "kill": (3, VICTIMS),
             "interrupt": (2, ((verb, vm, delay_ms, *victim) for verb, vm, delay_ms, victim
-                              in product(("migrate", "suspend"), vms, (0, 100, 200, 400), VICTIMS))),
+                              in product(("migrate", "suspend"), vms, ("0", "100", "200", "400"), VICTIMS))),
         }
         return {verb: (weight, list(arguments)) for verb, (weight, arguments) in table.items()}
 
-    def write(self, disk):
+    def write(self, disk: str) -> None:
         self.emit("write", disk, self.pick(range(len(BLANK))), len(self.steps) + 1)
 
-    def extend(self, verb=None):
+    def extend(self, verb: str | None = None) -> None:
         operations = self.operations()
         verb = verb or self.pick([name for name, (weight, cases) in operations.items() if cases for _ in range(weight)])
         arguments = self.pick(operations[verb][1])
@@ -93,7 +97,7 @@ class Generator:
                 self.write(disk)
 
 
-def generate(seed):
+def generate(seed: int) -> tuple[str, list[Step]]:
     """Returns the kind of hosts and the steps. Every sequence has a recovery."""
     generator = Generator(seed)
     fixed = {0: "launch", generator.pick(range(1, 6)): "backup", CHOICE_COUNT - generator.pick(range(1, 7)): "recover"}

@@ -5,6 +5,9 @@ changes it. No failure, recovery or deletion does, which is why most steps have 
 """
 from dataclasses import dataclass, field
 
+Step = tuple[str, ...]
+Blocks = tuple[int, ...]
+
 BLANK = (0, 0, 0, 0)
 
 
@@ -12,67 +15,72 @@ BLANK = (0, 0, 0, 0)
 class Disk:
     serial: str  # Its name in the guest, which an imported disk shares with the original.
     vm: str | None
-    blocks: tuple = BLANK
-    snapshots: dict = field(default_factory=dict)
+    blocks: Blocks = BLANK
+    snapshots: dict[str, Blocks] = field(default_factory=dict)
     is_deleted: bool = False
 
 
 class Model:
-    def __init__(self):
-        self.disks = {}  # A boot disk has the name of its VM.
-        self.exports = {}
+    def __init__(self) -> None:
+        self.disks: dict[str, Disk] = {}  # A boot disk has the name of its VM.
+        self.exports: dict[str, dict[str, Blocks]] = {}
 
-    def apply(self, step):
+    def apply(self, step: Step) -> None:
         getattr(self, "on_" + step[0], lambda *_: None)(*step[1:])
 
-    def vms(self):
+    def vms(self) -> list[str]:
         return [name for name, disk in self.disks.items() if disk.vm == name]
 
-    def disks_of(self, vm):
+    def disks_of(self, vm: str | None) -> dict[str, Disk]:
         """With None, returns the detached disks."""
         return {name: disk for name, disk in self.disks.items() if disk.vm == vm and not disk.is_deleted}
 
-    def contents(self, vm):
+    def vm_of(self, disk: str) -> str:
+        vm = self.disks[disk].vm
+        assert vm, f"{disk} is not attached"
+        return vm
+
+    def contents(self, vm: str) -> dict[str, Blocks]:
         return {disk.serial: disk.blocks for disk in self.disks_of(vm).values()}
 
-    def snapshots(self):
+    def snapshots(self) -> set[tuple[str, str]]:
         return {(name, snapshot) for name, disk in self.disks.items() for snapshot in disk.snapshots}
 
-    def on_launch(self, vm, _node):
+    def on_launch(self, vm: str, _node: str) -> None:
         self.disks[vm] = Disk("boot", vm)
 
-    def on_add(self, vm, disk):
+    def on_add(self, vm: str, disk: str) -> None:
         self.disks[disk] = Disk(disk, vm)
 
-    def on_write(self, disk, block, stamp):
+    def on_write(self, disk: str, block: str, stamp: str) -> None:
         blocks = list(self.disks[disk].blocks)
         blocks[int(block)] = int(stamp)
         self.disks[disk].blocks = tuple(blocks)
 
-    def on_snapshot(self, vm, snapshot):
+    def on_snapshot(self, vm: str, snapshot: str) -> None:
         for disk in self.disks_of(vm).values():
             disk.snapshots[snapshot] = disk.blocks
 
-    def on_restore(self, disk, snapshot):
+    def on_restore(self, disk: str, snapshot: str) -> None:
         self.disks[disk].blocks = self.disks[disk].snapshots[snapshot]
 
-    def on_attach(self, vm, disk):
+    def on_attach(self, vm: str, disk: str) -> None:
         self.disks[disk].vm = vm
 
-    def on_detach(self, disk):
+    def on_detach(self, disk: str) -> None:
         self.disks[disk].vm = None
 
-    def on_export(self, vm, export):
+    def on_export(self, vm: str, export: str) -> None:
         self.exports[export] = self.contents(vm)
 
-    def on_import(self, export, vm):
+    def on_import(self, export: str, vm: str) -> None:
         for serial, blocks in self.exports[export].items():
             self.disks[vm if serial == "boot" else f"{vm}.{serial}"] = Disk(serial, vm, blocks)
 
-    def on_delete(self, vm):
+    def on_delete(self, vm: str) -> None:
         for disk in self.disks_of(vm).values():
             disk.vm = None
         self.disks[vm].is_deleted = True
 
-    def on_remove(self, disk):
+    def on_remove(self, disk: str) -> None:
         self.disks[disk].is_deleted = True

@@ -3,44 +3,48 @@
 After a recovery, the owner repairs a VM only when a step needs it. Other steps therefore meet what the coordinator has
 forgotten. Every method can be repeated after it has raised NotYet.
 """
-from cloud import PATIENCE_S, NotYet, Refused
+from collections.abc import Callable, Collection
+from typing import Any
+
+from cloud import PATIENCE_S, Cloud, NotYet, Refused
+from model import Model
 
 WAIT = f"--wait --timeout {PATIENCE_S}s"
 
 
 class Owner:
-    def __init__(self, cloud, model):
+    def __init__(self, cloud: Cloud, model: Model) -> None:
         self.cloud = cloud
         self.run = cloud.customer
         self.model = model
-        self.ids = {}  # Maps the model's names of VMs and disks to the product's ids.
-        self.launches = {}  # The options that repeat each VM's launch.
-        self.images = {}  # The image that each boot disk or imported disk is based on.
-        self.unchecked = set()  # No guest has read these disks since a recovery. Only they may need repair.
-        self.stranded = set()  # These were unchecked when an epoch ended. Only they may need a rescue.
+        self.ids: dict[str, str] = {}  # Maps the model's names of VMs and disks to the product's ids.
+        self.launches: dict[str, str] = {}  # The options that repeat each VM's launch.
+        self.images: dict[str, str] = {}  # The image that each boot disk or imported disk is based on.
+        self.unchecked: set[str] = set()  # No guest has read these since a recovery. Only they may need repair.
+        self.stranded: set[str] = set()  # These were unchecked when an epoch ended. Only they may need a rescue.
         self.rescue_count = 0
 
-    def launch(self, vm, verb, image, name, options=""):
+    def launch(self, vm: str, verb: str, image: str, name: str, options: str = "") -> None:
         if self.cloud.kind == "closed":
             options += " --needs-host-profile"
         self.launches[vm] = f"{image} --name {name}"
         self.ids[vm] = self.run(f"vm {verb} {self.launches[vm]} --may-migrate {options} {WAIT}")["vm"]
         self.images[vm] = image
 
-    def restore_backup(self, backup, vm, name):
+    def restore_backup(self, backup: str, vm: str, name: str) -> None:
         self.launch(vm, "import", backup, name)
         for disk in self.run(f"vm disk list {name}")[1:]:
             self.ids[f"{vm}.{disk['disk']}"] = disk["disk_id"]
             self.images[f"{vm}.{disk['disk']}"] = backup
 
-    def latest_copies(self, disks):
+    def latest_copies(self, disks: Collection[str]) -> list[str]:
         copies = sorted(self.run("vm disk copies"), key=lambda copy: (copy["writer"] or 0, copy["sequence"] or 0))
         latest = {copy["disk_id"]: copy["copy"] for copy in copies}
         if missing := [disk for disk in disks if self.ids[disk] not in latest]:
             raise NotYet(f"no node lists a copy of {missing}")
         return [latest[self.ids[disk]] for disk in disks]
 
-    def rescue(self, disk):
+    def rescue(self, disk: str) -> str:
         """Returns the directory of a backup of that disk."""
         self.rescue_count += 1
         backup = f"rescued{self.rescue_count}"
@@ -48,7 +52,7 @@ class Owner:
                  f"--image {self.images.get(disk, 'image')}")
         return backup
 
-    def replace(self, name):
+    def replace(self, name: str) -> None:
         """Replaces a forgotten disk of another epoch by a rescued copy, which has no snapshots."""
         disk = self.model.disks[name]
         backup = self.rescue(name)
@@ -58,12 +62,12 @@ class Owner:
             self.restore_backup(backup, backup, backup)
             self.ids[name], self.images[name] = self.ids[f"{backup}.{disk.serial}"], backup
 
-    def end_unknown_vms(self, is_wanted):
+    def end_unknown_vms(self, is_wanted: Callable[[Any], object]) -> None:
         for vm in self.cloud.operator("vm list"):
             if vm["state"] == "unknown" and is_wanted(vm):
                 self.cloud.operator(f"vm delete {vm['vm']} --yes {WAIT}")
 
-    def status(self, vm):
+    def status(self, vm: str) -> Any:
         try:
             return self.run(f"vm get {self.ids[vm]}")
         except Refused as refusal:
@@ -76,10 +80,10 @@ class Owner:
             self.run(f"vm launch {self.launches[vm]} --again {WAIT}")
         return self.status(vm)
 
-    def power_off(self, vm_id):
+    def power_off(self, vm_id: str) -> None:
         self.run(f"vm stop {vm_id} --force --yes --if-needed {WAIT}")
 
-    def listed(self, disk):
+    def listed(self, disk: str) -> Any:
         for each in self.run("vm disk list"):
             if each["disk_id"] == self.ids[disk]:
                 return each
@@ -88,20 +92,20 @@ class Owner:
             self.replace(disk)
         raise NotYet(f"the disk {disk} is not listed")
 
-    def detach(self, disk):
+    def detach(self, disk: str) -> None:
         listed = self.listed(disk)
         if listed["name"]:
             self.power_off(listed["name"])
             self.run(f"vm disk detach {listed['name']} {listed['disk']} {WAIT}")
 
-    def attach(self, vm, disk):
+    def attach(self, vm: str, disk: str) -> None:
         self.detach(disk)
         # Files that are newer than the coordinator remembers can be accepted only at a start.
         if self.status(vm)["state"] != "running" or disk in self.stranded & self.unchecked:
             self.power_off(self.ids[vm])
         self.run(f"vm disk attach {self.ids[vm]} {self.ids[disk]} {WAIT}")
 
-    def repair(self, vm):
+    def repair(self, vm: str) -> None:
         """Repeats what a recovered coordinator has forgotten, and accepts the files that a start has found."""
         vm_id = self.ids[vm]
         try:
@@ -122,7 +126,7 @@ class Owner:
         for name in wanted.values():
             self.attach(vm, name)
 
-    def start(self, vm):
+    def start(self, vm: str) -> None:
         status = self.status(vm)
         if self.unchecked & self.model.disks_of(vm).keys():
             self.repair(vm)

@@ -10,7 +10,8 @@ load sequences
 
 @test "shared disks keep their data through kills" {
     "$sequence" shared 'launch v n1; add v d; write d 0 1; snapshot v s; write v 1 2; write d 0 3;
-        interrupt migrate v 100 qemu n2; policy v; suspend v; kill member; write v 2 4; kill host n1; drain n2; detach d'
+        interrupt migrate v 100 qemu n2; policy v; suspend v; kill member; write v 2 4; kill host n1; drain n2;
+        detach d'
 }
 
 @test "a VM that the backup lacks gets its own disks back, and a drain overwrites nothing" {
