@@ -4,6 +4,7 @@
 #include "lib/base/message.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
@@ -131,6 +132,7 @@ static void nodes_survey(const struct admin_call *call, Tccp__DiskCopiesReply *r
     const uint64_t now_ms = call->session->admin->reconciler->context->clock_ms();
     const uint64_t since_ms =
         request->only_forgotten ? 0 : now_ms - min_u64(now_ms, request->max_age_ms);
+    const bool is_unreviewed = lost_history_unreviewed_s(registry, &call->session->key_id) != 0;
     const struct node *node;
     size_t cursor = 0;
 
@@ -146,6 +148,8 @@ static void nodes_survey(const struct admin_call *call, Tccp__DiskCopiesReply *r
             reply->is_pending |= state == LISTING_PENDING;
             reply->is_incomplete |= state == LISTING_UNAVAILABLE;
         }
+        reply->is_incomplete |=
+            is_unreviewed && disk_listings_lack(listings_of(call->session), node);
     }
 }
 

@@ -110,16 +110,31 @@ static struct placement_demand launch_demand(struct launch *launch)
     return demand;
 }
 
+static enum launch_history history_of(const Tccp__VmLaunch *asked)
+{
+    /* Clients have marked repetitions since the release that brought this VM format. */
+    enum { MARKING_FORMAT = 4 };
+
+    if (asked->is_repeat) {
+        return LAUNCH_IS_REPEATED;
+    }
+    return asked->guest_version_max >= MARKING_FORMAT ? LAUNCH_IS_NEW : LAUNCH_IS_UNMARKED;
+}
+
 /* *ret_holder is the node for a VM that a recovery has forgotten, or NULL for a new one. */
 static enum status holder_find(struct launch *launch, const struct node **ret_holder,
                                struct refusal *ret_refusal)
 {
     const struct admin *admin = launch->call->session->admin;
     const Tccp__VmLaunch *asked = launch->call->request->vm_launch;
+    const struct launch_attempt attempt = {
+        .history = history_of(asked),
+        .now_s = time_wall_s(),
+        .preferred = registry_node_by_name(admin_registry(admin), asked->node),
+    };
 
-    TRY(blank_disks_place_launch(
-        admin->reconciler->listings, admin_registry(admin), &launch->command, asked->is_repeat,
-        registry_node_by_name(admin_registry(admin), asked->node), ret_holder, ret_refusal));
+    TRY(blank_disks_place_launch(admin->reconciler->listings, admin_registry(admin),
+                                 &launch->command, &attempt, ret_holder, ret_refusal));
     /* Its data disks have come back detached, and new ones would hide them. */
     if (*ret_holder) {
         launch->command.launch_authorized.disk_count = 0;

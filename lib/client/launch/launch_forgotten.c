@@ -43,6 +43,32 @@ static enum exit_code record_check(const struct launch_job *launch)
                                   .text);
 }
 
+/* A file does not say whether its VM is new. Only the owner knows. */
+static enum exit_code review_check(const struct launch_job *launch)
+{
+    const char *name = launch->spec.settings.name;
+    const struct refusal refusal =
+        refusal_make(REFUSAL_DISK_MAY_EXIST,
+                     "the coordinator was recovered, and a node has not listed its disks");
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLIENT_TRY(session_ask_status(launch->session, &response));
+    if (response->status->unreviewed_since_s != 0) {
+        return client_refuse_with(
+            launch->client, what, &refusal,
+            phrase_of(
+                "try again when the node is back; if %s is new or may start blank, check your "
+                "other VMs and run `tccpctl cluster acknowledge` first",
+                name)
+                .text);
+    }
+    client_alert(
+        launch->client, "nodes-not-listed",
+        "%s. If %s existed before, `tccpctl vm disk copies` shows its disk when the node is back",
+        refusal.detail, name);
+    return EXIT_DONE;
+}
+
 enum exit_code launch_forgotten_check(const struct launch_job *launch)
 {
     const struct digest customer = session_caller(launch->session);
@@ -63,14 +89,9 @@ enum exit_code launch_forgotten_check(const struct launch_job *launch)
         }
     }
     if (copies.is_incomplete && file_exists(launch->record_path)) {
-        return record_check(launch);
+        CLIENT_TRY(record_check(launch));
     }
-    if (copies.is_incomplete && launch->request->is_declared) {
-        client_alert(
-            launch->client, "nodes-not-listed",
-            "the coordinator was recovered, and a node has not listed its disks. If %s "
-            "existed before, `tccpctl vm disk copies` shows its disk when the node is back",
-            name);
-    }
-    return EXIT_DONE;
+    return copies.is_incomplete && launch->request->is_declared && !launch->spec.is_ephemeral
+               ? review_check(launch)
+               : EXIT_DONE;
 }

@@ -1,12 +1,14 @@
 #include "lib/client/vm/vm_change.h"
 
 #include "lib/base/time_text.h"
+#include "lib/client/disk/disk_copies.h"
 #include "lib/client/vm/listed_disk.h"
 #include "lib/client/vm/policy_memory.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_migrate.h"
 #include "lib/client/vm/vm_proof.h"
 #include "lib/client/vm/vm_tpm.h"
+#include "lib/perimeter/era.h"
 
 enum { GRACE_LEVEL = 7 };
 
@@ -162,6 +164,33 @@ static bool is_started(const Tccp__VmStatus *vm, UNUSED const void *argument)
            !vm_is_being_saved(vm);
 }
 
+/* A recovery may have forgotten a migration whose source had not yet erased its copy. */
+static enum exit_code newer_files_warn(struct client_session *session, const Tccp__VmStatus *vm)
+{
+    OWN(disk_copies) struct disk_copies copies = {0};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    if (!vm->disk || vm->disk->shared || !vm_has_ended(vm)) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(disk_copies_list_forgotten(session, &copies));
+    if (!copies.is_incomplete) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(session_ask_status(session, &response));
+    if (era_of(vm->disk->state ? vm->disk->state->writer : vm->generation) <
+        response->status->era) {
+        client_alert(
+            session_context(session), "nodes-not-listed",
+            "a node that has not answered may hold newer files of %s, if the VM moved there before "
+            "the coordinator's recovery. When the node is back, `tccpctl vm disk copies` lists "
+            "them "
+            "for a rescue",
+            vm->name);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code start_listed(struct client_session *session, const struct vm_target *target,
                                    const struct start_options *options, struct vm_result *result)
 {
@@ -176,6 +205,7 @@ static enum exit_code start_listed(struct client_session *session, const struct 
     CLIENT_TRY(vm_subject_of(client, "start the VM", vm, &result->subject));
     if (!target->if_needed || !is_started(vm, NULL)) {
         CLIENT_TRY(vm_policy_verify(session, &result->subject.vm, false));
+        CLIENT_TRY(newer_files_warn(session, vm));
         CLIENT_TRY(start_await_stop(session, target, result));
         CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     }

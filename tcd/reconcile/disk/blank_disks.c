@@ -1,10 +1,17 @@
 #include "tcd/reconcile/disk/blank_disks.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
+#include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/disk/disk_location.h"
 
 #include <string.h>
+
+enum {
+    RELEASED_VALIDITY_S = 24 * 3600, /* This is the default for tickets in every released client. */
+    CLOCK_TOLERANCE_S = 300,
+};
 
 static enum status check_all_listed(struct disk_listings *listings, const struct registry *registry,
                                     struct refusal *ret_refusal)
@@ -93,9 +100,50 @@ static bool would_open(const struct node *node, const struct launch_policy *poli
                 : node->id == copy->place->node);
 }
 
+/* A ticket has only its expiry, so its age is known only if it has the default validity. */
+static bool is_just_sealed(const struct disk_listings *listings, uint64_t expiry_s, uint64_t now_s)
+{
+    const uint64_t expected_s = now_s + RELEASED_VALIDITY_S;
+    const uint64_t age_max_s =
+        min_u64(disk_listings_age_ms(listings) / 1000 + 1, CLOCK_TOLERANCE_S);
+
+    return expiry_s >= expected_s - age_max_s && expiry_s <= expected_s + CLOCK_TOLERANCE_S;
+}
+
+static enum status check_never_launched(struct disk_listings *listings,
+                                        const struct registry *registry,
+                                        const struct command *launch,
+                                        const struct launch_attempt *attempt,
+                                        struct refusal *ret_refusal)
+{
+    const bool is_unmarked = attempt->history == LAUNCH_IS_UNMARKED;
+    const struct node *node;
+    size_t cursor = 0;
+
+    /* The guess ends with the owner's review, or a lost node would rule out --validity for good. */
+    if (attempt->history == LAUNCH_IS_NEW ||
+        (is_unmarked &&
+         (lost_history_unreviewed_s(registry, &launch->launch_authorized.customer) == 0 ||
+          is_just_sealed(listings, launch->launch_authorized.ticket_expiry_s, attempt->now_s)))) {
+        return STATUS_OK;
+    }
+    while ((node = registry_node_next(registry, &cursor))) {
+        const bool is_awaited = disk_listings_await(listings, node);
+
+        if (is_awaited || disk_listings_lack(listings, node)) {
+            return refuse(
+                ret_refusal, REFUSAL_DISK_MAY_EXIST,
+                "its disk may be on a node that %s launch a new VM under another --name%s",
+                is_awaited ? "is away; wait for it, or" : "was revoked or removed;",
+                is_unmarked ? ", without --validity or with a current tccpctl" : "");
+        }
+    }
+    return STATUS_OK;
+}
+
 enum status blank_disks_place_launch(struct disk_listings *listings,
                                      const struct registry *registry, const struct command *launch,
-                                     bool is_repeat, const struct node *preferred,
+                                     const struct launch_attempt *attempt,
                                      const struct node **ret_node, struct refusal *ret_refusal)
 {
     const struct placement_demand demand = placement_demand_of_launch(launch);
@@ -110,10 +158,10 @@ enum status blank_disks_place_launch(struct disk_listings *listings,
     }
     copy = best_copy(listings, registry, id, launch_policy_needs_closed_hosts(demand.policy));
     if (!copy) {
-        return is_repeat ? check_all_listed(listings, registry, ret_refusal) : STATUS_OK;
+        return check_never_launched(listings, registry, launch, attempt, ret_refusal);
     }
     while ((node = registry_node_next(registry, &cursor))) {
-        if ((!*ret_node || node == preferred) && would_open(node, demand.policy, copy) &&
+        if ((!*ret_node || node == attempt->preferred) && would_open(node, demand.policy, copy) &&
             placement_objection(registry, node, &demand) == OBJECTION_NONE) {
             *ret_node = node;
         }

@@ -19,12 +19,23 @@ WARN_UNUSED enum status blank_disks_check(struct disk_listings *listings,
 WARN_UNUSED enum status blank_disks_check_vm(struct disk_listings *listings,
                                              const struct registry *registry, const struct vm *vm,
                                              struct refusal *ret_refusal);
+
+enum launch_history {
+    LAUNCH_IS_NEW,
+    LAUNCH_IS_REPEATED,
+    LAUNCH_IS_UNMARKED, /* Clients up to release 0.3 do not say whether they repeat a request. */
+};
+struct launch_attempt {
+    enum launch_history history;
+    uint64_t now_s;
+    const struct node *preferred; /* It may be NULL. */
+};
 /* *ret_node is the node that has to get the VM because it reaches its boot disk, or NULL if the VM
- * has none yet. is_repeat: the client has sent this request before. `preferred` may be NULL. */
+ * has none yet. */
 WARN_UNUSED enum status blank_disks_place_launch(struct disk_listings *listings,
                                                  const struct registry *registry,
-                                                 const struct command *launch, bool is_repeat,
-                                                 const struct node *preferred,
+                                                 const struct command *launch,
+                                                 const struct launch_attempt *attempt,
                                                  const struct node **ret_node,
                                                  struct refusal *ret_refusal);
 

@@ -48,6 +48,7 @@ struct disk_listings {
     struct table active; /* the listings that a tick has to look at */
     struct table disks;  /* the first struct listed_copy of each disk */
     unsigned reading_count;
+    uint64_t first_tick_ms;
 };
 
 enum listed_status listed_copy_status(const struct listed_copy *copy,
@@ -106,6 +107,12 @@ void disk_listings_clear(struct disk_listings *listings)
         free(table_remove(&listings->listings, &listing->place));
     }
     table_free(&listings->listings);
+    listings->first_tick_ms = 0;
+}
+
+uint64_t disk_listings_age_ms(const struct disk_listings *listings)
+{
+    return listings->first_tick_ms ? listings->context->clock_ms() - listings->first_tick_ms : 0;
 }
 
 static struct listing_place place_of(const struct node *node, const char *storage)
@@ -361,6 +368,7 @@ void disk_listings_tick(struct disk_listings *listings)
     struct listing *listing;
     size_t cursor = 0;
 
+    listings->first_tick_ms = listings->first_tick_ms ?: listings->context->now_ms;
     while ((listing = table_next(&listings->active, &cursor))) {
         listing_advance(listing);
         if (!listing->has_forgotten && is_fresh(listing, listing->wanted_ms)) {
@@ -447,7 +455,7 @@ const struct node *disk_listings_reader(const struct disk_listings *listings,
     return listing_reader(table_find(&listings->listings, place));
 }
 
-bool disk_listings_await(struct disk_listings *listings, const struct node *node)
+static bool may_hold_forgotten(const struct disk_listings *listings, const struct node *node)
 {
     const struct perimeter *perimeter = registry_perimeter(context_registry(listings->context));
     /* A handover begins an era without a recovery order, and forgets nothing. A node that has
@@ -456,10 +464,29 @@ bool disk_listings_await(struct disk_listings *listings, const struct node *node
         perimeter->former_seeds.size > 0 && perimeter->recovery_order.size == 0;
     const bool has_missed_era =
         node->registration.id != 0 && era_of(node->registration.id) + 1 < perimeter->era;
-    const bool is_complete = perimeter->era == 0 || (was_handed_over && !has_missed_era);
+    const bool was_revoked_before =
+        node->standing == NODE_REVOKED && node->standing_since_s < perimeter->lost.since_s;
+
+    return perimeter->era > 0 && (!was_handed_over || has_missed_era) && !was_revoked_before;
+}
+
+static bool is_given_up(const struct node *node)
+{
+    return !node->in_manifest || node->standing == NODE_REVOKED;
+}
+
+bool disk_listings_lack(const struct disk_listings *listings, const struct node *node)
+{
+    const struct listing *local = listing_find(listings, node, "");
+
+    return is_given_up(node) && may_hold_forgotten(listings, node) && !(local && local->is_listed);
+}
+
+bool disk_listings_await(struct disk_listings *listings, const struct node *node)
+{
     const struct listing *local;
 
-    if (is_complete || !node->in_manifest || node->standing == NODE_REVOKED) {
+    if (is_given_up(node) || !may_hold_forgotten(listings, node)) {
         return false;
     }
     local = listing_get(listings, node, "");

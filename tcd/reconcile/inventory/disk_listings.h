@@ -70,5 +70,9 @@ enum listing_state disk_listings_refresh(struct disk_listings *listings, const s
                                          uint64_t since_ms);
 /* Whether the node may hold disks that a recovery has forgotten, and has not listed them. */
 bool disk_listings_await(struct disk_listings *listings, const struct node *node);
+/* The same for a node that is not awaited, because it was revoked or has left the manifest. */
+bool disk_listings_lack(const struct disk_listings *listings, const struct node *node);
+/* How long this leader has collected listings. Every recovery is older than that. */
+uint64_t disk_listings_age_ms(const struct disk_listings *listings);
 
 #endif

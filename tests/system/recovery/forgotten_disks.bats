@@ -10,6 +10,11 @@ load_support() {
     perimeter_lease=60s
     perimeter_accelerator=tcg
     perimeter_unshared=yes
+    released=$TOP_BUILDDIR/releases/3052f1a/build/cli/tccpctl
+}
+
+released_customer() {
+    tool=$released customer "$@"
 }
 
 has_read() {
@@ -64,6 +69,8 @@ setup_file() {
     launch moved n1 --vtpm
     customer vm disk add moved data 8M --wait
     launch unlabelled n1
+    launch resting n1
+    power_off resting
     perimeter_ctl cluster backup saved
     launch brief n1 --validity 30s
     power_off brief
@@ -76,6 +83,10 @@ setup_file() {
     customer vm disk resize late 16M --wait
     customer vm snapshot create late monday
     power_off late
+    if [ -x "$released" ]; then
+        released_customer vm launch image --name elder --node n2 --wait
+        power_off elder
+    fi
     launch spare n2
     customer vm disk add spare extra 8M --wait
     power_off spare
@@ -112,6 +123,37 @@ is_refused() {
     is_refused vm apply late.vm
     run -0 customer vm disk copies -q
     [[ $output == *"copies may be missing"* ]]
+}
+
+@test "while a node is away, a released client launches a new VM, but not a forgotten one" {
+    [ -x "$released" ] || skip "release 3052f1a is not built"
+    run ! released_customer vm launch image --name elder --again
+    printf '%s\n' "$output"
+    [[ $output == *"under another --name, without --validity or with a current tccpctl"* ]]
+    released_customer vm launch image --name younger --wait
+    power_off younger
+}
+
+@test "while a node is away, a file creates a persistent VM only after the owner's acknowledgement" {
+    printf 'name = "fresh"\nimage = "image"\n' >fresh.vm
+    is_refused vm apply fresh.vm
+    [[ $output == *"cluster acknowledge"* ]]
+    customer vm launch image --name fresh --dry-run
+    customer cluster acknowledge
+    customer vm apply fresh.vm
+    boots_as fresh 1
+    power_off fresh
+}
+
+@test "while a node is away, the first start of a VM warns of newer files" {
+    # The start itself succeeds only when the absent node counts as fenced.
+    run customer vm start resting --wait -q
+    printf '%s\n' "$output"
+    [[ $status == 0 || $output == *"still looks for the VM"* ]]
+    [[ $output == *"may hold newer files of resting"* ]]
+    run -0 customer vm start fresh --wait
+    [[ $output != *"newer files"* ]]
+    power_off fresh
 }
 
 @test "forgotten disks are listed for their owner and the operator, and for nobody else" {
@@ -242,6 +284,7 @@ has_expired() {
 @test "an operator discards what a removed customer has left" {
     local copy
 
+    [ ! -x "$released" ] || customer vm disk discard "$(copies elder '.[0].copy')" --yes
     copy=$(copies brief '.[] | select(.status == "forgotten").copy')
     perimeter_ctl user remove carol --yes
     has_problem disks-forgotten

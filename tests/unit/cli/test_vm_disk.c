@@ -83,6 +83,10 @@ static void tell(struct member *member, struct connection *connection,
         member_open_session(connection, request);
         return;
     }
+    if (request->kind_case == TCCP__ADMIN_REQUEST__KIND_DISK_COPIES_LIST) {
+        member_refuse(connection, request, refusal_name(REFUSAL_VERSION), "an earlier release");
+        return;
+    }
     if (request->kind_case == TCCP__ADMIN_REQUEST__KIND_VMS_LIST) {
         list(story->changes ? &story->after[story->looks++ > 0 && story->after[1].state]
                             : &story->before,

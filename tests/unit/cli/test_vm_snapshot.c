@@ -111,6 +111,10 @@ static void tell(struct member *member, struct connection *connection,
         member_open_session(connection, request);
         return;
     }
+    if (request->kind_case == TCCP__ADMIN_REQUEST__KIND_DISK_COPIES_LIST) {
+        member_refuse(connection, request, refusal_name(REFUSAL_VERSION), "an earlier release");
+        return;
+    }
     (void)snprintf(story->asked + used, sizeof story->asked - used, "%s%s", used ? " " : "", word);
     if (story->refused && strcmp(word, story->refused) == 0) {
         member_refuse(connection, request, story->reason, "as the test wants");

@@ -189,6 +189,52 @@ TEST(it_starts_blank_only_after_every_node_has_listed_its_disks_to_this_leader)
     assert_false(may_start());
 }
 
+enum { DAY_S = 24 * 3600 };
+
+static bool may_launch(enum launch_history history, uint64_t validity_left_s)
+{
+    struct command launch = fixture_lasting_launch(&world.core, VM + 1, HOME);
+    const struct launch_attempt attempt = {.history = history, .now_s = DAY_S};
+    const struct node *node;
+    struct refusal refusal;
+
+    launch.launch_authorized.ticket_expiry_s = attempt.now_s + validity_left_s;
+    return blank_disks_place_launch(world.leader.reconciler->listings, world.core.registry, &launch,
+                                    &attempt, &node, &refusal) == STATUS_OK;
+}
+
+TEST(a_revoked_node_that_has_not_listed_its_disks_stops_only_repeated_launches)
+{
+    comes_back(HOME);
+    fixture_must(&world.core, fixture_node_command(&world.core, COMMAND_NODE_REVOKED, AWAY));
+    assert_false(may_launch(LAUNCH_IS_REPEATED, DAY_S));
+    assert_true(may_launch(LAUNCH_IS_NEW, DAY_S));
+}
+
+TEST(a_node_that_was_revoked_after_its_listing_stops_no_launch)
+{
+    comes_back(HOME);
+    comes_back(AWAY);
+    fixture_must(&world.core, fixture_node_command(&world.core, COMMAND_NODE_REVOKED, AWAY));
+    assert_true(may_launch(LAUNCH_IS_REPEATED, DAY_S));
+}
+
+TEST(an_old_client_needs_a_new_ticket_until_the_owner_acknowledges_the_recovery)
+{
+    struct command command = fixture_recovery(&world.core);
+
+    command.recovered.lost = (struct lost_history){.since_s = 1, .end_era = command.recovered.era};
+    fixture_must(&world.core, command);
+    comes_back(HOME);
+    assert_true(may_launch(LAUNCH_IS_UNMARKED, DAY_S - 5));
+    assert_false(may_launch(LAUNCH_IS_UNMARKED, DAY_S - 60));
+    assert_false(may_launch(LAUNCH_IS_UNMARKED, DAY_S + 3600));
+    command = fixture_command(&world.core, COMMAND_RECOVERY_ACKNOWLEDGED);
+    command.actor = fixture_key_id(FIXTURE_ALICE);
+    fixture_must(&world.core, command);
+    assert_true(may_launch(LAUNCH_IS_UNMARKED, DAY_S + 3600));
+}
+
 TEST(it_does_not_start_blank_beside_a_deleted_copy)
 {
     stores(AWAY, vm()->id, COPY_AREA_DELETED);
