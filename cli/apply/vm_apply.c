@@ -16,6 +16,7 @@
 #include "cli/vm/vm_policy.h"
 
 #include "lib/client/base/files.h"
+#include "lib/client/base/wire.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_state.h"
 
@@ -168,7 +169,7 @@ static void action_record(struct apply_item *item, const struct apply_survey *su
     }
 }
 
-/* Fills in the item's row, and reports a VM that is held. */
+/* Fills in the item's row, and reports a VM that is held or may not be running. */
 static void item_finish(const struct cli *cli, struct apply_job *job, struct apply_item *item,
                         const struct apply_survey *survey)
 {
@@ -181,6 +182,7 @@ static void item_finish(const struct cli *cli, struct apply_job *job, struct app
     value_set(item->row, "vm", vm ? value_hex(protobuf_view(vm->vm)) : value_null());
     value_set_string(item->row, "state", vm ? vm_state_word(vm) : NULL);
     value_set_string(item->row, "address", *address ? address : NULL);
+    value_set_string(item->row, "detail", vm && *vm->detail ? vm->detail : NULL);
     value_set_bool(item->row, "held", is_held);
     value_set(item->row, "actions", TAKE(item->actions));
     if (is_held) {
@@ -188,6 +190,9 @@ static void item_finish(const struct cli *cli, struct apply_job *job, struct app
         (void)report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, vm->name).text,
                      "%s stays %s, because its policy holds it%s%s", vm->name, vm->state,
                      *vm->detail ? ": " : "", vm->detail);
+    } else if (vm && *vm->detail &&
+               (wire_detail_is_unconfirmed(vm) || vm_is_in(vm, WIRE_VM_PAUSED))) {
+        client_alert(&cli->client, "vm-unconfirmed", "%s: %s", vm->name, vm->detail);
     }
 }
 

@@ -261,7 +261,8 @@ static enum exit_code list_selected(const struct cli *cli, struct reading *readi
     if (!is_about_vm(reading) && !option_value(cli, "from") && !option_value(cli, "kind") &&
         size > LIST_COUNT_DEFAULT) {
         reading->from = size - LIST_COUNT_DEFAULT;
-        note(cli, "showing the last %d of %" PRIu64 " entries; --from 0 shows all",
+        note(cli,
+             "showing at most the last %d of %" PRIu64 " entries; --from 0 shows all that are kept",
              LIST_COUNT_DEFAULT, size);
     }
     if (!is_about_vm(reading) && reading->source.session) {

@@ -113,6 +113,9 @@ enum exit_code audit_import(struct cli *cli)
     if (stored_count + pruned_count < verifier.entry_count) {
         note(cli, "keep the export: the present log does not prove the entries that were skipped");
     }
+    if (stored_count > 0 && cli->format == FORMAT_TABLE) {
+        note(cli, "STORED includes the entries that the log already had");
+    }
     value_set_number(result, "stored", stored_count);
     value_set_number(result, "skipped", verifier.entry_count - stored_count);
     return output_object(cli, result, columns);

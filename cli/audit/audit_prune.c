@@ -52,7 +52,7 @@ static enum exit_code prune_send(const struct cli *cli, struct client_session *s
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AuditPrune prune = TCCP__AUDIT_PRUNE__INIT;
 
-    CLI_TRY(confirm(cli, "Delete the audit entries before %" PRIu64 " from all members, for good?",
+    CLI_TRY(confirm(cli, "Delete the audit entries before %" PRIu64 " from all members, for good",
                     before));
     prune.before = before;
     prune.export_size = export->signed_head.head.size;

@@ -12,10 +12,10 @@ static const struct column columns[] = {
     {"DISK", "disk", 0},
     {"STATUS", "status", 0},
     {"WRITES", "sequence", 0},
-    {"FILE SIZE", "file_size", COLUMN_BYTES},
+    {"FILE SIZE", "file_size", COLUMN_WIDE | COLUMN_BYTES},
     {"CHANGED", "changed_at", 0},
     {"PLACE", "place", COLUMN_WIDE},
-    {"NODE", "node", COLUMN_WIDE},
+    {"NODE", "node", 0},
     {"STORAGE", "storage", COLUMN_WIDE},
     {"CUSTOMER", "customer_name", COLUMN_WIDE},
     {"WRITER", "writer", COLUMN_WIDE},
@@ -33,12 +33,15 @@ static void id_set(struct value *object, const char *key, const struct digest *i
     value_set(object, key, digest_is_zero(id) ? value_null() : value_hex(digest_view(id)));
 }
 
-static struct value *copy_value(const struct known_copy *copy)
+static struct value *copy_value(const struct cli *cli, const struct known_copy *copy)
 {
     const struct stored_copy *stored = &copy->stored;
     struct value *object = value_object();
 
     id_set(object, "copy", &stored->id);
+    if (cli->format == FORMAT_TABLE) {
+        text_set(object, "copy", hex_short(digest_view(&stored->id)).text);
+    }
     text_set(object, "status", copy->status);
     text_set(object, "name", stored->vm_name);
     id_set(object, "vm", &stored->vm);
@@ -67,7 +70,7 @@ enum exit_code vm_disk_copies(struct cli *cli)
     CLI_TRY(disk_copies_list(session, &copies));
     for (size_t i = 0; i < copies.count; i++) {
         if (!word || known_copy_matches(&copies.items[i], word)) {
-            value_add(list, copy_value(&copies.items[i]));
+            value_add(list, copy_value(cli, &copies.items[i]));
         }
     }
     return output_list(cli, list, columns);
@@ -101,6 +104,6 @@ enum exit_code vm_disk_discard(struct cli *cli)
     CLI_TRY(known_copy_discard(session, copy));
     note(cli, "discarded: the files are erased in %d days, or sooner if space runs short",
          DISK_KEPT_DAYS);
-    object = copy_value(copy);
+    object = copy_value(cli, copy);
     return output_object(cli, object, columns);
 }

@@ -6,6 +6,7 @@
 #include "cli/common/settings.h"
 #include "cli/image/image_platform.h"
 
+#include "lib/client/base/size_text.h"
 #include "lib/client/image/image_profile.h"
 #include "lib/client/image/image_unseal.h"
 
@@ -50,7 +51,7 @@ static void set_blob(struct value *object, const char *name, const struct image_
     value_set_number(object, phrase_of("%s_size", name).text, blob->size);
 }
 
-static struct value *image_disks_value(const struct image_manifest *manifest)
+static struct value *image_disks_value(bool is_text, const struct image_manifest *manifest)
 {
     struct value *list = value_list();
 
@@ -59,8 +60,12 @@ static struct value *image_disks_value(const struct image_manifest *manifest)
         struct value *object = value_object();
 
         value_set_string(object, "name", disk->name);
-        value_set_number(object, "size", disk->size);
-        set_blob(object, "file", &disk->blob);
+        value_set(object, "size",
+                  is_text ? value_string(size_show_rounded(disk->size).text)
+                          : value_number(disk->size));
+        if (!is_text) {
+            set_blob(object, "file", &disk->blob);
+        }
         value_add(list, object);
     }
     return list;
@@ -139,15 +144,25 @@ static void backup_describe(const struct backup_info *info, struct value *object
     }
 }
 
-static struct value *summary_value(const struct image_summary *summary)
+static void omit_if_empty(struct value *object, const char *key)
 {
+    const struct value *list = value_get(object, key);
+
+    if (list && value_is_blank(list)) {
+        value_set(object, key, value_null());
+    }
+}
+
+static struct value *summary_value(const struct cli *cli, const struct image_summary *summary)
+{
+    const bool is_text = cli->format == FORMAT_TABLE;
     const struct image_manifest *manifest = &summary->manifest;
     struct value *object = value_object();
 
     value_set_hex(object, "image", digest_view(&summary->image));
     set_blob(object, "disk", &manifest->disk);
     if (manifest->second_disk_count > 0) {
-        value_set(object, "second_disks", image_disks_value(manifest));
+        value_set(object, "second_disks", image_disks_value(is_text, manifest));
     }
     set_blob(object, "kernel", &manifest->kernel);
     set_blob(object, "initrd", &manifest->initrd);
@@ -165,6 +180,10 @@ static struct value *summary_value(const struct image_summary *summary)
     value_set_string(object, "machine", board_type_name(manifest->platform.board));
     if (summary->backup.is_backup) {
         backup_describe(&summary->backup, object);
+    }
+    if (is_text) {
+        omit_if_empty(object, "left_out");
+        omit_if_empty(object, "lacks");
     }
     return object;
 }
@@ -204,7 +223,7 @@ static enum exit_code seal_and_show(const struct cli *cli, const struct seal_req
     OWN(value) struct value *object = NULL;
 
     CLI_TRY(image_seal(&cli->client, request, &summary));
-    object = summary_value(&summary);
+    object = summary_value(cli, &summary);
     value_set_string(object, "key_file", summary.key_path);
     return output_object(cli, object, columns);
 }
@@ -247,7 +266,7 @@ static enum exit_code inspect_command(struct cli *cli)
 
     CLI_TRY(image_inspect(&cli->client, argument_at(cli, 0), &summary));
     note(cli, "neither signature nor files were verified: `tccpctl image verify` does that");
-    object = summary_value(&summary);
+    object = summary_value(cli, &summary);
     return output_object(cli, object, columns);
 }
 
@@ -286,7 +305,7 @@ static enum exit_code verify_command(struct cli *cli)
     CLI_TRY(trust_read(cli, signed_by, &caller, &trust));
     CLI_TRY(image_verify(&cli->client, argument_at(cli, 0), option_value(cli, "key-file"), &trust,
                          &summary));
-    object = summary_value(&summary);
+    object = summary_value(cli, &summary);
     value_set_bool(object, "verified", true);
     return output_object(cli, object, columns);
 }

@@ -84,11 +84,15 @@ static enum exit_code begun_compare(const struct recovery_review *review,
     }
     if (!view_equal(perimeter_key_view(&begun->lost_tc_sign),
                     perimeter_key_view(&order->lost_tc_sign))) {
-        return report(review->cli, EXIT_FAILED,
-                      "give the same --lost-endorsement as the first holder, or remove the order",
-                      "cannot " WHAT ": the order was begun %s",
-                      begun->lost_tc_sign.size ? "with the endorsement of a lost epoch"
-                                               : "without --lost-endorsement");
+        return report(
+            review->cli, EXIT_FAILED,
+            begun->lost_tc_sign.size
+                ? "give the same --lost-endorsement as the first holder, or remove the order"
+                : "leave out --lost-endorsement, or remove the order and have every holder sign "
+                  "again with it",
+            "cannot " WHAT ": the order was begun %s",
+            begun->lost_tc_sign.size ? "with the endorsement of a lost epoch"
+                                     : "without --lost-endorsement");
     }
     return EXIT_DONE;
 }

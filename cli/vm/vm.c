@@ -50,7 +50,7 @@ static const struct column columns[] = {
     {"LAST MIGRATION", "last_migration", COLUMN_WIDE},
     {"MOVED", "last_migration_done", COLUMN_WIDE},
     {"NETWORK", "networks", COLUMN_WIDE},
-    {"ALLOW", "allow", COLUMN_WIDE},
+    {"ALLOW", "allow", COLUMN_WIDE | COLUMN_ALONE},
     {"PANICKED", "panicked_at", COLUMN_WIDE},
     {"HEALTH AT", "health_at", COLUMN_WIDE},
     {"SECOND KEY", "second_key", COLUMN_WIDE},
@@ -340,6 +340,12 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
     const bool has_next =
         vm->disk && *vm->disk->next && (disk.status->found || !disk_refusal(&disk, &refusal));
 
+    if (wire_detail_is_unconfirmed(vm)) {
+        value_set_string(object, "next",
+                         "it counts as running until its node reports, or until the node's lease "
+                         "and the VM's --after time have run out");
+        return;
+    }
     if (has_next) {
         value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
     }

@@ -8,6 +8,7 @@
 #include "cli/vm/vm_commands.h"
 
 #include "lib/client/base/size_text.h"
+#include "lib/client/base/wire.h"
 #include "lib/client/disk/snapshot.h"
 #include "lib/client/vm/vm_change.h"
 #include "lib/client/vm/vm_plan.h"
@@ -84,10 +85,29 @@ static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
          restore, vm_argument(cli).text);
 }
 
+/* There is nothing to start, but that must not read as if the VM were known to run. */
+static enum exit_code unconfirmed_show(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    static const struct column columns[] = {{NULL, NULL, 0}};
+    OWN(value) struct value *object = value_object();
+
+    client_alert(&cli->client, "vm-unconfirmed",
+                 "%s has already been started, so nothing was changed; %s", vm->name, vm->detail);
+    value_set_bool(object, "changed", false);
+    value_set_string(object, "detail", vm->detail);
+    return cli->format == FORMAT_JSON || cli->format == FORMAT_YAML
+               ? output_object(cli, object, columns)
+               : EXIT_DONE;
+}
+
 static enum exit_code start_show(const struct cli *cli, const struct vm_result *result)
 {
-    return result->response ? done_show(cli, result->response->done)
-                            : unchanged_show(cli, "%s has already been started", result->vm->name);
+    if (result->response) {
+        return done_show(cli, result->response->done);
+    }
+    return wire_detail_is_unconfirmed(result->vm)
+               ? unconfirmed_show(cli, result->vm)
+               : unchanged_show(cli, "%s has already been started", result->vm->name);
 }
 
 enum exit_code vm_start(struct cli *cli)

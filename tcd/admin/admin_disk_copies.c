@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/message.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/lost_history.h"
@@ -9,6 +10,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/tenant/ownership.h"
+#include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/inventory/disk_listings.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 
@@ -256,8 +258,12 @@ void admin_disk_copy_read(struct admin_call *call)
                                 : NULL;
 
     if (user && user->state == VM_RUNNING) {
-        admin_refuse_with(call, REFUSAL_WRONG_STATE,
-                          "its VM is running: stop it, or use `tccpctl vm export`");
+        admin_refuse_with(
+            call, REFUSAL_WRONG_STATE,
+            vm_observe(registry, user, time_wall_s()).is_unconfirmed
+                ? "its VM may still be running on a node that is silent or not trusted: stop it, "
+                  "and try again when `tccpctl vm get` shows it as stopped or lost"
+                : "its VM is running: stop it, or use `tccpctl vm export`");
     } else if (copy) {
         request.file = asked->file;
         request.offset = asked->offset;

@@ -11,7 +11,8 @@ static enum exit_code signer_refuse(const struct client_context *client,
                                                 hex_digest(&signer).text, remark);
 
     return client_refuse_with(client, "trust the backup", &refusal,
-                              "if you know who made it, pass --signed-by with that identity's "
+                              "this does not mean that it is damaged: if you know who made it, "
+                              "pass --signed-by with that identity's "
                               "public key file or key id");
 }
 

@@ -164,7 +164,9 @@ static enum exit_code report_not_found(const struct client_context *client,
             return name_scope_report_other(client, "VM", word, vm_listed_owner(vms->vms[i]));
         }
     }
-    (void)client_fail(client, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs",
+    (void)client_fail(client, EXIT_NOT_FOUND,
+                      "`tccpctl vm list` lists the VMs; if a recovery has forgotten this one, "
+                      "`tccpctl vm disk copies` lists its disks",
                       "there is no VM %s", word);
     return EXIT_NOT_FOUND;
 }

@@ -112,6 +112,9 @@ static struct phrase hint_of_state(const Tccp__VmStatus *vm, const char *word,
                          asked == ASKED(SUSPEND) ? "with --if-needed, this is not an error; " : "",
                          vm_hint_to_run(vm, word).text);
     }
+    if (need == NEED_RUNNING && wire_detail_is_unconfirmed(vm) && !vm_is_suspended(vm)) {
+        return phrase_of("%s; `tccpctl vm get %s` shows when that changes", vm->detail, word);
+    }
     if (asked == ASKED(RESUME) && vm_is_in(vm, WIRE_VM_RUNNING) && !vm->stop_pending &&
         !vm_is_suspended(vm)) {
         return phrase_of("it is already running; with --if-needed, this is not an error");

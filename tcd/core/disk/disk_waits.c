@@ -39,8 +39,9 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
                    *name ? " " : "", name, vm, vm);
     }
     return say("its disk%s%s was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: "
-               "have the right files put back and use `vm start %s`; only if there are none, take "
-               "these as its owner with `vm disk accept %s%s%s`",
+               "have the right files put back and use `vm start %s`; if these are the right ones, "
+               "or the only ones, take "
+               "them as its owner with `vm disk accept %s%s%s`",
                *name ? " " : "", name, disk->found.sequence, disk->state.sequence, vm, vm,
                *name ? " --disk " : "", name);
 }
@@ -118,7 +119,8 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
         return (struct disk_wait){""};
     }
     if (recovery_doubts(registry, vm)) {
-        return say("the coordinator was recovered, and waits for all nodes to say where it is");
+        return say("the coordinator was recovered, and waits for all nodes to say where it is, or "
+                   "for the leases of absent nodes and the VM's --after time to run out");
     }
     if (vm->disk.found.closed && disk_spare_is_in_reach(registry, vm)) {
         return of_moved_disk(vm);

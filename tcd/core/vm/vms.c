@@ -172,7 +172,9 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     if (recovery_doubts(registry, vm) && kind != COMMAND_VM_LOCATED &&
         kind != COMMAND_VM_STOP_REQUESTED && kind != COMMAND_VM_ALLOWED) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "the coordinator was recovered, and still looks for the VM");
+                            "the coordinator was recovered, and still looks for the VM: try again "
+                            "when every node has reported, or when the leases of absent nodes, "
+                            "even revoked ones, and the VM's --after time have run out");
     }
     TRY_VERDICT(suspension_check_command(registry, vm, kind));
     if (kind == COMMAND_VM_STOP_REQUESTED && suspension_is_saved(vm) &&

@@ -74,6 +74,16 @@ recovery_follow() {
     eventually 60 -- web_says "its node"
     perimeter_ctl node revoke n1 --reason fire --yes
     web_says revoked
+    customer vm get web | grep '^NEXT .*counts as running until'
+    printf 'name = "web"\nimage = "image"\nafter = "10m"\n' >web.vm
+    for command in "apply web.vm" "apply web.vm --dry-run" "start web --if-needed" "resume web --if-needed"; do
+        read -ra arguments <<<"$command"
+        run -0 customer vm "${arguments[@]}"
+        [[ $output == *"its node was revoked"* ]]
+        customer vm "${arguments[@]}" -o json | jq -e '(.changed | not) and ((.vms[0] // .).detail | test("revoked"))'
+    done
+    run ! customer vm resume web
+    [[ $output == *"its node was revoked"* ]]
     eventually 30 -- next_of vms-unconfirmed customer
     run -0 follow "$(next_of vms-unconfirmed customer)" 1 '' customer
     [[ $output == *web*running*"its node was revoked"* ]]
