@@ -9,7 +9,7 @@ sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeage
 # These are the exceptions. They examine their own memory, which a sanitizer changes.
 memory_tests=(test_secrets_in_memory test_store)
 # The longest start first, so that no core is idle at the end. The two that boot hosts would take both cores together.
-first_tests=(closed_node quickstart faults clock migration_faults health 'tests/system/*/[a-h]*' closed_quickstart
+first_tests=(closed_node quickstart faults clock migration_faults health sequences 'tests/system/*/[a-h]*' closed_quickstart
     'tests/system/*.bats')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
@@ -35,8 +35,8 @@ part plain "The coordinator: members, backups and rotation" faults resilience cl
 part rest "Attestation, the client and all other tests"
 part plain "VMs: launch, networks, policies and migration" 'tests/system/*/'{vm_,test_vm_,test_port}'*' guest \
     quarantine console launch migration ephemeral
-part plain "Disks, backups and suspension" disks second_disks suspend backups disk_rescue discard uefi_variables
-part plain "Moves of detached disks" detached_moves
+part plain "Disks, backups and suspension" disks second_disks suspend backups disk_rescue discard uefi_variables \
+    detached_moves forgotten_disks
 part plain "Health, tokens and vTPMs" health tokens vtpm vtpm_recovery tests/system/monitoring/alerts.bats
 part plain "Scans of honest guests" health_honest test_scan_honest
 part plain "Kills around shared disks" BATS_LOG_FLAGS='--filter shared' disk_faults suspend_faults

@@ -184,8 +184,7 @@ static enum exit_code newer_files_warn(struct client_session *session, const Tcc
             session_context(session), "nodes-not-listed",
             "a node that has not answered may hold newer files of %s, if the VM moved there before "
             "the coordinator's recovery. When the node is back, `tccpctl vm disk copies` lists "
-            "them "
-            "for a rescue",
+            "them for a rescue",
             vm->name);
     }
     return EXIT_DONE;

@@ -40,8 +40,7 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
     }
     return say("its disk%s%s was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: "
                "have the right files put back and use `vm start %s`; if these are the right ones, "
-               "or the only ones, take "
-               "them as its owner with `vm disk accept %s%s%s`",
+               "or the only ones, take them as its owner with `vm disk accept %s%s%s`",
                *name ? " " : "", name, disk->found.sequence, disk->state.sequence, vm, vm,
                *name ? " --disk " : "", name);
 }
