@@ -141,15 +141,16 @@ entries_take_less_than() {
 }
 
 @test "when the reserve is used up too, a node can still be revoked and the log pruned" {
-    local archive
+    local archive size
 
     archive=$(newest audit)
     leave 40
     eventually 30 tc1 -- is_refused_for 'used up'
     as operator node revoke n1 --reason test --yes
-    refute entries_take_less_than 1000
+    size=$(du -k tc1/state/audit/entries | cut -f1)
     as operator audit prune "$archive" --yes
-    eventually 120 tc1 -- entries_take_less_than 1000
+    # One block of each imported slice stays, and a faster machine has written more slices.
+    eventually 60 tc1 -- entries_take_less_than $((size / 4))
     rm tc1/state/filler-*
     eventually 30 tc1 -- as operator audit note "There is room again"
     eventually 30 tc1 -- problems_are ''
