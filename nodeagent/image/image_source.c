@@ -125,6 +125,8 @@ static int fetcher_start(const char *const *arguments, const struct fetcher_call
 {
     const int output_fd = call->output_fd >= 0 ? call->output_fd : words_fd;
     char *const environment[] = {call->variable, NULL};
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): posix_spawn() only reads it, but has no const. */
+    char *const *words = (char *const *)(uintptr_t)arguments;
     posix_spawn_file_actions_t actions;
     int error = posix_spawn_file_actions_init(&actions);
 
@@ -136,9 +138,7 @@ static int fetcher_start(const char *const *arguments, const struct fetcher_call
     error =
         error ?: posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     error = error ?: inputs_place(call, &actions);
-    error = error
-                ?: posix_spawn(ret_pid, arguments[0], &actions, NULL,
-                               (char *const *)(uintptr_t)arguments, environment);
+    error = error ?: posix_spawn(ret_pid, arguments[0], &actions, NULL, words, environment);
     (void)posix_spawn_file_actions_destroy(&actions);
     return error;
 }

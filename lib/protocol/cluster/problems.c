@@ -370,7 +370,7 @@ static void look_at_leader(const struct finder *finder)
 
 /* --- nodes and VMs --- */
 
-static void look_at_guests(const struct finder *finder)
+static void look_at_nodes(const struct finder *finder)
 {
     const Tccp__StatusReply *status = finder->status;
 
@@ -408,6 +408,12 @@ static void look_at_guests(const struct finder *finder)
              "after that they cannot register again",
              status->nodes_ek_ending, end);
     }
+}
+
+static void look_at_guests(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+
     if (status->vms_unconfirmed) {
         tell(finder, PROBLEM_VMS_UNCONFIRMED, "",
              "`tccpctl vm list` names them; unless an operator brings their nodes back, they are "
@@ -617,6 +623,7 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
     look_at_documents(&finder);
     look_at_backups(&finder);
     check_recovery(&finder);
+    look_at_nodes(&finder);
     look_at_guests(&finder);
     look_at_disks(&finder);
     look_at_networks(&finder);
