@@ -3,7 +3,7 @@
 #include "cli/common/output.h"
 #include "cli/disk/disk_commands.h"
 
-#include "lib/client/disk/disk_copies.h"
+#include "lib/client/vm/disk_copies.h"
 #include "lib/protocol/disk/disk_retention.h"
 
 static const struct column columns[] = {

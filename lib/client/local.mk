@@ -26,7 +26,6 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/words.c %D%/base/words.h \
 	%D%/disk/data_disk.c %D%/disk/data_disk.h \
 	%D%/disk/disk_change.c %D%/disk/disk_change.h \
-	%D%/disk/disk_copies.c %D%/disk/disk_copies.h \
 	%D%/disk/disk_find.c %D%/disk/disk_find.h \
 	%D%/disk/disk_move.c %D%/disk/disk_move.h \
 	%D%/disk/disk_key.c %D%/disk/disk_key.h \
@@ -60,6 +59,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/session/trust.c %D%/session/trust.h \
 	%D%/store/image_catalog.c %D%/store/image_catalog.h \
 	%D%/store/image_users.c %D%/store/image_users.h \
+	%D%/vm/disk_copies.c %D%/vm/disk_copies.h \
 	%D%/vm/health_reports.c %D%/vm/health_reports.h \
 	%D%/vm/health_text.c %D%/vm/health_text.h \
 	%D%/vm/listed_disk.c %D%/vm/listed_disk.h \

@@ -3,7 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
-#include "lib/client/disk/disk_copies.h"
+#include "lib/client/vm/disk_copies.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
-#include "lib/client/disk/disk_copies.h"
+#include "lib/client/vm/disk_copies.h"
 #include "lib/client/vm/vm_find.h"
 
 #include <string.h>

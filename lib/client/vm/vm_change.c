@@ -1,7 +1,7 @@
 #include "lib/client/vm/vm_change.h"
 
 #include "lib/base/time_text.h"
-#include "lib/client/disk/disk_copies.h"
+#include "lib/client/vm/disk_copies.h"
 #include "lib/client/vm/listed_disk.h"
 #include "lib/client/vm/policy_memory.h"
 #include "lib/client/vm/vm_hints.h"

@@ -1,4 +1,4 @@
-#include "lib/client/disk/disk_copies.h"
+#include "lib/client/vm/disk_copies.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
