@@ -35,7 +35,8 @@ static bool concerns_customers(enum problem_kind kind)
         PROBLEM_VMS_HELD,         PROBLEM_VMS_LOST,
         PROBLEM_VMS_PANICKED,     PROBLEM_VMS_NETWORK_PROBLEM,
         PROBLEM_VMS_UNHEALTHY,    PROBLEM_VMS_WAITING_FOR_NODE,
-        PROBLEM_VMS_UNCONFIRMED,
+        PROBLEM_VMS_UNCONFIRMED,  PROBLEM_RECOVERY_UNREVIEWED,
+        PROBLEM_DISKS_FORGOTTEN,  PROBLEM_VMS_FIREWALL_LOST,
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {

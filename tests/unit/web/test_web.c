@@ -165,3 +165,21 @@ TEST(the_one_lost_vm_among_ten_thousand_comes_first_on_a_small_page)
     render(&page, &sample, (struct page_query){"vms", "", "-1"});
     assert_true(has(&page, "1 to 50 of 10,000"));
 }
+
+TEST(a_customers_page_shows_what_a_recovery_may_have_lost)
+{
+    OWN(web_sample) struct web_sample sample = {0};
+    OWN(writer) struct writer page = {0};
+    Tccp__StatusReply status;
+
+    web_sample_make(&sample, "a", 1, false);
+    status = *sample.snapshot.status;
+    status.for_customer = true;
+    status.unreviewed_since_s = status.disks_forgotten = status.vms_firewall_partial = 1;
+    status.rotation_epoch_min = 0;
+    sample.snapshot.status = &status;
+    render(&page, &sample, (struct page_query){"", "", ""});
+    assert_true(has(&page, "may have forgotten your changes"));
+    assert_true(has(&page, "disks that the recovered coordinator does not know"));
+    assert_true(has(&page, "could not verify the latest firewall rules"));
+}
