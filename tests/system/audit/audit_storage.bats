@@ -25,6 +25,7 @@ setup_file() {
 
 teardown_file() {
     load_support
+    # Nothing is mounted if the setup failed early, and the daemons must still be stopped.
     umount -l "$perimeter/tc1/state" || true
     perimeter_finish
 }

@@ -25,7 +25,7 @@ secrets_make() {
     fi
 }
 
-# try LABEL COMMAND...
+# try LABEL COMMAND...: most of these commands fail. Only what they print is checked.
 try() {
     echo "tried: $1"
     "${@:2}" </dev/null 2>&1 || true

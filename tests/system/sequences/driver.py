@@ -11,7 +11,7 @@ from generator import NODES
 from model import Model, Step
 from owner import WAIT, Owner
 
-SKIPPED = "skipped"
+SKIPPED = "skipped"  # The step had no effect on the model. Only on_restore returns this, and says why.
 
 
 def compare(what: str, found: object, expected: object) -> None:
@@ -201,5 +201,6 @@ class Driver:
         """Kills something during a migration or suspension, which may then end either way."""
         self.on_start(vm)
         self.cloud.customer(f"vm {verb} {self.ids[vm]}")
+        # This waits for nothing. It varies the moment of the kill, and every moment must be safe.
         time.sleep(int(delay_ms) / 1000)
         self.on_kill(*victim)

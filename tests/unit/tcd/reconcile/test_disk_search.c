@@ -362,3 +362,26 @@ TEST(another_customer_neither_sees_nor_reads_a_copy)
     ask_as(FIXTURE_BOB, admin_disk_copy_read, (Tccp__AdminRequest){.disk_copy_read = &read});
     assert_int_equal(world.answer, REFUSAL_NOT_FOUND);
 }
+
+TEST(a_repeated_request_id_discards_no_copy_without_an_audit_entry)
+{
+    const struct digest disks[] = {fixture_disk_id(1), fixture_disk_id(2)};
+    struct command opening = fixture_command(&world.core, COMMAND_SESSION_OPENED);
+    Tccp__RequestId request_id = {.number = 1};
+
+    opening.actor = fixture_key_id(FIXTURE_ALICE);
+    fixture_must(&world.core, opening);
+    request_id.session = world.core.outcome.id;
+    stores(AWAY, disks[0], COPY_AREA_SET_ASIDE);
+    stores(AWAY, disks[1], COPY_AREA_SET_ASIDE);
+    comes_back(AWAY);
+    for (size_t i = 0; i < ARRAY_SIZE(disks); i++) {
+        const struct digest copy = listed(&disks[i])->stored.id;
+        Tccp__DiskCopyDiscard discard = {.disk = protobuf_data(digest_view(&disks[i])),
+                                         .copy = protobuf_data(digest_view(&copy))};
+
+        ask_as(FIXTURE_ALICE, admin_disk_copy_discard,
+               (Tccp__AdminRequest){.id = &request_id, .disk_copy_discard = &discard});
+        assert_int_equal(world.answer, i == 0 ? REFUSAL_NONE : REFUSAL_WRONG_STATE);
+    }
+}
