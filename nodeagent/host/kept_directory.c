@@ -14,18 +14,6 @@ static const char *reason_name(enum kept_reason reason)
     return reason == KEPT_DELETED ? "deleted" : "set-aside";
 }
 
-struct kept_parent kept_directory_parent(enum kept_reason reason, unsigned copy)
-{
-    struct kept_parent parent;
-
-    if (copy == 0) {
-        (void)snprintf(parent.text, sizeof parent.text, "%s", reason_name(reason));
-    } else {
-        (void)snprintf(parent.text, sizeof parent.text, "%s/%u", reason_name(reason), copy);
-    }
-    return parent;
-}
-
 static int parent_open(int all, enum kept_reason reason, unsigned copy, bool may_create)
 {
     OWN(fd) int top = disk_subdirectory_open(all, reason_name(reason), may_create);

@@ -25,12 +25,7 @@ struct kept_disk {
     time_t since_s;
 };
 
-/* The directory that holds the disk's directory, relative to that of all disks. */
-struct kept_parent {
-    char text[24];
-};
-struct kept_parent kept_directory_parent(enum kept_reason reason, unsigned copy);
-/* Opens it, given the open directory of all disks. Returns -1 if that fails. */
+/* Opens the directory that holds such copies, below that of all disks. Returns -1 if that fails. */
 int kept_directory_open_parent(int all, enum kept_reason reason, unsigned copy);
 
 /* Returns how many there are. The caller frees *ret_disks, in which the oldest comes first. */

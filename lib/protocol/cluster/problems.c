@@ -16,6 +16,10 @@
 #define OR_HOST_STATUS " (for a closed host, see `tccpctl host status HOST`)"
 #define OR_RELAY " (for a closed one, with --addr relay:HOST)"
 
+#define FREE_SPACE_REMEDY                                                                          \
+    "free some space for its state directory, or run `tccpctl audit export --out FILE` and "       \
+    "`tccpctl audit prune FILE`"
+
 static const struct {
     const char *code;
     enum severity severity;
@@ -127,27 +131,19 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
              "member %s cannot listen on its address in the manifest", member->name);
     }
     if (member->disk_low) {
-        tell(
-            finder, PROBLEM_DISK_LOW, member->name,
-            "free some space for its state directory, or run `tccpctl audit export --out FILE` and "
-            "`tccpctl audit prune FILE`",
-            "member %s cannot lead: %llu MiB are left on its disk", member->name,
-            (unsigned long long)(member->disk_free >> 20));
+        tell(finder, PROBLEM_DISK_LOW, member->name, FREE_SPACE_REMEDY,
+             "member %s cannot lead: %llu MiB are left on its disk", member->name,
+             (unsigned long long)(member->disk_free >> 20));
     } else if (member->disk_in_reserve) {
         tell(
-            finder, PROBLEM_DISK_RESERVE, member->name,
-            "free some space for its state directory, or run `tccpctl audit export --out FILE` and "
-            "`tccpctl audit prune FILE`",
+            finder, PROBLEM_DISK_RESERVE, member->name, FREE_SPACE_REMEDY,
             "member %s has only its reserve of disk space left (%llu MiB); without a majority that "
             "has more, only essential changes are accepted",
             member->name, (unsigned long long)(member->disk_free >> 20));
     } else if (member->disk_filling) {
-        tell(
-            finder, PROBLEM_DISK_FILLING, member->name,
-            "free some space for its state directory, or run `tccpctl audit export --out FILE` and "
-            "`tccpctl audit prune FILE`",
-            "the disk of member %s is filling up: %llu MiB are left", member->name,
-            (unsigned long long)(member->disk_free >> 20));
+        tell(finder, PROBLEM_DISK_FILLING, member->name, FREE_SPACE_REMEDY,
+             "the disk of member %s is filling up: %llu MiB are left", member->name,
+             (unsigned long long)(member->disk_free >> 20));
     }
     if (member->clock_wrong) {
         duration_print(off_s, duration, sizeof duration);

@@ -458,8 +458,9 @@ const struct node *disk_listings_reader(const struct disk_listings *listings,
 static bool may_hold_forgotten(const struct disk_listings *listings, const struct node *node)
 {
     const struct perimeter *perimeter = registry_perimeter(context_registry(listings->context));
-    /* A handover begins an era without a recovery order, and forgets nothing. A node that has
-     * missed the whole era before it may still have missed a recovery. */
+    /* A handover forgets nothing. From command level 8 on it keeps the order of an earlier
+     * recovery, whose nodes are then still awaited. So is a node that has missed the whole era
+     * before it. */
     const bool was_handed_over =
         perimeter->former_seeds.size > 0 && perimeter->recovery_order.size == 0;
     const bool has_missed_era =
