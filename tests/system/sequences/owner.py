@@ -19,7 +19,6 @@ class Owner:
         self.model = model
         self.ids: dict[str, str] = {}  # Maps the model's names of VMs and disks to the product's ids.
         self.launches: dict[str, str] = {}  # The options that repeat each VM's launch.
-        self.images: dict[str, str] = {}  # The image that each boot disk or imported disk is based on.
         self.unchecked: set[str] = set()  # No guest has read these since a recovery. Only they may need repair.
         self.stranded: set[str] = set()  # These were unchecked when an epoch ended. Only they may need a rescue.
         self.rescue_count = 0
@@ -29,13 +28,11 @@ class Owner:
             options += " --needs-host-profile"
         self.launches[vm] = f"{image} --name {name}"
         self.ids[vm] = self.run(f"vm {verb} {self.launches[vm]} --may-migrate {options} {WAIT}")["vm"]
-        self.images[vm] = image
 
     def restore_backup(self, backup: str, vm: str, name: str) -> None:
         self.launch(vm, "import", backup, name)
         for disk in self.run(f"vm disk list {name}")[1:]:
             self.ids[f"{vm}.{disk['disk']}"] = disk["disk_id"]
-            self.images[f"{vm}.{disk['disk']}"] = backup
 
     def latest_copies(self, disks: Collection[str]) -> list[str]:
         copies = sorted(self.run("vm disk copies"), key=lambda copy: (copy["writer"] or 0, copy["sequence"] or 0))
@@ -48,8 +45,7 @@ class Owner:
         """Returns the directory of a backup of that disk."""
         self.rescue_count += 1
         backup = f"rescued{self.rescue_count}"
-        self.run(f"vm rescue --from-nodes {self.latest_copies([disk])[0]} --out {backup} "
-                 f"--image {self.images.get(disk, 'image')}")
+        self.run(f"vm rescue --from-nodes {self.latest_copies([disk])[0]} --out {backup}")
         return backup
 
     def replace(self, name: str) -> None:
@@ -60,7 +56,7 @@ class Owner:
             self.restore_backup(backup, name, backup)
         else:
             self.restore_backup(backup, backup, backup)
-            self.ids[name], self.images[name] = self.ids[f"{backup}.{disk.serial}"], backup
+            self.ids[name] = self.ids[f"{backup}.{disk.serial}"]
 
     def end_unknown_vms(self, is_wanted: Callable[[Any], object]) -> None:
         for vm in self.cloud.operator("vm list"):
