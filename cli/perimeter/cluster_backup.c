@@ -201,7 +201,9 @@ static enum exit_code destination_preserve(const struct cli *cli, const char *pa
     OWN(cluster_backup) struct cluster_backup former = {0};
     OWN(fd) int file = file_open_regular(path);
     char kept[PATH_MAX + 32];
+    struct digest suffix;
     struct view bytes;
+    bool is_verified;
 
     if (file < 0) {
         return EXIT_DONE;
@@ -210,16 +212,23 @@ static enum exit_code destination_preserve(const struct cli *cli, const char *pa
         return report_errno(cli, "read", path);
     }
     bytes = (struct view){content.data, content.size};
-    if (cluster_backup_verify(bytes, NULL, &former, NULL) != STATUS_OK ||
-        cluster_backup_supersedes(fetched, &former)) {
+    is_verified = cluster_backup_verify(bytes, NULL, &former, NULL) == STATUS_OK;
+    if (bytes.size == 0 || (is_verified && cluster_backup_supersedes(fetched, &former))) {
         return EXIT_DONE;
     }
-    (void)snprintf(kept, sizeof kept, "%s.%s", path, hex_short(digest_view(&former.id)).text);
+    suffix = is_verified ? former.id : sha256(bytes);
+    (void)snprintf(kept, sizeof kept, "%s.%s", path, hex_short(digest_view(&suffix)).text);
     CLI_TRY(file_store(&cli->client, kept, 0600, bytes));
-    client_warn(&cli->client, "backup-kept",
-                "the earlier backup (era %" PRIu64 ", revision %" PRIu64
-                ") may hold what the new one lacks, so it is kept as %s",
-                era_of(former.content.raft_id), former.content.revision, kept);
+    if (is_verified) {
+        client_warn(&cli->client, "backup-kept",
+                    "the earlier backup (era %" PRIu64 ", revision %" PRIu64
+                    ") may hold what the new one lacks, so it is kept as %s",
+                    era_of(former.content.raft_id), former.content.revision, kept);
+    } else {
+        client_warn(&cli->client, "backup-kept",
+                    "the earlier backup is damaged or from a later release, so it is kept as %s",
+                    kept);
+    }
     return EXIT_DONE;
 }
 

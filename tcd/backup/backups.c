@@ -3,6 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/crypto/entropy.h"
 #include "lib/daemon/file.h"
 #include "lib/daemon/worker.h"
 #include "lib/transport/timer.h"
@@ -87,26 +88,41 @@ static enum status job_fill(void *argument, int file)
     return STATUS_OK;
 }
 
-/* After a recovery, the file may be the only copy of a later state, or even of a later seed. */
+/* After a recovery, the file may be the only copy of a later state, or even of a later seed. That
+ * includes a file that cannot be read just now, or that a later release has written. */
 static enum status former_keep(const struct job *job, const char *path)
 {
     const struct cluster_backup next = {.content = job->source.content,
                                         .bundle = job->in_force->bundle};
     OWN(cluster_backup) struct cluster_backup former = {0};
     OWN(bytes) struct bytes file = {0};
+    enum status status = file_read(path, CLUSTER_BACKUP_SIZE_MAX, &file);
+    struct digest suffix;
     char kept[PATH_MAX + 32];
 
-    if (file_read(path, CLUSTER_BACKUP_SIZE_MAX, &file) != STATUS_OK ||
-        cluster_backup_verify(bytes_view(&file), NULL, &former, NULL) != STATUS_OK ||
-        cluster_backup_supersedes(&next, &former)) {
+    if (status == STATUS_NOT_FOUND) {
         return STATUS_OK;
     }
-    (void)snprintf(kept, sizeof kept, "%s.%s", path, hex_short(digest_view(&former.id)).text);
+    if (status == STATUS_OK) {
+        status = cluster_backup_verify(bytes_view(&file), NULL, &former, NULL);
+    }
+    if (status != STATUS_OK) {
+        entropy_fill(suffix.bytes, sizeof suffix.bytes);
+    } else if (cluster_backup_supersedes(&next, &former)) {
+        return STATUS_OK;
+    } else {
+        suffix = former.id;
+    }
+    (void)snprintf(kept, sizeof kept, "%s.%s", path, hex_short(digest_view(&suffix)).text);
     if (rename(path, kept) != 0) {
         return STATUS_IO;
     }
-    log_event(LOG_WARNING, "backup-kept", "file=\"%s\" epoch=%" PRIu64 " revision=%" PRIu64, kept,
-              former.bundle->manifest->epoch, former.content.revision);
+    if (status == STATUS_OK) {
+        log_event(LOG_WARNING, "backup-kept", "file=\"%s\" epoch=%" PRIu64 " revision=%" PRIu64,
+                  kept, former.bundle->manifest->epoch, former.content.revision);
+    } else {
+        log_event(LOG_WARNING, "backup-kept", "file=\"%s\" reason=\"it cannot be verified\"", kept);
+    }
     return STATUS_OK;
 }
 

@@ -105,6 +105,9 @@ entries_take_less_than() {
     cp saved.backup former.backup
     as operator cluster backup saved.backup
     cmp former.backup saved.backup.*
+    head -c 1000 former.backup | tee cut.backup >damaged.backup
+    as operator cluster backup damaged.backup
+    cmp cut.backup damaged.backup.*
 }
 
 @test "an export that is older than the backup closes the gap, and a damaged one gives what it has" {

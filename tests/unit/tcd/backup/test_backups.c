@@ -12,6 +12,8 @@
 #include "tests/support/cluster/backup_fixture.h"
 #include "tests/support/vm/guest_fixture.h"
 
+#include <glob.h>
+
 enum { MINUTE_MS = 60 * 1000, DAY_S = 86400 };
 
 static struct fixture fixture;
@@ -132,6 +134,27 @@ static void assert_refusal(enum status status, const char *name)
 {
     assert_status(status, STATUS_REFUSED);
     assert_string_equal(refusal_name(refusal.code), name);
+}
+
+TEST(a_member_keeps_a_former_file_that_it_cannot_verify)
+{
+    struct stored_backup stored;
+    char pattern[PATH_MAX + 2];
+    glob_t kept;
+
+    fixture_start_guests(&fixture, 1);
+    backup_member_start(&member, &fixture);
+    assert_ok(file_replace(member.path, view_string("a later format")));
+    assert_ok(backup_member_write(&member, &stored, &refusal));
+    (void)snprintf(pattern, sizeof pattern, "%s.*", member.path);
+    assert_int_equal(glob(pattern, 0, NULL, &kept), 0);
+    assert_ok(file_read(kept.gl_pathv[0], CLUSTER_BACKUP_SIZE_MAX, &file));
+    assert_true(view_equal(bytes_view(&file), view_string("a later format")));
+    assert_int_equal(remove(kept.gl_pathv[0]), 0);
+    globfree(&kept);
+    bytes_free(&file);
+    backup_member_stop(&member);
+    fixture_stop(&fixture);
 }
 
 BACKUP_TEST(a_changed_byte_or_a_missing_end_is_refused_by_name)
