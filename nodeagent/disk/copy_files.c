@@ -105,15 +105,15 @@ static enum status candidates_add_live(struct candidates *candidates, int all)
     return status;
 }
 
-static void candidates_add_kept(struct candidates *candidates, int all, enum copy_area area)
+static enum status candidates_add_kept(struct candidates *candidates, int all, enum copy_area area)
 {
-    struct kept_disk *kept = NULL;
-    const size_t count = kept_directory_list(all, reason_of(area), &kept);
+    const struct kept_list kept = kept_directory_list(all, reason_of(area));
 
-    for (size_t i = 0; i < count; i++) {
-        candidates_add(candidates, (struct candidate){kept[i].id, area, kept[i].copy});
+    for (size_t i = 0; i < kept.count; i++) {
+        candidates_add(candidates, (struct candidate){kept.disks[i].id, area, kept.disks[i].copy});
     }
-    free(kept);
+    free(kept.disks);
+    return kept.is_complete ? STATUS_OK : STATUS_IO;
 }
 
 static void keys_read(int directory, struct stored_copy *copy)
@@ -156,8 +156,8 @@ enum status copy_files_list(int all, const struct digest *after, struct copy_pag
     size_t next = 0;
 
     TRY(candidates_add_live(&candidates, all));
-    candidates_add_kept(&candidates, all, COPY_AREA_SET_ASIDE);
-    candidates_add_kept(&candidates, all, COPY_AREA_DELETED);
+    TRY(candidates_add_kept(&candidates, all, COPY_AREA_SET_ASIDE));
+    TRY(candidates_add_kept(&candidates, all, COPY_AREA_DELETED));
     if (candidates.count > 0) {
         qsort(candidates.items, candidates.count, sizeof *candidates.items, compare_ids);
     }

@@ -39,12 +39,12 @@ static bool disk_erase(int all, const struct kept_disk *disk, uint64_t *freed_si
  * file system after each disk would erase them all. */
 struct kept_sweep kept_disks_sweep(int all, time_t now_s, uint64_t needed_size)
 {
-    struct kept_disk *disks = NULL;
-    const size_t count = kept_directory_list(all, KEPT_DELETED, &disks);
+    const struct kept_list list = kept_directory_list(all, KEPT_DELETED);
+    struct kept_disk *disks = list.disks;
     struct kept_sweep sweep = {0};
     uint64_t freed_size = 0;
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < list.count; i++) {
         if (disks[i].since_s <= now_s - KEPT_S) {
             sweep.expired_count += disk_erase(all, &disks[i], &freed_size);
         } else if (freed_size < needed_size) {

@@ -30,40 +30,52 @@ int kept_directory_open_parent(int all, enum kept_reason reason, unsigned copy)
 
 /* --- listing --- */
 
-struct kept_list {
-    struct kept_disk *disks;
-    size_t count;
-    unsigned last_copy; /* the highest that has a directory */
-};
+/* A link or a file in the place of a directory holds no disk, because neither is ever followed. */
+static bool is_absent(int error_number)
+{
+    return error_number == ENOENT || error_number == ENOTDIR || error_number == ELOOP;
+}
 
-static void parent_list(int all, struct kept_disk disk, struct kept_list *list)
+static bool entry_add(int parent, const char *name, struct kept_disk disk, struct kept_list *list)
+{
+    const unsigned long copy = strtoul(name, NULL, 10);
+    struct stat info;
+
+    if (hex_decode(name, disk.id.bytes, sizeof disk.id.bytes) != STATUS_OK) {
+        if (copy > list->last_copy && copy < COPY_COUNT_MAX) {
+            list->last_copy = (unsigned)copy;
+        }
+        return true;
+    }
+    if (fstatat(parent, name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
+        return is_absent(errno);
+    }
+    if (S_ISDIR(info.st_mode)) {
+        list->disks = reallocarray(list->disks, list->count + 1, sizeof disk);
+        ASSERT(list->disks);
+        disk.since_s = info.st_mtime;
+        list->disks[list->count++] = disk;
+    }
+    return true;
+}
+
+/* Returns whether it has seen all that the directory holds. */
+static bool parent_list(int all, struct kept_disk disk, struct kept_list *list)
 {
     OWN(fd) int parent = parent_open(all, disk.reason, disk.copy, false);
     DIR *listing = parent < 0 ? NULL : fd_open_listing(parent);
     const struct dirent *entry;
+    bool is_complete = true;
 
     if (!listing) {
-        return;
+        return is_absent(errno);
     }
-    while ((entry = readdir(listing))) {
-        const unsigned long copy = strtoul(entry->d_name, NULL, 10);
-        struct stat info;
-
-        if (hex_decode(entry->d_name, disk.id.bytes, sizeof disk.id.bytes) != STATUS_OK) {
-            if (copy > list->last_copy && copy < COPY_COUNT_MAX) {
-                list->last_copy = (unsigned)copy;
-            }
-        } else if (fstatat(parent, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
-                   S_ISDIR(info.st_mode)) {
-            struct kept_disk *longer = reallocarray(list->disks, list->count + 1, sizeof *longer);
-
-            ASSERT(longer);
-            disk.since_s = info.st_mtime;
-            longer[list->count++] = disk;
-            list->disks = longer;
-        }
+    for (errno = 0; (entry = readdir(listing)); errno = 0) {
+        is_complete &= entry_add(parent, entry->d_name, disk, list);
     }
+    is_complete &= errno == 0;
     (void)closedir(listing);
+    return is_complete;
 }
 
 static int compare_ages(const void *left, const void *right)
@@ -73,18 +85,18 @@ static int compare_ages(const void *left, const void *right)
     return (one->since_s > other->since_s) - (one->since_s < other->since_s);
 }
 
-size_t kept_directory_list(int all, enum kept_reason reason, struct kept_disk **ret_disks)
+struct kept_list kept_directory_list(int all, enum kept_reason reason)
 {
-    struct kept_list list = {0};
+    struct kept_list list = {.is_complete = true};
 
     for (unsigned copy = 0; copy <= list.last_copy; copy++) {
-        parent_list(all, (struct kept_disk){.reason = reason, .copy = copy}, &list);
+        list.is_complete &=
+            parent_list(all, (struct kept_disk){.reason = reason, .copy = copy}, &list);
     }
     if (list.count > 0) {
         qsort(list.disks, list.count, sizeof *list.disks, compare_ages);
     }
-    *ret_disks = list.disks;
-    return list.count;
+    return list;
 }
 
 /* --- adding and erasing --- */

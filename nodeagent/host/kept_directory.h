@@ -28,8 +28,13 @@ struct kept_disk {
 /* Opens the directory that holds such copies, below that of all disks. Returns -1 if that fails. */
 int kept_directory_open_parent(int all, enum kept_reason reason, unsigned copy);
 
-/* Returns how many there are. The caller frees *ret_disks, in which the oldest comes first. */
-size_t kept_directory_list(int all, enum kept_reason reason, struct kept_disk **ret_disks);
+struct kept_list {
+    struct kept_disk *disks; /* The oldest comes first. The caller frees them. */
+    size_t count;
+    unsigned last_copy; /* the highest that has a directory */
+    bool is_complete;   /* It is false if a directory could not be read, and may hold more. */
+};
+struct kept_list kept_directory_list(int all, enum kept_reason reason);
 
 /* Moves the disk's directory there durably, if it exists. Returns STATUS_FULL if there is no space
  * for that, and refuses after any other error. */

@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/protocol/disk/disk_keys.h"
+#include "nodeagent/disk/copy_files.h"
 #include "nodeagent/disk/kept_disks.h"
 #include "nodeagent/disk/label_file.h"
 #include "nodeagent/host/disk_disposal.h"
@@ -12,6 +13,7 @@
 #include "nodeagent/image/image_fetch.h"
 
 #include <stdlib.h>
+#include <sys/fsuid.h>
 
 static char directory[32];
 static struct disk_place place;
@@ -91,6 +93,32 @@ TEST(nothing_is_destroyed_if_it_cannot_be_set_aside)
     assert_int_equal(receive(), STATUS_REFUSED);
     assert_int_equal(disk_dispose(&place, &recorded, &grounds, &refusal), STATUS_REFUSED);
     assert_true(holds("grep -q precious $id/0.data"));
+}
+
+/* Root may read any directory, so it lists them as another user. */
+static enum status list_unprivileged(struct copy_page *ret_page)
+{
+    OWN(fd) int all = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int former = setfsuid(1);
+    const enum status status = copy_files_list(all, &(struct digest){{0}}, ret_page);
+
+    (void)setfsuid((uid_t)former);
+    return status;
+}
+
+TEST(a_directory_that_cannot_be_read_is_not_listed_as_empty)
+{
+    static struct copy_page page;
+
+    dispose();
+    assert_true(holds("chmod -R a+rX . && ln -s set-aside deleted"));
+    assert_ok(list_unprivileged(&page));
+    assert_int_equal(page.count, 1);
+    assert_true(holds("chmod a-x set-aside"));
+    assert_status(list_unprivileged(&page), STATUS_IO);
+    assert_true(holds("chmod 0 set-aside"));
+    assert_status(list_unprivileged(&page), STATUS_IO);
+    assert_true(holds("chmod 700 set-aside"));
 }
 
 TEST(an_incoming_copy_sets_files_aside_and_only_it_is_erased_after_an_abort)
