@@ -14,16 +14,24 @@ enum {
 };
 
 static enum status check_all_listed(struct disk_listings *listings, const struct registry *registry,
-                                    struct refusal *ret_refusal)
+                                    const struct disk *disk, struct refusal *ret_refusal)
 {
+    /* A node that is gone for good must not keep owners from using new data disks. */
+    const bool is_old =
+        !disk->is_data || era_of(disk->generation) < registry_perimeter(registry)->era;
     const struct node *node;
     size_t cursor = 0;
 
     while ((node = registry_node_next(registry, &cursor))) {
         if (disk_listings_await(listings, node)) {
             return refuse(ret_refusal, REFUSAL_DISK_MAY_EXIST,
-                          "a node has not listed its disks; try again when it is back, or when an "
-                          "operator has revoked it");
+                          "a node has not listed its disks; try again when it is back%s",
+                          is_old ? "" : ", or when an operator has revoked it");
+        }
+        if (is_old && disk_listings_lack(listings, node)) {
+            return refuse(ret_refusal, REFUSAL_DISK_MAY_EXIST,
+                          "it may be on a node that was revoked or removed; use a new %s instead",
+                          disk->is_data ? "data disk" : "VM");
         }
     }
     return STATUS_OK;
@@ -75,7 +83,7 @@ enum status blank_disks_check(struct disk_listings *listings, const struct regis
     }
     copy = best_copy(listings, registry, &disk->id, disk_needs_closed_hosts(disk));
     if (!copy) {
-        return check_all_listed(listings, registry, ret_refusal);
+        return check_all_listed(listings, registry, disk, ret_refusal);
     }
     return listed_copy_status(copy, registry) == COPY_STATUS_CURRENT
                ? STATUS_OK

@@ -203,12 +203,31 @@ static bool may_launch(enum launch_history history, uint64_t validity_left_s)
                                     &attempt, &node, &refusal) == STATUS_OK;
 }
 
-TEST(a_revoked_node_that_has_not_listed_its_disks_stops_only_repeated_launches)
+TEST(a_revoked_node_that_has_not_listed_its_disks_stops_all_but_new_launches)
 {
     comes_back(HOME);
     fixture_must(&world.core, fixture_node_command(&world.core, COMMAND_NODE_REVOKED, AWAY));
+    assert_false(may_start());
     assert_false(may_launch(LAUNCH_IS_REPEATED, DAY_S));
     assert_true(may_launch(LAUNCH_IS_NEW, DAY_S));
+}
+
+TEST(a_revoked_node_does_not_keep_a_new_data_disk_from_being_used)
+{
+    struct command launch;
+    struct refusal refusal;
+
+    comes_back(HOME);
+    fixture_must(&world.core, fixture_node_command(&world.core, COMMAND_NODE_REVOKED, AWAY));
+    launch = fixture_lasting_launch(&world.core, VM + 1, HOME);
+    launch.launch_authorized.stays_stopped = true;
+    fixture_must(&world.core, launch);
+    fixture_must(&world.core,
+                 fixture_disk_command(&world.core, COMMAND_DISK_ADDED, VM + 1, HOME, 1));
+    fixture_must(&world.core,
+                 fixture_disk_command(&world.core, COMMAND_DISK_DETACHED, VM + 1, HOME, 1));
+    assert_ok(blank_disks_check(world.leader.reconciler->listings, world.core.registry,
+                                fixture_second_disk(&world.core, 1), &refusal));
 }
 
 TEST(a_node_that_was_revoked_after_its_listing_stops_no_launch)
@@ -217,6 +236,7 @@ TEST(a_node_that_was_revoked_after_its_listing_stops_no_launch)
     comes_back(AWAY);
     fixture_must(&world.core, fixture_node_command(&world.core, COMMAND_NODE_REVOKED, AWAY));
     assert_true(may_launch(LAUNCH_IS_REPEATED, DAY_S));
+    assert_true(may_start());
 }
 
 TEST(an_old_client_needs_a_new_ticket_until_the_owner_acknowledges_the_recovery)
