@@ -281,7 +281,8 @@ static void pass_end(struct audit_repair *repair)
     }
     if (span_is_empty(repair->missing)) {
         passes_restart(repair);
-    } else if (repair->pass_count == needed) {
+    } else if (repair->pass_count == needed &&
+               repair->missing.end > audit_store_pruned_before(repair->config.store)) {
         log_event(LOG_WARNING, "audit-entries-missing",
                   "count=%" PRIu64 " first=%" PRIu64 " last=%" PRIu64, pass.missing_count,
                   repair->missing.first, repair->missing.end - 1);
