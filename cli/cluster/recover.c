@@ -8,6 +8,7 @@
 #include "cli/perimeter/perimeter_commands.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
 #include "lib/perimeter/restore_order.h"
 #include "lib/protocol/cluster/member_status.h"
@@ -153,6 +154,12 @@ static enum exit_code order_bring(const struct cli *cli, const char *path)
     if (option_value(cli, "audit")) {
         CLI_TRY(cli_session_open(cli, false, &leader));
         CLI_TRY(lost_decisions_restore(&decisions, leader, object));
+    } else {
+        /* A state below command level 8 keeps no notice, so this may be the only one. */
+        client_warn(&cli->client, "decisions-forgotten",
+                    "changes since %s may be forgotten: check for users who were removed and nodes "
+                    "that were revoked, and have customers check their firewalls and policies",
+                    time_show(order.state_time_s <= TIME_TEXT_MAX_S ? order.state_time_s : 0).text);
     }
     if (order.lost_epoch != 0) {
         client_warn(&cli->client, "seed-replaced",

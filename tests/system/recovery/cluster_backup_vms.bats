@@ -86,7 +86,8 @@ has_its_disk() {
     programs=$release/build run ! releases 1
     releases 2
     releases 3
-    restores tc3
+    run -0 restores tc3
+    [[ $output == *"may be forgotten"* ]]
     all_is_well
     runs_on n2 "$qemu"
     programs=$release/build customer vm proof get image/web.launch --wait --timeout 30s
