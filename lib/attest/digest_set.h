@@ -12,6 +12,7 @@ struct digest_set {
     struct digest *digests; /* owned; sorted, each once */
 };
 void digest_set_free(struct digest_set *set);
+DEFINE_OWN_VALUE(digest_set, digest_set_free)
 
 /* Adds a digest if it is not there yet. STATUS_TOO_LARGE, STATUS_NO_MEMORY. */
 WARN_UNUSED enum status digest_set_add(struct digest_set *set, const struct digest *digest);

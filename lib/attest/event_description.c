@@ -8,7 +8,7 @@
 
 /* UEFI 2.10, section 10.3: nodes of a device path. */
 enum { DEVICE_PATH_MEDIA = 0x04, DEVICE_PATH_MEDIA_FILE = 0x04, DEVICE_PATH_END = 0x7f };
-enum { DEVICE_PATH_NODE_SIZE = 4 };
+enum { DEVICE_PATH_NODE_SIZE = 4, DEVICE_PATH_MEDIA_FIRMWARE_FILE = 0x06 };
 /* Names of sections have eight characters. */
 enum { SECTION_NAME_SIZE = 8 + 1 };
 
@@ -146,27 +146,62 @@ const char *event_shim_state(const struct event *event)
     return NULL;
 }
 
-/* " \EFI\BOOT\BOOTX64.EFI", where the device path names a file. */
-static void add_file(struct event_description *description, struct view path)
+/* Returns the content of the next media node of this subtype, which is empty at the path's end. */
+static struct view media_node_next(struct reader *path, uint8_t wanted)
 {
-    struct reader reader = reader_of(path);
     uint8_t type = 0;
 
-    while (!reader.bad && reader.left > 0 && type != DEVICE_PATH_END) {
+    while (!path->bad && path->left > 0 && type != DEVICE_PATH_END) {
         uint8_t subtype;
         size_t size;
         struct view content;
 
-        type = reader_u8(&reader);
-        subtype = reader_u8(&reader);
-        size = reader_u16_le(&reader);
-        reader_require(&reader, size >= DEVICE_PATH_NODE_SIZE);
-        content = reader_view(&reader, size - DEVICE_PATH_NODE_SIZE);
-        if (type == DEVICE_PATH_MEDIA && subtype == DEVICE_PATH_MEDIA_FILE && content.size > 2) {
-            content.size -= 2; /* its NUL */
-            add(description, " %s", wide_text(content).text);
+        type = reader_u8(path);
+        subtype = reader_u8(path);
+        size = reader_u16_le(path);
+        reader_require(path, size >= DEVICE_PATH_NODE_SIZE);
+        content = reader_view(path, size - DEVICE_PATH_NODE_SIZE);
+        if (type == DEVICE_PATH_MEDIA && subtype == wanted && content.size > 2) {
+            return content;
         }
     }
+    return (struct view){0};
+}
+
+/* " \EFI\BOOT\BOOTX64.EFI", where the device path names a file. */
+static void add_file(struct event_description *description, struct view path)
+{
+    struct reader reader = reader_of(path);
+    struct view content;
+
+    while ((content = media_node_next(&reader, DEVICE_PATH_MEDIA_FILE)).size > 0) {
+        content.size -= 2; /* its NUL */
+        add(description, "%s%s", description->text[0] ? " " : "", wide_text(content).text);
+    }
+}
+
+/* The data are a UEFI_IMAGE_LOAD_EVENT: four addresses and sizes, and then the path. */
+struct event_description event_claimed_file(const struct event *event)
+{
+    struct event_description description = {""};
+    struct reader data = reader_of(event->data), path;
+    struct view guid;
+
+    (void)reader_view(&data, 4 * sizeof(uint64_t));
+    path = data;
+    guid = media_node_next(&path, DEVICE_PATH_MEDIA_FIRMWARE_FILE);
+    if (guid.size == EFI_GUID_SIZE) {
+        static const uint8_t order[] = {3, 2, 1, 0, 5, 4, 7, 6, 8, 9, 10, 11, 12, 13, 14, 15};
+
+        add(&description, "firmware file ");
+        for (size_t i = 0; i < EFI_GUID_SIZE; i++) {
+            add(&description, "%s%02x", i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "",
+                guid.data[order[i]]);
+        }
+    } else {
+        add_file(&description, reader_rest(&data));
+    }
+    return description;
 }
 
 /* EFI_LOAD_OPTION (section 3.1.3): {u32 attributes, u16 size of the path, title, path, more}. */

@@ -3,7 +3,7 @@
  *
  * The data of an event are a claim of whoever wrote the log. They are read here only where the
  * event's digest vouches for them; what a log merely says of an event (the path of an application
- * that was started, for one) is not repeated.
+ * that was started, for one) is no part of a description.
  */
 #ifndef TCCP_ATTEST_EVENT_DESCRIPTION_H
 #define TCCP_ATTEST_EVENT_DESCRIPTION_H
@@ -33,6 +33,10 @@ struct event_description {
  * contents.
  */
 struct event_description event_describe(const struct event *event, const struct event *previous);
+
+/* The file from which the log says that an application was loaded, or an empty text. No digest
+ * vouches for it, so show it only as a claim. */
+struct event_description event_claimed_file(const struct event *event);
 
 /* The event as the subject of a finding (lib/base/refusal.h): number, PCR, type and description. */
 struct event_subject {

@@ -361,16 +361,11 @@ enum status event_log_appraise(struct view log, const struct pcr_bank *quoted, u
                                struct refusal *refusal)
 {
     struct replay replay;
-    uint32_t unfit = 0;
+    uint32_t unfit;
     unsigned first;
 
     TRY(replay_run(log, &replay, refusal));
-    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
-        if (pcr != PCR_IMA && (quoted->mask >> pcr & 1) &&
-            !digest_equal(&replay.bank.values[pcr], &quoted->values[pcr])) {
-            unfit |= 1u << pcr;
-        }
-    }
+    unfit = pcr_bank_differences(quoted, &replay.bank) & ~(1u << PCR_IMA);
     if (!(unfit & explained)) {
         return STATUS_OK;
     }

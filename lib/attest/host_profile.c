@@ -1,5 +1,13 @@
 #include "lib/attest/host_profile.h"
 
+/* Firmware notes each boot option that it tries, and those differ between boots. The type is only a
+ * claim, so key holders check that every digest of such a step is a text's. */
+static bool may_vary(const struct event_step *step)
+{
+    return step->pcr == 4 && step->role == EVENT_ROLE_NONE &&
+           (step->type == EVENT_EFI_ACTION || step->type == EVENT_ACTION);
+}
+
 static enum status image_events_check(const struct event_sequence *events, struct refusal *refusal)
 {
     uint32_t missing = HOST_PROFILE_IMAGE_PCRS;
@@ -7,7 +15,7 @@ static enum status image_events_check(const struct event_sequence *events, struc
     for (size_t i = 0; i < events->step_count; i++) {
         const struct event_step *step = &events->steps[i];
 
-        if ((HOST_PROFILE_IMAGE_PCRS >> step->pcr & 1) &&
+        if ((HOST_PROFILE_IMAGE_PCRS >> step->pcr & 1) && !may_vary(step) &&
             (step->optional || step->digest_count != 1)) {
             return refuse(refusal, REFUSAL_NOT_CLOSED,
                           "PCR %u has optional or alternative events; use one set for each image",

@@ -66,3 +66,13 @@ struct pcr_names pcr_names(uint32_t mask)
     }
     return names;
 }
+
+uint32_t pcr_bank_differences(const struct pcr_bank *bank, const struct pcr_bank *other)
+{
+    uint32_t mask = 0;
+
+    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
+        mask |= (uint32_t)!digest_equal(&bank->values[pcr], &other->values[pcr]) << pcr;
+    }
+    return mask & bank->mask;
+}

@@ -11,6 +11,9 @@ enum {
     PCR_IMA = 10,
     PCR_MASK_ALL = 0xffffff,
     PCR_MASK_BOOT = 0x3ff, /* 0 to 9, which the running system leaves alone */
+    /* These hold only the firmware's code and its vendor's data. Some firmware extends them before
+     * it has a log, so a policy may pin their values without events that lead to them. */
+    PCR_MASK_VENDOR = 1 << 0 | 1 << 2 | 1 << 3 | 1 << 6,
 };
 
 struct pcr_bank {
@@ -20,6 +23,8 @@ struct pcr_bank {
 
 /* As after a TPM2_Startup(CLEAR): all zeroes, 17 to 22 all ones; mask is empty. */
 void pcr_bank_reset(struct pcr_bank *bank);
+/* The PCRs of bank->mask that have another value in `other`. */
+uint32_t pcr_bank_differences(const struct pcr_bank *bank, const struct pcr_bank *other);
 /* value = SHA-256(value | digest). */
 void pcr_extend(struct digest *value, const struct digest *digest);
 /* The pcrDigest that a quote over these PCRs holds: SHA-256 over the values, ascending. */

@@ -81,7 +81,7 @@ bool reference_list_is(const struct reference_list *list, const struct digest *d
 
 /* The event log has to lead to the PCRs whose events are judged, and to those of the boot whose
  * values are listed. The others may be extended by the running system as well (systemd does so with
- * PCR 11), and are judged by their values. */
+ * PCR 11), or by the firmware without an event, and are judged by their values. */
 static enum status set_check_boot(const struct reference_set *set, uint64_t firmware,
                                   struct view event_log, const struct pcr_bank *quoted,
                                   struct refusal *refusal)
@@ -93,7 +93,9 @@ static enum status set_check_boot(const struct reference_set *set, uint64_t firm
     }
     TRY(reference_set_check_firmware(set, firmware, refusal));
     if (judged) {
-        TRY(event_log_appraise(event_log, quoted, judged | (listed & PCR_MASK_BOOT), refusal));
+        TRY(event_log_appraise(event_log, quoted,
+                               judged | (listed & PCR_MASK_BOOT & ~(uint32_t)PCR_MASK_VENDOR),
+                               refusal));
     }
     /* Before the sequence: "Secure Boot is off" says more than "another digest". */
     if (set->has_secure_boot) {
