@@ -56,12 +56,12 @@ void efi_boot_option_write(struct writer *writer, unsigned slot, struct view gui
 
 void efi_boot_order_write(struct writer *writer, unsigned slot, struct view old)
 {
-    little_endian_write(writer, EFI_SLOT_OPTION + slot, 2);
-    little_endian_write(writer, EFI_SLOT_OPTION + !slot, 2);
+    little_endian_write(writer, DRIVE_SLOT_OPTION + slot, 2);
+    little_endian_write(writer, DRIVE_SLOT_OPTION + !slot, 2);
     for (struct reader reader = reader_of(old); reader.left >= 2;) {
         const uint16_t option = reader_u16_le(&reader);
 
-        if (option != EFI_SLOT_OPTION && option != EFI_SLOT_OPTION + 1) {
+        if (option != DRIVE_SLOT_OPTION && option != DRIVE_SLOT_OPTION + 1) {
             little_endian_write(writer, option, 2);
         }
     }

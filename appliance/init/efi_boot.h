@@ -4,8 +4,7 @@
 
 #include "lib/appliance/drive.h"
 
-/* Slot N has the boot option EFI_SLOT_OPTION + N, far above the numbers that firmware assigns. */
-enum { EFI_SLOT_OPTION = 0x7cc0, EFI_VARIABLE_SIZE_MAX = 1024 };
+enum { EFI_VARIABLE_SIZE_MAX = 1024 };
 
 /* Writes the value of a slot's Boot#### variable. */
 void efi_boot_option_write(struct writer *writer, unsigned slot, struct view guid,

@@ -136,7 +136,7 @@ enum status boot_slots_keep(struct boot_slots *slots)
         OWN(writer) struct writer option = variable_begin();
         char name[64];
 
-        (void)snprintf(name, sizeof name, GLOBAL("Boot%04X"), EFI_SLOT_OPTION + slot);
+        (void)snprintf(name, sizeof name, GLOBAL("Boot%04X"), DRIVE_SLOT_OPTION + slot);
         efi_boot_option_write(&option, slot, VIEW_OF_ARRAY(slots->guids[slot]),
                               slots->drive.sector_size);
         TRY(variable_write(slots, name, &option));
@@ -212,8 +212,8 @@ enum status boot_slots_try(struct boot_slots *slots, uint64_t size, const struct
     TRY(other_verify(slots, size, digest));
     slots->is_other_writable = false;
     TRY(drive_record_write(slots->drive.fd, DRIVE_RECORD_TRIAL, (struct view){&other, 1}));
-    writer_u8(&next, (uint8_t)(EFI_SLOT_OPTION + other));
-    writer_u8(&next, EFI_SLOT_OPTION >> 8);
+    writer_u8(&next, (uint8_t)(DRIVE_SLOT_OPTION + other));
+    writer_u8(&next, DRIVE_SLOT_OPTION >> 8);
     TRY(variable_write(slots, GLOBAL("BootNext"), &next));
     log_event(LOG_NOTICE, "slot-ready", "slot=%d", other);
     return STATUS_OK;

@@ -14,6 +14,9 @@
 
 #include "lib/base/bytes.h"
 
+/* Slot N has the boot option DRIVE_SLOT_OPTION + N, far above the numbers that firmware assigns. */
+enum { DRIVE_SLOT_OPTION = 0x7cc0 };
+
 /* Sizes and offsets are in bytes. Slot N is partition N + 1, an EFI system partition. */
 enum {
     DRIVE_MIB = 1 << 20,

@@ -3,14 +3,12 @@
 #include "lib/attest/efi_variable.h"
 #include "lib/attest/event_description.h"
 #include "lib/predict/authenticode.h"
+#include "lib/predict/boot_path.h"
 #include "lib/predict/uki.h"
 
 #include <stdio.h>
 
-enum { PCR_LOADER = 4, PCR_LOADER_CONFIG = 5, PCR_FIRMWARE_LAST = 7 };
-
-static const char calling[] = "Calling EFI Application from Boot Option";
-static const char returning[] = "Returning from EFI Application from Boot Option";
+enum { PCR_LOADER_CONFIG = 5, PCR_FIRMWARE_LAST = 7 };
 
 /* Of the learned log. The views lie in it. */
 struct learned {
@@ -21,16 +19,10 @@ struct learned {
 
 struct splice {
     struct learned learned;
-    struct view image_bytes;
+    struct boot_path path;
+    const struct view *image_bytes; /* NULL: only the log is checked */
     struct prediction *result;
-    bool called, placed; /* the boot option; the image's events */
 };
-
-static bool is_action(const struct event *event, const char *text)
-{
-    return event->pcr == PCR_LOADER && event->type == EVENT_EFI_ACTION &&
-           view_equal(event->data, view_string(text));
-}
 
 static enum status learn_variable(const struct event *event, struct learned *learned,
                                   struct refusal *refusal)
@@ -117,7 +109,7 @@ static enum status place_authority(struct splice *splice, struct refusal *refusa
     struct pe_image image;
     struct view authority;
 
-    TRY(pe_image_parse(splice->image_bytes, &image, refusal));
+    TRY(pe_image_parse(*splice->image_bytes, &image, refusal));
     TRY(authenticode_authority(&image, splice->learned.db, splice->learned.dbx, &authority,
                                refusal));
     event.digest = authority_digest(&splice->learned, authority);
@@ -133,11 +125,10 @@ static enum status place_image(struct splice *splice, struct refusal *refusal)
     if (splice->learned.secure_boot) {
         TRY(place_authority(splice, refusal));
     }
-    TRY(uki_predict(splice->image_bytes, splice->learned.secure_boot, &image, refusal));
+    TRY(uki_predict(*splice->image_bytes, splice->learned.secure_boot, &image, refusal));
     for (size_t i = 0; i < image.count; i++) {
         TRY(prediction_add(splice->result, &image.events[i]));
     }
-    splice->placed = true;
     return STATUS_OK;
 }
 
@@ -176,15 +167,20 @@ static enum status authority_check(const struct learned *learned, const struct e
     return STATUS_OK;
 }
 
-/* Whether the event belongs to what was booted, once the boot option was called. */
-static bool is_of_the_image(const struct event *event)
+/* Whether an event after the firmware's last one belongs to what was booted. */
+static bool is_of_the_image(const struct boot_path *path, const struct event *event)
 {
     if (event->pcr > PCR_FIRMWARE_LAST) {
         return true;
     }
     switch (event->pcr) {
-    case PCR_LOADER:
-        return event->type != EVENT_SEPARATOR && event->type != EVENT_EFI_ACTION;
+    case PCR_BOOT_PATH:
+        for (size_t i = 0; i < path->count; i++) {
+            if (path->steps[i].event == event->number) {
+                return false;
+            }
+        }
+        return true;
     case PCR_LOADER_CONFIG:
         return event->type == EVENT_IPL || event->type == EVENT_TAG;
     case PCR_SECURE_BOOT:
@@ -215,49 +211,49 @@ static enum status splice_event(struct splice *splice, const struct event *event
     if (event->type == EVENT_NO_ACTION) {
         return STATUS_OK;
     }
-    if (!splice->called) {
-        splice->called = is_action(event, calling);
-        return keep(splice->result, event);
+    if (event->number == splice->path.loader_event) {
+        return splice->image_bytes ? place_image(splice, refusal) : STATUS_OK;
     }
-    if (is_action(event, returning)) {
-        return refuse(refusal, REFUSAL_EVENT_UNEXPECTED,
-                      "event %u: a boot option was tried and given up, learn from a straight boot",
-                      event->number);
-    }
-    if (event->pcr == PCR_LOADER && event->type == EVENT_EFI_BOOT_SERVICES_APPLICATION &&
-        !splice->placed) {
-        return place_image(splice, refusal);
-    }
-    if (!is_of_the_image(event)) {
+    if (event->number <= splice->path.last_firmware_event ||
+        !is_of_the_image(&splice->path, event)) {
         return keep(splice->result, event);
     }
     return event->pcr == PCR_SECURE_BOOT ? authority_check(&splice->learned, event, refusal)
                                          : STATUS_OK;
 }
 
-enum status boot_predict(struct view good_log, struct view image, struct prediction *ret_prediction,
-                         struct refusal *refusal)
+static enum status splice_log(struct view good_log, const struct view *image,
+                              struct prediction *prediction, struct refusal *refusal)
 {
-    OWN(prediction) struct prediction prediction = {0};
-    struct splice splice = {.image_bytes = image, .result = &prediction};
+    struct splice splice = {.image_bytes = image, .result = prediction};
     struct event_log log;
     struct event event;
     enum status status;
 
     TRY(learn(good_log, &splice.learned, refusal));
+    TRY(boot_path_read(good_log, &splice.path, refusal));
     TRY(event_log_open(good_log, &log, refusal));
     while ((status = event_log_next(&log, &event, refusal)) == STATUS_OK) {
         TRY(splice_event(&splice, &event, refusal));
     }
-    if (status != STATUS_NOT_FOUND) {
-        return status;
-    }
-    if (!splice.placed) {
-        return refuse(refusal, REFUSAL_EVENT_MISSING,
-                      "the log shows no application started from a boot option");
-    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status boot_predict(struct view good_log, struct view image, struct prediction *ret_prediction,
+                         struct refusal *refusal)
+{
+    OWN(prediction) struct prediction prediction = {0};
+
+    TRY(splice_log(good_log, &image, &prediction, refusal));
     *ret_prediction = TAKE(prediction);
     return STATUS_OK;
+}
+
+enum status boot_check_predictable(struct view good_log, struct refusal *ret_refusal)
+{
+    OWN(prediction) struct prediction prediction = {0};
+
+    return splice_log(good_log, NULL, &prediction, ret_refusal);
 }
 
 enum status boot_predict_values(struct view good_log, const struct prediction *prediction,

@@ -306,14 +306,19 @@ TEST(refuses_to_learn_from_what_was_not_booted_by_a_boot_option)
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes bypass = vector_load("evidence/secureboot/eventlog.bin");
 
-    log_refused(fixture, NOT_CALLED, REFUSAL_EVENT_MISSING, "boot option");
     log_refused(fixture, NO_APPLICATION, REFUSAL_EVENT_MISSING, "boot option");
     refused(&bypass, &fixture->by_snakeoil, REFUSAL_EVENT_MISSING, "boot option");
 }
 
-TEST(refuses_to_learn_from_a_boot_that_tried_two_options)
+TEST(the_image_follows_the_separator_and_any_option_that_started_nothing)
 {
-    log_refused(*state, GIVEN_UP, REFUSAL_EVENT_UNEXPECTED, "given up");
+    const struct fixture *fixture = *state;
+    OWN(bytes) struct bytes log = usual_log(fixture, NOT_CALLED | GIVEN_UP);
+    OWN(prediction) struct prediction prediction = predict(&log, &fixture->by_signer);
+
+    pcr_has(&prediction, 4,
+            (const uint32_t[]){EVENT_SEPARATOR, EVENT_EFI_ACTION,
+                               EVENT_EFI_BOOT_SERVICES_APPLICATION, 0});
 }
 
 TEST(refuses_to_learn_where_the_secure_boot_state_is_not_measured)
