@@ -38,6 +38,7 @@ cli_libcli_a_SOURCES = \
 	%D%/common/cli.h \
 	%D%/common/connect.c %D%/common/connect.h \
 	%D%/common/documents.c %D%/common/documents.h \
+	%D%/common/faults.c %D%/common/faults.h \
 	%D%/common/host_dial.c %D%/common/host_dial.h \
 	%D%/common/known_hosts.c %D%/common/known_hosts.h \
 	%D%/common/options.c \
@@ -79,6 +80,8 @@ cli_libcli_a_SOURCES = \
 	%D%/health/vm_profile.c \
 	%D%/help.c \
 	%D%/host/drive_format.c %D%/host/drive_format.h \
+	%D%/host/firmware_check.c %D%/host/firmware_check.h \
+	%D%/host/host_check.c \
 	%D%/host/host_client.c %D%/host/host_client.h \
 	%D%/host/host_commands.c %D%/host/host_commands.h \
 	%D%/host/host_conf.c %D%/host/host_conf.h \
@@ -114,6 +117,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/ete_sign.c \
 	%D%/perimeter/ete_succeed.c \
 	%D%/perimeter/ete_verify.c \
+	%D%/perimeter/firmware_review.c %D%/perimeter/firmware_review.h \
 	%D%/perimeter/ledger.c %D%/perimeter/ledger.h \
 	%D%/perimeter/perimeter.c %D%/perimeter/perimeter.h \
 	%D%/perimeter/perimeter_commands.h \
@@ -123,6 +127,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/tpm_review.c %D%/perimeter/tpm_review.h \
 	%D%/perimeter/withdrawal_review.c %D%/perimeter/withdrawal_review.h \
 	%D%/policy/archived_files.c %D%/policy/archived_files.h \
+	%D%/policy/closed_firmware.c %D%/policy/closed_firmware.h \
 	%D%/policy/closed_image.c %D%/policy/closed_image.h \
 	%D%/policy/evidence_folder.c %D%/policy/evidence_folder.h \
 	%D%/policy/file_measurements.c %D%/policy/file_measurements.h \
@@ -140,6 +145,7 @@ cli_libcli_a_SOURCES = \
 	%D%/policy/policy_make.c %D%/policy/policy_make.h \
 	%D%/policy/policy_manifest.c \
 	%D%/policy/policy_predict.c \
+	%D%/policy/predicted_files.c %D%/policy/predicted_files.h \
 	%D%/policy/policy_review.c %D%/policy/policy_review.h \
 	%D%/policy/policy_store.c %D%/policy/policy_store.h \
 	%D%/policy/policy_try.c \

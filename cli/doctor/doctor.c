@@ -1,4 +1,5 @@
 /* `tccpctl doctor`: collects the daemons' own checks, and adds those of the system around them. */
+#include "cli/common/faults.h"
 #include "cli/common/output.h"
 #include "cli/doctor/capture.h"
 #include "cli/doctor/doctor_commands.h"
@@ -7,7 +8,6 @@
 #include "lib/client/base/files.h"
 
 #include <pwd.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -123,48 +123,19 @@ static void host_check(const struct cli *cli, struct checkup *checkup)
     }
 }
 
-static enum exit_code faults_show(const struct cli *cli, struct view lines)
-{
-    static const struct column columns[] = {{"CODE", "code", 0}, {NULL, NULL, 0}};
-    const bool is_text = cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE;
-    OWN(value) struct value *list = value_list();
-    struct checkup_fault fault;
-
-    while (checkup_fault_parse(checkup_split(&lines, '\n'), &fault)) {
-        const char *severity = fault.is_error ? "error" : "warning";
-        struct value *object = value_object();
-
-        value_set_string(object, "code", fault.code.text);
-        value_set_string(object, "severity", severity);
-        value_set_string(object, "text", fault.text.text);
-        value_set_string(object, "fix", fault.fix.text);
-        value_add(list, object);
-        if (is_text) {
-            (void)printf("%s: %s [%s]\n  fix: %s\n%s", severity, fault.text.text, fault.code.text,
-                         fault.fix.text, lines.size > 0 ? "\n" : "");
-        }
-    }
-    return is_text ? output_end(cli) : output_list(cli, list, columns);
-}
-
 enum exit_code doctor_run(struct cli *cli)
 {
-    struct checkup checkup = {0};
+    static const struct column columns[] = {{"CODE", "code", 0}, {NULL, NULL, 0}};
+    OWN(faults) struct faults faults = {0};
+    OWN(value) struct value *list = value_list();
     enum exit_code exit_code;
-    char *lines = NULL;
-    size_t size = 0;
 
     if (geteuid() != 0) {
         return report(cli, EXIT_DENIED, "sudo tccpctl doctor", "only root can examine this host");
     }
-    checkup.output = open_memstream(&lines, &size);
-    if (!checkup.output) {
-        return report_status(cli, "examine this host", STATUS_NO_MEMORY);
-    }
-    host_check(cli, &checkup);
-    exit_code = fclose(checkup.output) == 0
-                    ? faults_show(cli, view_string(lines))
-                    : report_status(cli, "examine this host", STATUS_NO_MEMORY);
-    free(lines);
-    return checkup.has_error ? EXIT_FAILED : exit_code;
+    CLI_TRY(faults_begin(cli, &faults));
+    host_check(cli, &faults.checkup);
+    CLI_TRY(faults_end(cli, &faults, list));
+    exit_code = faults_are_printed(cli) ? output_end(cli) : output_list(cli, list, columns);
+    return faults.checkup.has_error ? EXIT_FAILED : exit_code;
 }

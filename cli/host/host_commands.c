@@ -36,6 +36,18 @@ OPTIONS(reboot_options) = {
 };
 
 const struct cli_command host_commands[] = {
+    {"host", "check", "[LOG]", 0, 1, "say whether a server can be a closed host",
+     "Without LOG, the command examines the machine on which it runs. Run it as root in the "
+     "server's present Linux or in a rescue system. It changes nothing.\n"
+     "LOG is a copy of that machine's /sys/kernel/security/tpm0/binary_bios_measurements, or a "
+     "directory of evidence. Then only what the firmware has measured is checked.\n"
+     "Each finding comes with its fix. The exit status is 1 if one of them is an error. The "
+     "command "
+     "also prints the digests of the firmware's own applications, which key holders have to "
+     "approve.\n"
+     "Example:\n"
+     "  sudo tccpctl host check",
+     NULL, host_check_run},
     {"host", "image", "FILE", 1, 1, "make the drive image of a closed host",
      "FILE is the signed node.efi or member.efi. The command works offline and needs no root. It "
      "gives the host a new key, and remembers that key and the host's address under the host's "

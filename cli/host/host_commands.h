@@ -4,6 +4,7 @@
 
 #include "cli/common/cli.h"
 
+enum exit_code host_check_run(struct cli *cli);
 enum exit_code host_image_run(struct cli *cli);
 enum exit_code host_status_run(struct cli *cli);
 enum exit_code host_log_run(struct cli *cli);

@@ -1,5 +1,6 @@
 #include "cli/perimeter/closed_review.h"
 
+#include "cli/perimeter/firmware_review.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/tpm_review.h"
 #include "cli/policy/policy_file.h"
@@ -25,6 +26,7 @@ void closed_review_free(struct closed_review *review)
     bytes_free(&review->ledger);
     digest_set_free(&review->policies);
     digest_set_free(&review->checked);
+    closed_firmware_free(&review->firmware);
 }
 
 static enum exit_code object_to(const struct closed_review *review, struct refusal refusal,
@@ -203,10 +205,17 @@ static bool has_image(const struct closed_review *review, enum image_role role)
     return false;
 }
 
+static struct closed_hosts hosts_of(const struct closed_review *review)
+{
+    return (struct closed_hosts){review->images, review->image_count, &review->firmware};
+}
+
 static enum exit_code set_review(struct closed_review *review, const char *path)
 {
+    const struct closed_hosts hosts = hosts_of(review);
     OWN(reference_set) struct reference_set *set = NULL;
     struct refusal refusal = {.code = REFUSAL_NONE};
+    char action[PATH_MAX + 32];
     enum status status;
 
     CLI_TRY(reference_file_open(review->cli, path, &set, NULL));
@@ -218,10 +227,14 @@ static enum exit_code set_review(struct closed_review *review, const char *path)
                      "%s claims the host profile; --image checks that claim", path);
         return EXIT_DONE;
     }
-    status = closed_images_check_set(review->images, review->image_count, set, &refusal);
-    return status == STATUS_OK
-               ? digest_keep(review->cli, &review->checked, &set->digest)
-               : report_about(review->cli, "approve the host profile of", path, status, &refusal);
+    status = closed_hosts_check_set(&hosts, set, &refusal);
+    if (status == STATUS_REFUSED) {
+        (void)snprintf(action, sizeof action, "approve the host profile of %s", path);
+        return report_refusal_with(review->cli, action, &refusal,
+                                   firmware_review_hint(&refusal, "").text);
+    }
+    CLI_TRY(cli_check(review->cli, "review the policies", status));
+    return digest_keep(review->cli, &review->checked, &set->digest);
 }
 
 /* A holder who joins in a succession has only the statement of the keys before it. Nobody else may
@@ -287,6 +300,7 @@ static enum exit_code inputs_review(struct closed_review *review)
     for (size_t i = 0; (path = option_value_at(review->cli, "image", i)); i++) {
         CLI_TRY(image_review(review, path));
     }
+    CLI_TRY(firmware_review_load(review->cli, &review->firmware));
     for (size_t i = 0; (path = option_value_at(review->cli, "with", i)); i++) {
         CLI_TRY(set_review(review, path));
     }
@@ -309,6 +323,7 @@ static bool is_meant_closed(const struct closed_review *review)
 static enum exit_code members_review(struct closed_review *review)
 {
     const struct manifest_policy *policy = review->manifest->member_policy;
+    const struct closed_hosts hosts = hosts_of(review);
     struct refusal refusal = {.code = REFUSAL_NONE};
 
     if (review->manifest->development) {
@@ -317,11 +332,12 @@ static enum exit_code members_review(struct closed_review *review)
                          "a closed epoch never has `development = yes`");
     }
     if (!digest_set_has(&review->checked, &policy->digest) &&
-        closed_images_check_members(review->images, review->image_count, &policy->pcrs, &refusal) !=
-            STATUS_OK) {
-        return object_to(review, refusal,
-                         "give every image that members may boot as --image; `tccpctl policy "
-                         "predict --values` writes their policy");
+        closed_hosts_check_members(&hosts, &policy->pcrs, &refusal) != STATUS_OK) {
+        return object_to(
+            review, refusal,
+            firmware_review_hint(&refusal, "give every image that members may boot as --image; "
+                                           "`tccpctl policy predict --values` writes their policy")
+                .text);
     }
     return digest_keep(review->cli, &review->checked, &policy->digest);
 }
@@ -558,6 +574,7 @@ void closed_review_describe(const struct closed_review *review, struct value *ob
         value_add(images, item);
     }
     value_set(object, "images", images);
+    value_set(object, "firmware_applications", firmware_review_describe(&review->firmware));
     value_set_string(object, "closed_members",
                      review->signs_statement && !review->omits_file ? review->path : NULL);
 }

@@ -42,6 +42,7 @@ struct closed_review {
     struct bytes ledger;
     size_t image_count;
     struct closed_image images[REVIEW_IMAGE_COUNT_MAX];
+    struct closed_firmware firmware;
     struct digest_set policies; /* that the manifest enforces */
     struct digest_set checked;  /* in this epoch, now or earlier */
     bool signs_statement;
@@ -53,8 +54,8 @@ struct closed_review {
 void closed_review_free(struct closed_review *review);
 DEFINE_OWN_VALUE(closed_review, closed_review_free)
 
-/* Reads --image, --with and --closed, shows the images, and refuses what would break an invariant.
- * It writes nothing. */
+/* Reads --image, --with, --closed and the options about firmware, shows the images, and refuses
+ * what would break an invariant. It writes nothing. */
 enum exit_code closed_review_run(struct closed_review *review);
 
 /* Updates the ledger, and signs the statement if there is one. Call it after the confirmation and

@@ -237,6 +237,10 @@ static enum exit_code ete_new_key(struct cli *cli)
     {"with", 0, "FILE",                                                                            \
      "review this reference set or policy text, which the manifest names; repeatable"},            \
     {"image", 0, "FILE", "check the policies against this closed host's image; repeatable"},       \
+    {"like", 0, "EVIDENCE",                                                                        \
+     "explain the firmware's events with this boot's evidence or event log; repeatable"},          \
+    {"firmware-application", 0, "DIGEST",                                                          \
+     "let the firmware start this application before the image; repeatable"},                      \
     {"closed-since", 0, "EPOCH", "vouch for the closed epochs from before this key took part"},    \
     {"closed", 0, "FILE", "a complete statement on closed members, if this key has signed none"}
 /* clang-format on */

@@ -165,7 +165,7 @@ static enum exit_code perimeter_diff(struct cli *cli)
 
 OPTIONS(perimeter_draft_options) = {
     {"member-policy", 0, "FILE", "the policy that members must match"},
-    {"node-policy", 0, "FILE", "the policy that nodes must match"},
+    {"node-policy", 0, "FILE", "the policy that nodes must match; repeat it for each model"},
     {"manufacturer-ca", 0, "FILE",
      "CA certificates of the TPM manufacturer, in PEM or DER; repeatable"},
     {"operator", 0, "FILE", "an operator's public key, in a file called NAME.key.pub; repeatable"},

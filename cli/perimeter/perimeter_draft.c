@@ -264,25 +264,54 @@ static enum exit_code policy_load(const struct cli *cli, const char *path, struc
     return EXIT_DONE;
 }
 
-/* A manifest holds only PCR values itself, and names any other policy by the digest of its set. */
-static enum exit_code node_policy_add(struct draft *draft, const char *path, struct view text)
+/* A manifest holds only PCR values itself, and names any other policy by the digest of its set.
+ * The digest stays zero for a text that goes into the manifest as it is. */
+static enum exit_code node_set_digest(struct draft *draft, const char *path, struct view text,
+                                      struct digest *digest)
 {
     OWN(policy) struct policy *policy = NULL;
     OWN(bytes) struct bytes set = {0};
     struct text_error error;
-    struct digest digest;
 
-    if (policy_text_parse(text, &policy, &error) != STATUS_OK ||
-        !(policy->events.covered || policy->wants_secure_boot || policy->judges_files)) {
-        policy_add(draft, path, text);
-        return EXIT_DONE;
+    if (policy_text_parse(text, &policy, &error) != STATUS_OK) {
+        return option_value_at(draft->cli, "node-policy", 1) ? report_text(draft->cli, path, &error)
+                                                             : EXIT_DONE;
     }
-    CLI_TRY(cli_check(draft->cli, "compile the nodes' policy", policy_compile(policy, &set)));
-    draft->has_closed_nodes = !digest_is_zero(&policy->host_profile);
-    digest = sha256(bytes_view(&set));
-    (void)fprintf(draft->text, "policy %s {\n    reference %s = enforced\n}\n", draft->node_policy,
-                  hex_digest(&digest).text);
-    note(draft->cli, "Nodes can register only after `tccpctl policy upload %s`.", path);
+    if (policy->events.covered || policy->wants_secure_boot || policy->judges_files ||
+        option_value_at(draft->cli, "node-policy", 1)) {
+        CLI_TRY(cli_check(draft->cli, "compile the nodes' policy", policy_compile(policy, &set)));
+        draft->has_closed_nodes |= !digest_is_zero(&policy->host_profile);
+        *digest = sha256(bytes_view(&set));
+        note(draft->cli, "Nodes can register only after `tccpctl policy upload %s`.", path);
+    }
+    return EXIT_DONE;
+}
+
+/* A node may match any of them, so they become sets of one policy. */
+static enum exit_code node_policies_add(struct draft *draft)
+{
+    OWN(digest_set) struct digest_set sets = {0};
+    const char *path;
+
+    for (size_t i = 0; (path = option_value_at(draft->cli, "node-policy", i)); i++) {
+        char name[MANIFEST_NAME_LENGTH_MAX + 1];
+        OWN(bytes) struct bytes text = {0};
+        struct digest digest = {{0}};
+
+        CLI_TRY(policy_load(draft->cli, path, &text, name));
+        CLI_TRY(node_set_digest(draft, path, bytes_view(&text), &digest));
+        if (digest_is_zero(&digest)) {
+            policy_add(draft, path, bytes_view(&text));
+            return EXIT_DONE;
+        }
+        CLI_TRY(cli_check(draft->cli, "list the nodes' policies", digest_set_add(&sets, &digest)));
+    }
+    (void)fprintf(draft->text, "policy %s {\n", draft->node_policy);
+    for (size_t i = 0; i < sets.count; i++) {
+        (void)fprintf(draft->text, "    reference %s = enforced\n",
+                      hex_digest(&sets.digests[i]).text);
+    }
+    (void)fprintf(draft->text, "}\n");
     return EXIT_DONE;
 }
 
@@ -309,8 +338,9 @@ static enum exit_code draft_write(struct draft *draft, const struct digest *peri
     }
     policy_add(draft, members, bytes_view(&member_policy));
     if (nodes && strcmp(draft->member_policy, draft->node_policy) != 0) {
-        CLI_TRY(node_policy_add(draft, nodes, bytes_view(&node_policy)));
-    } else if (nodes && !view_equal(bytes_view(&member_policy), bytes_view(&node_policy))) {
+        CLI_TRY(node_policies_add(draft));
+    } else if (nodes && (option_value_at(cli, "node-policy", 1) ||
+                         !view_equal(bytes_view(&member_policy), bytes_view(&node_policy)))) {
         return report(cli, EXIT_FAILED,
                       "rename one of them in its text, or with `tccpctl policy learn --name`",
                       "%s and %s differ, and both are called policy %s", members, nodes,
@@ -346,8 +376,9 @@ static enum exit_code answer(const struct draft *draft, struct view text)
     if (draft->has_closed_nodes) {
         note(cli,
              "Review the draft and edit it as needed; then run\n`tccpctl ete sign %s --with %s "
-             "--image NODE.efi --image MEMBER.efi --key KEY`.",
-             out, option_value(cli, "node-policy"));
+             "--image NODE.efi --image MEMBER.efi --key KEY`%s.",
+             out, option_value(cli, "node-policy"),
+             option_value_at(cli, "node-policy", 1) ? ", with each node policy as --with" : "");
     } else {
         note(cli, "Review the draft and edit it as needed; then run `tccpctl ete sign %s`.", out);
     }

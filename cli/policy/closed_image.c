@@ -3,8 +3,6 @@
 #include "lib/base/text.h"
 #include "lib/predict/uki.h"
 
-enum { PCR_APPLICATIONS = 4 };
-
 enum status closed_image_open(struct view file, struct closed_image *ret_image,
                               struct refusal *ret_refusal)
 {
@@ -34,55 +32,43 @@ enum status closed_image_open(struct view file, struct closed_image *ret_image,
     return STATUS_OK;
 }
 
-/* Before the image, PCR 4 may hold only events that are not code: the separator and, on either side
- * of it, the firmware's note that it calls a boot option. */
-static bool is_only_application(const struct digest *image, const struct digest *value)
+static enum status refuse_value(unsigned pcr, const struct digest *value, enum image_role role,
+                                struct refusal *refusal)
 {
-    static const uint8_t zero[4];
-    const struct digest separator = sha256(VIEW_OF_ARRAY(zero));
-    const struct digest calling = sha256(view_string("Calling EFI Application from Boot Option"));
-    const struct digest *const orders[][3] = {
-        {&calling, &separator, image},
-        {&separator, &calling, image},
-        {&separator, image},
-    };
-
-    for (size_t i = 0; i < ARRAY_SIZE(orders); i++) {
-        struct digest pcr = {{0}};
-
-        for (size_t k = 0; k < ARRAY_SIZE(orders[i]) && orders[i][k]; k++) {
-            pcr_extend(&pcr, orders[i][k]);
-        }
-        if (digest_equal(&pcr, value)) {
-            return true;
-        }
-    }
-    return false;
+    return refuse_about(refusal, REFUSAL_NOT_CLOSED,
+                        (struct finding_texts){pcr == PCR_BOOT_PATH ? "PCR 4" : "", "", ""},
+                        "PCR %u may be %s, which none of the given %s images yields when the "
+                        "firmware starts it directly under Secure Boot",
+                        pcr, hex_short(digest_view(value)).text, image_role_name(role));
 }
 
-static enum status value_check(const struct closed_image *images, size_t count,
-                               enum image_role role, unsigned pcr, const struct digest *value,
-                               struct refusal *refusal)
+/* `events` lead to the value. They are NULL for a member. */
+static enum status value_check(const struct closed_hosts *hosts,
+                               const struct event_sequence *events, unsigned pcr,
+                               const struct digest *value, struct refusal *refusal)
 {
-    if (!(HOST_PROFILE_IMAGE_PCRS >> pcr & 1)) {
-        return STATUS_OK;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (images[i].identity.role == role &&
-            (pcr == PCR_APPLICATIONS ? is_only_application(&images[i].digest, value)
-                                     : digest_equal(&images[i].pcrs.values[pcr], value))) {
-            return STATUS_OK;
+    const enum image_role role = events ? IMAGE_NODE : IMAGE_MEMBER;
+    enum status status = HOST_PROFILE_IMAGE_PCRS >> pcr & 1 ? STATUS_NOT_FOUND : STATUS_OK;
+
+    for (size_t i = 0; i < hosts->image_count && status == STATUS_NOT_FOUND; i++) {
+        const struct closed_image *image = &hosts->images[i];
+
+        if (image->identity.role != role) {
+            continue;
+        }
+        if (pcr != PCR_BOOT_PATH) {
+            status = digest_equal(&image->pcrs.values[pcr], value) ? STATUS_OK : STATUS_NOT_FOUND;
+        } else if (events) {
+            status = closed_firmware_check_events(hosts->firmware, &image->digest, events, refusal);
+        } else {
+            status = closed_firmware_check_value(hosts->firmware, &image->digest, value, refusal);
         }
     }
-    return refuse(refusal, REFUSAL_NOT_CLOSED,
-                  "PCR %u may be %s, which none of the given %s images yields when the firmware "
-                  "starts it directly under Secure Boot",
-                  pcr, hex_short(digest_view(value)).text, image_role_name(role));
+    return status == STATUS_NOT_FOUND ? refuse_value(pcr, value, role, refusal) : status;
 }
 
-enum status closed_images_check_members(const struct closed_image *images, size_t count,
-                                        const struct pcr_policy *policy,
-                                        struct refusal *ret_refusal)
+enum status closed_hosts_check_members(const struct closed_hosts *hosts,
+                                       const struct pcr_policy *policy, struct refusal *ret_refusal)
 {
     const uint32_t open = (HOST_PROFILE_FIRMWARE_PCRS | HOST_PROFILE_IMAGE_PCRS) & ~policy->listed;
 
@@ -92,40 +78,41 @@ enum status closed_images_check_members(const struct closed_image *images, size_
     }
     for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
         for (size_t i = 0; i < policy->allowed[pcr].count; i++) {
-            TRY(value_check(images, count, IMAGE_MEMBER, pcr, &policy->allowed[pcr].values[i],
-                            ret_refusal));
+            TRY(value_check(hosts, NULL, pcr, &policy->allowed[pcr].values[i], ret_refusal));
         }
     }
     return STATUS_OK;
 }
 
-static enum status bank_check(const struct closed_image *images, size_t count,
-                              const struct pcr_bank *bank, struct refusal *refusal)
-{
-    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
-        TRY(value_check(images, count, IMAGE_NODE, pcr, &bank->values[pcr], refusal));
-    }
-    return STATUS_OK;
-}
-
-enum status closed_images_check_set(const struct closed_image *images, size_t count,
-                                    const struct reference_set *set, struct refusal *ret_refusal)
+static enum status events_check(const struct closed_hosts *hosts,
+                                const struct event_sequence *events, struct refusal *refusal)
 {
     struct pcr_bank bank;
 
-    TRY(host_profile_check(set, ret_refusal));
     pcr_bank_reset(&bank);
-    for (size_t i = 0; i < set->events.step_count; i++) {
-        const struct event_step *step = &set->events.steps[i];
+    for (size_t i = 0; i < events->step_count; i++) {
+        const struct event_step *step = &events->steps[i];
 
-        if (HOST_PROFILE_IMAGE_PCRS >> step->pcr & 1) {
+        if (step->digest_count > 0) {
             pcr_extend(&bank.values[step->pcr], &step->digests[0]);
         }
     }
-    TRY(bank_check(images, count, &bank, ret_refusal));
-    for (size_t i = 0; i < count; i++) {
-        if (bank_check(&images[i], 1, &bank, NULL) == STATUS_OK &&
-            digest_equal(&images[i].identity.perimeter_id, &set->host_profile)) {
+    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
+        TRY(value_check(hosts, events, pcr, &bank.values[pcr], refusal));
+    }
+    return STATUS_OK;
+}
+
+enum status closed_hosts_check_set(const struct closed_hosts *hosts,
+                                   const struct reference_set *set, struct refusal *ret_refusal)
+{
+    TRY(host_profile_check(set, ret_refusal));
+    TRY(events_check(hosts, &set->events, ret_refusal));
+    for (size_t i = 0; i < hosts->image_count; i++) {
+        const struct closed_hosts one = {&hosts->images[i], 1, hosts->firmware};
+
+        if (events_check(&one, &set->events, NULL) == STATUS_OK &&
+            digest_equal(&hosts->images[i].identity.perimeter_id, &set->host_profile)) {
             return STATUS_OK;
         }
     }

@@ -1,12 +1,13 @@
 /*
  * The image of a closed host, and whether a policy allows anything else to boot. Pure.
  *
- * The values of PCRs 4, 9 and 11 are computed from the image alone. An event log would come from
- * the operator, who could list a program of their own before the image as if it were the
- * firmware's.
+ * The values of PCRs 9 and 11 are computed from the image alone, and that of PCR 4 from the image
+ * and what closed_firmware.h lets precede it.
  */
 #ifndef TCCP_CLI_CLOSED_IMAGE_H
 #define TCCP_CLI_CLOSED_IMAGE_H
+
+#include "cli/policy/closed_firmware.h"
 
 #include "lib/appliance/image_identity.h"
 #include "lib/attest/host_profile.h"
@@ -21,15 +22,23 @@ struct closed_image {
 WARN_UNUSED enum status closed_image_open(struct view file, struct closed_image *ret_image,
                                           struct refusal *ret_refusal);
 
-/* Refuses with not-closed unless the policy allows only the member images among `images`. */
-WARN_UNUSED enum status closed_images_check_members(const struct closed_image *images, size_t count,
-                                                    const struct pcr_policy *policy,
-                                                    struct refusal *ret_refusal);
+/* All that a policy may allow. */
+struct closed_hosts {
+    const struct closed_image *images;
+    size_t image_count;
+    const struct closed_firmware *firmware;
+};
 
-/* Refuses with not-closed unless the set allows only one of the node images among `images`, and
- * claims the host profile for that image's perimeter. */
-WARN_UNUSED enum status closed_images_check_set(const struct closed_image *images, size_t count,
-                                                const struct reference_set *set,
-                                                struct refusal *ret_refusal);
+/* Refuses with not-closed unless the policy allows only the member images. If PCR 4 cannot be
+ * explained, the finding's subject is "PCR 4". */
+WARN_UNUSED enum status closed_hosts_check_members(const struct closed_hosts *hosts,
+                                                   const struct pcr_policy *policy,
+                                                   struct refusal *ret_refusal);
+
+/* Likewise unless the set allows only one of the node images, and claims the host profile for that
+ * image's perimeter. */
+WARN_UNUSED enum status closed_hosts_check_set(const struct closed_hosts *hosts,
+                                               const struct reference_set *set,
+                                               struct refusal *ret_refusal);
 
 #endif

@@ -112,6 +112,18 @@ enum exit_code evidence_folder_load(const struct cli *cli, const char *path,
     return EXIT_DONE;
 }
 
+enum exit_code evidence_or_log_load(const struct cli *cli, const char *path,
+                                    struct evidence_folder *ret_folder)
+{
+    struct stat info;
+
+    if (stat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
+        return evidence_folder_load(cli, path, ret_folder);
+    }
+    *ret_folder = (struct evidence_folder){0};
+    return file_load(&cli->client, path, EVENT_LOG_SIZE_MAX, &ret_folder->event_log);
+}
+
 enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
                                        const struct evidence_view *evidence, struct view qualifying,
                                        struct evidence_folder *ret_folder)

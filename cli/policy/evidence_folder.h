@@ -36,6 +36,10 @@ DEFINE_OWN_VALUE(evidence_folder, evidence_folder_free)
 enum exit_code evidence_folder_load(const struct cli *cli, const char *path,
                                     struct evidence_folder *ret_folder);
 
+/* The same, but a file is read as an event log, and everything else is then empty. */
+enum exit_code evidence_or_log_load(const struct cli *cli, const char *path,
+                                    struct evidence_folder *ret_folder);
+
 /* Of evidence that lies in no folder yet; `name` is whose, for reports. All is copied. */
 enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
                                        const struct evidence_view *evidence, struct view qualifying,

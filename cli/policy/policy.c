@@ -153,7 +153,7 @@ OPTIONS(policy_predict_options) = {
      "the unified kernel image that the hosts will boot; repeatable with --values"},
     {"like", 0, "EVIDENCE",
      "the evidence of a good boot of the same kind of machine, with any kernel, or a node to fetch "
-     "it from"},
+     "it from; repeatable with --values"},
     {"root", 0, "DIR", "allow the files in this unpacked root file system; repeatable"},
     {"package", 0, "FILE", "allow the files in this Debian package; repeatable"},
     {"no-files", 0, NULL, "make a policy that does not check files"},
@@ -212,8 +212,9 @@ const struct cli_command policy_commands[] = {
      "from --package.\n"
      "The command warns if none of these contains a program, library or firmware file that a "
      "node needs.\n"
-     "For a closed node image, the policy claims the host profile. Make one policy for each image. "
-     "For the members' policy, use --values and repeat --image for each image that they may boot.\n"
+     "For a closed node image, the policy claims the host profile. Make one policy for each image "
+     "and each model of server. For the members' policy, use --values, and repeat --image for each "
+     "image that they may boot and --like for each model.\n"
      "Example:\n"
      "  tccpctl policy predict --image linux.efi --like n1.boot --root rootfs",
      policy_predict_options, policy_predict_run},

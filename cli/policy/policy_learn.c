@@ -71,6 +71,8 @@ static enum status boot_learn(struct lesson *lesson, const char *path,
         TRY(gap_note(lesson, path, status, refusal, "PCR values are used instead of events"));
         return policy_add_values(policy, &appraisal->pcrs, boot.judged_pcrs);
     }
+    TRY(policy_add_values(policy, &appraisal->pcrs, unexplained_pcrs(folder, appraisal)));
+    boot.judged_pcrs &= ~unexplained_pcrs(folder, appraisal);
     status = policy_learn(policy, &boot, &unread_count, refusal);
     TRY(gap_note(lesson, path, status, refusal, "the boot"));
     if (boot.event_log.size > 0) {

@@ -86,7 +86,16 @@ enum status good_log_check(const struct cli *cli, const struct evidence_folder *
         return STATUS_OK;
     }
     return event_log_appraise(bytes_view(&folder->event_log), &appraisal->pcrs,
-                              PCR_MASK_BOOT & ~left_out, refusal);
+                              PCR_MASK_BOOT & ~(left_out | PCR_MASK_VENDOR), refusal);
+}
+
+uint32_t unexplained_pcrs(const struct evidence_folder *folder, const struct appraisal *appraisal)
+{
+    struct pcr_bank replayed;
+
+    return event_log_replay(bytes_view(&folder->event_log), &replayed, NULL) == STATUS_OK
+               ? pcr_bank_differences(&appraisal->pcrs, &replayed) & PCR_MASK_VENDOR
+               : 0;
 }
 
 void open_note(const struct cli *cli, const char *about, struct policy *policy, const char *format,
@@ -125,6 +134,10 @@ uint32_t judgeable_pcrs(const struct cli *cli, const char *path,
     if (replayed.mask & ~quoted->mask) {
         open_note(cli, path, policy, "PCRs %s are not in the quote, and are not judged",
                   pcr_names(replayed.mask & ~quoted->mask).text);
+    }
+    if (unexplained_pcrs(folder, appraisal)) {
+        note(cli, "%s: the event log does not lead to PCR %s, so the policy pins the value", path,
+             pcr_names(unexplained_pcrs(folder, appraisal)).text);
     }
     for (unsigned pcr = PCR_IMA + 1; pcr < PCR_COUNT; pcr++) {
         if (mask >> pcr & 1 && !digest_equal(&replayed.values[pcr], &quoted->values[pcr])) {

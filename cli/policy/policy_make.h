@@ -20,10 +20,14 @@ enum exit_code good_evidence_load(const struct cli *cli, const char *path,
                                   struct evidence_folder *ret_folder,
                                   struct appraisal *ret_appraisal);
 
-/* Its event log, if it has one, leads to those of PCRs 0 to 9 that are to be judged. */
+/* Its event log, if it has one, leads to those of PCRs 0 to 9 that are to be judged, apart from
+ * PCR_MASK_VENDOR. */
 WARN_UNUSED enum status good_log_check(const struct cli *cli, const struct evidence_folder *folder,
                                        const struct appraisal *appraisal,
                                        struct refusal *ret_refusal);
+
+/* Those of PCR_MASK_VENDOR to which its log does not lead. A policy has to pin their values. */
+uint32_t unexplained_pcrs(const struct evidence_folder *folder, const struct appraisal *appraisal);
 
 /* Something that the policy leaves open: a note that begins with `about`, and a comment in its
  * text. Without `about`, the note is a warning. */

@@ -3,6 +3,7 @@
 # shellcheck shell=bash disable=SC2154  # perimeter and boot_log are the caller's
 
 baseline=$TOP_SRCDIR/tests/vectors/boots/baseline
+firmware_log=$TOP_SRCDIR/tests/system/closed_hosts/firmware_log.py
 
 # image_make FILE ROLE VERSION [PERIMETER [EPOCH]]
 image_make()
@@ -36,21 +37,27 @@ ima_measure()
     eventually 10 -- extend "$1" "10:sha256=$(xxd -r -p <<<"$data" | digest -)"
 }
 
-# image_boot HOST IMAGE: the captured boot, with this image's digests in place of its own.
+# image_boot HOST IMAGE [QUIRK...]: the captured boot, with this image's digests in place of its own. The quirks are
+# those of firmware_log.py, and last `unlogged`, which extends PCR 0 without an event.
 image_boot()
 {
-    local specs
+    local specs quirks=("${@:3}") unlogged=()
     local -x TPM2TOOLS_TCTI TSS2_LOG=all+none
 
+    if [ "${*: -1}" = unlogged ]; then
+        unset 'quirks[-1]'
+        unlogged=("0:sha256=$perimeter_pcr_zero")
+    fi
     paste -d / <("$boot_log" events "$baseline/eventlog.bin" | cut -d = -f 2) \
         <("$TOP_BUILDDIR/tests/support/tools/predict_dump" learn "$baseline/eventlog.bin" "$2" | cut -d ' ' -f 3) |
         sed 's|.*|s/&/|' >digests.sed
-    xxd -p "$baseline/eventlog.bin" | tr -d '\n' | sed -f digests.sed | xxd -r -p >"$1/events"
+    xxd -p "$baseline/eventlog.bin" | tr -d '\n' | sed -f digests.sed | xxd -r -p |
+        "$firmware_log" "${quirks[@]}" >"$1/events"
     swtpm_reset "$perimeter/tpm/$1"
     TPM2TOOLS_TCTI=$(swtpm_tcti "$perimeter/tpm/$1")
     tpm2_startup -c 2>/dev/null || true # It may be started already.
     mapfile -t specs < <("$boot_log" events "$1/events")
-    extend "$1" "${specs[@]}"
+    extend "$1" "${unlogged[@]}" "${specs[@]}"
     tpm2_pcrread -Q sha256:0,1,2,3,4,5,6,7,8,9 -o pcrs
     : >"$1/ima"
     ima_measure "$1" boot_aggregate "$(digest pcrs)"
@@ -108,4 +115,26 @@ launcher_add()
     (ulimit -l unlimited 2>/dev/null) ||
         sed -i "s|^agent = {|&\"/usr/bin/env\", \"LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/memory_lock.so\", |" \
             "$1/launcher.conf"
+}
+
+# refuses TEXT COMMAND...
+refuses()
+{
+    run -3 "${@:2}"
+    echo "$output"
+    [[ $output == *"$1"* ]]
+}
+
+# Runs the agent as a closed node's init does before the launcher.
+unlock()
+{
+    mkdir -p "$1/drive"
+    "$TOP_BUILDDIR/tests/support/tools/member_init" "$1/drive" /usr/bin/env \
+        "LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/memory_lock.so" \
+        "$TOP_BUILDDIR/nodeagent/nodeagent" --try --config="$perimeter/$1/nodeagent.conf"
+}
+
+has_two_voters()
+{
+    [ "$(perimeter_json '[.[] | select(.role == "voter")] | length' cluster members)" = 2 ]
 }

@@ -54,13 +54,6 @@ setup() {
     cd "$perimeter" || return
 }
 
-# refuses TEXT COMMAND...
-refuses() {
-    run -3 "${@:2}"
-    echo "$output"
-    [[ $output == *"$1"* ]]
-}
-
 # has_profile NODE true|false, by the policy in force.
 has_profile() {
     [ "$(perimeter_json 'select(.state == "live" and .appraised_policy == .policy_digest) |
@@ -88,18 +81,6 @@ finds_no_node() {
 answers() {
     export -f customer perimeter_tool perimeter_addresses perimeter_names perimeter_port
     SHELL=$BASH script -qec "$(declare -p perimeter tccpctl programs); customer ${*:2}" /dev/null <<<"$1"
-}
-
-# Runs the agent as a closed node's init does before the launcher.
-unlock() {
-    mkdir -p "$1/drive"
-    "$TOP_BUILDDIR/tests/support/tools/member_init" "$1/drive" /usr/bin/env \
-        "LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/memory_lock.so" \
-        "$TOP_BUILDDIR/nodeagent/nodeagent" --try --config="$perimeter/$1/nodeagent.conf"
-}
-
-has_two_voters() {
-    [ "$(perimeter_json '[.[] | select(.role == "voter")] | length' cluster members)" = 2 ]
 }
 
 sign_and_apply() {
