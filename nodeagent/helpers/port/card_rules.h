@@ -1,7 +1,7 @@
 /*
  * A card's filter, in the language of nft(8). Its chains hang on the tap itself: they see no other
- * VM's frames, and all of this one's, whatever sent them. docs/guide/networks.md says what they let
- * pass, and ADR 95 why there are two tables. Pure.
+ * VM's frames, and all of this one's, whatever sent them. docs/reference/network-filter.md says
+ * what they let pass, and ADR 95 why there are two tables. Pure.
  */
 #ifndef TCCP_NODEAGENT_PORT_CARD_RULES_H
 #define TCCP_NODEAGENT_PORT_CARD_RULES_H
