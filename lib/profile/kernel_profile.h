@@ -1,7 +1,7 @@
 /*
  * A kernel's profile: what its file says about the kernel in a guest's memory
- * (docs/guide/images.md). This is the reader's side. It allocates nothing and copies nothing: all
- * points into the file, which is meant to be mapped. Every function is safe whatever the file
+ * (docs/reference/images.md). This is the reader's side. It allocates nothing and copies nothing:
+ * all points into the file, which is meant to be mapped. Every function is safe whatever the file
  * holds.
  *
  * Addresses are those that the kernel was linked for. A guest adds its slide to all but those of
