@@ -99,12 +99,18 @@ static enum exit_code remove_command(struct cli *cli)
     OWN(client_session) struct client_session *session = NULL;
     OWN(value) struct value *object = value_object();
     struct hex_digest prefix;
-    struct digest image;
+    struct image_removal removal = {.spares_deleted_disks = can_ask(cli)};
 
     CLI_TRY(prefix_read(cli, &prefix));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(image_remove(session, prefix.text, &image));
-    value_set_hex(object, "image", digest_view(&image));
+    CLI_TRY(image_remove(session, prefix.text, &removal));
+    if (TAKE(removal.spares_deleted_disks) && removal.deleted_disks.text[0]) {
+        CLI_TRY(confirm(cli, "A rescue of deleted disks (%s) needs this image. Remove it",
+                        removal.deleted_disks.text));
+        session_begin_anew(session);
+        CLI_TRY(image_remove(session, prefix.text, &removal));
+    }
+    value_set_hex(object, "image", digest_view(&removal.image));
     return output_object(cli, object, columns);
 }
 
@@ -125,7 +131,10 @@ const struct cli_command image_store_commands[] = {
      NULL, list_command},
     {"image", "remove", "DIR|ID", 1, 1, "remove an image from the image store",
      "The command refuses while one of your VMs or data disks needs the image, even if the VM "
-     "is stopped. You can shorten ID to four digits. The local directory DIR is not changed.",
+     "is stopped or a recovery has forgotten it. If only the rescue of a deleted disk needs it, "
+     "the "
+     "command asks at a terminal, and otherwise warns. You can shorten ID to four digits. The "
+     "local directory DIR is not changed.",
      NULL, remove_command},
     {0},
 };

@@ -1,6 +1,6 @@
 #include "lib/client/store/image_catalog.h"
 
-#include "lib/client/base/name_list.h"
+#include "lib/client/vm/disk_copies.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -194,6 +194,35 @@ static enum exit_code unused_check(struct client_session *session, const char *l
                                         "cannot remove the image: it is needed by %s", names.text);
 }
 
+/* A rescue needs the image too, and the coordinator has no record of the disks that it reads. */
+static enum exit_code copies_check(struct client_session *session, struct image_removal *removal)
+{
+    OWN(disk_copies) struct disk_copies copies = {0};
+
+    session_restart_timeout(session);
+    CLIENT_TRY(disk_copies_list_if_known(session, &copies));
+    removal->deleted_disks = (struct name_list){""};
+    for (size_t i = 0; i < copies.count; i++) {
+        const struct known_copy *copy = &copies.items[i];
+
+        if (!digest_equal(&copy->stored.image, &removal->image)) {
+            continue;
+        }
+        if (strcmp(copy->status, "forgotten") == 0 || copy->stored.area == COPY_AREA_SET_ASIDE) {
+            return client_fail(session_context(session), EXIT_FAILED,
+                               "rescue that copy if you need it, and then remove it with `tccpctl "
+                               "vm disk discard`",
+                               "cannot remove the image: it is needed by %s",
+                               known_copy_title(copy).text);
+        }
+        if (strcmp(copy->status, "current") != 0) {
+            name_list_add(&removal->deleted_disks,
+                          *copy->stored.disk_name ? copy->stored.disk_name : copy->stored.vm_name);
+        }
+    }
+    return EXIT_DONE;
+}
+
 static enum status blob_remove(struct store_client *store, const struct object_path *directory,
                                const struct image_blob *blob, struct refusal *ret_refusal)
 {
@@ -229,7 +258,7 @@ static enum status files_remove(struct store_client *store, const struct digest 
 }
 
 enum exit_code image_remove(struct client_session *session, const char *prefix,
-                            struct digest *ret_image)
+                            struct image_removal *removal)
 {
     OWN(store_client) struct store_client store = {0};
     char location[IMAGE_LOCATION_SIZE];
@@ -237,9 +266,19 @@ enum exit_code image_remove(struct client_session *session, const char *prefix,
     enum status status;
 
     CLIENT_TRY(store_log_in(session, &store));
-    CLIENT_TRY(image_find(&store, prefix, ret_image));
-    image_delivery_location(&store, ret_image, location);
+    CLIENT_TRY(image_find(&store, prefix, &removal->image));
+    image_delivery_location(&store, &removal->image, location);
     CLIENT_TRY(unused_check(session, location));
-    status = files_remove(&store, ret_image, &refusal);
-    return store_client_report(&store, "remove the image", status, &refusal);
+    CLIENT_TRY(copies_check(session, removal));
+    if (removal->deleted_disks.text[0] && removal->spares_deleted_disks) {
+        return EXIT_DONE;
+    }
+    status = files_remove(&store, &removal->image, &refusal);
+    CLIENT_TRY(store_client_report(&store, "remove the image", status, &refusal));
+    if (removal->deleted_disks.text[0]) {
+        client_warn(store.client, "rescue-needs-image",
+                    "deleted disks (%s) can now be rescued only with a local copy of the image",
+                    removal->deleted_disks.text);
+    }
+    return EXIT_DONE;
 }

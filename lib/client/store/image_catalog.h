@@ -1,11 +1,13 @@
 /*
  * A customer's images in the image store. Invariants:
  * - Only an image that the caller has signed for this perimeter is uploaded.
- * - An image is not removed if one of the caller's VMs or data disks is found to need it.
+ * - An image is not removed if one of the caller's VMs or data disks is found to need it, or
+ *   a copy of a disk that a recovery has forgotten.
  */
 #ifndef TCCP_CLIENT_IMAGE_CATALOG_H
 #define TCCP_CLIENT_IMAGE_CATALOG_H
 
+#include "lib/client/base/name_list.h"
 #include "lib/client/store/image_users.h"
 
 struct pushed_image {
@@ -33,8 +35,15 @@ DEFINE_OWN_VALUE(image_catalog, image_catalog_free)
 
 /* *catalog is zeroes, and has to be freed in either case. */
 enum exit_code image_list(struct client_session *session, struct image_catalog *catalog);
+
+struct image_removal {
+    bool spares_deleted_disks; /* Nothing is removed if there are any. */
+    /* These are results. */
+    struct digest image;
+    struct name_list deleted_disks; /* whose rescue needs the image */
+};
 /* Removes the only image whose hexadecimal id begins with `prefix`. */
 enum exit_code image_remove(struct client_session *session, const char *prefix,
-                            struct digest *ret_image);
+                            struct image_removal *removal);
 
 #endif

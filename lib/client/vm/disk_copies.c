@@ -52,7 +52,7 @@ static enum status page_append(struct disk_copies *copies, const Tccp__DiskCopie
 }
 
 static enum exit_code pages_ask(struct client_session *session, bool only_forgotten,
-                                struct disk_copies *copies)
+                                bool is_optional, struct disk_copies *copies)
 {
     static const char what[] = "list the copies of disks";
     uint64_t begun_ms = 0;
@@ -68,8 +68,8 @@ static enum exit_code pages_ask(struct client_session *session, bool only_forgot
         if (copies->count > 0) {
             message.after = message_optional_digest(&copies->items[copies->count - 1].stored.id);
         }
-        CLIENT_TRY(only_forgotten ? session_ask_if_known(session, what, request, &response)
-                                  : session_ask(session, SESSION_READ, what, request, &response));
+        CLIENT_TRY(is_optional ? session_ask_if_known(session, what, request, &response)
+                               : session_ask(session, SESSION_READ, what, request, &response));
         if (!response) {
             return EXIT_DONE;
         }
@@ -92,9 +92,10 @@ static int compare_copies(const void *left, const void *right)
     return by_vm ?: by_disk ?: stored_copy_is_later(other, one) - stored_copy_is_later(one, other);
 }
 
-enum exit_code disk_copies_list(struct client_session *session, struct disk_copies *copies)
+static enum exit_code all_list(struct client_session *session, bool is_optional,
+                               struct disk_copies *copies)
 {
-    CLIENT_TRY(pages_ask(session, false, copies));
+    CLIENT_TRY(pages_ask(session, false, is_optional, copies));
     if (copies->count > 0) {
         qsort(copies->items, copies->count, sizeof *copies->items, compare_copies);
     }
@@ -107,10 +108,20 @@ enum exit_code disk_copies_list(struct client_session *session, struct disk_copi
     return EXIT_DONE;
 }
 
+enum exit_code disk_copies_list(struct client_session *session, struct disk_copies *copies)
+{
+    return all_list(session, false, copies);
+}
+
+enum exit_code disk_copies_list_if_known(struct client_session *session, struct disk_copies *copies)
+{
+    return all_list(session, true, copies);
+}
+
 enum exit_code disk_copies_list_forgotten(struct client_session *session,
                                           struct disk_copies *copies)
 {
-    return pages_ask(session, true, copies);
+    return pages_ask(session, true, true, copies);
 }
 
 static bool id_matches(const struct digest *id, const char *word)
@@ -157,7 +168,7 @@ static enum exit_code copy_may_return(const struct copy_download *download, bool
 {
     OWN(disk_copies) struct disk_copies copies = {0};
 
-    CLIENT_TRY(pages_ask(download->session, false, &copies));
+    CLIENT_TRY(pages_ask(download->session, false, false, &copies));
     *ret_may_return = copies.is_incomplete;
     for (size_t i = 0; i < copies.count; i++) {
         *ret_may_return |= digest_equal(&copies.items[i].stored.id, &download->copy->stored.id);
@@ -278,5 +289,5 @@ enum exit_code known_copy_discard(struct client_session *session, const struct k
     CLIENT_TRY(session_ask(session, SESSION_CHANGE, "discard the copy",
                            ADMIN_REQUEST(disk_copy_discard, &message), &response));
     /* The leader's listing has to be current before a launch uses the copy's name again. */
-    return pages_ask(session, false, &copies);
+    return pages_ask(session, false, false, &copies);
 }

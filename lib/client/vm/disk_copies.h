@@ -25,6 +25,9 @@ DEFINE_OWN_VALUE(disk_copies, disk_copies_free)
 /* Has all nodes list their disks, and warns if some do not. *copies is zeroes, and has to be freed
  * in either case. */
 enum exit_code disk_copies_list(struct client_session *session, struct disk_copies *copies);
+/* The same, but it finds nothing if the members are of an earlier release. */
+enum exit_code disk_copies_list_if_known(struct client_session *session,
+                                         struct disk_copies *copies);
 /* Lists only what a recovery has forgotten, and does not warn. It is cheap enough for each launch,
  * and finds nothing if the members are of an earlier release. */
 enum exit_code disk_copies_list_forgotten(struct client_session *session,

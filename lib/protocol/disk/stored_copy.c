@@ -37,6 +37,7 @@ void stored_copy_parse_keys(struct stored_copy *copy, struct view file)
         return;
     }
     copy->vm = keys.vm;
+    copy->image = request.image;
     copy->writer = keys.writer;
     copy->sequence = keys.sequence;
     copy->customer = sha256(bytes_view(&request.guest->owners[0].key));
@@ -61,6 +62,7 @@ Tccp__StoredCopy *stored_copy_to_message(const struct stored_copy *copy, Tccp__S
     room->file_size = copy->file_size;
     room->changed_at_s = copy->changed_at_s;
     room->vm = message_optional_digest(&copy->vm);
+    room->image = message_optional_digest(&copy->image);
     room->customer = message_optional_digest(&copy->customer);
     room->second_key = message_optional_digest(&copy->second_key);
     room->vm_name = protobuf_string(copy->vm_name);
@@ -84,6 +86,7 @@ bool stored_copy_decode(const Tccp__StoredCopy *message, struct stored_copy *ret
     return message_digest(message->id, &ret_copy->id) &&
            message_digest(message->disk, &ret_copy->disk) &&
            message_read_optional_digest(message->vm, &ret_copy->vm) &&
+           message_read_optional_digest(message->image, &ret_copy->image) &&
            message_read_optional_digest(message->customer, &ret_copy->customer) &&
            message_read_optional_digest(message->second_key, &ret_copy->second_key) &&
            names_set(ret_copy, message->vm_name, message->disk_name);

@@ -32,7 +32,8 @@ struct stored_copy {
     uint64_t file_size, changed_at_s;
 
     /* The rest comes from the file `keys`, and is zero without it. */
-    struct digest vm; /* that last ran with the disk */
+    struct digest vm;    /* that last ran with the disk */
+    struct digest image; /* of that VM, which a rescue needs */
     struct digest customer, second_key;
     char vm_name[REQUEST_NAME_LENGTH_MAX + 1];
     char disk_name[SECOND_DISK_NAME_LENGTH_MAX + 1]; /* empty for a boot disk */

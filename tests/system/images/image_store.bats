@@ -41,6 +41,10 @@ status_of() {
     store_server_curl -o /dev/null -w '%{http_code}' --path-as-is -u "$(cat "$1")" -X "$2" "$(cat store/url)/$3"
 }
 
+has_deleted_copies() {
+    [ "$(laptop office vm disk copies web2 -o json | jq 'map(select(.status == "deleted")) | length')" = "$1" ]
+}
+
 log_has() {
     customer vm log "$1" 2>/dev/null | grep -aq -- "$2"
 }
@@ -196,6 +200,8 @@ log_has() {
 }
 
 @test "an image is not removed while a VM or a data disk needs it" {
+    local data deleted copy
+
     run -1 laptop home image remove web
     [[ $output == *"needed by VM web"* ]]
     [ "$(listed backup .used_by)" = '["VM web2","disk data"]' ]
@@ -205,6 +211,20 @@ log_has() {
     laptop office vm delete web2 --yes
     run -1 laptop office image remove backup
     [[ $output == *"needed by disk data"* ]]
+
+    data=$(laptop office vm disk copies web2 -o json | jq -r '.[] | select(.disk == "data") | .disk_id')
+    laptop office vm disk remove "$data" --yes
+    eventually 30 n1 -- has_deleted_copies 2
+    # The node would set these files aside if a recovery had forgotten them.
+    deleted=$(find . -type d -name deleted -print -quit)
+    mv "$deleted" "${deleted%/*}/set-aside"
+    run -1 laptop office image remove backup
+    [[ $output == *"needed by the set-aside copy"*"vm disk discard"* ]]
+    for copy in $(laptop office vm disk copies -o json | jq -r '.[] | select(.status == "set-aside") | .copy'); do
+        laptop office vm disk discard "$copy" --yes
+    done
+    run -0 laptop office image remove backup
+    [[ $output == *"deleted disks ("*web2*") can now be rescued only with a local copy"* ]]
 
     laptop office image remove "$(jq -r '.image[:12]' small.json)"
     [ -z "$(listed small .image)" ]
