@@ -209,7 +209,7 @@ static void result_add(const struct cli *cli, struct view proof, const char *res
     value_set_string(object, "result", result);
     if (value_count(list) == 0) {
         note(cli, "The recovery had lost these decisions. Those marked `repeat` have to be made "
-                  "again:");
+                  "again, and a later decision has replaced those marked `outdated`:");
     }
     note(cli, "  %-8s  %s  %s %s", result, time_show(entry.time_s).text,
          value_string_at(object, "kind"), value_string_at(object, "subject"));

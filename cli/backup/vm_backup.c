@@ -198,7 +198,8 @@ static enum exit_code vm_rescue(struct cli *cli)
         return report_usage(cli, "--nth-snapshot needs --from-nodes");
     }
     if (request.image ? !*request.image : !from_nodes) {
-        return report_usage(cli, "--image is missing: the directory of the VM's image");
+        return report_usage(cli, "--image is missing: the directory of the VM's image; to name a "
+                                 "VM or a copy instead of directories, add --from-nodes");
     }
     if (!*request.out) {
         return report_usage(cli, "--out is missing: the directory to create for the backup");

@@ -148,6 +148,7 @@ const struct cli_command vm_disk_commands[] = {
      "`forgotten`, and may hold data that no other copy has. A `deleted` copy is kept for up to 7 "
      "days. A `set-aside` copy is one that its "
      "node was to overwrite or erase, and could not prove to be obsolete.\n"
+     "WRITES is as of the VM's last start or stop, so a copy can hold data although it shows 0.\n"
      "Owners can read a copy with `vm rescue --from-nodes`. Only that verifies it.",
      NULL, vm_disk_copies},
     {"vm", "disk discard", "COPY", 1, 1, "delete a forgotten, stale or set-aside copy",

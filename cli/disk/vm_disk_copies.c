@@ -96,7 +96,9 @@ enum exit_code vm_disk_discard(struct cli *cli)
         copy = &copies.items[i];
     }
     if (!copy) {
-        return client_fail(&cli->client, EXIT_NOT_FOUND, "`tccpctl vm disk copies` shows the ids",
+        return client_fail(&cli->client, EXIT_NOT_FOUND,
+                           "`tccpctl vm disk copies` shows the ids, which change when a copy is "
+                           "written or discarded",
                            "no copy has the id %s", word);
     }
     CLI_TRY(confirm(cli, "Discard %s", known_copy_title(copy).text));

@@ -290,7 +290,7 @@ enum refusal_cause {
       "have the operator restore its latest files")                                                \
     X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
       "have the operator restore the directory, then run `tccpctl vm start NAME`; `tccpctl vm "    \
-      "disk copies` lists other copies")                                                           \
+      "disk copies` lists other copies, also deleted ones, which `tccpctl vm rescue` reads")       \
     X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot export the disk's files",             \
       "the disk is not harmed; ask the operator, then try again")                                  \
     X(REQUEST_NOT_FRESH, "request-not-fresh", UNTRUSTED, ASKER,                                    \
@@ -316,8 +316,7 @@ enum refusal_cause {
       "state")                                                                                     \
     /* images */                                                                                   \
     X(IMAGE_STORE, "image-store", FAILED, ASKER, "the image store cannot be used",                 \
-      "run the command again, which keeps what was uploaded; if it fails again, tell the "         \
-      "operator")                                                                                  \
+      "run the command again; if it fails again, tell the operator")                               \
     /* the audit log */                                                                            \
     X(AUDIT_ALTERED, "audit-altered", UNTRUSTED, ASKER, "the audit data were changed or cut off",  \
       "do not rely on them; get a new copy with `tccpctl audit export --out FILE`")                \

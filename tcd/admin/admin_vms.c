@@ -455,7 +455,11 @@ static void start_tried(void *argument, enum status status)
     struct placement_demand demand;
     struct refusal refusal = {0};
 
-    if (status != STATUS_OK || !vm) {
+    if (!vm || vm->state == VM_DELETED) {
+        refusal =
+            refusal_make(REFUSAL_WRONG_STATE, "it was deleted; `tccpctl vm disk copies` shows "
+                                              "whether a disk can still be rescued");
+    } else if (status != STATUS_OK) {
         refusal = refusal_make(REFUSAL_TICKET, "the coordinator cannot open its ticket: if that "
                                                "persists, `tccpctl vm rescue` reads its disk");
     } else if (suspension_is_in_doubt(admin_registry(call->session->admin), vm) &&

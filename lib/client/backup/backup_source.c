@@ -239,7 +239,8 @@ static enum exit_code blob_fetch(const struct client_context *client, const char
     fd = file_open_regular(path);
     if (fd < 0) {
         return client_fail(client, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
-                           "cannot open %s: %s: %s", whose, path, strerror(errno));
+                           "cannot open %s: %s: %s%s", whose, path, strerror(errno),
+                           errno == ENOENT ? "; is that the directory of another image?" : "");
     }
     status = image_copy_to(fd, blob->size, &blob->digest, target_fd, meter_begin(client, &meter),
                            &refusal);

@@ -190,6 +190,8 @@ enum exit_code proof_ask(struct client_session *session, const struct launch_rec
                          bool wait, struct bytes *ret_proof)
 {
     struct proof_question question = {session, record, ret_proof};
+    const struct phrase hint =
+        phrase_of("`tccpctl vm proof get %s --wait` resumes waiting", record->name);
     struct vm_subject subject = {.vm = record->vm};
 
     if (!wait) {
@@ -203,7 +205,7 @@ enum exit_code proof_ask(struct client_session *session, const struct launch_rec
     return vm_wait(session, &(struct vm_wait){
                                 .subject = &subject,
                                 .until = "runs",
-                                .hint = "`tccpctl vm proof get --wait` resumes waiting",
+                                .hint = hint.text,
                                 .look = look,
                                 .argument = &question,
                                 .outlasts_restart = true,

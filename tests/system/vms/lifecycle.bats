@@ -136,6 +136,8 @@ runs() {
     customer vm export web backup
     customer image verify backup
     customer vm delete web --yes --erase-now
+    run -1 customer vm start web
+    [[ $output == *"it was deleted"* ]]
     for name in n1 n2 tc1 tc2 tc3; do
         process_signal $name -TERM
         eventually 60 $name -- sessions_are_empty $name
