@@ -26,6 +26,13 @@ class Owner:
     def launch(self, vm: str, verb: str, image: str, name: str, options: str = "") -> None:
         if self.cloud.kind == "closed":
             options += " --needs-host-profile"
+        # A launch that was placed while its node restarted leaves the VM lost, and the hint is to start it.
+        if self.launches.get(vm) == f"{image} --name {name}":
+            for placed in self.run("vm list"):
+                if placed["name"] == name:
+                    self.ids[vm] = placed["vm"]
+                    self.run(f"vm start {placed['vm']} --if-needed {WAIT}")
+                    return
         self.launches[vm] = f"{image} --name {name}"
         self.ids[vm] = self.run(f"vm {verb} {self.launches[vm]} --may-migrate {options} {WAIT}")["vm"]
 
