@@ -290,7 +290,8 @@ enum refusal_cause {
       "have the operator restore its latest files")                                                \
     X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
       "have the operator restore the directory, then run `tccpctl vm start NAME`; `tccpctl vm "    \
-      "disk copies` lists other copies, also deleted ones, which `tccpctl vm rescue` reads")       \
+      "disk copies` lists other copies, also deleted ones, which `tccpctl vm rescue --from-nodes " \
+      "NAME --out DIR` reads")                                                                     \
     X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot export the disk's files",             \
       "the disk is not harmed; ask the operator, then try again")                                  \
     X(REQUEST_NOT_FRESH, "request-not-fresh", UNTRUSTED, ASKER,                                    \

@@ -634,11 +634,12 @@ TEST(firmware_pcr_without_an_explanation_is_refused)
     assert_ok(pcr_policy_allow(&soft.bench->policy, 6, &bank.values[6]));
     soft_quote_take(&soft, &bank, with_15, &quote);
     assert_bench_refused(soft.bench, REFUSAL_QUOTE_DIGEST);
-    /* Nor does a set that looks at the log take the value alone. */
+    /* A set that looks at the log takes the value alone only for the vendor's PCRs. */
     pcr_policy_free(&soft.bench->policy);
-    assert_ok(pcr_policy_allow(&set.pcrs, 6, &bank.values[6]));
+    bank.values[1].bytes[0] ^= 1;
+    assert_ok(pcr_policy_allow(&set.pcrs, 1, &bank.values[1]));
     soft.bench->inputs.references.enforced = (struct reference_list){1, {&set}};
-    soft_quote_take(&soft, &bank, 1u << 5 | 1u << 6, &quote);
+    soft_quote_take(&soft, &bank, 1u << 5 | 1u << 1, &quote);
     assert_bench_refused(soft.bench, REFUSAL_QUOTE_DIGEST);
     pcr_policy_free(&set.pcrs);
 }
