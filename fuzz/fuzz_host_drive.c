@@ -1,5 +1,8 @@
-/* What a closed host reads from its drive and firmware, and what an image says about itself. */
+/* What a closed host reads from its drive, firmware and kernel, and what an image says about
+ * itself. */
+#include "appliance/init/drive_mark.h"
 #include "appliance/init/efi_boot.h"
+#include "appliance/init/kernel_message.h"
 #include "lib/appliance/image_identity.h"
 #include "lib/appliance/volume.h"
 
@@ -13,6 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     OWN(writer) struct writer order = writer_new(EFI_VARIABLE_SIZE_MAX);
     struct image_identity image;
     struct volume_label label;
+    struct kernel_message message;
+    struct drive_mark mark;
     struct view content;
     uint8_t guid[DRIVE_GUID_SIZE];
 
@@ -27,6 +32,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT((image.nts.count > 0) == view_contains(input, "tccp.nts"));
         ASSERT(!strpbrk(image.nts.list, "\" #\n\033\233"));
         ASSERT(strlen(image.version) < sizeof image.version && !strpbrk(image.version, "\" \033"));
+    }
+    if (drive_mark_parse(input, &mark) == STATUS_OK) {
+        OWN(writer) struct writer again = writer_new(size);
+
+        drive_mark_write(&mark, &again);
+        ASSERT(view_equal(input, (struct view){again.data, again.size}));
+    }
+    if (kernel_message_parse(input, &message)) {
+        ASSERT(message.text && !strpbrk(message.device, "\" \n\033"));
     }
     (void)!efi_guid_parse(input, guid);
     efi_boot_order_write(&order, 0, input);

@@ -12,7 +12,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-#define NIC "(lo|eth[0-9.]+|br[-0-9][-a-z0-9]*)"
+#define NIC "(lo|eth[0-9.]+|(br|nic|bond)[-0-9][-a-z0-9.]*)"
 #define IP "[0-9a-fA-F:.]+"
 #define SERVER "[A-Za-z0-9:][-A-Za-z0-9:._]*"
 #define STRING "\"[^\"\\$# ]+\""
@@ -23,7 +23,9 @@ static const char *const grammars[][2] = {
                   "|link add link " NIC " name " NIC " type vlan id [0-9]+"
                   "|link add name " NIC " type bridge forward_delay 0"
                   "|address replace " IP "/[0-9]+ dev " NIC "( nodad)?"
-                  "|route add default via " IP "( dev " NIC ")?)$"},
+                  "|link add name " NIC " type bond miimon 100 mode "
+                  "(active-backup|802\\.3ad lacp_rate fast xmit_hash_policy layer3\\+4)"
+                  "|route replace " IP "/[0-9]+ via " IP "( dev " NIC "( onlink)?)?)$"},
     {"^resolv\\.conf$", "^(options timeout:2|nameserver " IP ")$"},
     {"^hosts$", "^" IP " " SERVER "$"},
     {"^chrony\\.conf$", "^(port 0|cmdport 0|bindcmdaddress /|pidfile /run/chrony/chronyd.pid"
@@ -88,7 +90,8 @@ static void record_check(struct view record, enum image_role role)
     struct host_settings settings;
     struct setting_fault fault;
     bool was_called = false;
-    const enum status status = host_files_render(record, &image, file_check, &was_called, sentence);
+    const enum status status =
+        host_files_render(record, &image, NULL, file_check, &was_called, sentence);
 
     ASSERT(status == host_settings_parse(record, role, &settings, &fault));
     ASSERT(was_called == (status == STATUS_OK) && was_called == !*sentence &&

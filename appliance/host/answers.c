@@ -11,6 +11,7 @@
 #include "proto/host.pb-c.h"
 
 #include <stdio.h>
+#include <string.h>
 
 struct operator_call {
     struct host_machine *machine;
@@ -38,6 +39,12 @@ static enum status decline(struct operator_call *call, enum status status, const
 
 static void facts_fill(const struct host_facts *facts, Tccp__HostState *state)
 {
+    static const char *const mirror_states[] = {[MIRROR_NONE] = "",
+                                                [MIRROR_DEGRADED] = "degraded",
+                                                [MIRROR_REBUILDING] = "rebuilding",
+                                                [MIRROR_COMPLETE] = "complete"};
+
+    state->mirror = protobuf_string(mirror_states[facts->init.mirror.state]);
     state->role = protobuf_string(image_role_name(facts->init.image.role));
     state->version = protobuf_string(facts->init.image.version);
     state->variant = protobuf_string(facts->init.image.variant);
@@ -56,14 +63,24 @@ static void facts_fill(const struct host_facts *facts, Tccp__HostState *state)
     state->sealed_manifest = facts->history.sealed_manifest;
 }
 
+static char **lines_list(struct inventory_list *list, char **pointers, size_t *ret_count)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        pointers[i] = list->lines[i];
+    }
+    *ret_count = list->count;
+    return pointers;
+}
+
 static enum status status_answer(struct operator_call *call)
 {
     struct host_machine *machine = call->machine;
     Tccp__HostState state = TCCP__HOST_STATE__INIT;
     struct setting_word name = host_settings_word(&machine->settings, SETTING_NAME, 0);
     struct setting_word words[HOST_ADDRESS_COUNT_MAX];
-    char perimeter[PERIMETER_ID_TEXT_SIZE], *addresses[HOST_ADDRESS_COUNT_MAX],
-        *nics[HOST_NIC_COUNT_MAX];
+    char perimeter[PERIMETER_ID_TEXT_SIZE], *addresses[HOST_ADDRESS_COUNT_MAX];
+    char *lines[3][INVENTORY_LINE_COUNT_MAX];
+    struct ip_text leased;
     struct host_diagnosis diagnosis;
 
     host_machine_observe(machine);
@@ -77,14 +94,15 @@ static enum status status_answer(struct operator_call *call)
     state.boot = protobuf_data(digest_view(&machine->boot));
     state.reboot_needed = machine->needs_reboot;
     state.addresses = addresses;
+    leased = dhcp_lease_show(&machine->facts.init.lease);
     for (unsigned i = 0; i < machine->settings.counts[SETTING_ADDRESSES]; i++) {
         words[i] = host_settings_address(&machine->settings, i);
-        addresses[state.n_addresses++] = words[i].right;
+        addresses[state.n_addresses++] =
+            *leased.text && strcmp(words[i].right, "dhcp") == 0 ? leased.text : words[i].right;
     }
-    state.nics = nics;
-    for (size_t i = 0; i < machine->nic_count; i++) {
-        nics[state.n_nics++] = machine->nics[i];
-    }
+    state.nics = lines_list(&machine->inventory.nics, lines[0], &state.n_nics);
+    state.drives = lines_list(&machine->inventory.drives, lines[1], &state.n_drives);
+    state.errors = lines_list(&machine->inventory.errors, lines[2], &state.n_errors);
     call->reply.state = &state;
     return reply_pack(call);
 }
@@ -145,10 +163,8 @@ static enum status configuration_check(struct operator_call *call, struct host_s
     if (objection) {
         return decline(call, STATUS_REFUSED, objection);
     }
-    return host_machine_find_bad_nic(machine, ret_wanted, false, call->sentence,
-                                     sizeof call->sentence)
-               ? STATUS_REFUSED
-               : STATUS_OK;
+    return host_machine_lacks_devices(machine, ret_wanted, call->sentence) ? STATUS_REFUSED
+                                                                           : STATUS_OK;
 }
 
 static void changes_list(const struct host_machine *machine, const struct host_settings *wanted,

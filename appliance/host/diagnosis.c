@@ -182,14 +182,49 @@ static bool times_agree(uint64_t first_s, uint64_t second_s)
     return MAX(first_s, second_s) - MIN(first_s, second_s) <= CLOCK_SKEW_MAX_S;
 }
 
+/* The host does its work, but may have lost its redundancy. */
+static struct host_diagnosis of_service(const struct host_facts *facts)
+{
+    const struct mirror_status *mirror = &facts->init.mirror;
+    const char *well = facts->member ? "the member is running, and the cluster has a leader"
+                                     : "the node is registered";
+
+    if (mirror->state == MIRROR_DEGRADED) {
+        return say("mirror-degraded",
+                   "the host runs on one drive, because %s; to replace a drive, put the new one's "
+                   "serial number into `mirror`, and run `tccpctl host configure`",
+                   mirror->problem);
+    }
+    if (*facts->nics.weakness) {
+        return say("bond-degraded", "%s; check its cable and its switch port",
+                   facts->nics.weakness);
+    }
+    return mirror->state == MIRROR_REBUILDING
+               ? say("ok", "%s; its mirror is being rebuilt (%u%%)", well, mirror->percent)
+               : say("ok", "%s", well);
+}
+
 /* Causes come before their effects: a wrong clock, for example, also makes registrations fail. */
 struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t caller_s)
 {
     const struct time_shown now = time_show(facts->now_s);
 
-    if (*facts->nic_fault) {
+    if (facts->is_volume_read_only || *facts->history.drive_error.text) {
+        return say("drive-failed",
+                   "the drive %s has failed (%s); check the drive and its cables, and then run "
+                   "`tccpctl host reboot`",
+                   facts->init.mirror.drives[0],
+                   facts->is_volume_read_only ? "its file system has become read-only"
+                                              : facts->history.drive_error.text);
+    }
+    if (*facts->nics.mismatch || *facts->nics.outage) {
         return say("wrong-network", "%s; check the cable, and the NICs in the configuration",
-                   facts->nic_fault);
+                   *facts->nics.mismatch ? facts->nics.mismatch : facts->nics.outage);
+    }
+    if (*facts->init.dhcp_interface && !dhcp_lease_exists(&facts->init.lease)) {
+        return say("wrong-network",
+                   "no DHCP server has given %s an address; check the server, and the VLAN",
+                   facts->init.dhcp_interface);
     }
     if (*facts->init.iommu_fault) {
         return say("no-iommu", "%s", facts->init.iommu_fault);
@@ -236,7 +271,5 @@ struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t cal
     if (!host_facts_show_service(facts)) {
         return of_outage(facts, caller_s != 0);
     }
-    return say("ok", "%s",
-               facts->member ? "the member is running, and the cluster has a leader"
-                             : "the node is registered");
+    return of_service(facts);
 }

@@ -3,6 +3,7 @@
 #define TCCP_APPLIANCE_DIAGNOSIS_H
 
 #include "appliance/host/history.h"
+#include "appliance/host/nic_survey.h"
 #include "lib/appliance/init_link.h"
 
 #include "proto/admin.pb-c.h"
@@ -12,9 +13,10 @@ struct host_facts {
     struct service_history history;
     const Tccp__StatusReply *member; /* What tcd says, or NULL if it does not answer. */
     struct refusal bundle;           /* Why a member's configured bundle is not valid now. */
-    char nic_fault[300];             /* A configured NIC that is missing or has no link. */
+    struct nic_findings nics;
     uint64_t now_s, uptime_s;
     uint64_t volume_size, volume_free;
+    bool is_volume_read_only; /* The kernel does that to a file system that has failed. */
 };
 
 struct host_diagnosis {

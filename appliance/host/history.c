@@ -57,7 +57,8 @@ void service_history_clear(struct service_history *history)
 {
     *history = (struct service_history){.registration = history->registration,
                                         .sealed_manifest = history->sealed_manifest,
-                                        .qemu = history->qemu};
+                                        .qemu = history->qemu,
+                                        .drive_error = history->drive_error};
 }
 
 static void refusal_note(struct service_history *history, enum refusal_code code,
@@ -164,6 +165,12 @@ static void on_tpm(struct service_history *history, const struct log_line *line)
     history->tpm_error = field(line, "reason");
 }
 
+/* The event drive-works has no error. */
+static void on_drive(struct service_history *history, const struct log_line *line)
+{
+    history->drive_error = field(line, "error");
+}
+
 static void on_sealed(struct service_history *history, const struct log_line *line)
 {
     history->sealed_manifest = strtoull(field(line, "manifest").text, NULL, 10);
@@ -193,6 +200,8 @@ static const struct {
     {"halted", on_halted},
     {"tpm-unavailable", on_tpm},
     {"tpm-available", on_tpm},
+    {"drive-failed", on_drive},
+    {"drive-works", on_drive},
     {"seed-current", on_sealed},
     {"cpu-probed", on_probed},
     {"cpu-not-probed", on_probed},

@@ -22,6 +22,7 @@ struct service_history {
         bool works;
         struct logged_text error;
     } qemu;
+    struct logged_text drive_error; /* Only the agent's next test of the drive changes this. */
 };
 
 /* `lines` are whole lines. now_s comes from a monotonic clock. */

@@ -1,11 +1,11 @@
 #include "appliance/host/machine.h"
 
 #include "appliance/host/reconfigure.h"
+#include "lib/appliance/sysfs.h"
 #include "lib/base/log.h"
 #include "lib/perimeter/bundle.h"
 #include "lib/transport/timer.h"
 
-#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,88 +32,67 @@ enum status host_machine_ask(const struct host_machine *machine, enum init_reque
     return status;
 }
 
-/* --- the kernel's files --- */
+/* --- devices --- */
 
-/* The text is empty if the file cannot be read. */
-struct first_line {
-    char text[40];
-};
-
-static struct first_line line_of(const struct host_machine *machine, const char *path)
+static struct nic_findings nics_judge(const struct host_machine *machine,
+                                      const struct host_settings *settings)
 {
-    FILE *file = fopen(host_machine_path(machine, path).text, "re");
-    struct first_line line = {""};
+    struct host_network network;
+    struct setting_fault fault;
 
-    if (file) {
-        (void)!fgets(line.text, sizeof line.text, file);
-        (void)fclose(file);
-    }
-    line.text[strcspn(line.text, "\n")] = '\0';
-    return line;
+    ASSERT(host_network_plan(settings, &network, &fault) == STATUS_OK);
+    return nic_survey_judge(&machine->nics, &network);
 }
 
-static struct first_line nic_attribute(const struct host_machine *machine, const char *nic,
-                                       const char *attribute)
+/* A drive that the present configuration names already may be broken or missing. */
+static bool lacks_drives(const struct host_machine *machine, const struct host_settings *wanted,
+                         char *ret_sentence)
 {
-    char path[64];
+    const struct init_status *init = &machine->facts.init;
+    bool keeps_data = wanted->counts[SETTING_MIRROR] == 0;
 
-    (void)snprintf(path, sizeof path, "/sys/class/net/%.15s/%s", nic, attribute);
-    return line_of(machine, path);
-}
+    for (unsigned i = 0; i < wanted->counts[SETTING_MIRROR]; i++) {
+        const struct setting_word serial = host_settings_word(wanted, SETTING_MIRROR, i);
+        const struct surveyed_drive *drive = drive_survey_find(&machine->drives, serial.text);
+        const char *objection =
+            drive_mirror_objection(drive, init->mirror.volume_size, init->sector_size);
 
-bool host_machine_find_bad_nic(const struct host_machine *machine,
-                               const struct host_settings *settings, bool needs_link,
-                               char *ret_text, size_t size)
-{
-    const unsigned count = settings->counts[SETTING_ADDRESSES];
-
-    for (unsigned i = 0; i < count + settings->counts[SETTING_BRIDGES]; i++) {
-        struct setting_word word = i < count
-                                       ? host_settings_address(settings, i)
-                                       : host_settings_word(settings, SETTING_BRIDGES, i - count);
-        char *nic = i < count ? word.left : word.right;
-
-        nic[strcspn(nic, ".")] = '\0';
-        if (strncmp(nic, "eth", 3) != 0) {
-            continue;
-        }
-        if (!*nic_attribute(machine, nic, "address").text) {
-            (void)snprintf(ret_text, size,
-                           "this machine has no NIC %.15s (it has %zu, counted from eth0)", nic,
-                           machine->nic_count);
+        if (objection &&
+            !host_settings_contain(&machine->settings, SETTING_MIRROR, view_string(serial.text))) {
+            (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
+                           "the drive %s %s; `tccpctl host status` lists the drives", serial.text,
+                           objection);
             return true;
         }
-        /* A NIC that is not in use before the next boot has no value here. */
-        if (needs_link && *nic_attribute(machine, nic, "carrier").text == '0') {
-            (void)snprintf(ret_text, size, "%.15s (%s) has no link", nic,
-                           nic_attribute(machine, nic, "address").text);
-            return true;
-        }
+        keeps_data |= drive && (strcmp(drive->name, init->mirror.drives[0]) == 0 ||
+                                (strcmp(drive->name, init->mirror.drives[1]) == 0 &&
+                                 init->mirror.state == MIRROR_COMPLETE));
     }
-    *ret_text = '\0';
-    return false;
+    if (keeps_data ||
+        view_equal(wanted->entries[SETTING_MIRROR], machine->settings.entries[SETTING_MIRROR])) {
+        return false;
+    }
+    (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE,
+                   "mirror must name a drive that `tccpctl host status` shows as in-use, such as "
+                   "the serial number of %s",
+                   init->mirror.drives[0]);
+    return true;
 }
 
-static void nics_observe(struct host_machine *machine)
+bool host_machine_lacks_devices(const struct host_machine *machine,
+                                const struct host_settings *wanted, char *ret_sentence)
 {
-    glob_t found = {0};
+    (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE, "%s", nics_judge(machine, wanted).mismatch);
+    return *ret_sentence || lacks_drives(machine, wanted, ret_sentence);
+}
 
-    (void)glob(host_machine_path(machine, "/sys/class/net/eth*").text, 0, NULL, &found);
-    machine->nic_count = 0;
-    for (size_t i = 0; i < found.gl_pathc && machine->nic_count < HOST_NIC_COUNT_MAX; i++) {
-        const char *nic = strrchr(found.gl_pathv[i], '/') + 1;
-        const char carrier = *nic_attribute(machine, nic, "carrier").text;
-        const char *link = carrier == '1' ? "up" : "no-link";
-
-        if (!strchr(nic, '.')) {
-            (void)snprintf(machine->nics[machine->nic_count++], sizeof machine->nics[0],
-                           "%.15s %s %s", nic, nic_attribute(machine, nic, "address").text,
-                           carrier ? link : "unused");
-        }
-    }
-    globfree(&found);
-    (void)host_machine_find_bad_nic(machine, &machine->settings, true, machine->facts.nic_fault,
-                                    sizeof machine->facts.nic_fault);
+static void devices_observe(struct host_machine *machine)
+{
+    nic_survey_take(machine->root, &machine->nics);
+    drive_survey_take(machine->root, &machine->drives);
+    inventory_take(machine->root, &machine->nics, &machine->drives, &machine->facts.init,
+                   &machine->inventory);
+    machine->facts.nics = nics_judge(machine, &machine->settings);
 }
 
 /* --- observing --- */
@@ -179,8 +158,9 @@ void host_machine_observe(struct host_machine *machine)
         statvfs(host_machine_path(machine, HOST_VOLUME_DIRECTORY).text, &volume) == 0) {
         facts->volume_size = (uint64_t)volume.f_blocks * volume.f_frsize;
         facts->volume_free = (uint64_t)volume.f_bavail * volume.f_frsize;
+        facts->is_volume_read_only = volume.f_flag & ST_RDONLY;
     }
-    nics_observe(machine);
+    devices_observe(machine);
     bundle_observe(machine);
 }
 
@@ -239,7 +219,7 @@ void host_machine_end_network_trial(struct host_machine *machine, bool falls_bac
 
 enum status host_machine_open(struct host_machine *machine, char *ret_sentence)
 {
-    const struct first_line boot = line_of(machine, "/proc/sys/kernel/random/boot_id");
+    const struct sysfs_line boot = sysfs_line(machine->root, "proc/sys/kernel/random/boot_id");
 
     if (!*boot.text) {
         (void)snprintf(ret_sentence, INIT_SENTENCE_SIZE, "the kernel's boot_id cannot be read");

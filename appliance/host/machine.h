@@ -3,11 +3,9 @@
 #define TCCP_APPLIANCE_MACHINE_H
 
 #include "appliance/host/diagnosis.h"
-#include "lib/appliance/host_settings.h"
+#include "appliance/host/inventory.h"
 
 #include <limits.h>
-
-enum { HOST_NIC_COUNT_MAX = 32 };
 
 struct host_machine {
     int link;
@@ -19,8 +17,9 @@ struct host_machine {
     bool needs_reboot;
     uint64_t log_position;
     struct host_facts facts;
-    size_t nic_count;
-    char nics[HOST_NIC_COUNT_MAX][80]; /* For people: the name, the MAC address and the link. */
+    struct nic_survey nics;
+    struct drive_survey drives;
+    struct inventory inventory;
 };
 
 /* The caller has set the first three fields. Sentences have INIT_SENTENCE_SIZE characters. */
@@ -40,10 +39,9 @@ WARN_UNUSED enum status host_machine_store(struct host_machine *machine, struct 
                                            char *ret_sentence);
 /* If the network is on trial, keeps it, or restores the previous one and reboots. */
 void host_machine_end_network_trial(struct host_machine *machine, bool falls_back);
-/* Finds a NIC of these settings that is missing or, if that is asked for, has no link. */
-bool host_machine_find_bad_nic(const struct host_machine *machine,
-                               const struct host_settings *settings, bool needs_link,
-                               char *ret_text, size_t size);
+/* Whether the machine lacks NICs or drives that a new configuration needs, and if so, which. */
+bool host_machine_lacks_devices(const struct host_machine *machine,
+                                const struct host_settings *wanted, char *ret_sentence);
 
 struct machine_path {
     char text[PATH_MAX];

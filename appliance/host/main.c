@@ -1,4 +1,5 @@
 /* tccp-host: lets operators manage a closed host without a login (docs/man/tccp-host.8). */
+#include "appliance/host/dhcp_socket.h"
 #include "appliance/host/server.h"
 #include "appliance/host/watch.h"
 #include "lib/base/typed.h"
@@ -18,6 +19,7 @@ struct program {
     struct host_machine machine;
     struct operator_server server;
     struct machine_watch watch;
+    struct dhcp_socket dhcp;
     struct signals *signals;
 };
 
@@ -51,6 +53,7 @@ static void on_stop(void *argument, UNUSED int signal_number)
 
     operator_server_close(&program->server);
     machine_watch_close(&program->watch);
+    dhcp_socket_close(&program->dhcp);
     signals_close(program->signals);
 }
 
@@ -71,6 +74,7 @@ static enum status program_open(struct program *program, uv_loop_t *loop, char *
         .loop = loop, .machine = machine, .member_address = program->member_address};
     TRY(signals_open(loop, on_stop, NULL, program, &program->signals));
     TRY(machine_watch_open(&program->watch));
+    TRY(dhcp_socket_open(&program->dhcp, loop, machine));
     return operator_server_open(&program->server, program->listen, ret_error);
 }
 

@@ -96,15 +96,38 @@ static void identity_log(const struct host_machine *machine)
     }
 }
 
+/* Someone who cannot reach the host sees here which NIC has the cable. */
+static void devices_log(const char *event, const struct inventory_list *list, struct digest *logged)
+{
+    struct sha256 hash;
+    struct digest now;
+
+    sha256_init(&hash);
+    for (size_t i = 0; i < list->count; i++) {
+        sha256_update(&hash, view_string(list->lines[i]));
+    }
+    now = sha256_final(&hash);
+    for (size_t i = 0; !digest_equal(&now, logged) && i < list->count; i++) {
+        log_event(LOG_NOTICE, event, "text=\"%s\"", list->lines[i]);
+    }
+    *logged = now;
+}
+
 static void diagnosis_log(struct machine_watch *watch)
 {
     const struct host_facts *facts = &watch->machine->facts;
     const struct host_diagnosis diagnosis = host_diagnose(facts, 0);
     const bool is_well =
         strcmp(diagnosis.code, "ok") == 0 || strcmp(diagnosis.code, "starting") == 0;
+    const bool is_due = strcmp(diagnosis.code, watch->logged_code) != 0 ||
+                        (!is_well && facts->uptime_s - watch->logged_s >= REPEAT_S);
 
-    if (strcmp(diagnosis.code, watch->logged_code) != 0 ||
-        (!is_well && facts->uptime_s - watch->logged_s >= REPEAT_S)) {
+    if (is_due && strcmp(diagnosis.code, "wrong-network") == 0) {
+        watch->logged_nics = (struct digest){{0}};
+    }
+    devices_log("nic", &watch->machine->inventory.nics, &watch->logged_nics);
+    devices_log("drive", &watch->machine->inventory.drives, &watch->logged_drives);
+    if (is_due) {
         log_event(is_well ? LOG_NOTICE : LOG_WARNING, "diagnosis", "code=%s text=\"%s\"",
                   diagnosis.code, diagnosis.text);
         watch->logged_code = diagnosis.code;

@@ -14,6 +14,7 @@ struct machine_watch {
     Tccp__AdminResponse *member_status;
     const char *logged_code;
     uint64_t started_s, logged_s;
+    struct digest logged_nics, logged_drives;
     bool has_logged_identity;
 };
 

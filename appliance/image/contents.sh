@@ -95,8 +95,8 @@ root_add_modules()
     local files
 
     rows "$parts/modules" "$role" | tr ' ' '\n' | root_put 644 /etc/modules
-    # By default, ifb creates two network devices that nobody uses.
-    echo 'options ifb numifbs=0' | root_put 644 /etc/modprobe.d/ifb.conf
+    # By default, these create network devices that nobody uses.
+    printf 'options %s\n' 'ifb numifbs=0' 'bonding max_bonds=0' | root_put 644 /etc/modprobe.d/network.conf
     # shellcheck disable=SC2046  # a list of names
     module_files $(rows "$parts/modules" "$role" "$variant") >"$work/modules"
     mapfile -t files <"$work/modules"

@@ -1,6 +1,7 @@
 #include "appliance/init/crypt_volume.h"
 
 #include "appliance/init/kernel.h"
+#include "appliance/init/mapper.h"
 #include "appliance/init/spawn.h"
 #include "lib/appliance/init_link.h"
 #include "lib/appliance/volume.h"
@@ -10,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/dm-ioctl.h>
 #include <linux/fsverity.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
@@ -19,61 +19,27 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-enum { MAPPER_SECTOR_SIZE = 512 };
+#define DEVICE_NAME "volume"
 
-static struct dm_ioctl mapper_header(uint32_t size)
-{
-    return (struct dm_ioctl){.version = {DM_VERSION_MAJOR},
-                             .data_size = size,
-                             .data_start = sizeof(struct dm_ioctl),
-                             .flags = DM_SECURE_DATA_FLAG,
-                             .name = "volume"};
-}
-
-bool crypt_volume_open(struct panel *panel, const struct boot_drive *drive,
+bool crypt_volume_open(struct panel *panel, const struct volume_mirror *lower,
                        struct crypt_volume *ret_volume)
 {
-    const int control = open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
-    struct dm_ioctl create = mapper_header(sizeof create);
-    struct stat about;
-
-    if (control < 0 || fstat(drive->fd, &about) != 0 ||
-        ioctl(control, DM_DEV_CREATE, &create) != 0) {
-        return false;
-    }
     *ret_volume = (struct crypt_volume){
-        .panel = panel,
-        .control = control,
-        .drive = about.st_rdev,
-        .device = create.dev,
-        .size = (drive->size / DRIVE_MIB - 1) * DRIVE_MIB - DRIVE_VOLUME_OFFSET,
-    };
-    return true;
+        .panel = panel, .control = lower->control, .lower = lower->device, .size = lower->size};
+    return mapper_create(lower->control, DEVICE_NAME, &ret_volume->device);
 }
 
 static bool key_load(const struct crypt_volume *volume, struct view key)
 {
-    struct dm_ioctl resume = mapper_header(sizeof resume);
-    struct {
-        struct dm_ioctl header;
-        struct dm_target_spec target;
-        char parameters[256];
-    } table = {.header = mapper_header(sizeof table),
-               .target = {.length = volume->size / MAPPER_SECTOR_SIZE, .target_type = "crypt"}};
     char hex[HEX_SIZE(VOLUME_KEY_SIZE)];
     bool is_loaded;
 
     ASSERT(key.size == VOLUME_KEY_SIZE);
-    table.header.target_count = 1;
     hex_encode(key, hex);
-    (void)snprintf(table.parameters, sizeof table.parameters,
-                   "aes-xts-plain64 %s 0 %u:%u %d 1 sector_size:4096", hex, major(volume->drive),
-                   minor(volume->drive), DRIVE_VOLUME_OFFSET / MAPPER_SECTOR_SIZE);
-    /* Without DM_SUSPEND_FLAG, DM_DEV_SUSPEND activates the table. */
-    is_loaded = ioctl(volume->control, DM_TABLE_LOAD, &table) == 0 &&
-                ioctl(volume->control, DM_DEV_SUSPEND, &resume) == 0;
+    is_loaded = mapper_load(volume->control, DEVICE_NAME, volume->size, "crypt",
+                            "aes-xts-plain64 %s 0 %u:%u 0 1 sector_size:4096", hex,
+                            major(volume->lower), minor(volume->lower));
     secret_wipe(hex, sizeof hex);
-    secret_wipe(&table, sizeof table);
     return is_loaded;
 }
 

@@ -9,21 +9,21 @@
 #define TCCP_APPLIANCE_CRYPT_VOLUME_H
 
 #include "appliance/init/panel.h"
-#include "appliance/init/slots.h"
+#include "appliance/init/volume_mirror.h"
 
 #include <sys/types.h>
 
 struct crypt_volume {
     struct panel *panel;
     int control;
-    dev_t drive, device;
+    dev_t lower, device;
     uint64_t size;
     bool is_mounted;
     struct digest key_digest;
 };
 
 /* Creates the device, without a key. Sets errno on failure. */
-bool crypt_volume_open(struct panel *panel, const struct boot_drive *drive,
+bool crypt_volume_open(struct panel *panel, const struct volume_mirror *lower,
                        struct crypt_volume *ret_volume);
 
 /* Mounts the file system, or a new one. Returns NULL, or the step that failed. */

@@ -54,6 +54,8 @@ void kernel_load_drivers(struct panel *panel)
     struct module_names list = {0};
 
     names_add(&list, "/etc/modules");
+    /* The drivers of memory controllers are found by the processor. */
+    names_add(&list, "/sys/devices/system/cpu/modalias");
     /* The driver of a bus reveals the devices behind it, so this repeats until nothing is new. */
     for (size_t done = 0; done < list.count;) {
         const char *arguments[NAME_COUNT_MAX + 5] = {"modprobe", "--all", "--quiet", "--"};
@@ -101,6 +103,8 @@ static const char *settings_write(void)
         {"/proc/sys/kernel/usermodehelper/inheritable", "0 0"},
         /* A guest's router advertisement must not configure the host. */
         {"/proc/sys/net/ipv6/conf/default/accept_ra", "0"},
+        /* tccp-host needs no capability to be a DHCP client. */
+        {"/proc/sys/net/ipv4/ip_unprivileged_port_start", "68"},
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {

@@ -7,6 +7,7 @@
  */
 #include "appliance/init/iommu.h"
 #include "appliance/init/kernel.h"
+#include "appliance/init/kernel_log.h"
 #include "appliance/init/requests.h"
 #include "appliance/init/run_files.h"
 #include "appliance/init/spawn.h"
@@ -22,7 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { DRIVE_WAIT_S = 60, FAILURE_PAUSE_S = 10, TIME_RETRY_S = 60 };
+enum { DRIVE_WAIT_S = 60, PARTNER_WAIT_S = 30, FAILURE_PAUSE_S = 10, TIME_RETRY_S = 60 };
 
 _Noreturn static void machine_end(struct panel *panel, int how, unsigned pause_s)
 {
@@ -35,6 +36,10 @@ _Noreturn static void machine_end(struct panel *panel, int how, unsigned pause_s
 /* Rebooting rather than powering off lets a bad update fall back unattended. */
 _Noreturn static void boot_fail(struct panel *panel, const char *step, const char *error)
 {
+    struct drive_errors ignored[DRIVE_ERRORS_COUNT_MAX] = {0};
+
+    /* A driver may have said why it has found no drive. */
+    kernel_log_read(kernel_log_open(), ignored);
     log_event(LOG_ERROR, "boot-failed", "step=\"%s\" error=\"%s\"", step, error);
     machine_end(panel, RB_AUTOBOOT, FAILURE_PAUSE_S);
 }
@@ -60,34 +65,49 @@ static void image_read(struct closed_host *host)
 /* Controllers find their drives in the background, and a drive may need another driver. */
 static void drive_wait(struct closed_host *host)
 {
-    const uint64_t end_s = uptime_s() + DRIVE_WAIT_S;
+    uint64_t start_s;
 
     kernel_load_drivers(host->panel);
-    while (boot_slots_open(&host->slots) != STATUS_OK) {
-        if (uptime_s() > end_s) {
+    if (boot_slots_open(&host->slots) != STATUS_OK) {
+        boot_fail(host->panel, "finding the boot drive",
+                  "the firmware has not started this image from a partition");
+    }
+    start_s = uptime_s();
+    while (drive_set_open("", host->slots.booted, uptime_s() < start_s + PARTNER_WAIT_S,
+                          &host->drives) != STATUS_OK) {
+        if (uptime_s() > start_s + DRIVE_WAIT_S) {
             boot_fail(host->panel, "finding the boot drive",
                       "it was not made by `tccpctl host image`, or this image lacks its driver");
         }
         panel_pause(host->panel, 1);
         kernel_load_drivers(host->panel);
     }
+    boot_slots_attach(&host->slots, &host->drives);
 }
 
 static void config_apply(struct closed_host *host)
 {
-    static const char network[] = ETC(HOST_FILE_NETWORK);
-    OWN(bytes) struct bytes config = {0};
-    char *fault = host->status.fault, why[INIT_SENTENCE_SIZE] = "it is missing or damaged";
+    struct init_status *status = &host->status;
+    char *fault = status->fault, why[INIT_SENTENCE_SIZE] = "it is missing or damaged";
+    struct setting_fault setting_fault;
+    struct host_settings settings;
 
-    if (drive_record_read(host->slots.drive.fd, DRIVE_RECORD_CONFIG, &config) != STATUS_OK ||
-        run_files_render(bytes_view(&config), &host->status.image, why) != STATUS_OK ||
-        run_files_switch() != STATUS_OK) {
+    if (drive_set_read(&host->drives, DRIVE_RECORD_CONFIG, &host->config) != STATUS_OK ||
+        run_files_render(bytes_view(&host->config), &status->image, NULL, why) != STATUS_OK ||
+        run_files_switch() != STATUS_OK ||
+        host_settings_parse(bytes_view(&host->config), status->image.role, &settings,
+                            &setting_fault) != STATUS_OK) {
         (void)snprintf(fault, INIT_SENTENCE_SIZE,
                        "the configuration on the drive cannot be used: %.400s", why);
-    } else if (spawn_tool(host->panel, PRIVILEGE_NETWORK,
-                          SPAWN_ARGUMENTS("ip", "-force", "-batch", network), -1) != 0) {
-        (void)snprintf(fault, INIT_SENTENCE_SIZE,
-                       "a part of the network could not be set up; the log has the error from ip");
+    } else {
+        if (!booted_network_start(&host->network, host->panel, &settings)) {
+            (void)snprintf(
+                fault, INIT_SENTENCE_SIZE,
+                "a part of the network could not be set up; the log has the error from ip");
+        }
+        (void)snprintf(status->dhcp_interface, sizeof status->dhcp_interface, "%s",
+                       booted_network_dhcp_interface(&host->network));
+        drive_set_configure(&host->drives, &settings);
     }
     if (fault[0]) {
         log_event(LOG_ERROR, "configuration-failed", "text=\"%s\"", fault);
@@ -106,8 +126,10 @@ static void boot(struct closed_host *host)
         machine_end(host->panel, RB_AUTOBOOT, 1);
     }
     panel_attach(host->panel);
+    host->kernel_log = kernel_log_open();
     if (!run_files_prepare() ||
-        !crypt_volume_open(host->panel, &host->slots.drive, &host->volume)) {
+        !volume_mirror_open(&host->drives.volume, drive_set_volume_size(&host->drives)) ||
+        !crypt_volume_open(host->panel, &host->drives.volume, &host->volume)) {
         boot_fail(host->panel, "preparing /run and the volume", strerror(errno));
     }
     if ((failed = kernel_close(host->volume.device))) {
@@ -149,15 +171,30 @@ static void time_check(struct closed_host *host)
     }
 }
 
+static void hardware_tend(struct closed_host *host)
+{
+    enum mirror_state state;
+
+    kernel_log_read(host->kernel_log, host->status.drive_errors);
+    drive_set_tend(&host->drives);
+    state = drive_set_status(&host->drives).state;
+    run_files_mark_degraded(state == MIRROR_DEGRADED || state == MIRROR_REBUILDING);
+}
+
 static void serve(struct closed_host *host)
 {
     const int signals = child_signals_open();
+    uint64_t tended_s = 0;
 
     while (host->ending == ENDING_NONE) {
         struct pollfd fds[SERVICE_KIND_COUNT + 1] = {[SERVICE_KIND_COUNT] = {signals, POLLIN, 0}};
         struct signalfd_siginfo ignored;
 
         (void)!read(signals, &ignored, sizeof ignored);
+        if (tended_s != uptime_s()) {
+            hardware_tend(host);
+            tended_s = uptime_s();
+        }
         host_services_tend(&host->services, host->volume.is_mounted,
                            !host->status.iommu_fault[0] && !host->status.awaits_time);
         if (host->status.awaits_time) {
@@ -181,10 +218,10 @@ static void serve(struct closed_host *host)
     }
 }
 
-static enum status wipe(int drive)
+static enum status wipe(struct drive_set *drives)
 {
-    TRY(drive_record_write(drive, DRIVE_RECORD_SEED, (struct view){0}));
-    return drive_record_write(drive, DRIVE_RECORD_LABEL, (struct view){0});
+    TRY(drive_set_write(drives, DRIVE_RECORD_SEED, (struct view){0}));
+    return drive_set_write(drives, DRIVE_RECORD_LABEL, (struct view){0});
 }
 
 int main(void)
@@ -203,7 +240,7 @@ int main(void)
               host.ending == ENDING_POWEROFF ? "no" : "yes");
     host_services_stop(&host.services);
     (void)crypt_volume_unmount(&host.volume);
-    if (host.ending == ENDING_WIPE && wipe(host.slots.drive.fd) != STATUS_OK) {
+    if (host.ending == ENDING_WIPE && wipe(&host.drives) != STATUS_OK) {
         log_event(LOG_ERROR, "wipe-failed", "text=\"the drive cannot be written\"");
     }
     machine_end(host.panel, host.ending == ENDING_POWEROFF ? RB_POWER_OFF : RB_AUTOBOOT, 1);

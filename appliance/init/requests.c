@@ -6,6 +6,7 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -21,7 +22,7 @@ static enum status record_read(const struct closed_host *host, enum drive_record
 {
     OWN(bytes) struct bytes content = {0};
 
-    TRY(drive_record_read(host->slots.drive.fd, record, &content));
+    TRY(drive_set_read(&host->drives, record, &content));
     writer_view(reply, bytes_view(&content));
     return STATUS_OK;
 }
@@ -35,11 +36,11 @@ static enum status volume_mount(struct closed_host *host, struct view key, bool 
     if (key.size != VOLUME_KEY_SIZE) {
         return STATUS_MALFORMED;
     }
-    if (formats &&
-        drive_record_read(host->slots.drive.fd, DRIVE_RECORD_LABEL, &label) != STATUS_NOT_FOUND) {
+    if (formats && drive_set_read(&host->drives, DRIVE_RECORD_LABEL, &label) != STATUS_NOT_FOUND) {
         return fail(reply, STATUS_EXISTS, "the volume has a label, and is not formatted again");
     }
-    failed = crypt_volume_mount(&host->volume, key, formats);
+    failed = drive_set_assemble(&host->drives, key);
+    failed = failed ? failed : crypt_volume_mount(&host->volume, key, formats);
     if (failed) {
         writer_format(reply, "the volume cannot be used, because %s failed; check the drive",
                       failed);
@@ -55,8 +56,10 @@ static enum status status_read(struct closed_host *host, struct writer *reply)
     status->slot = host->slots.running;
     status->trial_left_s =
         host->slots.is_on_trial ? INIT_TRIAL_S - (unsigned)MIN(now_s, INIT_TRIAL_S - 1) : 0;
-    status->sector_size = host->slots.drive.sector_size;
-    status->drive_size = host->slots.drive.size;
+    status->sector_size = host->drives.drives[0].about.sector_size;
+    status->drive_size = host->drives.drives[0].about.size;
+    status->mirror = drive_set_status(&host->drives);
+    status->lease = host->network.lease;
     status->is_volume_mounted = host->volume.is_mounted;
     status->service = host_services_state(&host->services);
     writer_view(reply, (struct view){(const uint8_t *)status, sizeof *status});
@@ -112,12 +115,24 @@ static enum status evidence_save(const struct closed_host *host, struct writer *
 static enum status config_write(struct closed_host *host, struct view config, struct writer *reply)
 {
     char sentence[INIT_SENTENCE_SIZE] = "";
-    const enum status status = run_files_render(config, &host->status.image, sentence);
+    const enum status status =
+        run_files_render(config, &host->status.image, &host->network.lease, sentence);
+    OWN(bytes) struct bytes copy = {0};
+    struct host_settings settings;
+    struct setting_fault fault;
 
     if (status != STATUS_OK) {
         return fail(reply, status, sentence);
     }
-    TRY(drive_record_write(host->slots.drive.fd, DRIVE_RECORD_CONFIG, config));
+    TRY(host_settings_parse(config, host->status.image.role, &settings, &fault));
+    TRY(bytes_copy(config, &copy));
+    if (drive_set_write(&host->drives, DRIVE_RECORD_CONFIG, config) != STATUS_OK) {
+        return fail(reply, STATUS_IO, "the host's drive cannot be written");
+    }
+    bytes_free(&host->config);
+    host->config = TAKE(copy);
+    drive_set_configure(&host->drives, &settings);
+    drive_set_tend(&host->drives);
     TRY(run_files_switch());
     /* By killing chronyd again and again, the operator could keep a brief correction going. */
     if (host->status.image.nts.count == 0 || host->status.awaits_time) {
@@ -127,6 +142,20 @@ static enum status config_write(struct closed_host *host, struct view config, st
         host_services_restart(&host->services, SERVICE_MAIN);
     }
     return STATUS_OK;
+}
+
+static enum status lease_apply(struct closed_host *host, struct view payload)
+{
+    char sentence[INIT_SENTENCE_SIZE];
+    struct dhcp_lease lease;
+
+    if (payload.size != sizeof lease || !*host->status.dhcp_interface) {
+        return STATUS_DENIED;
+    }
+    memcpy(&lease, payload.data, sizeof lease);
+    TRY(run_files_render(bytes_view(&host->config), &host->status.image, &lease, sentence));
+    TRY(run_files_switch());
+    return booted_network_lease(&host->network, &lease);
 }
 
 static enum status slot_change(struct boot_slots *slots, enum init_request request,
@@ -181,11 +210,11 @@ static enum status answer(struct closed_host *host, enum init_request request, s
     case INIT_LABEL_READ:
         return record_read(host, DRIVE_RECORD_LABEL, reply);
     case INIT_LABEL_WRITE:
-        return drive_record_write(host->slots.drive.fd, DRIVE_RECORD_LABEL, payload);
+        return drive_set_write(&host->drives, DRIVE_RECORD_LABEL, payload);
     case INIT_SEED_READ:
         return record_read(host, DRIVE_RECORD_SEED, reply);
     case INIT_SEED_WRITE:
-        return drive_record_write(host->slots.drive.fd, DRIVE_RECORD_SEED, payload);
+        return drive_set_write(&host->drives, DRIVE_RECORD_SEED, payload);
     case INIT_VOLUME_FORMAT:
     case INIT_VOLUME_MOUNT:
         return volume_mount(host, payload, request == INIT_VOLUME_FORMAT, reply);
@@ -198,7 +227,8 @@ static enum status answer(struct closed_host *host, enum init_request request, s
     case INIT_EVIDENCE:
         return evidence_save(host, reply);
     case INIT_CONFIG_READ:
-        return record_read(host, DRIVE_RECORD_CONFIG, reply);
+        writer_view(reply, bytes_view(&host->config));
+        return host->config.size > 0 ? STATUS_OK : STATUS_NOT_FOUND;
     case INIT_CONFIG_WRITE:
         return config_write(host, payload, reply);
     case INIT_SLOT_WRITE:
@@ -212,6 +242,8 @@ static enum status answer(struct closed_host *host, enum init_request request, s
         return end(host, ENDING_POWEROFF);
     case INIT_WIPE:
         return end(host, ENDING_WIPE);
+    case INIT_LEASE:
+        return lease_apply(host, payload);
     case INIT_REQUEST_COUNT:
         break;
     }

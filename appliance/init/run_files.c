@@ -51,7 +51,7 @@ static void walk_as(uid_t owner, const char *path, walk_step step)
     (void)setfsuid(0);
 }
 
-static enum status file_write(UNUSED void *argument, const char *name, struct view content,
+static enum status file_write(void *directory, const char *name, struct view content,
                               bool is_private)
 {
     const uid_t owner = is_private ? HOST_SERVICE_UID : HOST_NOBODY_UID;
@@ -60,11 +60,12 @@ static enum status file_write(UNUSED void *argument, const char *name, struct vi
     bool is_written;
     int fd;
 
-    (void)snprintf(path, sizeof path, NEXT_ETC "/%.*s", slash ? (int)(slash - name) : 0, name);
+    (void)snprintf(path, sizeof path, "%s/%.*s", (const char *)directory,
+                   slash ? (int)(slash - name) : 0, name);
     if (!directory_make(path, 0755, HOST_NOBODY_UID)) {
         return STATUS_IO;
     }
-    (void)snprintf(path, sizeof path, NEXT_ETC "/%s", name);
+    (void)snprintf(path, sizeof path, "%s/%s", (const char *)directory, name);
     fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, is_private ? 0400 : 0444);
     is_written = write(fd, content.data, content.size) == (ssize_t)content.size &&
                  fchown(fd, owner, owner) == 0;
@@ -73,13 +74,13 @@ static enum status file_write(UNUSED void *argument, const char *name, struct vi
 }
 
 enum status run_files_render(struct view config, const struct image_identity *image,
-                             char *ret_sentence)
+                             const struct dhcp_lease *lease, char *ret_sentence)
 {
     walk_as(HOST_NOBODY_UID, NEXT_ETC, step_remove);
     if (!directory_make(NEXT_ETC, 0755, HOST_NOBODY_UID)) {
         return STATUS_IO;
     }
-    return host_files_render(config, image, file_write, NULL, ret_sentence);
+    return host_files_render(config, image, lease, file_write, (char[]){NEXT_ETC}, ret_sentence);
 }
 
 enum status run_files_switch(void)
@@ -87,6 +88,20 @@ enum status run_files_switch(void)
     return renameat2(AT_FDCWD, NEXT_ETC, AT_FDCWD, HOST_ETC_DIRECTORY, RENAME_EXCHANGE) == 0
                ? STATUS_OK
                : STATUS_IO;
+}
+
+enum status run_files_add(const char *name, struct view content)
+{
+    return file_write((char[]){HOST_ETC_DIRECTORY}, name, content, false);
+}
+
+void run_files_mark_degraded(bool is_degraded)
+{
+    if (is_degraded) {
+        (void)close(open(HOST_DEGRADED_FILE, O_RDONLY | O_CREAT | O_CLOEXEC, 0444));
+    } else {
+        (void)unlink(HOST_DEGRADED_FILE);
+    }
 }
 
 void run_files_remove_evidence(void)

@@ -14,8 +14,13 @@ bool run_files_prepare(void);
 /* Renders a configuration beside the one in use. run_files_switch() then exchanges the two at once.
  * ret_sentence holds INIT_SENTENCE_SIZE characters. */
 WARN_UNUSED enum status run_files_render(struct view config, const struct image_identity *image,
-                                         char *ret_sentence);
+                                         const struct dhcp_lease *lease, char *ret_sentence);
 WARN_UNUSED enum status run_files_switch(void);
+/* Adds a file to the configuration that run_files_switch() has just put in use. */
+WARN_UNUSED enum status run_files_add(const char *name, struct view content);
+
+/* Tells the services whether the mirror is degraded. */
+void run_files_mark_degraded(bool is_degraded);
 
 void run_files_remove_evidence(void);
 /* Lets tccp-host read the evidence that the service's user has saved. */

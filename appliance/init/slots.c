@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -55,76 +54,90 @@ static enum status variable_write(const struct boot_slots *slots, const char *na
     return is_written ? STATUS_OK : STATUS_IO;
 }
 
-static bool drive_is_booted(struct boot_slots *slots, const uint8_t booted[DRIVE_GUID_SIZE])
-{
-    struct boot_drive *drive = &slots->drive;
-    OWN(bytes) struct bytes guids = {0};
-
-    if (ioctl(drive->fd, BLKGETSIZE64, &drive->size) != 0 || drive->size < DRIVE_SIZE_MIN ||
-        ioctl(drive->fd, BLKSSZGET, &drive->sector_size) != 0 ||
-        drive_record_read(drive->fd, DRIVE_RECORD_SLOTS, &guids) != STATUS_OK ||
-        guids.size != sizeof slots->guids) {
-        return false;
-    }
-    memcpy(slots->guids, guids.data, guids.size);
-    slots->running = memcmp(slots->guids[1], booted, DRIVE_GUID_SIZE) == 0;
-    return memcmp(slots->guids[slots->running], booted, DRIVE_GUID_SIZE) == 0;
-}
-
-static enum status drive_find(struct boot_slots *slots)
-{
-    uint8_t text[EFI_VARIABLE_SIZE_MAX], booted[DRIVE_GUID_SIZE];
-    enum status status = STATUS_NOT_FOUND;
-    glob_t drives = {0};
-
-    TRY(efi_guid_parse(variable_read(slots, BOOTED_PARTITION, text), booted));
-    (void)glob("/sys/block/*", 0, NULL, &drives);
-    for (size_t i = 0; i < drives.gl_pathc && status != STATUS_OK; i++) {
-        char path[PATH_MAX];
-
-        (void)snprintf(path, sizeof path, "/dev%s", strrchr(drives.gl_pathv[i], '/'));
-        slots->drive.fd = open(path, O_RDWR | O_CLOEXEC);
-        if (drive_is_booted(slots, booted)) {
-            status = STATUS_OK;
-        } else {
-            (void)close(slots->drive.fd);
-        }
-    }
-    globfree(&drives);
-    return status;
-}
-
 static enum status trial_forget(const struct boot_slots *slots)
 {
     /* The variable goes first, so that no slot boots through it without being on trial. */
     if (unlinkat(slots->variables, GLOBAL("BootNext"), 0) != 0 && errno != ENOENT) {
         return STATUS_IO;
     }
-    return drive_record_write(slots->drive.fd, DRIVE_RECORD_TRIAL, (struct view){0});
+    return drive_set_write(slots->drives, DRIVE_RECORD_TRIAL, (struct view){0});
 }
 
 enum status boot_slots_open(struct boot_slots *ret_slots)
 {
-    struct boot_slots slots = {0};
-    OWN(bytes) struct bytes trial = {0};
-    enum status status;
+    uint8_t text[EFI_VARIABLE_SIZE_MAX];
 
     if (mount("efivarfs", VARIABLES_PATH, "efivarfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "") != 0) {
         return STATUS_UNSUPPORTED;
     }
-    slots.variables = open(VARIABLES_PATH, O_DIRECTORY | O_CLOEXEC);
-    status = umount2(VARIABLES_PATH, MNT_DETACH) == 0 ? drive_find(&slots) : STATUS_IO;
-    if (status != STATUS_OK) {
-        (void)close(slots.variables);
-        return status;
+    *ret_slots = (struct boot_slots){.variables = open(VARIABLES_PATH, O_DIRECTORY | O_CLOEXEC)};
+    if (umount2(VARIABLES_PATH, MNT_DETACH) != 0) {
+        return STATUS_IO;
     }
-    if (drive_record_read(slots.drive.fd, DRIVE_RECORD_TRIAL, &trial) == STATUS_OK) {
-        slots.is_on_trial = trial.data[0] == slots.running;
+    return efi_guid_parse(variable_read(ret_slots, BOOTED_PARTITION, text), ret_slots->booted);
+}
+
+/* A part of the other slot. Its content is either given, or known by its size and digest. */
+struct slot_part {
+    off_t offset;
+    struct view data;
+    const struct digest *digest;
+};
+
+static struct slot_part other_part(const struct boot_slots *slots, uint64_t offset,
+                                   struct view data, const struct digest *digest)
+{
+    return (struct slot_part){
+        DRIVE_SLOTS_OFFSET + (slots->running ? 0 : DRIVE_SLOT_SIZE) + (off_t)offset, data, digest};
+}
+
+static enum status part_write(int drive, const void *argument)
+{
+    const struct slot_part *part = argument;
+
+    return pwrite(drive, part->data.data, part->data.size, part->offset) == (ssize_t)part->data.size
+               ? STATUS_OK
+               : STATUS_IO;
+}
+
+static enum status part_write_durably(int drive, const void *argument)
+{
+    TRY(part_write(drive, argument));
+    return fdatasync(drive) == 0 ? STATUS_OK : STATUS_IO;
+}
+
+/* If this fails, the next boot tries again. */
+static void other_disable(const struct boot_slots *slots)
+{
+    static const uint8_t boot_sector[4096];
+    const struct slot_part part = other_part(slots, 0, VIEW_OF_ARRAY(boot_sector), NULL);
+
+    (void)!drive_set_apply(slots->drives, part_write_durably, &part);
+}
+
+static bool running_is_default(const struct boot_slots *slots)
+{
+    uint8_t buffer[EFI_VARIABLE_SIZE_MAX];
+    struct reader order = reader_of(variable_read(slots, GLOBAL("BootOrder"), buffer));
+
+    return reader_u16_le(&order) == DRIVE_SLOT_OPTION + slots->running;
+}
+
+void boot_slots_attach(struct boot_slots *slots, struct drive_set *drives)
+{
+    OWN(bytes) struct bytes trial = {0};
+
+    slots->drives = drives;
+    slots->running = memcmp(drives->mark.guids[1], slots->booted, DRIVE_GUID_SIZE) == 0;
+    if (drive_set_read(drives, DRIVE_RECORD_TRIAL, &trial) == STATUS_OK) {
+        slots->is_on_trial = trial.data[0] == slots->running;
         /* A mark that cannot be removed must not cause a reboot at every boot. */
-        slots.has_missed_trial = trial_forget(&slots) == STATUS_OK && !slots.is_on_trial;
+        slots->has_missed_trial = trial_forget(slots) == STATUS_OK && !slots->is_on_trial;
     }
-    *ret_slots = slots;
-    return STATUS_OK;
+    /* The other slot may hold an image that has failed its trial. */
+    if (!slots->is_on_trial && running_is_default(slots)) {
+        other_disable(slots);
+    }
 }
 
 enum status boot_slots_keep(struct boot_slots *slots)
@@ -137,19 +150,16 @@ enum status boot_slots_keep(struct boot_slots *slots)
         char name[64];
 
         (void)snprintf(name, sizeof name, GLOBAL("Boot%04X"), DRIVE_SLOT_OPTION + slot);
-        efi_boot_option_write(&option, slot, VIEW_OF_ARRAY(slots->guids[slot]),
-                              slots->drive.sector_size);
+        efi_boot_option_write(&option, slot, VIEW_OF_ARRAY(slots->drives->mark.guids[slot]),
+                              slots->drives->drives[0].about.sector_size);
         TRY(variable_write(slots, name, &option));
     }
     efi_boot_order_write(&order, slots->running, variable_read(slots, GLOBAL("BootOrder"), old));
     TRY(variable_write(slots, GLOBAL("BootOrder"), &order));
-    slots->is_on_trial = false;
+    if (TAKE(slots->is_on_trial)) {
+        other_disable(slots);
+    }
     return STATUS_OK;
-}
-
-static off_t other_offset(const struct boot_slots *slots, uint64_t offset)
-{
-    return DRIVE_SLOTS_OFFSET + (slots->running ? 0 : DRIVE_SLOT_SIZE) + (off_t)offset;
 }
 
 /* Makes sure that the next boot is of the running slot, however this one came about. */
@@ -172,46 +182,47 @@ static enum status other_prepare(struct boot_slots *slots, uint64_t offset, uint
 
 enum status boot_slots_write(struct boot_slots *slots, uint64_t offset, struct view data)
 {
-    ssize_t written;
+    struct slot_part part;
 
     TRY(other_prepare(slots, offset, data.size));
-    written = pwrite(slots->drive.fd, data.data, data.size, other_offset(slots, offset));
-    return written == (ssize_t)data.size ? STATUS_OK : STATUS_IO;
+    part = other_part(slots, offset, data, NULL);
+    return drive_set_apply(slots->drives, part_write, &part);
 }
 
-static enum status other_verify(const struct boot_slots *slots, uint64_t size,
-                                const struct digest *expected)
+static enum status part_verify(int drive, const void *argument)
 {
+    const struct slot_part *part = argument;
     uint8_t data[1 << 16];
     struct sha256 hash;
     struct digest found;
 
     /* Dropping the cache makes this read what the drive has stored. */
-    if (fdatasync(slots->drive.fd) != 0 || ioctl(slots->drive.fd, BLKFLSBUF, 0) != 0) {
+    if (fdatasync(drive) != 0 || ioctl(drive, BLKFLSBUF, 0) != 0) {
         return STATUS_IO;
     }
     sha256_init(&hash);
-    for (uint64_t at = 0; at < size; at += sizeof data) {
-        const size_t part = MIN(size - at, sizeof data);
+    for (size_t at = 0; at < part->data.size; at += sizeof data) {
+        const size_t size = MIN(part->data.size - at, sizeof data);
 
-        if (pread(slots->drive.fd, data, part, other_offset(slots, at)) != (ssize_t)part) {
+        if (pread(drive, data, size, part->offset + (off_t)at) != (ssize_t)size) {
             return STATUS_IO;
         }
-        sha256_update(&hash, (struct view){data, part});
+        sha256_update(&hash, (struct view){data, size});
     }
     found = sha256_final(&hash);
-    return digest_equal(&found, expected) ? STATUS_OK : STATUS_UNTRUSTED;
+    return digest_equal(&found, part->digest) ? STATUS_OK : STATUS_UNTRUSTED;
 }
 
 enum status boot_slots_try(struct boot_slots *slots, uint64_t size, const struct digest *digest)
 {
     const uint8_t other = !slots->running;
+    const struct slot_part part = other_part(slots, 0, (struct view){NULL, size}, digest);
     OWN(writer) struct writer next = variable_begin();
 
     TRY(other_prepare(slots, 0, size));
-    TRY(other_verify(slots, size, digest));
+    TRY(drive_set_apply(slots->drives, part_verify, &part));
     slots->is_other_writable = false;
-    TRY(drive_record_write(slots->drive.fd, DRIVE_RECORD_TRIAL, (struct view){&other, 1}));
+    TRY(drive_set_write(slots->drives, DRIVE_RECORD_TRIAL, (struct view){&other, 1}));
     writer_u8(&next, (uint8_t)(DRIVE_SLOT_OPTION + other));
     writer_u8(&next, DRIVE_SLOT_OPTION >> 8);
     TRY(variable_write(slots, GLOBAL("BootNext"), &next));

@@ -1,27 +1,23 @@
 /*
- * The boot drive and its two slots. Slots are written raw, and never mounted.
+ * The two slots from which the host boots. Slots are written raw, and never mounted.
  *
  * Invariants:
  * - The slot that the firmware boots by default is never written.
  * - A new slot boots once, through BootNext. It becomes the default by a single write of BootOrder.
  *   Until then, any reboot, panic or power cut returns to the old slot.
+ * - Outside an update, only the kept slot has a file system. A firmware that has lost its boot
+ *   options searches the drive, and would otherwise find a withdrawn image.
  */
 #ifndef TCCP_APPLIANCE_SLOTS_H
 #define TCCP_APPLIANCE_SLOTS_H
 
-#include "lib/appliance/drive.h"
+#include "appliance/init/drive_set.h"
 #include "lib/base/sha256.h"
 
-struct boot_drive {
-    int fd;
-    uint64_t size;
-    unsigned sector_size;
-};
-
 struct boot_slots {
-    struct boot_drive drive;
-    int variables; /* The root of efivarfs, which is not mounted anywhere. */
-    uint8_t guids[DRIVE_SLOT_COUNT][DRIVE_GUID_SIZE];
+    struct drive_set *drives;
+    int variables;                   /* The root of efivarfs, which is not mounted anywhere. */
+    uint8_t booted[DRIVE_GUID_SIZE]; /* The running slot's partition. */
     unsigned running;
     bool is_on_trial;
     /* The other slot should have booted instead. If the firmware tried it and went on to this one,
@@ -30,8 +26,10 @@ struct boot_slots {
     bool is_other_writable;
 };
 
-/* Finds the drive that the firmware has booted. STATUS_NOT_FOUND: it may still appear. */
+/* Asks the firmware which partition it has booted. */
 WARN_UNUSED enum status boot_slots_open(struct boot_slots *ret_slots);
+/* Takes the drives that have this partition, and finds out whether the boot is a trial. */
+void boot_slots_attach(struct boot_slots *slots, struct drive_set *drives);
 
 /* Both are for the other slot, and return STATUS_BUSY during a trial. */
 WARN_UNUSED enum status boot_slots_write(struct boot_slots *slots, uint64_t offset,

@@ -219,6 +219,11 @@ static bool can_resolve(const struct config_file *file, const char *host)
             return true;
         }
     }
+    for (size_t i = 0; i < config_list_size(file, "addresses"); i++) {
+        if (strstr(config_list_item(file, "addresses", i), "dhcp")) {
+            return true;
+        }
+    }
     return config_list_size(file, "name-servers") > 0 || inet_pton(AF_INET, host, &ip) == 1 ||
            inet_pton(AF_INET6, host, &ip) == 1;
 }

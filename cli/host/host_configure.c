@@ -42,7 +42,7 @@ static bool loses_dialed_address(const struct host_client *host,
 static enum exit_code address_remember(const struct cli *cli, const struct host_client *host,
                                        const struct host_settings *settings)
 {
-    const struct setting_word first = host_settings_address(settings, 0);
+    const struct setting_word first = host_settings_reach(settings);
     const char *reach = option_value(cli, "reach");
     struct known_host known = host->dial.host;
 
@@ -58,6 +58,11 @@ static void consequences_note(const struct cli *cli, const char *name,
 {
     if (change->n_changed == 0) {
         note(cli, "%s already has this configuration.", name);
+    }
+    for (size_t i = 0; i < change->n_changed; i++) {
+        if (strcmp(change->changed[i], setting_rule_of(SETTING_MIRROR)->name) == 0) {
+            note(cli, "`tccpctl host status %s` shows the state of its mirror.", name);
+        }
     }
     if (needs_reboot) {
         note(cli, "Some changes take effect only after `tccpctl host reboot %s`.", name);

@@ -119,7 +119,7 @@ static enum exit_code host_prepare(const struct cli *cli, const struct host_sett
                                    struct known_host *ret_host)
 {
     const struct setting_word name = host_settings_word(settings, SETTING_NAME, 0);
-    const struct setting_word first = host_settings_address(settings, 0);
+    const struct setting_word first = host_settings_reach(settings);
     const char *reach = option_value(cli, "reach");
 
     (void)snprintf(ret_host->name, sizeof ret_host->name, "%.63s", name.text);

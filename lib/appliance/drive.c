@@ -8,8 +8,8 @@
 enum { MAGIC_SIZE = sizeof MAGIC - 1, HEADER_SIZE = MAGIC_SIZE + 8 };
 
 _Static_assert(DRIVE_RECORDS_OFFSET + DRIVE_RECORD_COUNT * 2 * DRIVE_COPY_SIZE <=
-                   DRIVE_VOLUME_OFFSET,
-               "the records end before the volume");
+                   DRIVE_MIRROR_OFFSET,
+               "the records end before the mirror's metadata");
 
 static off_t copy_offset(enum drive_record record, unsigned copy)
 {

@@ -26,15 +26,21 @@ enum {
     DRIVE_RECORDS_OFFSET = DRIVE_SLOTS_OFFSET + DRIVE_SLOT_COUNT * DRIVE_SLOT_SIZE,
     DRIVE_COPY_SIZE = 8 * DRIVE_MIB,
     DRIVE_RECORD_SIZE_MAX = DRIVE_COPY_SIZE - 4096,
+    DRIVE_MIRROR_OFFSET = 352 * DRIVE_MIB, /* The kernel's metadata of a mirror. */
+    DRIVE_MIRROR_SIZE = 16 * DRIVE_MIB,
     /* The volume ends one MiB before the drive does, which leaves room for the backup GPT. */
     DRIVE_VOLUME_OFFSET = 384 * DRIVE_MIB,
     DRIVE_SIZE_MIN = 1024 * DRIVE_MIB,
     DRIVE_GUID_SIZE = 16,
 };
 
+static inline uint64_t drive_volume_size(uint64_t drive_size)
+{
+    return (drive_size / DRIVE_MIB - 1) * DRIVE_MIB - DRIVE_VOLUME_OFFSET;
+}
+
 enum drive_record {
-    DRIVE_RECORD_SLOTS,  /* The GUIDs of both slots' partitions, as in the GPT. It marks our drive.
-                          */
+    DRIVE_RECORD_SLOTS,  /* It marks our drive; see appliance/init/drive_mark.h. */
     DRIVE_RECORD_CONFIG, /* The unmeasured configuration. */
     DRIVE_RECORD_LABEL,  /* The volume's wrapped key. */
     DRIVE_RECORD_SEED,   /* A member's sealed seed, and the documents that endorse it. */

@@ -1,6 +1,6 @@
 #include "lib/appliance/host_files.h"
 
-#include "lib/appliance/host_settings.h"
+#include "lib/appliance/host_network.h"
 #include "lib/appliance/init_link.h"
 #include "lib/base/ip.h"
 #include "lib/base/text.h"
@@ -18,123 +18,37 @@ enum { TEXT_SIZE_MAX = 256 << 10 };
 struct rendering {
     struct host_settings settings;
     const struct image_identity *image;
+    const struct dhcp_lease *lease;
     host_file_sink sink;
     void *argument;
 };
 
-/* --- the network --- */
+/* --- the network, names and time --- */
 
-static bool has_address(const struct host_settings *settings, const char *interface)
-{
-    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
-        if (strcmp(host_settings_address(settings, i).left, interface) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool is_raised(const struct writer *text, const char *interface)
-{
-    char line[HOST_WORD_SIZE + 32];
-
-    (void)snprintf(line, sizeof line, "link set dev %s up\n", interface);
-    return view_contains((struct view){text->data, text->size}, line);
-}
-
-static void interface_raise(const struct host_settings *settings, const char *name,
-                            struct writer *text)
-{
-    if (is_raised(text, name)) {
-        return;
-    }
-    /* Guests could otherwise reach the host at a link-local IPv6 address. */
-    if (!has_address(settings, name)) {
-        writer_format(text, "link set dev %s addrgenmode none\n", name);
-    }
-    if (settings->counts[SETTING_MTU] > 0) {
-        writer_format(text, "link set dev %s mtu %s\n", name,
-                      host_settings_word(settings, SETTING_MTU, 0).text);
-    }
-    writer_format(text, "link set dev %s up\n", name);
-}
-
-/* A VLAN exists because its name is used: eth0.7 is VLAN 7 on eth0. */
-static void interface_create(const struct host_settings *settings, const char *name,
-                             struct writer *text)
-{
-    const char *dot = strchr(name, '.');
-    char parent[HOST_WORD_SIZE];
-
-    if (dot && !is_raised(text, name)) {
-        (void)snprintf(parent, sizeof parent, "%.*s", (int)(dot - name), name);
-        interface_raise(settings, parent, text);
-        writer_format(text, "link add link %s name %s type vlan id %s\n", parent, name, dot + 1);
-    }
-    interface_raise(settings, name, text);
-}
-
-static void bridges_write(const struct host_settings *settings, bool with_address,
-                          struct writer *text)
-{
-    for (unsigned i = 0; i < settings->counts[SETTING_BRIDGES]; i++) {
-        const struct setting_word bridge = host_settings_word(settings, SETTING_BRIDGES, i);
-
-        if (has_address(settings, bridge.left) != with_address) {
-            continue;
-        }
-        writer_format(text, "link add name %s type bridge forward_delay 0\n", bridge.left);
-        if (*bridge.right) {
-            interface_create(settings, bridge.right, text);
-            writer_format(text, "link set dev %s master %s\n", bridge.right, bridge.left);
-        }
-        interface_raise(settings, bridge.left, text);
-    }
-}
-
-static void gateway_write(const struct host_settings *settings, enum host_setting setting,
-                          struct writer *text)
-{
-    struct ip_address gateway;
-
-    if (!ip_address_parse(host_settings_value(settings, setting, 0), &gateway)) {
-        return;
-    }
-    writer_format(text, "route add default via %s", ip_address_show(&gateway).text);
-    if (view_begins_with(view_string(ip_address_show(&gateway).text), "fe80:")) {
-        writer_format(text, " dev %s", host_settings_address(settings, 0).left);
-    }
-    writer_u8(text, '\n');
-}
-
-/* The guests' bridges come last, so that a mistake in them leaves the host reachable. */
 static void network_write(const struct rendering *rendering, struct writer *text)
 {
-    const struct host_settings *settings = &rendering->settings;
+    struct host_network network;
+    struct setting_fault fault;
 
-    writer_format(text, "link set dev lo up\n");
-    bridges_write(settings, true, text);
-    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
-        const struct setting_word address = host_settings_address(settings, i);
-
-        interface_create(settings, address.left, text);
-        /* The services cannot bind an IPv6 address while it is checked for duplicates. */
-        writer_format(text, "address replace %s dev %s%s\n", address.right, address.left,
-                      strchr(address.right, ':') ? " nodad" : "");
-    }
-    gateway_write(settings, SETTING_GATEWAY, text);
-    gateway_write(settings, SETTING_GATEWAY6, text);
-    bridges_write(settings, false, text);
+    ASSERT(host_network_plan(&rendering->settings, &network, &fault) == STATUS_OK);
+    host_network_write(&network, text);
 }
-
-/* --- names and time --- */
 
 static void resolver_write(const struct rendering *rendering, struct writer *text)
 {
+    const unsigned count = rendering->settings.counts[SETTING_NAME_SERVERS];
+
     writer_format(text, "options timeout:2\n");
-    for (unsigned i = 0; i < rendering->settings.counts[SETTING_NAME_SERVERS]; i++) {
+    for (unsigned i = 0; i < count; i++) {
         writer_format(text, "nameserver %s\n",
                       host_settings_word(&rendering->settings, SETTING_NAME_SERVERS, i).text);
+    }
+    for (size_t i = 0; count == 0 && rendering->lease && i < DHCP_NAME_SERVER_COUNT; i++) {
+        const struct ip_address server = dhcp_address_of(rendering->lease->name_servers[i]);
+
+        if (server.size != 0) {
+            writer_format(text, "nameserver %s\n", ip_address_show(&server).text);
+        }
     }
 }
 
@@ -315,9 +229,11 @@ static enum status texts_render(const struct rendering *rendering)
 }
 
 enum status host_files_render(struct view config, const struct image_identity *image,
-                              host_file_sink sink, void *argument, char *ret_sentence)
+                              const struct dhcp_lease *lease, host_file_sink sink, void *argument,
+                              char *ret_sentence)
 {
-    struct rendering rendering = {.image = image, .sink = sink, .argument = argument};
+    struct rendering rendering = {
+        .image = image, .lease = lease, .sink = sink, .argument = argument};
     struct setting_fault fault;
     enum status status = host_settings_parse(config, image->role, &rendering.settings, &fault);
 

@@ -8,6 +8,7 @@
 #ifndef TCCP_APPLIANCE_HOST_FILES_H
 #define TCCP_APPLIANCE_HOST_FILES_H
 
+#include "lib/appliance/dhcp_lease.h"
 #include "lib/appliance/image_identity.h"
 
 /* init starts a program only if its file was rendered. */
@@ -33,8 +34,9 @@ typedef enum status (*host_file_sink)(void *argument, const char *name, struct v
                                       bool is_private);
 
 /* `config` is the content of DRIVE_RECORD_CONFIG. If it is malformed, the sink is never called, and
- * ret_sentence (INIT_SENTENCE_SIZE characters) says why. */
+ * ret_sentence (INIT_SENTENCE_SIZE characters) says why. `lease` may be NULL. */
 WARN_UNUSED enum status host_files_render(struct view config, const struct image_identity *image,
-                                          host_file_sink sink, void *argument, char *ret_sentence);
+                                          const struct dhcp_lease *lease, host_file_sink sink,
+                                          void *argument, char *ret_sentence);
 
 #endif

@@ -1,12 +1,15 @@
 #include "lib/appliance/host_settings.h"
 
-#include "lib/base/ip.h"
+#include "lib/appliance/drive_survey.h"
+#include "lib/appliance/host_network.h"
+#include "lib/base/text.h"
 #include "lib/base/typed.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define MAGIC "TCCPCFG1"
 #define DIGITS "0123456789"
@@ -14,7 +17,7 @@
 #define ALPHANUMERIC LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS
 #define WORD_CHARACTERS ALPHANUMERIC "-._:/=[]!@%~+"
 
-enum { INTERFACE_LENGTH_MAX = 15, VLAN_ID_MAX = 4094, NIC_NUMBER_MAX = 99 };
+enum { VLAN_ID_MAX = 4094, NIC_NUMBER_MAX = 99, MTU_MIN = 1280, MTU_MAX = 9216 };
 enum { LOGIN_LENGTH_MAX = 512 + 4096 }; /* with a session token */
 
 /* --- single values --- */
@@ -24,7 +27,7 @@ static bool consists_of(const char *text, const char *characters)
     return *text && !text[strspn(text, characters)];
 }
 
-static struct setting_word word_split(struct view value, const char *separator)
+struct setting_word setting_word_split(struct view value, const char *separator)
 {
     struct setting_word word = {.text = ""};
     size_t at;
@@ -68,11 +71,6 @@ static bool is_ip(const char *word)
     return ip_size(word) != 0;
 }
 
-static bool is_ip4(const char *word)
-{
-    return ip_size(word) == IP4_SIZE;
-}
-
 static bool is_ip6(const char *word)
 {
     return ip_size(word) == IP6_SIZE;
@@ -91,7 +89,8 @@ static bool is_server(const char *word)
 
 static bool is_endpoint(const char *word)
 {
-    const struct setting_word parts = word_split(view_string(word), *word == '[' ? "]" : ":");
+    const struct setting_word parts =
+        setting_word_split(view_string(word), *word == '[' ? "]" : ":");
 
     if (*word == '[') {
         return is_ip6(parts.left + 1) && parts.right[0] == ':' &&
@@ -100,67 +99,158 @@ static bool is_endpoint(const char *word)
     return is_server(parts.left) && is_number(parts.right, 1, UINT16_MAX);
 }
 
-static bool is_nic_or_vlan(const char *word)
+/* No keyword of `ip`, and no abbreviation of one, has this form. */
+static bool is_chosen_name(const char *word, const char *kind)
 {
-    const struct setting_word parts = word_split(view_string(word), ".");
+    const size_t length = strlen(kind);
 
-    return strncmp(word, "eth", 3) == 0 && is_number(parts.left + 3, 0, NIC_NUMBER_MAX) &&
-           (!strchr(word, '.') || is_number(parts.right, 1, VLAN_ID_MAX));
+    return strncmp(word, kind, length) == 0 && consists_of(word + length, LOWER DIGITS "-") &&
+           !strchr(LOWER, word[length]) && strlen(word) < INTERFACE_NAME_SIZE;
 }
 
-/* No keyword of `ip`, and no abbreviation of one, has this form. */
+static bool is_nic(const char *word)
+{
+    return (strncmp(word, "eth", 3) == 0 && is_number(word + 3, 0, NIC_NUMBER_MAX)) ||
+           is_chosen_name(word, "nic");
+}
+
+/* A NIC or a bond, or a VLAN on one. */
+static bool is_port(const char *word)
+{
+    const struct setting_word parts = setting_word_split(view_string(word), ".");
+
+    return (is_nic(parts.left) || is_chosen_name(parts.left, "bond")) &&
+           (!strchr(word, '.') || is_number(parts.right, 1, VLAN_ID_MAX)) &&
+           strlen(word) < INTERFACE_NAME_SIZE;
+}
+
 static bool is_bridge_name(const char *word)
 {
-    return strncmp(word, "br", 2) == 0 && consists_of(word + 2, LOWER DIGITS "-") &&
-           !strchr(LOWER, word[2]) && strlen(word) <= INTERFACE_LENGTH_MAX;
+    return is_chosen_name(word, "br");
 }
 
 static bool is_interface(const char *word)
 {
-    return is_nic_or_vlan(word) || is_bridge_name(word);
+    return is_port(word) || is_bridge_name(word);
+}
+
+bool setting_mac_read(const char *text, uint8_t ret_mac[MAC_SIZE])
+{
+    bool is_valid = strlen(text) == 3 * MAC_SIZE - 1;
+
+    for (size_t i = 0; is_valid && i < MAC_SIZE; i++, text += 3) {
+        is_valid = hex_decode((char[]){text[0], text[1], '\0'}, &ret_mac[i], 1) == STATUS_OK &&
+                   strchr(":-", text[2]);
+    }
+    return is_valid;
+}
+
+static bool is_named_nic(const char *word)
+{
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
+    uint8_t mac[MAC_SIZE];
+
+    return is_chosen_name(parts.left, "nic") && setting_mac_read(parts.right, mac);
+}
+
+static bool is_bond(const char *word)
+{
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
+    struct setting_word mode = setting_word_split(view_string(parts.right), ":");
+    bool is_valid = is_chosen_name(parts.left, "bond") &&
+                    (strcmp(mode.left, "lacp") == 0 || strcmp(mode.left, "active-backup") == 0);
+
+    for (char *rest = mode.right; is_valid && rest;) {
+        is_valid = is_nic(strsep(&rest, "+"));
+    }
+    return is_valid;
+}
+
+static bool is_interface_mtu(const char *word)
+{
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
+
+    return is_interface(parts.left) && is_number(parts.right, MTU_MIN, MTU_MAX);
+}
+
+/* Returns the size of the address in ADDRESS or ADDRESS%INTERFACE, or 0. */
+static size_t gateway_size(const char *word)
+{
+    const struct setting_word parts = setting_word_split(view_string(word), "%");
+
+    return !strchr(word, '%') || is_interface(parts.right) ? ip_size(parts.left) : 0;
+}
+
+static bool is_gateway4(const char *word)
+{
+    return gateway_size(word) == IP4_SIZE;
+}
+
+static bool is_gateway6(const char *word)
+{
+    return gateway_size(word) == IP6_SIZE;
+}
+
+/* Returns the size of the address of a network, or 0. No bits may be set after its prefix. */
+static size_t network_size(const char *word)
+{
+    struct ip_prefix prefix;
+    struct ip_address base;
+
+    if (!ip_prefix_parse(view_string(word), &prefix)) {
+        return 0;
+    }
+    base = ip_prefix_base(&prefix);
+    return view_equal(ip_address_view(&base), ip_address_view(&prefix.address)) ? base.size : 0;
+}
+
+static bool is_route(const char *word)
+{
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
+
+    return network_size(parts.left) != 0 && network_size(parts.left) == gateway_size(parts.right);
+}
+
+static bool is_serial(const char *word)
+{
+    return consists_of(word, ALPHANUMERIC "-._") && strlen(word) < DRIVE_SERIAL_SIZE;
 }
 
 static bool is_own_address(const char *word)
 {
-    const struct setting_word parts = word_split(view_string(word), "=");
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
     const struct setting_word prefix =
-        word_split(view_string(*parts.right ? parts.right : word), "/");
+        setting_word_split(view_string(*parts.right ? parts.right : word), "/");
 
     return (!*parts.right || is_interface(parts.left)) &&
-           is_number(prefix.right, 1, 8 * (uint32_t)ip_size(prefix.left));
+           (strcmp(prefix.text, "dhcp") == 0 ||
+            is_number(prefix.right, 1, 8 * (uint32_t)ip_size(prefix.left)));
 }
 
 static bool is_bridge(const char *word)
 {
-    const struct setting_word parts = word_split(view_string(word), "=");
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
 
-    return is_bridge_name(word) || (is_bridge_name(parts.left) && is_nic_or_vlan(parts.right));
+    return is_bridge_name(word) || (is_bridge_name(parts.left) && is_port(parts.right));
 }
 
 static bool is_network(const char *word)
 {
-    const struct setting_word parts = word_split(view_string(word), "=");
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
 
     return typed_is_valid(TYPED_NAME, parts.left, NULL) && is_bridge_name(parts.right);
 }
 
 static bool is_hosts_entry(const char *word)
 {
-    const struct setting_word parts = word_split(view_string(word), "=");
+    const struct setting_word parts = setting_word_split(view_string(word), "=");
 
     return is_dns_name(parts.left) && is_ip(parts.right);
 }
 
 static bool is_image_network(const char *word)
 {
-    struct ip_prefix prefix;
-    struct ip_address base;
-
-    if (!ip_prefix_parse(view_string(word + (*word == '!')), &prefix)) {
-        return strcmp(word, "public") == 0;
-    }
-    base = ip_prefix_base(&prefix);
-    return view_equal(ip_address_view(&base), ip_address_view(&prefix.address));
+    return network_size(word + (*word == '!')) != 0 || strcmp(word, "public") == 0;
 }
 
 /* The diagnosis needs the notices. Nothing promises that debug lines are free of guests' data. */
@@ -182,7 +272,7 @@ static bool is_region(const char *word)
 
 static bool is_login(struct view value)
 {
-    const struct setting_word word = word_split(value, "=");
+    const struct setting_word word = setting_word_split(value, "=");
     const size_t length = strlen(word.left);
 
     return (strcmp(word.left, "nodes") == 0 ||
@@ -221,14 +311,17 @@ static const struct setting_rule rules[SETTING_COUNT] = {
     [SETTING_FALLBACK_BOOT] = BYTES("fallback-boot", SETTING_IS_OPAQUE, SETTING_INTERNAL, 1, 0),
     [SETTING_OPERATORS] =
         BYTES("operators", SETTING_IS_KEY, SETTING_REQUIRED | SETTING_AT_ONCE, 64, 0),
-    [SETTING_NIC] = WORDS("nic", ACCESS, 1, is_interface, "like eth0, eth0.7 or br0"),
+    [SETTING_NIC] = WORDS("nic", ACCESS, 1, is_interface, "like eth0, nic0, bond0, eth0.7 or br0"),
     [SETTING_ADDRESSES] = WORDS("addresses", SETTING_REQUIRED | ACCESS, HOST_ADDRESS_COUNT_MAX,
-                                is_own_address, "like 192.0.2.5/24 or eth1=192.0.2.5/24"),
-    [SETTING_GATEWAY] = WORDS("gateway", ACCESS, 1, is_ip4, "an IPv4 address"),
-    [SETTING_GATEWAY6] = WORDS("gateway6", ACCESS, 1, is_ip6, "an IPv6 address"),
-    [SETTING_MTU] = NUMBER("mtu", ACCESS, 1280, 9216),
-    [SETTING_BRIDGES] = WORDS("bridges", SETTING_NODE_ONLY | SETTING_AT_BOOT | SETTING_FALLS_BACK,
-                              64, is_bridge, "like br0=eth1, br-dmz=eth0.7 or br2"),
+                                is_own_address, "like 192.0.2.5/24, eth1=192.0.2.5/24 or dhcp"),
+    [SETTING_GATEWAY] =
+        WORDS("gateway", ACCESS, 1, is_gateway4, "an IPv4 address, with or without %INTERFACE"),
+    [SETTING_GATEWAY6] =
+        WORDS("gateway6", ACCESS, 1, is_gateway6, "an IPv6 address, with or without %INTERFACE"),
+    [SETTING_MTU] = NUMBER("mtu", ACCESS, MTU_MIN, MTU_MAX),
+    [SETTING_BRIDGES] =
+        WORDS("bridges", SETTING_NODE_ONLY | SETTING_AT_BOOT | SETTING_FALLS_BACK,
+              HOST_BRIDGE_COUNT_MAX, is_bridge, "like br0=eth1, br-dmz=eth0.7 or br2"),
     [SETTING_NAME_SERVERS] = WORDS("name-servers", SETTING_AT_ONCE, 3, is_ip, "an IP address"),
     [SETTING_HOSTS] =
         WORDS("hosts", SETTING_AT_ONCE, 256, is_hosts_entry, "like tc1.example=192.0.2.1"),
@@ -261,6 +354,17 @@ static const struct setting_rule rules[SETTING_COUNT] = {
     [SETTING_IMAGE_STORE_CA] = BYTES("image-store-ca", SETTING_IS_FILE, TCD, 1, 32 << 10),
     [SETTING_IMAGE_STORE_LOGINS] = BYTES("image-store-logins", SETTING_IS_LOGIN,
                                          SETTING_MEMBER_ONLY | SETTING_AT_ONCE, 2048, 0),
+    [SETTING_NICS] = WORDS("nics", ACCESS, HOST_NIC_COUNT_MAX, is_named_nic,
+                           "like nic0=52:54:00:12:34:56 or nic-a=52:54:00:12:34:56"),
+    [SETTING_BONDS] = WORDS("bonds", ACCESS, HOST_BOND_COUNT_MAX, is_bond,
+                            "like bond0=lacp:eth0+eth1 or bond1=active-backup:nic0+nic1"),
+    [SETTING_MTUS] = WORDS("mtus", ACCESS, 128, is_interface_mtu,
+                           "like eth0=9000, with an MTU from 1280 to 9216"),
+    [SETTING_ROUTES] =
+        WORDS("routes", ACCESS, HOST_ROUTE_COUNT_MAX, is_route,
+              "like 10.0.0.0/8=192.0.2.9, with a network and a gateway of one family"),
+    [SETTING_MIRROR] = WORDS("mirror", SETTING_AT_ONCE, 2, is_serial,
+                             "a drive's serial number as `tccpctl host status` shows it"),
 };
 
 const struct setting_rule *setting_rule_of(enum host_setting setting)
@@ -298,7 +402,7 @@ bool host_settings_contain(const struct host_settings *settings, enum host_setti
 struct setting_word host_settings_word(const struct host_settings *settings,
                                        enum host_setting setting, unsigned index)
 {
-    return word_split(host_settings_value(settings, setting, index), "=");
+    return setting_word_split(host_settings_value(settings, setting, index), "=");
 }
 
 struct setting_word host_settings_address(const struct host_settings *settings, unsigned index)
@@ -313,11 +417,25 @@ struct setting_word host_settings_address(const struct host_settings *settings, 
     return address;
 }
 
+struct setting_word host_settings_reach(const struct host_settings *settings)
+{
+    struct setting_word word;
+
+    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
+        word = host_settings_address(settings, i);
+        if (strcmp(word.right, "dhcp") != 0) {
+            return word;
+        }
+    }
+    word = host_settings_word(settings, SETTING_NAME, 0);
+    memcpy(word.right, word.text, sizeof word.right);
+    return word;
+}
+
 /* --- checking --- */
 
-PRINTF_LIKE(3, 4)
-static enum status fault(struct setting_fault *ret_fault, enum host_setting setting,
-                         const char *format, ...)
+enum status setting_fault_set(struct setting_fault *ret_fault, enum host_setting setting,
+                              const char *format, ...)
 {
     va_list arguments;
 
@@ -337,33 +455,36 @@ static enum status value_check(enum host_setting setting, struct view value,
                                struct setting_fault *ret_fault)
 {
     const struct setting_rule *rule = &rules[setting];
-    const struct setting_word word = word_split(value, "=");
+    const struct setting_word word = setting_word_split(value, "=");
     const bool is_word = strlen(word.text) == value.size && consists_of(word.text, WORD_CHARACTERS);
 
     switch (rule->form) {
     case SETTING_IS_WORD:
         return is_word && rule->is_valid(word.text)
                    ? STATUS_OK
-                   : fault(ret_fault, setting, "\"%.100s\" is not %s", word.text, rule->expected);
+                   : setting_fault_set(ret_fault, setting, "\"%.100s\" is not %s", word.text,
+                                       rule->expected);
     case SETTING_IS_NUMBER:
         return is_word && is_number(word.text, rule->min, rule->max)
                    ? STATUS_OK
-                   : fault(ret_fault, setting,
-                           "\"%.100s\" is not a plain decimal number from %u to %u", word.text,
-                           rule->min, rule->max);
+                   : setting_fault_set(ret_fault, setting,
+                                       "\"%.100s\" is not a plain decimal number from %u to %u",
+                                       word.text, rule->min, rule->max);
     case SETTING_IS_KEY:
-        return value.size == SHA256_SIZE ? STATUS_OK
-                                         : fault(ret_fault, setting, "a key has the wrong size");
+        return value.size == SHA256_SIZE
+                   ? STATUS_OK
+                   : setting_fault_set(ret_fault, setting, "a key has the wrong size");
     case SETTING_IS_FILE:
         return value.size >= rule->min && value.size <= rule->max
                    ? STATUS_OK
-                   : fault(ret_fault, setting, "the file is empty, or larger than %u KiB",
-                           rule->max >> 10);
+                   : setting_fault_set(ret_fault, setting,
+                                       "the file is empty, or larger than %u KiB", rule->max >> 10);
     case SETTING_IS_OPAQUE:
         return STATUS_OK;
     case SETTING_IS_LOGIN:
-        return is_login(value) ? STATUS_OK
-                               : fault(ret_fault, setting,
+        return is_login(value)
+                   ? STATUS_OK
+                   : setting_fault_set(ret_fault, setting,
                                        "the file %.70s must hold USER:SECRET, and be named "
                                        "\"nodes\" or by a customer's whole key id",
                                        word.left);
@@ -381,16 +502,17 @@ static enum status entry_read(struct reader *reader, enum image_role role,
     struct view *entries;
 
     if (reader->bad) {
-        return fault(ret_fault, SETTING_COUNT, "it is cut short");
+        return setting_fault_set(ret_fault, SETTING_COUNT, "it is cut short");
     }
     while (!view_equal(name, view_string(rules[setting].name))) {
         if (++setting == SETTING_COUNT) {
-            return fault(ret_fault, setting, "this version does not know the key %.64s",
-                         word_split(name, "").text);
+            return setting_fault_set(ret_fault, setting, "this version does not know the key %.64s",
+                                     setting_word_split(name, "").text);
         }
     }
     if (rules[setting].flags & (role == IMAGE_NODE ? SETTING_MEMBER_ONLY : SETTING_NODE_ONLY)) {
-        return fault(ret_fault, setting, "this key does not apply to a %s", image_role_name(role));
+        return setting_fault_set(ret_fault, setting, "this key does not apply to a %s",
+                                 image_role_name(role));
     }
     entries = &settings->entries[setting];
     if (settings->counts[setting]++ == 0) {
@@ -398,90 +520,23 @@ static enum status entry_read(struct reader *reader, enum image_role role,
     }
     if (entries->data + entries->size != start ||
         settings->counts[setting] > rules[setting].count_max) {
-        return fault(ret_fault, setting, "give it once, with at most %u values",
-                     rules[setting].count_max);
+        return setting_fault_set(ret_fault, setting, "give it once, with at most %u values",
+                                 rules[setting].count_max);
     }
     entries->size += (size_t)(reader->at - start);
     return value_check(setting, value, ret_fault);
 }
 
-/* Counts the words of a list that have this text on the left, or the right, of their '='. */
-static unsigned part_count(const struct host_settings *settings, enum host_setting setting,
-                           bool is_left, const char *text)
+static enum status mirror_check(const struct host_settings *settings,
+                                struct setting_fault *ret_fault)
 {
-    unsigned count = 0;
-
-    for (unsigned i = 0; i < settings->counts[setting]; i++) {
-        const struct setting_word word = host_settings_word(settings, setting, i);
-
-        count += strcmp(is_left ? word.left : word.right, text) == 0;
-    }
-    return count;
-}
-
-static enum status bridges_check(const struct host_settings *settings,
-                                 struct setting_fault *ret_fault)
-{
-    for (unsigned i = 0; i < settings->counts[SETTING_BRIDGES]; i++) {
-        const struct setting_word bridge = host_settings_word(settings, SETTING_BRIDGES, i);
-
-        if (part_count(settings, SETTING_BRIDGES, true, bridge.left) > 1 ||
-            (*bridge.right && part_count(settings, SETTING_BRIDGES, false, bridge.right) > 1)) {
-            return fault(ret_fault, SETTING_BRIDGES,
-                         "%s shares its name or its port with another bridge", bridge.text);
-        }
-    }
-    for (unsigned i = 0; i < settings->counts[SETTING_NETWORKS]; i++) {
-        const struct setting_word network = host_settings_word(settings, SETTING_NETWORKS, i);
-
-        if (part_count(settings, SETTING_NETWORKS, true, network.left) > 1) {
-            return fault(ret_fault, SETTING_NETWORKS, "%s is given twice", network.left);
-        }
-        if (part_count(settings, SETTING_BRIDGES, true, network.right) == 0) {
-            return fault(ret_fault, SETTING_NETWORKS, "add %s to bridges", network.right);
-        }
-    }
-    return STATUS_OK;
-}
-
-static enum status addresses_check(const struct host_settings *settings,
-                                   struct setting_fault *ret_fault)
-{
-    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
-        const struct setting_word address = host_settings_address(settings, i);
-
-        if (part_count(settings, SETTING_BRIDGES, false, address.left) > 0) {
-            return fault(
-                ret_fault, SETTING_ADDRESSES,
-                "%s is a bridge's port, where an address does not work; set nic to that bridge",
-                address.left);
-        }
-        if (is_bridge_name(address.left) &&
-            part_count(settings, SETTING_BRIDGES, true, address.left) == 0) {
-            return fault(ret_fault, SETTING_ADDRESSES, "add %s to bridges", address.left);
-        }
-    }
-    return STATUS_OK;
-}
-
-static enum status gateway_check(const struct host_settings *settings, enum host_setting setting,
-                                 struct setting_fault *ret_fault)
-{
-    struct ip_address gateway;
-    struct ip_prefix prefix;
-
-    if (!ip_address_parse(host_settings_value(settings, setting, 0), &gateway) ||
-        view_begins_with(view_string(ip_address_show(&gateway).text), "fe80:")) {
-        return STATUS_OK;
-    }
-    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
-        if (ip_prefix_parse(view_string(host_settings_address(settings, i).right), &prefix) &&
-            ip_prefix_contains(&prefix, &gateway)) {
-            return STATUS_OK;
-        }
-    }
-    return fault(ret_fault, setting, "%s is not in the network of any of the addresses",
-                 ip_address_show(&gateway).text);
+    return settings->counts[SETTING_MIRROR] == 1 ||
+                   (settings->counts[SETTING_MIRROR] == 2 &&
+                    strcasecmp(host_settings_word(settings, SETTING_MIRROR, 0).text,
+                               host_settings_word(settings, SETTING_MIRROR, 1).text) == 0)
+               ? setting_fault_set(ret_fault, SETTING_MIRROR,
+                                   "give the serial numbers of two different drives")
+               : STATUS_OK;
 }
 
 enum status host_settings_parse(struct view record, enum image_role role,
@@ -489,23 +544,22 @@ enum status host_settings_parse(struct view record, enum image_role role,
 {
     struct reader reader = reader_of(record);
     struct host_settings settings = {.counts = {0}};
+    struct host_network network;
 
     if (record.size > HOST_SETTINGS_SIZE_MAX ||
         !view_equal(reader_view(&reader, strlen(MAGIC)), view_string(MAGIC))) {
-        return fault(ret_fault, SETTING_COUNT, "it was not written by `tccpctl host`");
+        return setting_fault_set(ret_fault, SETTING_COUNT, "it was not written by `tccpctl host`");
     }
     while (reader.left > 0) {
         TRY(entry_read(&reader, role, &settings, ret_fault));
     }
     for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
         if ((rules[setting].flags & SETTING_REQUIRED) && settings.counts[setting] == 0) {
-            return fault(ret_fault, setting, "a value is required");
+            return setting_fault_set(ret_fault, setting, "a value is required");
         }
     }
-    TRY(bridges_check(&settings, ret_fault));
-    TRY(addresses_check(&settings, ret_fault));
-    TRY(gateway_check(&settings, SETTING_GATEWAY, ret_fault));
-    TRY(gateway_check(&settings, SETTING_GATEWAY6, ret_fault));
+    TRY(host_network_plan(&settings, &network, ret_fault));
+    TRY(mirror_check(&settings, ret_fault));
     *ret_settings = settings;
     return STATUS_OK;
 }

@@ -11,8 +11,17 @@
 #define TCCP_APPLIANCE_HOST_SETTINGS_H
 
 #include "lib/appliance/image_identity.h"
+#include "lib/base/ip.h"
 
-enum { HOST_SETTINGS_SIZE_MAX = 3 << 20, HOST_WORD_SIZE = 256, HOST_ADDRESS_COUNT_MAX = 16 };
+enum {
+    HOST_SETTINGS_SIZE_MAX = 3 << 20,
+    HOST_WORD_SIZE = 256,
+    HOST_ADDRESS_COUNT_MAX = 16,
+    HOST_NIC_COUNT_MAX = 32,
+    HOST_BOND_COUNT_MAX = 8,
+    HOST_BRIDGE_COUNT_MAX = 64,
+    HOST_ROUTE_COUNT_MAX = 64,
+};
 
 enum host_setting {
     SETTING_NAME,
@@ -49,6 +58,11 @@ enum host_setting {
     SETTING_IMAGE_STORE_REGION,
     SETTING_IMAGE_STORE_CA,
     SETTING_IMAGE_STORE_LOGINS,
+    SETTING_NICS,
+    SETTING_BONDS,
+    SETTING_MTUS,
+    SETTING_ROUTES,
+    SETTING_MIRROR,
     SETTING_COUNT
 };
 
@@ -99,6 +113,11 @@ struct setting_fault {
     char text[400];
 };
 
+/* Fills in the fault, and returns STATUS_MALFORMED. */
+PRINTF_LIKE(3, 4)
+enum status setting_fault_set(struct setting_fault *ret_fault, enum host_setting setting,
+                              const char *format, ...);
+
 /* Checks each value, and that the values fit each other and the role. */
 WARN_UNUSED enum status host_settings_parse(struct view record, enum image_role role,
                                             struct host_settings *ret_settings,
@@ -118,7 +137,15 @@ struct setting_word {
 };
 struct setting_word host_settings_word(const struct host_settings *settings,
                                        enum host_setting setting, unsigned index);
-/* One of the host's addresses, with its interface as `left` and ADDRESS/LENGTH as `right`. */
+/* The same for any value and separator. */
+struct setting_word setting_word_split(struct view value, const char *separator);
+/* Reads six pairs of hexadecimal digits, with colons or hyphens between them. */
+bool setting_mac_read(const char *text, uint8_t ret_mac[MAC_SIZE]);
+
+/* One of the host's addresses, with its interface as `left`. `right` is ADDRESS/LENGTH or "dhcp".
+ */
 struct setting_word host_settings_address(const struct host_settings *settings, unsigned index);
+/* Where operators find the host, as `right`: its first static address, or else its name. */
+struct setting_word host_settings_reach(const struct host_settings *settings);
 
 #endif

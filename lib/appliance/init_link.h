@@ -11,11 +11,14 @@
 #ifndef TCCP_APPLIANCE_INIT_LINK_H
 #define TCCP_APPLIANCE_INIT_LINK_H
 
+#include "lib/appliance/dhcp_lease.h"
 #include "lib/appliance/drive.h"
+#include "lib/appliance/drive_survey.h"
 #include "lib/appliance/image_identity.h"
 
 #define INIT_LINK_ENVIRONMENT "TCCP_INIT_FD"
 #define HOST_RELEASE_FILE "/run/tccp-release" /* The image's .osrel. Only closed hosts have it. */
+#define HOST_DEGRADED_FILE "/run/tccp-mirror-degraded" /* It exists while that is true. */
 #define HOST_ETC_DIRECTORY "/run/etc"
 #define HOST_EVIDENCE_DIRECTORY "/run/evidence/saved"
 #define HOST_VOLUME_DIRECTORY "/var/lib/tccp"
@@ -53,7 +56,8 @@ enum init_request {
     INIT_SLOT_KEEP,  /* Makes the running slot the default. Refused while the volume is locked. */
     INIT_REBOOT,     /* These three reply first, and then stop the services. */
     INIT_POWEROFF,
-    INIT_WIPE, /* Blanks the label and the seed, and reboots. */
+    INIT_WIPE,  /* Blanks the label and the seed, and reboots. */
+    INIT_LEASE, /* Takes a `struct dhcp_lease`. Refused unless this boot uses DHCP. */
     INIT_REQUEST_COUNT
 };
 
@@ -64,12 +68,34 @@ enum service_state {
     SERVICE_HALTED,       /* tcd exited with status 2, and is not restarted. */
 };
 
+enum { MIRROR_SENTENCE_SIZE = 200, DRIVE_ERRORS_COUNT_MAX = 16 };
+
+enum mirror_state { MIRROR_NONE, MIRROR_DEGRADED, MIRROR_REBUILDING, MIRROR_COMPLETE };
+
+struct mirror_status {
+    enum mirror_state state;
+    unsigned percent;                   /* Of a rebuild. */
+    uint64_t volume_size;               /* A drive needs room for this to join. */
+    char drives[2][DRIVE_NAME_SIZE];    /* Those in use. The second may be empty. */
+    char problem[MIRROR_SENTENCE_SIZE]; /* Why a degraded mirror is not being rebuilt. */
+};
+
+/* The failed reads and writes of a block device since the boot. */
+struct drive_errors {
+    char name[DRIVE_NAME_SIZE];
+    uint64_t count;
+};
+
 struct init_status {
     struct image_identity image;
     unsigned slot;
     unsigned trial_left_s; /* 0 unless the running slot is on trial. */
     unsigned sector_size;
     uint64_t drive_size;
+    struct mirror_status mirror;
+    struct drive_errors drive_errors[DRIVE_ERRORS_COUNT_MAX];
+    char dhcp_interface[16]; /* It is empty unless this boot uses DHCP. */
+    struct dhcp_lease lease;
     bool is_volume_mounted;
     bool was_clock_behind; /* The clock was older than the image at boot, and was set forward. */
     bool awaits_time; /* The service is held back until the image's NTS servers set the clock. */

@@ -48,7 +48,7 @@ static enum status config_print(void)
     host_settings_write(&record, SETTING_ADDRESSES, view_string("192.0.2.5/24"));
     host_settings_write(&record, SETTING_TIME_SERVERS, view_string("127.0.0.1"));
     return host_files_render((struct view){record.data, record.size}, &(struct image_identity){0},
-                             file_print, NULL, sentence);
+                             NULL, file_print, NULL, sentence);
 }
 
 static double clock_s(clockid_t id)

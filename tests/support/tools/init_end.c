@@ -117,7 +117,7 @@ static enum status answer(int drive, struct init_status *status, uint32_t code, 
         return file_read("identity", INIT_PAYLOAD_SIZE_MAX, ret_reply);
     case INIT_CONFIG_READ:
         TRY(drive_record_read(drive, DRIVE_RECORD_CONFIG, ret_reply));
-        return host_files_render(bytes_view(ret_reply), &status->image, file_render, NULL,
+        return host_files_render(bytes_view(ret_reply), &status->image, NULL, file_render, NULL,
                                  sentence);
     case INIT_CONFIG_WRITE:
         return drive_record_write(drive, DRIVE_RECORD_CONFIG, payload);

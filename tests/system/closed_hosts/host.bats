@@ -148,6 +148,24 @@ diagnosed() {
     [[ $output == *'default via 192.0.2.1 dev br0'*'addrgenmode none'* ]]
 }
 
+@test "ip accepts gateways outside the prefix, routes, and an MTU for each interface" {
+    configure n1 's|192.0.2.5/24|192.0.2.5/32", "eth0=2001:db8::5/64|
+        $a gateway = "198.51.100.1"\ngateway6 = "2001:db9::1%eth0"\nroutes = {"10.0.0.0/8=203.0.113.1%eth0"}
+        $a bridges = {"br-dmz"}\nmtus = {"eth0=9000"}'
+    run unshare -n sh -c 'ip link add eth0 type veth peer far && ip link set far up && ip -batch n1/run/etc/network &&
+        ip route && ip -6 route && ip link show eth0 && ip link show br-dmz'
+    echo "$output"
+    [[ $output == *'default via 198.51.100.1 dev eth0'*'10.0.0.0/8 via 203.0.113.1'*'default via 2001:db9::1'* ]]
+    [[ $output == *'eth0@far'*'mtu 9000'*'br-dmz'*'mtu 1500'* ]]
+}
+
+@test "the console lists the NICs, and configure refuses a MAC or a drive that the machine lacks" {
+    perimeter_logged n1 'nic text="eth0 52:54:00:00:00:01 up"'
+    hosted_fails 1 'no NIC with the MAC of nic0' configure n1 '$a nics = {"nic0=52:54:00:00:00:02"}\nnic = "nic0"'
+    configure n1 '$a nics = {"nic0=52-54-00-00-00-01"}\nnic = "nic0"' --dry-run
+    hosted_fails 1 'the drive S1 is not in this machine' configure n1 '$a mirror = {"S1", "S2"}'
+}
+
 @test "a network through which nobody connects is given up, and the other changes stay" {
     configure n1 's/192.0.2.5/192.0.2.6/; $a name-servers = {"192.0.2.53"}'
     echo 1s >n1/network-trial

@@ -1,8 +1,12 @@
 # Tests of appliance/ and lib/appliance/.
-UNIT_APPLIANCE = %D%/test_drive %D%/test_image_pin %D%/test_init %D%/test_iommu %D%/test_volume
+UNIT_APPLIANCE = %D%/test_dhcp_client %D%/test_drive %D%/test_drive_set %D%/test_host_network %D%/test_image_pin \
+	%D%/test_init %D%/test_iommu %D%/test_volume
 check_PROGRAMS += $(UNIT_APPLIANCE)
 TESTS += $(UNIT_APPLIANCE)
 tests_unit_appliance_test_drive_LDADD = $(LINK_APPLIANCE) $(LINK_TEST)
+tests_unit_appliance_test_dhcp_client_LDADD = $(LINK_TEST) $(LINK_HOST)
+tests_unit_appliance_test_drive_set_LDADD = $(LINK_INIT) $(LINK_TEST)
+tests_unit_appliance_test_host_network_LDADD = $(LINK_TEST) $(LINK_HOST)
 tests_unit_appliance_test_image_pin_LDADD = $(LINK_APPLIANCE) $(LINK_TEST)
 tests_unit_appliance_test_init_LDADD = $(LINK_INIT) $(LINK_TEST)
 tests_unit_appliance_test_iommu_LDADD = $(LINK_INIT) $(LINK_TEST)

@@ -123,3 +123,26 @@ TEST(a_host_with_pinned_time_servers_names_them_and_not_its_configuration)
     facts.init.awaits_time = true;
     expect(&facts, NOW_S + 3600, "awaiting-time", "a.test");
 }
+
+TEST(a_failed_drive_is_reported_until_the_agent_can_write_again)
+{
+    struct host_facts facts =
+        facts_of(LINE("tccp-launcher", "drive-failed directory=\"/d\" error=\"I/O error\"")
+                     REGISTERED("tccp-launcher"));
+
+    expect(&facts, 0, "drive-failed", "I/O error");
+    service_history_parse(&facts.history, view_string(LINE("tccp-launcher", "drive-works")), 1);
+    expect(&facts, 0, "ok", "registered");
+    facts.is_volume_read_only = true;
+    expect(&facts, 0, "drive-failed", "read-only");
+}
+
+TEST(a_host_without_a_lease_says_so)
+{
+    struct host_facts facts = facts_of(REGISTERED("tccp-launcher"));
+
+    memcpy(facts.init.dhcp_interface, "eth0", sizeof "eth0");
+    expect(&facts, 0, "wrong-network", "no DHCP server has given eth0");
+    facts.init.lease.address[0] = 10;
+    expect(&facts, 0, "ok", "registered");
+}

@@ -39,8 +39,8 @@ static unsigned pins_rendered(struct view os_release, struct view command_line)
     host_settings_write(&record, SETTING_ADDRESSES, view_string("192.0.2.5/24"));
     host_settings_write(&record, image.role == IMAGE_NODE ? SETTING_COORDINATORS : SETTING_BUNDLE,
                         view_string("tc1:7440"));
-    assert_ok(host_files_render((struct view){record.data, record.size}, &image, pin_count, &count,
-                                sentence));
+    assert_ok(host_files_render((struct view){record.data, record.size}, &image, NULL, pin_count,
+                                &count, sentence));
     return count;
 }
 
@@ -122,10 +122,10 @@ TEST(the_operator_can_neither_add_to_the_pinned_time_servers_nor_remove_them)
     host_settings_write(&record, SETTING_NAME, view_string("h"));
     host_settings_write(&record, SETTING_OPERATORS, digest_view(&(struct digest){{1}}));
     host_settings_write(&record, SETTING_ADDRESSES, view_string("192.0.2.5/24"));
-    assert_ok(host_files_render((struct view){record.data, record.size}, &image, chrony_check,
+    assert_ok(host_files_render((struct view){record.data, record.size}, &image, NULL, chrony_check,
                                 &count, sentence));
     host_settings_write(&record, SETTING_TIME_SERVERS, view_string("operator.test"));
-    assert_ok(host_files_render((struct view){record.data, record.size}, &image, chrony_check,
+    assert_ok(host_files_render((struct view){record.data, record.size}, &image, NULL, chrony_check,
                                 &count, sentence));
     assert_int_equal(count, 2);
 }

@@ -27,7 +27,8 @@ static enum status ask(struct closed_host *host, enum service_kind kind, uint32_
 
 static struct closed_host host_new(void)
 {
-    return (struct closed_host){.slots = {.drive.fd = memfd_create("drive", 0), .variables = -1},
+    return (struct closed_host){.drives.drives[0].fd = memfd_create("drive", 0),
+                                .slots.variables = -1,
                                 .volume.control = -1};
 }
 
@@ -63,12 +64,13 @@ TEST(an_image_that_has_not_unlocked_the_volume_is_not_kept)
 
 TEST(a_write_stays_inside_its_slot_and_spares_the_fallback_of_a_trial)
 {
-    struct boot_slots slots = host_new().slots;
+    struct drive_set drives = host_new().drives;
+    struct boot_slots slots = {.drives = &drives, .variables = -1};
     const struct view data = view_string("ab");
 
     slots.is_other_writable = true;
     assert_ok(boot_slots_write(&slots, DRIVE_SLOT_SIZE - 2, data));
-    assert_int_equal(lseek(slots.drive.fd, 0, SEEK_END), DRIVE_RECORDS_OFFSET);
+    assert_int_equal(lseek(drives.drives[0].fd, 0, SEEK_END), DRIVE_RECORDS_OFFSET);
     assert_status(boot_slots_write(&slots, DRIVE_SLOT_SIZE - 1, data), STATUS_TOO_LARGE);
     assert_status(boot_slots_write(&slots, UINT64_MAX, data), STATUS_TOO_LARGE);
     slots.is_on_trial = true;
