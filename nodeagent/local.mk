@@ -221,6 +221,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
 	%D%/host/disk_disposal.c %D%/host/disk_disposal.h \
 	%D%/host/disk_folder.c %D%/host/disk_folder.h \
+	%D%/host/drive_watch.c %D%/host/drive_watch.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
 	%D%/host/kept_directory.c %D%/host/kept_directory.h \
 	%D%/host/resources.c %D%/host/resources.h \

@@ -218,6 +218,7 @@ struct program {
     char fetch_program[PATH_MAX], disks[PATH_MAX];
     struct storage_directory directories[STORAGE_ROLE_COUNT];
     struct storage_watch *storage;
+    struct drive_watch *drives;
     struct signals *signals;
     struct timer *watchdog, *stop; /* to end: agents are not stopped from inside their callbacks */
     enum exit_code exit_code;
@@ -239,6 +240,7 @@ static void program_stop(void *argument)
     if (program->host) {
         daemon_end_within(TPM_PATIENCE_S);
         storage_watch_close(TAKE(program->storage)); /* A mount can hang as a TPM can. */
+        drive_watch_close(TAKE(program->drives));
         host_close(TAKE(program->host));
         daemon_end_within(0);
     }
@@ -479,6 +481,14 @@ static enum status storage_begin(struct program *program)
         file_make_folder(program->disks) != STATUS_OK) {
         log_event(LOG_WARNING, "no-disk-directory", "text=\"no VM with a local disk starts\"");
     }
+    TRY(drive_watch_open(
+        &(struct drive_watch_config){
+            program->loop,
+            {config->state_directory,
+             config->disk_directory ? program->directories[STORAGE_LOCAL].marked_path : NULL},
+            on_storage_change,
+            program},
+        &program->drives));
     return storage_watch_open(&(struct storage_watch_config){program->loop, program->directories,
                                                              config->state_directory,
                                                              on_storage_change, program},
@@ -518,6 +528,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .storage_name = config->storage_name,
             .export_folder = config->export_directory,
             .storage = program->storage,
+            .drives = program->drives,
             .must_keep_memory = !config->development,
             .tests_qemu = access(HOST_RELEASE_FILE, F_OK) == 0,
             .callbacks = {vms_identity, vms_send, on_launcher_lost},

@@ -1,5 +1,6 @@
 #include "web/page_lists.h"
 
+#include "lib/protocol/disk/drive_condition.h"
 #include "web/html.h"
 
 #include "lib/base/character.h"
@@ -122,7 +123,8 @@ static struct page_item node_item(const struct web_snapshot *snapshot, size_t in
 
     if (verdict != WIRE_NODE_GOOD) {
         item.tone = verdict == WIRE_NODE_NEVER_SEEN ? TONE_IDLE : TONE_BAD;
-    } else if (node->n_unmarked || node->ek_needs_decision || (space && space->low)) {
+    } else if (*node->drive || node->n_unmarked || node->ek_needs_decision ||
+               (space && space->low)) {
         item.tone = TONE_WARN;
         item.is_state_good = true;
     } else if (node->cordoned) {
@@ -152,6 +154,12 @@ static void node_cells(struct writer *out, const struct web_snapshot *snapshot,
     note_add(note, "%s", reason == REFUSAL_CODE_COUNT ? node->reason : refusal_sentence(reason));
     if (space && space->low) {
         note_add(note, "%s is nearly full", space->directory);
+    }
+    if (*node->drive) {
+        note_add(note, "%s",
+                 strcmp(node->drive, drive_condition_name(DRIVE_DEGRADED)) == 0
+                     ? "its mirror has only one complete drive"
+                     : "its drive has failed");
     }
     if (node->n_unmarked) {
         note_add(note, "%s is not mounted or not marked", node->unmarked[0]);

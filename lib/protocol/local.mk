@@ -56,6 +56,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/second_disk.c %D%/disk/second_disk.h \
 	%D%/disk/second_disk_message.c %D%/disk/second_disk_message.h \
 	%D%/types/second_disk_name.h \
+	%D%/disk/drive_condition.h \
 	%D%/disk/storage_role.h \
 	%D%/disk/second_disk_order.h \
 	%D%/image/image_manifest.c %D%/image/image_manifest.h \

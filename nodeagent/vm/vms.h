@@ -11,6 +11,7 @@
 #ifndef TCCP_NODEAGENT_VMS_H
 #define TCCP_NODEAGENT_VMS_H
 
+#include "nodeagent/host/drive_watch.h"
 #include "nodeagent/host/storage_watch.h"
 #include "nodeagent/image/image_cache.h"
 #include "nodeagent/registration/registrant.h"
@@ -46,6 +47,7 @@ struct vms_config {
     /* shared_folder and disk_folder are marked paths if they need a mark (storage_mark.h). The
      * watch outlives the vms, and may be NULL only without an export_folder. */
     struct storage_watch *storage;
+    const struct drive_watch *drives;
     bool must_keep_memory; /* no VM is started where its memory may come to lie on a disk */
     bool tests_qemu;       /* QEMU is probed at the start, even if no guest can move here. */
     struct vms_callbacks callbacks;
@@ -65,7 +67,7 @@ void vms_registered(struct vms *vms);
 void vms_registration_lost(struct vms *vms);
 /* As registrant_callbacks' on_renewed. */
 void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection);
-/* storage_watch_unmarked() has changed. */
+/* storage_watch_unmarked() or drive_watch_condition() has changed. */
 void vms_storage_changed(struct vms *vms);
 /* As on_vm_message. With vms NULL, what is about VMs is overlooked. */
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload);

@@ -209,6 +209,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     }
     host.disk_space = vms->config.disk_space;
     host.unmarked = storage_watch_unmarked(vms->config.storage);
+    host.drive = drive_watch_condition(vms->config.drives);
     host.second_disks = vms->launcher && guest_format_has(resources.guest_version, FEATURE_SETUP);
     host.disk_backups = host.second_disks;
     message.host = &host;

@@ -99,6 +99,7 @@ static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool wi
     item->guest_version = host->guest_version;
     item->cpu_level = protobuf_string(host->cpu_level ? cpu_level_name(host->cpu_level) : "");
     item->vtpm = host->vtpm;
+    item->drive = protobuf_string(drive_condition_name(host->drive));
     item->firmwares = names;
     for (enum guest_firmware firmware = 0; firmware < FIRMWARE_COUNT; firmware++) {
         if (host->firmwares & 1U << firmware) {

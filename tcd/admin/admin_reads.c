@@ -54,6 +54,8 @@ static void count_nodes(const struct admin *admin, Tccp__StatusReply *reply)
         if (node_state(node) == NODE_LIVE) {
             reply->nodes_live++;
             reply->nodes_unmarked += node->host.unmarked != 0;
+            reply->nodes_drive_failed += node->host.drive == DRIVE_FAILED;
+            reply->nodes_mirror_degraded += node->host.drive == DRIVE_DEGRADED;
         } else if (node_state(node) == NODE_IN_QUARANTINE ||
                    refusals_keeping_out(admin->refusals, node)) {
             reply->nodes_untrusted++;

@@ -1,5 +1,6 @@
 #include "tcd/members/leadership.h"
 
+#include "lib/appliance/init_link.h"
 #include "lib/base/log.h"
 #include "lib/base/version.h"
 #include "lib/transport/timer.h"
@@ -7,6 +8,7 @@
 #include "tcd/members/membership_plan.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 /* So long may a leader be in trouble before another one is asked to lead: a TPM may be reset, and
  * who slept reads old news first. */
@@ -40,6 +42,7 @@ static struct peer_report own_report(const struct leadership *leadership)
     report.is_serving = consensus_leads(consensus);
     report.disk_free = statistics.disk_free;
     report.is_disk_low = statistics.is_disk_low;
+    report.is_mirror_degraded = access(HOST_DEGRADED_FILE, F_OK) == 0;
     conditions_rate_disk(&report, statistics.disk_size);
     /* A member that is about to be removed hands over like one that is in trouble. */
     report.can_lead = report.can_lead && !report.is_disk_low && report.is_tpm_well &&

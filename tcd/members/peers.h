@@ -29,9 +29,10 @@ struct peer_report {
     unsigned command_level; /* that it knows: 1 or more */
     uint64_t wall_s;        /* its wall clock when it said so, since 1970 UTC */
     uint64_t applied_index, last_index, term;
-    uint64_t disk_free;                       /* bytes */
-    uint64_t ek_not_after_s;                  /* tcd/members/ek_ends.h; 0: not known */
-    uint64_t audit_missing;                   /* entries of the audit log that it lacks */
+    uint64_t disk_free;      /* bytes */
+    uint64_t ek_not_after_s; /* tcd/members/ek_ends.h; 0: not known */
+    uint64_t audit_missing;  /* entries of the audit log that it lacks */
+    bool is_mirror_degraded;
     bool is_disk_filling, is_disk_in_reserve; /* see conditions_rate_disk() */
     bool is_disk_low, is_tpm_well;
     uint64_t acknowledged_term; /* This and the next two are for tcd/members/rollback.h. */

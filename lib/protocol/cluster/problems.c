@@ -145,6 +145,12 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
              "the disk of member %s is filling up: %llu MiB are left", member->name,
              (unsigned long long)(member->disk_free >> 20));
     }
+    if (member->mirror_degraded) {
+        tell(finder, PROBLEM_MEMBER_MIRROR_DEGRADED, member->name,
+             "`tccpctl host status NAME` names the drive to replace, or shows the rebuild's "
+             "progress",
+             "the mirror of member %s has only one complete drive", member->name);
+    }
     if (member->clock_wrong) {
         duration_print(off_s, duration, sizeof duration);
         tell(finder, PROBLEM_CLOCK_WRONG, member->name,
@@ -380,6 +386,21 @@ static void look_at_nodes(const struct finder *finder)
              "for operators, `tccpctl node list` names them; run `systemctl status tccp-launcher "
              "nodeagent` on each" OR_HOST_STATUS,
              "nodes have lost their leases (%u)", status->nodes_expired);
+    }
+    if (status->nodes_drive_failed) {
+        tell(
+            finder, PROBLEM_NODES_DRIVE_FAILED, "",
+            "for operators, `tccpctl node list` names them; look for `drive-failed` in `journalctl "
+            "-u nodeagent`" OR_HOST_STATUS,
+            "nodes cannot write to their drives, and are given no VMs (%u)",
+            status->nodes_drive_failed);
+    }
+    if (status->nodes_mirror_degraded) {
+        tell(finder, PROBLEM_NODES_MIRROR_DEGRADED, "",
+             "for operators, `tccpctl node list` names them; `tccpctl host status NAME` names the "
+             "drive to replace, or shows the rebuild's progress",
+             "nodes have a mirror with only one complete drive (%u)",
+             status->nodes_mirror_degraded);
     }
     if (status->nodes_unmarked) {
         tell(finder, PROBLEM_NODES_UNMARKED, "",

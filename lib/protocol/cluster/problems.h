@@ -51,6 +51,7 @@ const char *severity_name(enum severity severity);
     X(MEMBER_EK_ENDS, "member-ek-ends", TICKET)                                                    \
     X(MEMBER_HANDED_OVER, "member-handed-over", TICKET)                                            \
     X(MEMBER_LEAVING, "member-leaving", TICKET)                                                    \
+    X(MEMBER_MIRROR_DEGRADED, "member-mirror-degraded", TICKET)                                    \
     X(MEMBER_REJOINING, "member-rejoining", TICKET)                                                \
     X(MEMBER_SILENT, "member-silent", TICKET)                                                      \
     X(NETWORK_NEARLY_FULL, "network-nearly-full", TICKET)                                          \
@@ -58,8 +59,10 @@ const char *severity_name(enum severity severity);
     X(NO_FAILURE_TOLERATED, "no-failure-tolerated", PAGE)                                          \
     X(NO_LEADER, "no-leader", PAGE)                                                                \
     X(NODE_DISK_LOW, "node-disk-low", TICKET)                                                      \
+    X(NODES_DRIVE_FAILED, "nodes-drive-failed", PAGE)                                              \
     X(NODES_EK_END, "nodes-ek-end", TICKET)                                                        \
     X(NODES_EXPIRED, "nodes-expired", TICKET)                                                      \
+    X(NODES_MIRROR_DEGRADED, "nodes-mirror-degraded", TICKET)                                      \
     X(NODES_REVOKED, "nodes-revoked", TICKET)                                                      \
     X(NODES_UNMARKED, "nodes-unmarked", TICKET)                                                    \
     X(NODES_UNTRUSTED, "nodes-untrusted", TICKET)                                                  \

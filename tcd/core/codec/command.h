@@ -16,6 +16,7 @@
 #include "lib/base/refusal.h"
 #include "lib/health/verdict.h"
 #include "lib/protocol/audit/audit_fact.h"
+#include "lib/protocol/disk/drive_condition.h"
 #include "lib/protocol/disk/storage_role.h"
 #include "lib/protocol/migration/migration_side.h"
 #include "lib/protocol/net/guest_card.h"
@@ -229,6 +230,7 @@ struct host_resources {
     bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
     uint32_t health_version;           /* from LEVEL_HEALTH on */
     uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
+    uint32_t drive;                    /* from LEVEL_DRIVES on; enum drive_condition */
     /* From LEVEL_CPU_RECORDS on. A node that checks CPUs may not know its own yet. */
     bool checks_cpu;
     struct cpu_reference cpu;

@@ -46,6 +46,7 @@ enum {
     LEVEL_DISPOSAL = 8,       /* nodes tell deleted snapshots from forgotten ones */
     LEVEL_CPU_RECORDS = 8,    /* the CPU features of nodes and guests */
     LEVEL_NODE_VERSIONS = 8,  /* the version and commit of each agent */
+    LEVEL_DRIVES = 8,         /* nodes report failed drives and degraded mirrors */
     LEVEL_SEAL_COUNTER = 8,   /* closed members retire old copies of the seed */
     LEVEL_MIGRATION_KEY = 8,  /* which agents can key a migration with K_VM */
     LEVEL_LATEST = 8,         /* that this version knows */

@@ -76,7 +76,7 @@ static bool host_is_empty(const void *part)
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
            !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
            !host->health_version && !host->unmarked && !host->vtpm && !host->checks_cpu &&
-           !host->version[0] && !host->commit[0];
+           !host->drive && !host->version[0] && !host->commit[0];
 }
 
 static bool lost_is_empty(const void *lost)
@@ -214,6 +214,7 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(checks_cpu, checks_cpu),
     TEXT(version, version),
     TEXT(commit, commit),
+    VALUE_IN(drive, drive, 0, DRIVE_CONDITION_COUNT - 1),
     VALUE_IN(unmarked, unmarked, 0, STORAGE_ROLES_ALL));
 
 static LAYOUT(subnet, struct subnet,

@@ -280,6 +280,9 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (node->cordoned) {
         return OBJECTION_CORDONED;
     }
+    if (node->host.drive == DRIVE_FAILED) {
+        return OBJECTION_DRIVE;
+    }
     if ((objection = guest_objection(&node->host, demand)) != OBJECTION_NONE) {
         return objection;
     }
@@ -409,6 +412,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_POLICY] = "not what its policy asks for",
         [OBJECTION_IDLE] = "without a tccp-launcher, and so without VMs",
         [OBJECTION_CORDONED] = "cordoned",
+        [OBJECTION_DRIVE] = "with a failed drive",
         [OBJECTION_RELEASE] = "of a release that is too old for the VM or its disks",
         [OBJECTION_SECOND_DISKS] = "of a release without second disks",
         [OBJECTION_DISK_BACKUPS] = "of a release without second disks in backups",

@@ -47,6 +47,7 @@ enum objection {
     OBJECTION_POLICY,         /* the VM's own */
     OBJECTION_IDLE,           /* it runs no VMs at all */
     OBJECTION_CORDONED,       /* no new VMs */
+    OBJECTION_DRIVE,          /* it cannot write to its drive */
     OBJECTION_RELEASE,        /* it does not run VMs of that guest version */
     OBJECTION_SECOND_DISKS,   /* ... or VMs that have some */
     OBJECTION_DISK_BACKUPS,   /* ... or those of backups */

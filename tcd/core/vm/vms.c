@@ -230,6 +230,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
         return state_refuse_node(registry, REFUSAL_NO_PLACEMENT, node, "");
     case OBJECTION_DISK_ELSEWHERE:
     case OBJECTION_STORAGE:
+    case OBJECTION_DRIVE:
     case OBJECTION_UNMARKED:
     case OBJECTION_LEFTOVER:
     case OBJECTION_RELEASE:

@@ -91,7 +91,8 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
            known->second_disks == host->second_disks && known->disk_backups == host->disk_backups &&
            known->health_version == host->health_version && known->unmarked == host->unmarked &&
-           known->vtpm == host->vtpm && known->checks_cpu == host->checks_cpu &&
+           known->drive == host->drive && known->vtpm == host->vtpm &&
+           known->checks_cpu == host->checks_cpu &&
            view_equal(known->cpu.description, host->cpu.description) &&
            strcmp(known->version, host->version) == 0 && strcmp(known->commit, host->commit) == 0 &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
@@ -106,6 +107,9 @@ static struct host_resources at_level(struct host_resources host, uint32_t level
     }
     if (level < LEVEL_NODE_VERSIONS) {
         host.version[0] = host.commit[0] = '\0';
+    }
+    if (level < LEVEL_DRIVES) {
+        host.drive = DRIVE_WORKS;
     }
     if (level < LEVEL_STORAGE_MARKS) {
         host.unmarked = 0;
@@ -175,6 +179,7 @@ static void handle_capabilities(const Tccp__HostReport *message, struct host_res
     host->disk_backups = message->disk_backups;
     host->health_version = message->health_version;
     host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
+    host->drive = message->drive < DRIVE_CONDITION_COUNT ? message->drive : DRIVE_FAILED;
     if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
         node_text_copy(message->storage, host->storage, sizeof host->storage);
     }

@@ -149,3 +149,15 @@ mount_points_are_untouched() {
     mount_on n1/disk
     eventually 30 n1 -- test ! -e "volumes/disk/$id"
 }
+
+@test "a node that cannot write to its drive raises an alert, and is given no VM until it can" {
+    mountpoint -q n1/disk || mount_on n1/disk
+    mount -o remount,bind,ro n1/disk
+    eventually 60 n1 -- node_has n1 '.drive == "failed"'
+    perimeter_logged n1 'drive-failed .*Read-only file system'
+    [ "$(perimeter_json '.problems[] | select(.code == "nodes-drive-failed") | .severity' status)" = page ]
+    run -1 customer vm launch image --name doomed --node n1 --ephemeral
+    [[ $output == *'failed drive'* ]]
+    mount -o remount,bind,rw n1/disk
+    eventually 60 n1 -- customer vm launch image --name doomed --node n1 --ephemeral --dry-run
+}
