@@ -89,11 +89,13 @@ cli_libcli_a_SOURCES = \
 	%D%/host/host_image.c \
 	%D%/host/host_inspect.c \
 	%D%/host/host_power.c \
+	%D%/host/host_service.c \
 	%D%/host/host_uki.c %D%/host/host_uki.h \
 	%D%/host/host_update.c \
 	%D%/host/update_boot.c %D%/host/update_boot.h \
 	%D%/host/update_check.c \
 	%D%/host/update_job.c %D%/host/update_job.h \
+	%D%/host/update_marks.c %D%/host/update_marks.h \
 	%D%/host/update_roles.c \
 	%D%/image/image.c %D%/image/image.h \
 	%D%/image/image_platform.c %D%/image/image_platform.h \

@@ -6,6 +6,7 @@
 #   closed_enter                changes to the operator's directory, and loads the guide's variables
 #   closed_guide HEADING [PAGE] runs the commands under that heading
 #   closed_on NAME              switches a host on; its console is $run/NAME.log. With closed_iommu=off, it has no IOMMU.
+#                               $perimeter/NAME.devices can hold QEMU's options for other drives and NICs.
 #   closed_cut NAME             cuts its power
 #
 # shellcheck shell=bash disable=SC2154  # perimeter, run, programs, members and nodes are set elsewhere
@@ -110,16 +111,30 @@ closed_guide()
     closed_enter
 }
 
-closed_on()
+# Prints QEMU's options for a host's drive and NIC, one on each line.
+closed_devices()
 {
-    local name=$1 socket=$perimeter/$1.tpm memory=512M mac
-    local devices=(-device 'virtio-blk-pci,drive=drive') nic=virtio-net-pci
+    local name=$1 drive=virtio-blk-pci nic=virtio-net-pci mac
 
-    [[ " $nodes " != *" $name "* ]] || memory=768M
-    [ "$variant" = virtual ] || devices=(-device 'nvme,drive=drive,serial=1') nic=e1000e
-    [ "${closed_iommu:-on}" = off ] || devices+=(-device intel-iommu)
+    if [ -f "$perimeter/$name.devices" ]; then
+        cat "$perimeter/$name.devices"
+        return
+    fi
+    [ "$variant" = virtual ] || drive=nvme,serial=1 nic=e1000e
     mac=02:00:00:00:01:$(sed -n "s/^$closed_subnet\.\([0-9]*\) $name\$/\1/p" "$perimeter/names")
     truncate -s '>4G' "$perimeter/desk/$name.img"
+    printf '%s\n' -drive "if=none,id=drive,format=raw,cache=unsafe,file=$perimeter/desk/$name.img" \
+        -device "$drive,drive=drive" -netdev "tap,id=net,ifname=$name,script=no,downscript=no" \
+        -device "$nic,netdev=net,mac=$mac,romfile="
+}
+
+closed_on()
+{
+    local name=$1 socket=$perimeter/$1.tpm memory=512M devices
+
+    [[ " $nodes " != *" $name "* ]] || memory=768M
+    mapfile -t devices < <(closed_devices "$name")
+    [ "${closed_iommu:-on}" = off ] || devices+=(-device intel-iommu)
     closed_clear "$name"
     rm -f "$socket"
     process_start "$name-tpm" env "LD_PRELOAD=$programs/demo/sha256_tpm.so" \
@@ -132,9 +147,7 @@ closed_on()
         -drive "if=pflash,format=raw,file=$perimeter/$name.vars" \
         -chardev "socket,id=tpm,path=$socket" -tpmdev emulator,id=tpm,chardev=tpm -device tpm-crb,tpmdev=tpm \
         -chardev "file,id=console,path=$run/$name.log,append=on" -serial chardev:console \
-        -drive "if=none,id=drive,format=raw,cache=unsafe,file=$perimeter/desk/$name.img" "${devices[@]}" \
-        -netdev "tap,id=net,ifname=$name,script=no,downscript=no" -device "$nic,netdev=net,mac=$mac,romfile=" \
-        -device i6300esb "${@:2}"
+        "${devices[@]}" -device i6300esb "${@:2}"
     process_favour "$name-qemu"
 }
 
@@ -169,9 +182,14 @@ closed_cpu_s()
 # Follows the guide from built images until all hosts work.
 closed_found()
 {
+    closed_guide '2. Prepare the drives'
+    closed_found_prepared
+}
+
+closed_found_prepared()
+{
     local name
 
-    closed_guide '2. Prepare the drives'
     for name in $members $nodes; do
         closed_on "$name"
     done

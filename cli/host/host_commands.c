@@ -7,7 +7,7 @@ OPTIONS(image_options) = {
     {"out", 0, "FILE", "write the drive image to this new file"},
     {"size", 0, "SIZE", "the size of the sparse file (default: 1G)"},
     {"sector-size", 0, "SIZE", "the drive's logical sector size: 512 (default) or 4096"},
-    {"reach", 0, "ADDRESS", "where this machine reaches the host (default: its first address)"},
+    {"reach", 0, "ADDRESS", "where this machine reaches the host (default: its address or name)"},
     OPTIONS_END,
 };
 
@@ -28,6 +28,10 @@ OPTIONS(update_options) = {
     {"image", 0, "FILE", "the new node.efi or member.efi; repeatable"},
     {"all", 0, NULL, "update all known hosts for whose role an image is given"},
     {"dry-run", 0, NULL, "only check the hosts and their policies"},
+    OPTIONS_END,
+};
+OPTIONS(service_options) = {
+    {"like", 0, "DIR", "for a member: evidence of a host that has the new firmware already"},
     OPTIONS_END,
 };
 OPTIONS(reboot_options) = {
@@ -85,7 +89,9 @@ const struct cli_command host_commands[] = {
     {"host", "configure", "HOST FILE", 2, 2, "replace a closed host's configuration",
      "FILE is the whole configuration; see tccp-host.conf(5). The command lists the keys that have "
      "changed, and those that take effect only after `host reboot`.\n"
-     "The host refuses a file that has another name, lacks your own key, or names a NIC that does "
+     "A drive that you add to `mirror` is erased at once.\n"
+     "The host refuses a file that has another name, lacks your own key, or names a NIC or drive "
+     "that does "
      "not exist. If no operator connects within 10 minutes of the first boot with a changed "
      "network, the host restores the previous network and reboots.",
      configure_options, host_configure_run},
@@ -102,6 +108,18 @@ const struct cli_command host_commands[] = {
      "Example:\n"
      "  tccpctl host update --all --image member.efi --image node.efi",
      update_options, host_update_run},
+    {"host", "service", "HOST", 1, 1, "switch a closed host off to change its firmware",
+     "Use this for each change of firmware, db, dbx or cards. The command drains a node, or makes "
+     "sure that the other members have a majority. It powers the host off, and waits until you "
+     "have switched it on again and the coordinator accepts it. It then uncordons the node.\n"
+     "The first host with a new firmware is refused, and the exit status is 3. Have its firmware "
+     "approved, and repeat the command. It also continues after an interruption. While one member "
+     "is out, the command refuses to take a second one that the majority needs. With fewer than "
+     "three members it needs --like, and checks that the manifest allows that firmware.\n"
+     "Each step may take up to --timeout, which here is two hours by default.\n"
+     "Example:\n"
+     "  tccpctl host service tc3",
+     service_options, host_service_run},
     {"host", "reboot", "HOST", 1, 1, "reboot a closed host",
      "The command asks for confirmation if VMs would stop, or if the coordinator would lose its "
      "majority. It then waits up to 10 minutes for the host. An image that is on trial is given "

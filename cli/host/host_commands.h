@@ -12,6 +12,7 @@ enum exit_code host_identity_run(struct cli *cli);
 enum exit_code host_evidence_run(struct cli *cli);
 enum exit_code host_configure_run(struct cli *cli);
 enum exit_code host_update_run(struct cli *cli);
+enum exit_code host_service_run(struct cli *cli);
 enum exit_code host_reboot_run(struct cli *cli);
 enum exit_code host_poweroff_run(struct cli *cli);
 enum exit_code host_wipe_run(struct cli *cli);

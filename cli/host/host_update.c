@@ -1,7 +1,6 @@
 /* `tccpctl host update`: checks all hosts first, and then updates one at a time. */
-#include "cli/common/settings.h"
 #include "cli/host/host_commands.h"
-#include "cli/host/update_job.h"
+#include "cli/host/update_marks.h"
 
 #include "lib/appliance/init_link.h"
 
@@ -31,32 +30,6 @@ static void plan_free(struct update_plan *plan)
     host_uki_free(&plan->ukis[IMAGE_MEMBER]);
     bundle_cleanup(&plan->bundle);
     client_session_cleanup(&plan->session);
-}
-
-static enum exit_code manifest_fetch(struct update_plan *plan)
-{
-    struct bundle_expectation expectation = {.now_s = now_s()};
-    OWN(admin_response) Tccp__AdminResponse *members = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    struct refusal refusal = {0};
-    enum status status;
-
-    CLI_TRY(setting_perimeter_id(plan->cli, &expectation.perimeter_id));
-    CLI_TRY(cli_session_open(plan->cli, false, &plan->session));
-    if (!session_identity(plan->session)->key) {
-        return report_usage(plan->cli, "give the members' network addresses with --addr");
-    }
-    /* This finds the leader, which has the latest manifest. After an interrupted update, the only
-     * member may still be booting. */
-    CLI_TRY(update_is_unfinished(&expectation.perimeter_id, "*")
-                ? update_ask(plan->cli, plan->session, SESSION_READ, "list the members",
-                             ADMIN_EMPTY(members_list), &members)
-                : session_ask(plan->session, SESSION_READ, "list the members",
-                              ADMIN_EMPTY(members_list), &members));
-    CLI_TRY(update_ask(plan->cli, plan->session, SESSION_READ, "read the perimeter",
-                       ADMIN_EMPTY(perimeter_get), &response));
-    status = bundle_check_message(response->perimeter, &expectation, &plan->bundle, &refusal);
-    return cli_check_either(plan->cli, "use the manifest", status, &refusal);
 }
 
 static enum exit_code image_add(struct update_plan *plan, const char *path)
@@ -222,7 +195,7 @@ static enum exit_code plan_run(struct update_plan *plan)
     if (!option_is_set(cli, "timeout")) {
         cli->client.timeout_s = STEP_TIMEOUT_S;
     }
-    CLI_TRY(manifest_fetch(plan));
+    CLI_TRY(update_connect(cli, &plan->session, &plan->bundle));
     for (size_t i = 0; option_value_at(cli, "image", i); i++) {
         CLI_TRY(image_add(plan, option_value_at(cli, "image", i)));
     }

@@ -2,87 +2,17 @@
 
 #include "cli/host/drive_format.h"
 #include "cli/host/update_boot.h"
+#include "cli/host/update_marks.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
 #include "lib/transport/timer.h"
 
-#include <glob.h>
-#include <limits.h>
 #include <string.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 enum { PIECE_SIZE = 2 << 20 };
-
-/* --- marks --- */
-
-#define MARK_BEGUN "begun"
-#define MARK_HELD "held"
-#define MARK_KVM "kvm"
-
-struct mark_path {
-    char text[PATH_MAX];
-};
-
-static struct mark_path mark_of(const struct digest *perimeter_id, const char *name,
-                                const char *kind)
-{
-    struct mark_path path;
-    char file[NAME_MAX];
-
-    (void)snprintf(file, sizeof file, "updates/%s.%.63s.%s",
-                   hex_short(digest_view(perimeter_id)).text, name, kind);
-    return path_of_state(file, sizeof path.text, path.text) ? path : (struct mark_path){""};
-}
-
-bool update_is_unfinished(const struct digest *perimeter_id, const char *name)
-{
-    glob_t found = {0};
-    const bool exists = glob(mark_of(perimeter_id, name, MARK_BEGUN).text, 0, NULL, &found) == 0;
-
-    globfree(&found);
-    return exists;
-}
-
-static enum exit_code mark_write(const struct update_job *job, const char *kind)
-{
-    const struct mark_path path = mark_of(&job->manifest->perimeter_id, job->name, kind);
-
-    if (!*path.text) {
-        return report(job->cli, EXIT_FAILED, "set HOME",
-                      "there is no directory for the update's progress");
-    }
-    folders_make(path.text);
-    return file_store(&job->cli->client, path.text, 0600, view_string("\n"));
-}
-
-static enum exit_code hold_begin(struct update_job *job, const struct update_role *role)
-{
-    bool is_held = false;
-
-    CLI_TRY(mark_write(job, MARK_BEGUN));
-    CLI_TRY(role->is_held(job, &is_held));
-    if (is_held) {
-        return EXIT_DONE;
-    }
-    CLI_TRY(mark_write(job, MARK_HELD));
-    return role->hold(job, true);
-}
-
-static enum exit_code hold_end(struct update_job *job, const struct update_role *role)
-{
-    const struct mark_path held = mark_of(&job->manifest->perimeter_id, job->name, MARK_HELD);
-
-    if (file_exists(held.text)) {
-        CLI_TRY(role->hold(job, false));
-        (void)unlink(held.text);
-    }
-    (void)unlink(mark_of(&job->manifest->perimeter_id, job->name, MARK_KVM).text);
-    (void)unlink(mark_of(&job->manifest->perimeter_id, job->name, MARK_BEGUN).text);
-    return EXIT_DONE;
-}
 
 /* --- before the reboot --- */
 
@@ -121,10 +51,10 @@ static enum exit_code trial_prepare(struct update_job *job, const struct update_
 
     CLI_TRY(cli_check(job->cli, "make a file system for the host's drive", status));
     CLI_TRY(slot_send(job, bytes_view(&slot)));
-    CLI_TRY(hold_begin(job, role));
+    CLI_TRY(update_hold_begin(job, role));
     CLI_TRY(role->relieve(job));
     if (job->had_kvm) {
-        CLI_TRY(mark_write(job, MARK_KVM));
+        CLI_TRY(update_mark_write(job, MARK_KVM, view_string("\n")));
     }
     return host_client_ask(&job->host, &question, NULL);
 }
@@ -202,7 +132,7 @@ static enum exit_code trial_finish(struct update_job *job, const struct update_r
         CLI_TRY(image_keep(job));
         note(job->cli, "%s: keeps version %s", job->name, job->uki->identity.version);
         job->result = "updated";
-        return hold_end(job, role);
+        return update_hold_end(job, role);
     }
     /* The reason comes first, because the way back may fail too. */
     (void)report(job->cli, EXIT_FAILED,
@@ -211,7 +141,7 @@ static enum exit_code trial_finish(struct update_job *job, const struct update_r
     if (job->host.state->slot == slot) {
         CLI_TRY(reboot(job, "previous"));
     }
-    CLI_TRY(hold_end(job, role));
+    CLI_TRY(update_hold_end(job, role));
     return EXIT_FAILED;
 }
 
@@ -238,19 +168,19 @@ enum exit_code update_job_run(struct update_job *job)
     slot = job->host.state->slot;
     if (job->runs_image && job->host.state->trial_left_s == 0) {
         job->result = "current";
-        return hold_end(job, role);
+        return update_hold_end(job, role);
     }
     if (job->runs_image) {
         /* If the update was begun on another machine, the hold is taken to be that update's. */
         if (!update_is_unfinished(&job->manifest->perimeter_id, job->name)) {
-            CLI_TRY(mark_write(job, MARK_HELD));
+            CLI_TRY(update_mark_write(job, MARK_HELD, view_string("\n")));
         }
-        job->had_kvm = file_exists(mark_of(&job->manifest->perimeter_id, job->name, MARK_KVM).text);
+        job->had_kvm = file_exists(update_mark_path(job, MARK_KVM).text);
         return trial_finish(job, role, slot);
     }
     exit_code = trial_prepare(job, role);
     if (exit_code != EXIT_DONE) {
-        (void)hold_end(job, role);
+        (void)update_hold_end(job, role);
         return exit_code;
     }
     CLI_TRY(reboot(job, "new"));

@@ -4,8 +4,6 @@
  * Invariants:
  * - An image is kept only in the very boot in which the coordinator was seen to accept the host.
  * - Each run finds out from the host and the coordinator which step comes next.
- * - A mark in the user's state directory is written before a node is cordoned or a level is held,
- *   and is removed after that was undone. What the operator had cordoned or held stays so.
  */
 #ifndef TCCP_CLI_UPDATE_JOB_H
 #define TCCP_CLI_UPDATE_JOB_H
@@ -42,6 +40,9 @@ struct update_role {
 };
 const struct update_role *update_role_of(enum image_role role);
 
+/* Opens a session with the leader, and gets the manifest in force. */
+enum exit_code update_connect(struct cli *cli, struct client_session **ret_session,
+                              struct bundle **ret_bundle);
 /* Like session_ask(), with a fresh timeout, and with patience for a member that is starting. */
 enum exit_code update_ask(const struct cli *cli, struct client_session *session,
                           enum session_kind kind, const char *what, Tccp__AdminRequest *request,
@@ -49,8 +50,6 @@ enum exit_code update_ask(const struct cli *cli, struct client_session *session,
 
 /* Sets runs_image. Unless that is true, checks that the image fits the host and its policy. */
 enum exit_code update_job_check(struct update_job *job);
-/* Whether an earlier run has begun to update this host. The name "*" means any host. */
-bool update_is_unfinished(const struct digest *perimeter_id, const char *name);
 enum exit_code update_job_run(struct update_job *job);
 
 #endif

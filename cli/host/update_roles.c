@@ -1,5 +1,6 @@
 /* The steps of an update that involve the coordinator, for a node and for a member. */
-#include "cli/host/update_job.h"
+#include "cli/common/settings.h"
+#include "cli/host/update_marks.h"
 #include "cli/node/node.h"
 
 #include "lib/base/protobuf.h"
@@ -34,6 +35,33 @@ enum exit_code update_ask(const struct cli *cli, struct client_session *session,
     return is_starting
                ? report_refusal_with(cli, what, session_refusal_said(session), UPDATE_RESUME_HINT)
                : exit_code;
+}
+
+enum exit_code update_connect(struct cli *cli, struct client_session **ret_session,
+                              struct bundle **ret_bundle)
+{
+    struct bundle_expectation expectation = {.now_s = now_s()};
+    OWN(admin_response) Tccp__AdminResponse *members = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct refusal refusal = {0};
+    enum status status;
+
+    CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
+    CLI_TRY(cli_session_open(cli, false, ret_session));
+    if (!session_identity(*ret_session)->key) {
+        return report_usage(cli, "give the members' network addresses with --addr");
+    }
+    /* This finds the leader, which has the latest manifest. After an interrupted update, the only
+     * member may still be booting. */
+    CLI_TRY(update_is_unfinished(&expectation.perimeter_id, "*")
+                ? update_ask(cli, *ret_session, SESSION_READ, "list the members",
+                             ADMIN_EMPTY(members_list), &members)
+                : session_ask(*ret_session, SESSION_READ, "list the members",
+                              ADMIN_EMPTY(members_list), &members));
+    CLI_TRY(update_ask(cli, *ret_session, SESSION_READ, "read the perimeter",
+                       ADMIN_EMPTY(perimeter_get), &response));
+    status = bundle_check_message(response->perimeter, &expectation, ret_bundle, &refusal);
+    return cli_check_either(cli, "use the manifest", status, &refusal);
 }
 
 /* --- a node --- */

@@ -206,6 +206,38 @@ update_killed_at() {
     node_has n2 .cordoned
 }
 
+# service_begin NAME: runs `host service` until the host is off.
+service_begin() {
+    perimeter_ctl host service "$1" --yes --timeout 2m >"$run/service.log" 2>&1 3>&- &
+    service=$!
+    eventually 60 service -- refute process_alive "$1"
+    process_end "$1"
+}
+
+@test "host service sees a node back, and uncordons it" {
+    service_begin n1
+    node_has n1 .cordoned
+    hosted_start n1
+    wait "$service"
+    node_has n1 '.state == "live" and (.cordoned | not)'
+}
+
+@test "while one member's new firmware is refused, host service does not take a second one" {
+    service_begin tc3
+    perimeter_extend tc3 7
+    hosted_start tc3
+    wait "$service" || [ $? = 3 ]
+    grep 'host evidence tc3' "$run/service.log"
+    hosted_fails 2 'no majority' perimeter_ctl host service tc2 --yes --timeout 8s
+    hosted_is tc2 .serving
+
+    process_end tc3
+    swtpm_reset "$perimeter/tpm/tc3"
+    hosted_start tc3
+    perimeter_ctl host service tc3 --timeout 2m </dev/null
+    nothing_is_held
+}
+
 @test "a cluster is recovered through the relay" {
     local key relay=(--addr relay:tc1 --identity operator.key --perimeter "$(cat id)")
 
