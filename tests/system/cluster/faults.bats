@@ -278,9 +278,12 @@ all_are_renewed_after() {
     for name in $(perimeter_names node); do
         refute perimeter_logged "$name" registration-lost
     done
-    # The others were for this test.
+    # The others were for this test. The end of their leases is audited, and the next test counts the entries.
     for name in $(perimeter_names node | tail -n +4); do
         process_end "$name"
+    done
+    for name in $(perimeter_names node | tail -n +4); do
+        eventually 60 tc1 tc2 tc3 -- node_has "$name" '.state == "expired"'
     done
 }
 
