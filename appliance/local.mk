@@ -17,6 +17,7 @@ appliance_init_libinit_a_SOURCES = \
 	%D%/init/privilege.c %D%/init/privilege.h \
 	%D%/init/requests.c %D%/init/requests.h \
 	%D%/init/run_files.c %D%/init/run_files.h \
+	%D%/init/secure_boot.c %D%/init/secure_boot.h \
 	%D%/init/services.c %D%/init/services.h \
 	%D%/init/slots.c %D%/init/slots.h \
 	%D%/init/spawn.c %D%/init/spawn.h \
@@ -50,4 +51,4 @@ noinst_PROGRAMS += appliance/host/tccp-host
 appliance_host_tccp_host_SOURCES = %D%/host/main.c
 appliance_host_tccp_host_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 appliance_host_tccp_host_LDADD = $(VERSION_STAMP) $(LINK_HOST)
-dist_man_MANS += docs/man/tccp-host.8 docs/man/tccp-host.conf.5
+dist_man_MANS += docs/man/tccp-host.8 docs/man/tccp-host.conf.5 docs/man/tccp-site.conf.5

@@ -112,6 +112,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/confirmations.c %D%/perimeter/confirmations.h \
 	%D%/perimeter/effect.c %D%/perimeter/effect.h \
 	%D%/perimeter/ete.c \
+	%D%/perimeter/ete_approve.c \
 	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
 	%D%/perimeter/ete_endorse.c \
 	%D%/perimeter/ete_recover.c \
@@ -151,6 +152,13 @@ cli_libcli_a_SOURCES = \
 	%D%/policy/policy_review.c %D%/policy/policy_review.h \
 	%D%/policy/policy_store.c %D%/policy/policy_store.h \
 	%D%/policy/policy_try.c \
+	%D%/site/site.c %D%/site/site.h \
+	%D%/site/site_apply.c \
+	%D%/site/site_approval.c %D%/site/site_approval.h \
+	%D%/site/site_file.c %D%/site/site_file.h \
+	%D%/site/site_hosts.c %D%/site/site_hosts.h \
+	%D%/site/site_policy.c %D%/site/site_policy.h \
+	%D%/site/site_step.c %D%/site/site_step.h \
 	%D%/ssh/ssh_host.c %D%/ssh/ssh_host.h \
 	%D%/ssh/ssh_wait.c %D%/ssh/ssh_wait.h \
 	%D%/ssh/vm_inventory.c \

@@ -26,8 +26,10 @@ closed_wrappers()
     cat >"$perimeter/bin/tccpctl" <<END
 #!/bin/bash
 case "\$1 \$2" in
-'ete init' | 'ete new-key') set -- "\$@" --no-passphrase ;;
-'ete sign' | 'ete endorse' | 'ete recover' | 'perimeter apply' | 'host update' | 'cluster rotate') set -- "\$@" --yes ;;
+'ete init' | 'ete new-key' | 'user new') set -- "\$@" --no-passphrase ;;
+'ete sign' | 'ete endorse' | 'ete approve' | 'ete recover') set -- "\$@" --yes ;;
+'perimeter apply' | 'host update' | 'cluster rotate') set -- "\$@" --yes ;;
+'site apply') set -- "\$@" --no-passphrase --yes ;;
 esac
 HOME=${perimeter@Q} XDG_CONFIG_HOME= exec ${programs@Q}/cli/tccpctl "\$@"
 END

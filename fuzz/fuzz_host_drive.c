@@ -4,6 +4,7 @@
 #include "appliance/init/efi_boot.h"
 #include "appliance/init/kernel_message.h"
 #include "lib/appliance/image_identity.h"
+#include "lib/appliance/signed_variable.h"
 #include "lib/appliance/volume.h"
 
 #include <string.h>
@@ -18,6 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct volume_label label;
     struct kernel_message message;
     struct drive_mark mark;
+    struct signed_variable keys;
     struct view content;
     uint8_t guid[DRIVE_GUID_SIZE];
 
@@ -41,6 +43,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (kernel_message_parse(input, &message)) {
         ASSERT(message.text && !strpbrk(message.device, "\" \n\033"));
+    }
+    if (signed_variable_parse(input, &keys) == STATUS_OK) {
+        ASSERT(keys.header.size + keys.lists.size == size);
     }
     (void)!efi_guid_parse(input, guid);
     efi_boot_order_write(&order, 0, input);

@@ -42,7 +42,9 @@ static const char *const grammars[][2] = {
      "|(listen|raft-listen|migration-address) = \"[][A-Za-z0-9:._-]+:[0-9]+\""
      "|(member|image-store|image-store-region) = " STRING
      "|(coordinators|networks|image-networks) = [{]" STRING "(, " STRING ")*[}])$"},
-    {"^(bundle|ek-certificate|image-ca|image-store-ca|store-logins/(nodes|[0-9a-f]{64}))$", NULL},
+    {"^(bundle|ek-certificate|image-ca|image-store-ca|secure-boot-keys"
+     "|store-logins/(nodes|[0-9a-f]{64}))$",
+     NULL},
 };
 
 static bool matches(size_t row, size_t column, const char *text)

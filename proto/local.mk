@@ -1,6 +1,7 @@
 # The schemas; protoc-c makes C from them in the build tree.
 PROTO_SCHEMAS = \
 	proto/admin.proto \
+	proto/approval.proto \
 	proto/command.proto \
 	proto/console.proto \
 	proto/health.proto \

@@ -232,6 +232,11 @@ struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t cal
     if (*facts->init.fault) {
         return say("setup-failed", "%s", facts->init.fault);
     }
+    if (facts->init.image.is_diagnostic) {
+        return say("diagnostic-image",
+                   "the drive and the network work; a diagnostic image starts no service, so write "
+                   "an ordinary one to the drive");
+    }
     if (facts->init.awaits_time) {
         return say("awaiting-time",
                    "the host waits for the time from its image's NTS servers (%s); if this lasts, "

@@ -9,8 +9,8 @@ compiler_root_make()
     mkdir -p "$2"/{dev,tmp}
     touch "$2/dev/null"
     ln -s mawk "$2/usr/bin/awk"
-    ln -s aclocal-1.16 "$2/usr/bin/aclocal"
-    ln -s automake-1.16 "$2/usr/bin/automake"
+    ln -s aclocal-1.17 "$2/usr/bin/aclocal"
+    ln -s automake-1.17 "$2/usr/bin/automake"
 }
 
 # compiler_run ROOT COMMAND...

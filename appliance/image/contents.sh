@@ -87,22 +87,29 @@ root_add_libraries()
 module_files()
 {
     pinned modprobe -C /dev/null -d "$kernel" -S "$release" --show-depends --all "$@" |
-        sed -n 's,^insmod .*\(/lib/modules/.*\.ko\).*,\1,p' | awk '!seen[$0]++'
+        sed -n 's,^insmod .*\(/lib/modules/.*\.ko\)\.xz.*,\1,p' | awk '!seen[$0]++'
+}
+
+# The root is compressed as a whole, and LZ4 unpacks much faster than the modules' own xz.
+module_unpack()
+{
+    packaged "$kernel$1.xz" | pinned xz --decompress
 }
 
 root_add_modules()
 {
-    local files
+    local file
 
     rows "$parts/modules" "$role" | tr ' ' '\n' | root_put 644 /etc/modules
     # By default, these create network devices that nobody uses.
     printf 'options %s\n' 'ifb numifbs=0' 'bonding max_bonds=0' | root_put 644 /etc/modprobe.d/network.conf
     # shellcheck disable=SC2046  # a list of names
     module_files $(rows "$parts/modules" "$role" "$variant") >"$work/modules"
-    mapfile -t files <"$work/modules"
     ! grep -q pstore "$work/modules" || die "A pstore module would save crash reports, which can hold a guest's data."
-    files+=("/lib/modules/$release"/modules.{order,builtin,builtin.modinfo})
-    (cd "$kernel" && cp --parents "${files[@]/#/usr}" "$root")
+    while read -r file; do
+        module_unpack "$file" | root_put 644 "$file"
+    done <"$work/modules"
+    cp "$kernel/lib/modules/$release"/modules.{order,builtin,builtin.modinfo} "$root/lib/modules/$release/"
     pinned depmod -C /dev/null -b "$root" "$release"
 }
 
@@ -122,7 +129,7 @@ initrd_add_modules()
     local file
 
     module_files loop erofs | while read -r file; do
-        packaged "$kernel$file" >"$initrd/modules/${file##*/}"
+        module_unpack "$file" >"$initrd/modules/${file##*/}"
         echo "/modules/${file##*/}"
     done >"$initrd/modules/order"
 }

@@ -16,9 +16,8 @@ private_apt_prepare()
     mkdir -p "$apt"/{lists/partial,empty}
     touch "$apt/status"
     cat >"$apt/sources.list" <<END
-$entry $debian bookworm main non-free-firmware
-$entry $debian bookworm-backports main
-$entry $security bookworm-security main non-free-firmware
+$entry $debian trixie main non-free-firmware
+$entry $security trixie-security main non-free-firmware
 END
     cat >"$apt/config" <<END
 #clear APT::Update;
@@ -40,9 +39,7 @@ lock_resolve()
     local names versions
 
     names=$(rows "$parts/packages" "$1" | xargs)
-    # Debian 12's own libraft is too old.
-    [ "$1" != compiler ] ||
-        names+=" $(rows "$top/build-aux/packages" build | sed -E 's/[| ].*//; s,^libraft.*,&/bookworm-backports,' | xargs)"
+    [ "$1" != compiler ] || names+=" $(rows "$top/build-aux/packages" build | sed 's/ .*//; s/.*|//' | xargs)"
     # shellcheck disable=SC2086  # a list of names
     versions=$(private_apt get install --simulate $names | awk -v names=" $names " -v pattern="$2" '
         $1 == "Inst" && (index(names, " " $2 " ") || $2 ~ pattern) { print $2 "=" substr($3, 2) }')
@@ -95,7 +92,7 @@ lock_satisfy()
     } 9>"$cache/debs.lock"
     [ -z "$missing" ] || die "Cannot download $missing.
 Debian's mirrors drop a version when a newer one replaces it. If the network is not the cause:
-  To reproduce an image, fetch its packages from a snapshot, as appliance/README.md describes.
+  To reproduce an image, give the packages that were kept with it as --packages, or see appliance/README.md.
   To make a new image, run appliance/build --refresh-lock and commit the lock file.
   For a test or a demo, add --allow-newer."
 }

@@ -38,6 +38,12 @@ packages_download()
         [[ $digest =~ ^[0-9a-f]{64}$ && $archive =~ ^(debian|security)$ && -n $path ]] ||
             die "The line for ${name@Q} in $lock is damaged."
         [ ! -f "$cache/debs/$digest.deb" ] || continue
+        if [[ -n $packages && -f $packages/${path##*/} ]]; then
+            cp -- "$packages/${path##*/}" "$work/$digest.deb"
+            package_verify "$work/$digest.deb" "$name" "$digest" "Delete $packages/${path##*/}."
+            mv "$work/$digest.deb" "$cache/debs/"
+            continue
+        fi
         [ ${#urls[@]} != 0 ] || say "Downloading packages."
         [ -n "${urls[$archive]:-}" ] || urls[$archive]=$(mirror "$archive")
         if ! /usr/lib/apt/apt-helper -o Acquire::Retries=3 download-file "${urls[$archive]/#file:/copy:}/$path" \
@@ -48,6 +54,18 @@ packages_download()
         fi
         package_verify "$work/$digest.deb" "$name" "$digest" "Check the mirror and the lock file."
         mv "$work/$digest.deb" "$cache/debs/"
+    done
+}
+
+# packages_keep SET...: copies the sets from the cache to the directory of --packages.
+packages_keep()
+{
+    local digest path
+
+    mkdir -p -- "$packages"
+    rows "$lock" "$@" | while read -r _ _ digest _ path; do
+        cmp -s -- "$cache/debs/$digest.deb" "$packages/${path##*/}" ||
+            cp --reflink=auto -- "$cache/debs/$digest.deb" "$packages/${path##*/}"
     done
 }
 

@@ -20,7 +20,7 @@ def debian_package: {
         referenceCategory: "PACKAGE-MANAGER",
         referenceType: "purl",
         referenceLocator: ("pkg:deb/debian/\(.name | @uri)@\(.version | @uri)"
-            + "?arch=\(.path | rtrimstr(".deb") | split("_")[-1])&distro=debian-12")
+            + "?arch=\(.path | rtrimstr(".deb") | split("_")[-1])&distro=debian-13")
     }],
     # Debian's security tracker goes by the source package.
     sourceInfo: "built package from: \(.path | split("/")[-2])"

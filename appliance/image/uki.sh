@@ -5,28 +5,52 @@ uki_stub=/usr/lib/systemd/boot/efi/linuxx64.efi.stub
 # A slot has 128 MiB, and its file system needs some of that.
 uki_size_max=$((124 << 20))
 
+kernel_options()
+{
+    local changes=''
+
+    [ "$early_dma" = block ] || changes+='s/efi=disable_early_pci_dma//;'
+    [ "$diagnostic" = no ] ||
+        changes+='s/console=null/earlycon=efifb console=ttyS1,115200 console=ttyS0,115200 console=tty0/; s/panic=-1/panic=0/'
+    sed "s/#.*//; s/\r//; $changes" "$top/appliance/cmdline" | xargs
+}
+
+# sections_place NAME FILE...: prints the options with which objcopy appends these sections to the stub, one on each line.
+sections_place()
+{
+    local size address
+
+    read -r size address < <(pinned objdump --section-headers "$base$uki_stub" | awk 'NF == 7 { last = $3 " " $4 }
+        END { print last }')
+    size=$((16#$size)) address=$((16#$address))
+    while [ $# != 0 ]; do
+        address=$(((address + size | 0xfff) + 1))
+        size=$(stat -c %s "$2")
+        printf '%s\n' "--add-section=$1=$2" "--change-section-vma=$1=$address"
+        shift 2
+    done
+}
+
 # uki_make INITRD IMAGE
 uki_make()
 {
-    local identity=$work/identity linux=("$kernel"/boot/vmlinuz-*) linux_address=$((32 << 20)) initrd_address
+    local identity=$work/identity linux=("$kernel"/boot/vmlinuz-*) id=tccp-$role sections
 
+    # No release takes an image with this ID for a closed host's.
+    [ "$diagnostic" = no ] || id=tccp-diagnostic-$role
     mkdir -p "$identity"
-    printf '%s\n' "ID=tccp-$role" "VARIANT_ID=$variant" "VERSION_ID=$version" "TCCP_TIME=$time" >"$identity/os-release"
-    printf '%s tccp.perimeter=%s tccp.epoch=%s' "$(sed 's/#.*//; s/\r//' "$top/appliance/cmdline" | xargs)" \
-        "$perimeter" "$epoch" >"$work/cmdline"
+    printf '%s\n' "ID=$id" "VARIANT_ID=$variant" "VERSION_ID=$version" "TCCP_TIME=$time" >"$identity/os-release"
+    printf '%s tccp.perimeter=%s tccp.epoch=%s' "$(kernel_options)" "$perimeter" "$epoch" >"$work/cmdline"
     [ -z "$succession" ] || printf ' tccp.succession=%s' "$succession" >>"$work/cmdline"
     printf %s "$nts_words" >>"$work/cmdline"
     # The kernel unpacks one archive after the other, so the large one can come from the cache.
     cp "$1" "$work/initrd"
     cpio_pack "$identity" >>"$work/initrd"
-    initrd_address=$(((linux_address + $(stat -c %s "${linux[0]}") | 0xffffff) + 1))
+    mapfile -t sections < <(sections_place .osrel "$identity/os-release" .cmdline "$work/cmdline" \
+        .initrd "$work/initrd" .linux "${linux[0]}")
     # --preserve-dates keeps the time of day out of the header. --strip-all leaves nothing after the last section, so
     # that signing adds no padding, which would change the digest.
-    pinned objcopy --preserve-dates --strip-all \
-        --add-section ".osrel=$identity/os-release" --change-section-vma .osrel=0x20000 \
-        --add-section ".cmdline=$work/cmdline" --change-section-vma .cmdline=0x30000 \
-        --add-section ".linux=${linux[0]}" --change-section-vma ".linux=$linux_address" \
-        --add-section ".initrd=$work/initrd" --change-section-vma ".initrd=$initrd_address" "$base$uki_stub" "$2"
+    pinned objcopy --preserve-dates --strip-all "${sections[@]}" "$base$uki_stub" "$2"
     touch "$2"
     chmod 644 "$2"
     [ "$(stat -c %s "$2")" -le $uki_size_max ] ||
@@ -69,4 +93,14 @@ uki_sign()
         die "Cannot sign the image. --key and --cert must be an RSA key and its certificate in PEM format."
     [ "$(uki_digest "$1.signed")" = "$2" ] || die "sbsign changed the image's digest."
     mv "$1.signed" "$1"
+}
+
+# platform_key_make FILE: writes the certificate as a platform key that is signed by itself, as setup mode requires.
+platform_key_make()
+{
+    openssl x509 -in "$cert" -outform DER -out "$work/certificate"
+    quietly sbsiglist --owner "$root_uuid" --type x509 --output "$work/list" "$work/certificate"
+    quietly sbvarsign --key "$key" --cert "$cert" --output "$work/signed" \
+        --attr NON_VOLATILE,BOOTSERVICE_ACCESS,RUNTIME_ACCESS,TIME_BASED_AUTHENTICATED_WRITE_ACCESS PK "$work/list"
+    mv "$work/signed" "$1"
 }

@@ -103,6 +103,8 @@ static const char *settings_write(void)
         {"/proc/sys/kernel/usermodehelper/inheritable", "0 0"},
         /* A guest's router advertisement must not configure the host. */
         {"/proc/sys/net/ipv6/conf/default/accept_ra", "0"},
+        /* QEMU asks for huge pages, but a guest's memory is shared, and by default gets none. */
+        {"/sys/kernel/mm/transparent_hugepage/shmem_enabled", "advise"},
         /* tccp-host needs no capability to be a DHCP client. */
         {"/proc/sys/net/ipv4/ip_unprivileged_port_start", "68"},
     };

@@ -3,13 +3,15 @@
  *
  * Invariant: the kernel is closed before the operator's configuration is parsed, the network is up,
  * or any service runs. A host on which that fails starts nothing. It starts no program that could
- * obtain a key without an IOMMU, or before the image's NTS servers, if any, have set the clock.
+ * obtain a key without an IOMMU, or before the image's NTS servers, if any, have set the clock. A
+ * diagnostic image never starts one.
  */
 #include "appliance/init/iommu.h"
 #include "appliance/init/kernel.h"
 #include "appliance/init/kernel_log.h"
 #include "appliance/init/requests.h"
 #include "appliance/init/run_files.h"
+#include "appliance/init/secure_boot.h"
 #include "appliance/init/spawn.h"
 #include "lib/daemon/daemon.h"
 
@@ -85,7 +87,21 @@ static void drive_wait(struct closed_host *host)
     boot_slots_attach(&host->slots, &host->drives);
 }
 
-static void config_apply(struct closed_host *host)
+static void keys_enroll(struct closed_host *host, struct view keys)
+{
+    const char *failed = secure_boot_enroll(host->slots.variables, keys);
+
+    if (!failed) {
+        log_event(LOG_NOTICE, "keys-enrolled", "text=\"rebooting with Secure Boot\"");
+        machine_end(host->panel, RB_AUTOBOOT, 1);
+    }
+    (void)snprintf(host->status.fault, INIT_SENTENCE_SIZE,
+                   "the Secure Boot key could not be enrolled, because %s failed; add its "
+                   "certificate to db in the firmware's setup",
+                   failed);
+}
+
+static void config_apply(struct closed_host *host, bool is_in_setup_mode)
 {
     struct init_status *status = &host->status;
     char *fault = status->fault, why[INIT_SENTENCE_SIZE] = "it is missing or damaged";
@@ -100,6 +116,9 @@ static void config_apply(struct closed_host *host)
         (void)snprintf(fault, INIT_SENTENCE_SIZE,
                        "the configuration on the drive cannot be used: %.400s", why);
     } else {
+        if (is_in_setup_mode && settings.counts[SETTING_SECURE_BOOT_KEYS] > 0) {
+            keys_enroll(host, host_settings_value(&settings, SETTING_SECURE_BOOT_KEYS, 0));
+        }
         if (!booted_network_start(&host->network, host->panel, &settings)) {
             (void)snprintf(
                 fault, INIT_SENTENCE_SIZE,
@@ -117,6 +136,7 @@ static void config_apply(struct closed_host *host)
 static void boot(struct closed_host *host)
 {
     const struct image_identity *image = &host->status.image;
+    bool is_in_setup_mode;
     const char *failed;
 
     image_read(host);
@@ -126,6 +146,7 @@ static void boot(struct closed_host *host)
         machine_end(host->panel, RB_AUTOBOOT, 1);
     }
     panel_attach(host->panel);
+    is_in_setup_mode = secure_boot_unlock(host->slots.variables);
     host->kernel_log = kernel_log_open();
     if (!run_files_prepare() ||
         !volume_mirror_open(&host->drives.volume, drive_set_volume_size(&host->drives)) ||
@@ -139,7 +160,7 @@ static void boot(struct closed_host *host)
               image_role_name(image->role), image->version, host->slots.running,
               host->slots.is_on_trial ? "yes" : "no");
     iommu_check(PCI_DEVICES_DIRECTORY, host->status.iommu_fault);
-    config_apply(host);
+    config_apply(host, is_in_setup_mode);
     host->services = host_services_new(host->panel, image->role);
 }
 
@@ -196,7 +217,8 @@ static void serve(struct closed_host *host)
             tended_s = uptime_s();
         }
         host_services_tend(&host->services, host->volume.is_mounted,
-                           !host->status.iommu_fault[0] && !host->status.awaits_time);
+                           !host->status.iommu_fault[0] && !host->status.awaits_time &&
+                               !host->status.image.is_diagnostic);
         if (host->status.awaits_time) {
             time_check(host);
         }

@@ -3,6 +3,7 @@
 #include "cli/common/certificate_files.h"
 #include "cli/common/passphrase.h"
 
+#include "lib/appliance/signed_variable.h"
 #include "lib/attest/certificate_list.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
@@ -100,6 +101,21 @@ static enum exit_code certificates_pack(const struct packing *packing, enum host
     return cli_check(packing->cli, "copy the certificates", pem.status);
 }
 
+static enum exit_code secure_boot_keys_pack(const struct packing *packing, const char *path)
+{
+    const struct setting_rule *rule = setting_rule_of(SETTING_SECURE_BOOT_KEYS);
+    OWN(bytes) struct bytes content = {0};
+    struct signed_variable variable;
+
+    CLI_TRY(file_load(&packing->cli->client, path, rule->max, &content));
+    if (signed_variable_parse(bytes_view(&content), &variable) != STATUS_OK) {
+        return report_key(packing, SETTING_SECURE_BOOT_KEYS, path,
+                          "is not the secure-boot.auth that appliance/build writes with --key");
+    }
+    host_settings_write(packing->record, SETTING_SECURE_BOOT_KEYS, bytes_view(&content));
+    return EXIT_DONE;
+}
+
 static enum exit_code login_pack(const struct packing *packing, const char *directory,
                                  const char *name)
 {
@@ -150,6 +166,9 @@ static enum exit_code value_pack(const struct packing *packing, enum host_settin
     case SETTING_IS_KEY:
         return operator_pack(packing, path);
     case SETTING_IS_FILE:
+        if (setting == SETTING_SECURE_BOOT_KEYS) {
+            return secure_boot_keys_pack(packing, path);
+        }
         return setting == SETTING_BUNDLE ? bundle_pack(packing, path)
                                          : certificates_pack(packing, setting, path);
     case SETTING_IS_LOGIN:
@@ -190,18 +209,22 @@ static enum exit_code setting_pack(const struct packing *packing, enum host_sett
     return EXIT_DONE;
 }
 
+struct config_key host_conf_key(enum host_setting setting)
+{
+    const struct setting_rule *rule = setting_rule_of(setting);
+
+    return (struct config_key){.name = rule->name,
+                               .type = is_list(rule) ? CONFIG_STRINGS : CONFIG_STRING,
+                               .is_required = rule->flags & SETTING_REQUIRED};
+}
+
 static size_t keys_list(struct config_key ret_keys[SETTING_COUNT])
 {
     size_t count = 0;
 
     for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
-        const struct setting_rule *rule = setting_rule_of(setting);
-
-        if (!(rule->flags & SETTING_INTERNAL)) {
-            ret_keys[count++] =
-                (struct config_key){.name = rule->name,
-                                    .type = is_list(rule) ? CONFIG_STRINGS : CONFIG_STRING,
-                                    .is_required = rule->flags & SETTING_REQUIRED};
+        if (!(setting_rule_of(setting)->flags & SETTING_INTERNAL)) {
+            ret_keys[count++] = host_conf_key(setting);
         }
     }
     return count;

@@ -108,7 +108,8 @@ static enum exit_code refusal_report(const struct update_job *job)
     char hint[512];
 
     (void)snprintf(hint, sizeof hint,
-                   "if that is the new firmware, run `tccpctl host evidence %s DIR`, add `--like "
+                   "if that is the new firmware, have it approved with `tccpctl site apply`; "
+                   "without a site, run `tccpctl host evidence %s DIR`, add `--like "
                    "DIR` to the policies as docs/operate/firmware.md shows, have the manifest "
                    "signed and applied, and repeat this command",
                    job->name);

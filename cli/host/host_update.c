@@ -44,6 +44,10 @@ static enum exit_code image_add(struct update_plan *plan, const char *path)
         return report_usage(plan->cli, "%s and %s are both %s images", place->path, path,
                             image_role_name(uki.identity.role));
     }
+    if (uki.identity.is_diagnostic) {
+        return report(plan->cli, EXIT_FAILED, "write it to a spare drive with `tccpctl host image`",
+                      "%s is a diagnostic image, which a host never keeps", path);
+    }
     if (!digest_equal(&uki.identity.perimeter_id, &manifest->perimeter_id)) {
         return report(plan->cli, EXIT_FAILED, "build it with the id that `tccpctl config` shows",
                       "%s was built for another perimeter", path);

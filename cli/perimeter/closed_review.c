@@ -2,6 +2,7 @@
 
 #include "cli/perimeter/firmware_review.h"
 #include "cli/perimeter/ledger.h"
+#include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/tpm_review.h"
 #include "cli/policy/policy_file.h"
 
@@ -186,6 +187,12 @@ static enum exit_code image_review(struct closed_review *review, const char *pat
         return report_about(review->cli, "approve", path, status, &refusal);
     }
     CLI_TRY(image_pin_review(review, path, &image->identity.succession_pin));
+    if (image->identity.allows_early_dma) {
+        client_alert(&review->cli->client, "early-dma",
+                     "%s lets devices use DMA before the IOMMU is set up; unless the firmware "
+                     "prevents that, a hostile card could change the kernel",
+                     path);
+    }
     review->image_count++;
     note(review->cli,
          "%s: %s image %s, variant %s. Compare with your own build:\n  Authenticode SHA-256 %s",
@@ -513,8 +520,11 @@ static enum exit_code statement_sign(const struct closed_review *review)
     }
     CLI_TRY(signing_look(review->cli, review->signing, &job, &so_far));
     CLI_TRY(signing_end(review->cli, review->signing, &job, so_far, &count));
-    note(review->cli, "%s has %zu of %" PRIu32 " signatures. Pass it on together with %s.",
-         review->path, count, review->signing->files.root.threshold, review->out_path);
+    /* An approval carries both files. */
+    if (review->cli->command->run != ete_approve) {
+        note(review->cli, "%s has %zu of %" PRIu32 " signatures. Pass it on together with %s.",
+             review->path, count, review->signing->files.root.threshold, review->out_path);
+    }
     return EXIT_DONE;
 }
 

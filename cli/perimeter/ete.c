@@ -253,6 +253,18 @@ OPTIONS(ete_init_options) = {
     NO_PASSPHRASE_OPTION,
     OPTIONS_END,
 };
+OPTIONS(ete_approve_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"builds", 0, "DIR", "your own images, in DIR/VERSION (default: images beside the key)"},
+    {"challenge", 0, "HEX", "the key holders' challenge, which a renewal needs"},
+    {"firmware-application", 0, "DIGEST",
+     "let the firmware start this application before the image; repeatable"},
+    {"closed-since", 0, "EPOCH", "vouch for the closed epochs from before this key took part"},
+    {"allow-behind", 0, NULL, "as for `ete endorse`"},
+    {"unpack", 0, "DIR", "only write the file's parts to DIR, so that you can read them"},
+    OPTIONS_END,
+};
 OPTIONS(ete_sign_options) = {
     KEY_OPTION,
     ROOT_OPTION,
@@ -352,6 +364,15 @@ const struct cli_command ete_commands[] = {
      "ran an approved boot after you created the challenge. Create a new challenge for each "
      "endorsement.",
      NULL, ete_challenge},
+    {"ete", "approve", "FILE", 1, 1, "review and sign what `site apply` asks for",
+     "FILE holds a manifest or a request for an endorsement, with everything that its review "
+     "needs. The command makes all the checks of `ete sign` or `ete endorse`, shows what you are "
+     "about to sign, and adds your signature to FILE. It works offline.\n"
+     "The policies are checked against your own builds of the images. If one is missing, the "
+     "command says how to build it.\n"
+     "Example:\n"
+     "  tccpctl ete approve approval --key key-1.pem",
+     ete_approve_options, ete_approve},
     {"ete", "endorse", "REQUEST", 1, 1, "endorse a cluster's seed with one key",
      "REQUEST comes from `cluster bootstrap`, or from `cluster request` for a later "
      "endorsement. The command appraises the member's TPM quote against the signed manifest, "

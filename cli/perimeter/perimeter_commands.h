@@ -6,6 +6,7 @@
 
 enum exit_code ete_sign(struct cli *cli);
 enum exit_code ete_endorse(struct cli *cli);
+enum exit_code ete_approve(struct cli *cli);
 enum exit_code ete_recover(struct cli *cli);
 enum exit_code ete_succeed(struct cli *cli);
 enum exit_code perimeter_draft(struct cli *cli);

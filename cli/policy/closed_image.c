@@ -19,6 +19,11 @@ enum status closed_image_open(struct view file, struct closed_image *ret_image,
             "command line leaves the kernel open");
     }
     TRY(status);
+    if (ret_image->identity.is_diagnostic) {
+        return refuse(ret_refusal, REFUSAL_NOT_CLOSED,
+                      "it is a diagnostic image, whose console shows the kernel's messages; build "
+                      "it without --diagnostic");
+    }
     TRY(uki_predict(file, true, &prediction, ret_refusal));
     pcr_bank_reset(&ret_image->pcrs);
     for (size_t i = 0; i < prediction.count; i++) {

@@ -363,6 +363,8 @@ static const struct setting_rule rules[SETTING_COUNT] = {
     [SETTING_ROUTES] =
         WORDS("routes", ACCESS, HOST_ROUTE_COUNT_MAX, is_route,
               "like 10.0.0.0/8=192.0.2.9, with a network and a gateway of one family"),
+    [SETTING_SECURE_BOOT_KEYS] =
+        BYTES("secure-boot-keys", SETTING_IS_FILE, SETTING_AT_ONCE, 1, 32 << 10),
     [SETTING_MIRROR] = WORDS("mirror", SETTING_AT_ONCE, 2, is_serial,
                              "a drive's serial number as `tccpctl host status` shows it"),
 };

@@ -63,6 +63,7 @@ enum host_setting {
     SETTING_MTUS,
     SETTING_ROUTES,
     SETTING_MIRROR,
+    SETTING_SECURE_BOOT_KEYS,
     SETTING_COUNT
 };
 

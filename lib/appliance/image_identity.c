@@ -120,11 +120,15 @@ enum status image_identity_parse(struct view os_release, struct view command_lin
     struct image_identity image = {.role = IMAGE_NODE};
     char perimeter[PERIMETER_ID_TEXT_SIZE];
 
-    if (value_is(os_release, "ID=", "tccp-member")) {
+    image.is_diagnostic = value_is(os_release, "ID=", "tccp-diagnostic-member") ||
+                          value_is(os_release, "ID=", "tccp-diagnostic-node");
+    if (value_is(os_release,
+                 "ID=", image.is_diagnostic ? "tccp-diagnostic-member" : "tccp-member")) {
         image.role = IMAGE_MEMBER;
-    } else if (!value_is(os_release, "ID=", "tccp-node")) {
+    } else if (!image.is_diagnostic && !value_is(os_release, "ID=", "tccp-node")) {
         return STATUS_NOT_FOUND;
     }
+    image.allows_early_dma = !value_is(command_line, "efi=", "disable_early_pci_dma");
     if (!value_find(os_release, "VARIANT_ID=", image.variant, sizeof image.variant) ||
         !value_find(os_release, "VERSION_ID=", image.version, sizeof image.version) ||
         !number_find(os_release, "TCCP_TIME=", &image.time_s) ||

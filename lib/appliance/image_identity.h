@@ -37,6 +37,8 @@ struct image_identity {
     uint64_t epoch_min;
     struct succession_pin succession_pin;
     struct nts_pin nts;
+    bool is_diagnostic;    /* It shows the kernel's console, and is therefore not closed. */
+    bool allows_early_dma; /* Devices can reach all memory until the IOMMU is set up. */
 };
 
 /* Returns STATUS_NOT_FOUND for an image that does not claim to be ours. Returns STATUS_MALFORMED if

@@ -1,6 +1,7 @@
 # SANS-IO: what the external trusted entity signs, and how it is verified. Time is an argument.
 noinst_LIBRARIES += lib/perimeter/libperimeter.a
 lib_perimeter_libperimeter_a_SOURCES = \
+	%D%/approval.c %D%/approval.h \
 	%D%/bundle.c %D%/bundle.h \
 	%D%/closed_members.c %D%/closed_members.h \
 	%D%/cluster_backup.c %D%/cluster_backup.h \

@@ -33,14 +33,15 @@ nvme_options() {
     echo "nvme,id=nvme-$2,bus=slot-$2,drive=$2,serial=$2,logical_block_size=$size,physical_block_size=$size"
 }
 
-# equip NAME DRIVE...: gives a host two NICs, and these drives at its next start.
+# equip NAME DRIVE...: gives a host two NICs, and these drives at its next start. QEMU's e1000e would not tell its driver
+# of a pulled cable, and would leave checksums to the switch.
 equip() {
     local name=$1 port drive number=0
 
     {
         for port in 0 1; do
             printf '%s\n' -netdev "tap,id=net$port,ifname=$name-$port,script=no,downscript=no" \
-                -device "e1000e,netdev=net$port,mac=$(mac "$name" $port),romfile="
+                -device "e1000,netdev=net$port,mac=$(mac "$name" $port),romfile="
         done
         for drive in A B C; do
             printf '%s\n' -device "pcie-root-port,id=slot-$drive,chassis=$((++number))"
@@ -67,7 +68,8 @@ switch_start() {
     ip link set switch master site up
     for port in 0 1; do
         ip tuntap add n1-$port mode tap
-        ip link set n1-$port up
+        # Linux would answer for the site's address on the tap itself, past the switch.
+        ip link set n1-$port arp off up
         ip tuntap add tc1-$port mode tap
         ip link set tc1-$port master site up
     done

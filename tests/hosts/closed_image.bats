@@ -55,7 +55,7 @@ mirror_lists_make() {
         { printf "Package: %s\nVersion: %s\nArchitecture: amd64\nSHA256: %s\nFilename: %s\nSize: 1\n", $2, $3, $4, $6 }
         $2 in head { print "Depends:" substr(members[head[$2]], 2) }
         { print "" }' "$lock" "$lock" >Packages
-    for suite in bookworm{,-backports,-security}; do
+    for suite in trixie{,-security}; do
         mkdir -p "mirror/dists/$suite"
         printf 'Codename: %s\nDate: %s\nSHA256:\n' "$suite" "$(date -Ru)" >"mirror/dists/$suite/Release"
         for component in main non-free-firmware; do
@@ -105,6 +105,27 @@ mirror_lists_make() {
     run -1 build --cache cache --lock other.lock member
 }
 
+@test "an image is rebuilt from the packages that were kept with it, without a mirror or a cache" {
+    build --packages kept member >first
+    mkdir mirror
+    export TCCP_DEBIAN_MIRROR=file:$PWD/mirror TCCP_SECURITY_MIRROR=file:$PWD/mirror
+    echo >>"$(compgen -G 'kept/chrony_*')"
+    run -1 build --cache cache --packages kept member
+    [[ $output == *'Delete kept/chrony_'* ]]
+    truncate -s -1 kept/chrony_*
+    build --cache cache --packages kept member | cmp - first
+}
+
+@test "early DMA is a part of the digest, and a diagnostic image never gets the profile" {
+    [ "$(build --allow-early-dma node | digest_of node)" != "$(digest_of node <"$images.txt")" ]
+    refute grep -qa efi=disable_early_pci_dma\ nosmt out/node.efi
+    grep -qa efi=disable_early_pci_dma\ nosmt "$images/node.efi"
+    build --diagnostic node
+    grep -qa console=tty0 out/node.efi
+    run -0 predict out node
+    [[ $output == *'diagnostic image'* ]]
+}
+
 @test "options cannot add words to the command line or write outside the root" {
     run -2 build --perimeter "$id init=/x"
     run -2 build --epoch '1 lockdown=none'
@@ -150,8 +171,8 @@ ca_make() {
 }
 
 @test "the virtual images keep their size limits" {
-    [ "$(stat -c %s "$images/node.efi")" -le 50000000 ]
-    [ "$(stat -c %s "$images/member.efi")" -le 30000000 ]
+    [ "$(stat -c %s "$images/node.efi")" -le 53000000 ]
+    [ "$(stat -c %s "$images/member.efi")" -le 31000000 ]
 }
 
 @test "the roots have no shell, script or program beyond the known ones" {
@@ -228,7 +249,7 @@ ca_make() {
     contained node >node
     contained member >member
     [ "$(grep -cE '^(qemu-system-x86|ovmf|libc6|systemd-boot-efi|linux-image-[^ ]*) ' node)" = 5 ]
-    grep '^libssl3 ' member
+    grep '^libssl3t64 ' member
     refute grep qemu member
     refute grep -vxFf <(cut -d ' ' -f 2-4 "$lock") node member
     jq -e '[.SPDXID, .packages[].SPDXID] as $ids | ($ids | sort == unique and all(test("^SPDXRef-[A-Za-z0-9.-]+$")))

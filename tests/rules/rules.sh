@@ -11,7 +11,7 @@ nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console 
 lib/client/base lib/client/session lib/client/image lib/client/vm lib/client/disk lib/client/store lib/client/launch
 lib/client/backup
 cli/common cli/policy cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm cli/backup cli/apply
-cli/audit cli/tenant cli/node cli/cluster cli/host cli/doctor"
+cli/audit cli/tenant cli/node cli/cluster cli/host cli/site cli/doctor"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.
 HELPERS=nodeagent/helpers
 PROGRAMS="tcd nodeagent cli web appliance"

@@ -1,0 +1,214 @@
+#include "cli/site/site.h"
+
+#include "cli/common/documents.h"
+#include "cli/common/passphrase.h"
+
+#include "lib/base/descriptor.h"
+#include "lib/base/text.h"
+#include "lib/client/base/files.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+enum { API_PORT = 7440 };
+
+enum exit_code site_wait(struct site *site, const char *code, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(site->waiting.text, sizeof site->waiting.text, format, arguments);
+    va_end(arguments);
+    site->waits_for = code;
+    return EXIT_NOT_READY;
+}
+
+enum exit_code site_run_step(const struct site *site, struct site_step *step, const char *out_path,
+                             bool is_shown)
+{
+    const char *context = option_value(site->cli, "context");
+    OWN(site_step) struct site_step whole = {0};
+    bool has_address = false;
+
+    site_step_add(&whole, "tccpctl");
+    for (size_t i = 0; i < step->count; i++) {
+        has_address |= strcmp(step->words[i], "--addr") == 0;
+        site_step_add(&whole, "%s", step->words[i]);
+    }
+    for (size_t i = 0; !has_address && i < site->file.section_count; i++) {
+        if (site->file.sections[i].kind == SITE_SECTION_MEMBER) {
+            site_step_add(&whole, "--addr %s",
+                          site_host_address(&site->file, &site->file.sections[i], API_PORT).text);
+        }
+    }
+    if (*site->perimeter) {
+        site_step_add(&whole, "--perimeter %s", site->perimeter);
+    }
+    if (context) {
+        site_step_add(&whole, "--context %s", context);
+    }
+    site_step_add(&whole, "--identity %s --output table", site_string(site, "identity"));
+    if (!is_shown) {
+        site_step_add(&whole, "--no-color");
+    }
+    return site_step_run(site->cli, &whole,
+                         &(struct step_setup){out_path, is_shown, secret_view(&site->passphrase)});
+}
+
+enum exit_code site_run(const struct site *site, const char *format, ...)
+{
+    OWN(site_step) struct site_step step = {0};
+    va_list arguments;
+
+    va_start(arguments, format);
+    site_step_add_list(&step, format, arguments);
+    va_end(arguments);
+    return site_run_step(site, &step, NULL, false);
+}
+
+struct phrase site_recall(const char *name)
+{
+    OWN(fd) int file = open(phrase_of("state/%s", name).text, O_RDONLY | O_CLOEXEC);
+    struct phrase text = {""};
+
+    if (file >= 0) {
+        (void)!read(file, text.text, sizeof text.text - 1);
+    }
+    return text;
+}
+
+enum exit_code site_remember(const struct site *site, const char *name, const char *text)
+{
+    return strcmp(site_recall(name).text, text) == 0
+               ? EXIT_DONE
+               : file_store(&site->cli->client, phrase_of("state/%s", name).text, 0644,
+                            view_string(text));
+}
+
+/* --- what comes before the hosts --- */
+
+static enum exit_code identity_prepare(struct site *site, const char *passphrase_path)
+{
+    const char *path = site_string(site, "identity"), *slash = strrchr(path, '/');
+    const char *name = slash ? slash + 1 : path;
+    const struct client_context *client = &site->cli->client;
+    OWN(site_step) struct site_step step = {0};
+    OWN(secret) struct secret pem = {0};
+
+    if (passphrase_path) {
+        CLI_TRY(passphrase_of_file(client, passphrase_path, &site->passphrase));
+    }
+    if (!file_exists(path)) {
+        note(site->cli, "Creating the operator's key %s.", path);
+        site_step_add(&step, "user new %s --out %s",
+                      phrase_of("%.*s", (int)strcspn(name, "."), name).text, path);
+        if (option_is_set(site->cli, "no-passphrase")) {
+            site_step_add(&step, "--no-passphrase");
+        }
+        CLI_TRY(site_run_step(site, &step, NULL, false));
+    }
+    /* The passphrase is asked for once, and is then handed to each command. */
+    CLI_TRY(file_load_secret(client, path, &pem));
+    if (site->passphrase.size == 0 && view_contains(secret_view(&pem), "ENCRYPTED")) {
+        CLI_TRY(
+            passphrase_ask(client, phrase_of("Passphrase of %s: ", path).text, &site->passphrase));
+    }
+    if (private_key_of_pem(secret_view(&pem), secret_view(&site->passphrase), &site->key) !=
+        STATUS_OK) {
+        return report(site->cli, EXIT_DENIED,
+                      "check the passphrase, and `identity` in the site file",
+                      "cannot open the key %s", path);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code root_prepare(struct site *site)
+{
+    const struct config_file *keys = site->file.keys;
+    OWN(root_files) struct root_files root = {.succession_count = 0};
+    OWN(site_step) struct site_step step = {0};
+
+    if (!file_exists(SITE_ROOT)) {
+        site_step_add(&step, "ete init ete --name %s", site_string(site, "name"));
+        for (size_t i = 0; i < config_list_size(keys, "key-holders"); i++) {
+            site_step_add(&step, "--holder %s", config_list_item(keys, "key-holders", i));
+        }
+        if (config_has(keys, "threshold")) {
+            site_step_add(&step, "--threshold %s",
+                          phrase_of("%u", (unsigned)config_number(keys, "threshold")).text);
+        }
+        if (config_list_size(keys, "key-holders") == 0) {
+            return report(site->cli, EXIT_FAILED, "each holder runs `tccpctl ete new-key`",
+                          "key-holders names no public key");
+        }
+        CLI_TRY(site_run_step(site, &step, NULL, false));
+        note(site->cli, "Created " SITE_ROOT ". Each key holder needs it beside their key.");
+    }
+    CLI_TRY(root_files_load(site->cli, SITE_ROOT, &root));
+    site->perimeter_id = root.root.id;
+    perimeter_id_print(&root.root.id, site->perimeter);
+    return EXIT_DONE;
+}
+
+static enum exit_code signing_key_prepare(const struct site *site)
+{
+    const char *key = site_string(site, "secure-boot-key");
+    const char *certificate = site_string(site, "secure-boot-certificate");
+    OWN(site_step) struct site_step step = {0};
+
+    if (file_exists(key) || file_exists(certificate)) {
+        return EXIT_DONE;
+    }
+    note(site->cli, "Creating the Secure Boot key %s, and its certificate %s.", key, certificate);
+    site_step_add(&step,
+                  "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=tccp -days 3650 -keyout %s "
+                  "-out %s",
+                  key, certificate);
+    return site_step_run(site->cli, &step, &(struct step_setup){0});
+}
+
+/* One version must stay one pair of images, because hosts and key holders know them by it. */
+static enum exit_code images_prepare(const struct site *site)
+{
+    const char *version = site_string(site, "version");
+    const struct phrase record = phrase_of("build-%s", version);
+    OWN(site_step) struct site_step step = {0};
+    struct phrase options = phrase_of("--variant %s", site_string(site, "variant"));
+
+    site_step_add(&step,
+                  "%s/appliance/build --perimeter %s --variant %s --version %s --key %s --cert %s "
+                  "--out images/%s",
+                  site_string(site, "source"), site->perimeter, site_string(site, "variant"),
+                  version, site_string(site, "secure-boot-key"),
+                  site_string(site, "secure-boot-certificate"), version);
+    for (size_t i = 0; i < config_list_size(site->file.keys, "build-options"); i++) {
+        const char *option = config_list_item(site->file.keys, "build-options", i);
+
+        site_step_add(&step, "%s", option);
+        options = phrase_of("%s %s", options.text, option);
+    }
+    if (*site_recall(record.text).text &&
+        strcmp(site_recall(record.text).text, options.text) != 0) {
+        return report(site->cli, EXIT_FAILED, "give the changed images a new `version`",
+                      "version %s was built with other options: %s", version,
+                      site_recall(record.text).text);
+    }
+    if (*site_recall(record.text).text) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(signing_key_prepare(site));
+    note(site->cli, "Building the images of version %s.", version);
+    CLI_TRY(site_step_run(site->cli, &step, &(struct step_setup){.is_shown = true}));
+    note(site->cli,
+         "The key holders build them too, from the same sources:\n  appliance/build --perimeter %s "
+         "--version %s %s --out images/%s",
+         site->perimeter, version, options.text, version);
+    return site_remember(site, record.text, options.text);
+}
+
+enum exit_code site_prepare(struct site *site, const char *passphrase_path)
+{
+    CLI_TRY(identity_prepare(site, passphrase_path));
+    CLI_TRY(root_prepare(site));
+    return images_prepare(site);
+}

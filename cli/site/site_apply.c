@@ -1,0 +1,620 @@
+/* `tccpctl site apply`: takes a site as far as it can, and says what it then waits for. */
+#include "cli/common/documents.h"
+#include "cli/common/output.h"
+#include "cli/perimeter/challenge.h"
+#include "cli/site/site_approval.h"
+
+#include "lib/base/descriptor.h"
+#include "lib/base/text.h"
+#include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
+#include "lib/perimeter/manifest_text.h"
+#include "lib/transport/timer.h"
+
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+
+#define PATIENTLY " --wait --timeout 5m"
+
+enum {
+    DAY_S = 86400,
+    MANIFEST_RENEWAL_S = 60 * DAY_S,
+    ENDORSEMENT_RENEWAL_S = 7 * DAY_S,
+    ENDORSEMENT_URGENT_S = 2 * DAY_S,
+    POLL_S = 5,
+    RESEAL_POLL_COUNT = 24,
+    API_PORT = 7440,
+};
+
+/* One pass over the site. It ends with a change, or with something to wait for. */
+struct site_pass {
+    struct site *site;
+    struct site_hosts *hosts;
+    struct site_policy policy;
+    struct bundle *bundle; /* It is NULL until the first manifest is signed. */
+    Tccp__Approval *pending;
+    size_t threshold;
+    bool is_founded, has_changed;
+};
+
+static void site_pass_free(struct site_pass *pass)
+{
+    site_policy_free(&pass->policy);
+    bundle_cleanup(&pass->bundle);
+    approval_cleanup(&pass->pending);
+}
+DEFINE_OWN_VALUE(site_pass, site_pass_free)
+
+static enum exit_code changed(struct site_pass *pass)
+{
+    pass->has_changed = true;
+    return EXIT_DONE;
+}
+
+static enum exit_code perimeter_read(struct site_pass *pass)
+{
+    const struct site *site = pass->site;
+    const struct bundle_expectation expectation = {.perimeter_id = site->perimeter_id,
+                                                   .now_s = now_s(),
+                                                   .tolerate_expired_manifest = true,
+                                                   .tolerate_no_endorsement = true};
+    OWN(root_files) struct root_files root = {.succession_count = 0};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(bytes) struct bytes bytes = {0};
+    enum status status;
+
+    pass->is_founded = *site_recall("founded").text;
+    if (pass->is_founded) {
+        CLI_TRY(site_run(site, "perimeter show --allow-expired --out " SITE_BUNDLE PATIENTLY));
+    }
+    if (!file_exists(SITE_BUNDLE)) {
+        CLI_TRY(root_files_load(site->cli, SITE_ROOT, &root));
+        pass->threshold = root.root.threshold;
+        return EXIT_DONE;
+    }
+    CLI_TRY(file_load(&site->cli->client, SITE_BUNDLE, BUNDLE_SIZE_MAX, &bytes));
+    status = bundle_check(bytes_view(&bytes), &expectation, &pass->bundle, &refusal);
+    CLI_TRY(cli_check_either(site->cli, "read " SITE_BUNDLE, status, &refusal));
+    pass->threshold = pass->bundle->root.threshold;
+    return EXIT_DONE;
+}
+
+static enum exit_code hosts_await(struct site_pass *pass, bool needs_service)
+{
+    struct phrase names = {""};
+    const struct site_host *first = NULL;
+
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        if (!*host->version || (needs_service && !host->is_serving)) {
+            first = first ? first : host;
+            names =
+                phrase_of("%.300s%s%s", names.text, *names.text ? ", " : "", host->section->name);
+        }
+    }
+    if (first && !first->answers && !*first->version) {
+        return site_wait(
+            pass->site, "drives",
+            "write drives/NAME.img to the drive of each new host, and switch it on: %s "
+            "(%s)",
+            names.text, first->text.text);
+    }
+    return first ? site_wait(pass->site, "hosts", "these hosts do not work yet: %s (%s: %s)",
+                             names.text, first->section->name, first->text.text)
+                 : EXIT_DONE;
+}
+
+/* --- manifests --- */
+
+static enum exit_code manifest_matches(const struct site_pass *pass,
+                                       const struct manifest *in_force,
+                                       const struct manifest *other, bool *ret_matches)
+{
+    OWN(manifest) struct manifest *wanted = NULL;
+
+    CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, other, &wanted));
+    *ret_matches = digest_equal(&wanted->digest, &other->digest) &&
+                   other->not_after_s > now_s() + MANIFEST_RENEWAL_S;
+    return EXIT_DONE;
+}
+
+/* Leaves *ret_manifest NULL unless a manifest that has not been applied is with the key holders. */
+static enum exit_code pending_manifest_read(const struct site_pass *pass,
+                                            const struct manifest *in_force,
+                                            struct manifest **ret_manifest)
+{
+    OWN(manifest) struct manifest *manifest = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    struct text_error error;
+
+    if (!pass->pending || pass->pending->manifest.len == 0) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(cli_check(pass->site->cli, "read the pending manifest",
+                      manifest_text_compile(protobuf_view(pass->pending->manifest), &bytes, &error)
+                          ?: manifest_parse(bytes_view(&bytes), &manifest, NULL)));
+    if (in_force && manifest->version <= in_force->version) {
+        site_approval_discard();
+    } else {
+        *ret_manifest = TAKE(manifest);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code manifest_install(struct site_pass *pass, uint64_t version)
+{
+    const struct cli *cli = pass->site->cli;
+    OWN(site_step) struct site_step step = {0};
+
+    if (!pass->is_founded) {
+        site_step_add(&step, "perimeter bundle " SITE_BUNDLE " --root " SITE_ROOT
+                             " --manifest " SITE_SIGNED);
+    } else {
+        site_step_add(&step, "perimeter apply " SITE_SIGNED " --yes" PATIENTLY);
+        for (size_t i = 0; i < pass->policy.node_policies.count; i++) {
+            site_step_add(&step, "--with %s", pass->policy.node_policies.items[i]);
+        }
+        for (size_t i = 0; option_value_at(cli, "accept", i); i++) {
+            site_step_add(&step, "--accept %s", option_value_at(cli, "accept", i));
+        }
+    }
+    note(cli, "Applying manifest %" PRIu64 ".", version);
+    CLI_TRY(site_run_step(pass->site, &step, NULL, false));
+    site_approval_discard();
+    return changed(pass);
+}
+
+static enum exit_code manifest_settle(struct site_pass *pass)
+{
+    const struct manifest *in_force = pass->bundle ? pass->bundle->manifest : NULL;
+    OWN(manifest) struct manifest *manifest = NULL;
+    struct manifest next = *pass->policy.draft;
+    bool matches = false;
+
+    next.version = site_approval_next_version(in_force);
+    CLI_TRY(pending_manifest_read(pass, in_force, &manifest));
+    /* A key that has signed an abandoned version renews nothing until a later one is in force. */
+    if (!manifest && in_force && next.version == in_force->version + 1) {
+        CLI_TRY(manifest_matches(pass, in_force, in_force, &matches));
+        if (matches) {
+            return EXIT_DONE;
+        }
+    }
+    if (manifest) {
+        CLI_TRY(manifest_matches(pass, in_force, manifest, &matches));
+    }
+    if (!matches) {
+        if (manifest) {
+            note(pass->site->cli, "The site has changed, so the key holders have to begin again.");
+        }
+        manifest_cleanup(&manifest);
+        manifest = NULL;
+        CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, &next, &manifest));
+        CLI_TRY(site_approval_ask_manifest(pass->site, &pass->policy, manifest, pass->is_founded));
+    }
+    CLI_TRY(site_approval_await(pass->site, pass->threshold));
+    return manifest_install(pass, manifest->version);
+}
+
+/* --- endorsements --- */
+
+static const struct site_host *first_member(const struct site_pass *pass)
+{
+    const struct site_host *host = pass->hosts->items;
+
+    while (host->section->kind != SITE_SECTION_MEMBER) {
+        host++;
+    }
+    return host;
+}
+
+static enum exit_code found(struct site_pass *pass)
+{
+    struct site *site = pass->site;
+    const struct site_host *founder = first_member(pass);
+    OWN(site_step) struct site_step requests = {0};
+
+    CLI_TRY(site_hosts_configure(site, pass->hosts));
+    if (!pass->pending) {
+        site_step_add(&requests, "state/request");
+        note(site->cli, "Having %s make the seed.", founder->section->name);
+        CLI_TRY(site_run(site, "cluster bootstrap --addr relay:%s --out state/request" PATIENTLY,
+                         founder->section->name));
+        CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, NULL, false));
+    }
+    CLI_TRY(site_approval_await(site, pass->threshold));
+    note(site->cli, "Founding the coordinator.");
+    if (!founder->is_serving) {
+        CLI_TRY(site_run(site,
+                         "cluster bootstrap --addr relay:%s --endorsement " SITE_SIGNED PATIENTLY,
+                         founder->section->name));
+    }
+    CLI_TRY(site_run(site, "user enroll" PATIENTLY));
+    CLI_TRY(site_run(site, "perimeter apply --closed " SITE_SIGNED ".closed --yes" PATIENTLY));
+    for (size_t i = 0; i < pass->policy.node_policies.count; i++) {
+        CLI_TRY(site_run(site, "policy upload %s" PATIENTLY, pass->policy.node_policies.items[i]));
+    }
+    CLI_TRY(site_remember(site, "founded", "yes"));
+    site_approval_discard();
+    return changed(pass);
+}
+
+/* A member confirms a withdrawal only once it has sealed its seed for the new manifest. */
+static enum exit_code reseals_await(const struct site_pass *pass)
+{
+    for (size_t i = 0, polls = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        while (host->section->kind == SITE_SECTION_MEMBER && host->is_serving &&
+               host->sealed_manifest < pass->bundle->manifest->version &&
+               polls++ < RESEAL_POLL_COUNT) {
+            (void)sleep(POLL_S);
+            CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
+{
+    struct site *site = pass->site;
+    const char *backup = site_string(site, "backup");
+    OWN(site_step) struct site_step requests = {0};
+
+    CLI_TRY(reseals_await(pass));
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        if (host->section->kind == SITE_SECTION_MEMBER && host->is_serving) {
+            site_step_add(&requests, "state/%s.request", host->section->name);
+            CLI_TRY(site_run(site,
+                             "cluster request --addr relay:%s --challenge %s --out %s" PATIENTLY,
+                             host->section->name, challenge, requests.words[requests.count - 1]));
+        }
+    }
+    if (requests.count == 0) {
+        return hosts_await(pass, true);
+    }
+    if (!*backup) {
+        backup = "state/coordinator.backup";
+        CLI_TRY(site_run(site, "cluster backup %s" PATIENTLY, backup));
+    }
+    CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, backup, true));
+    return site_remember(site, "challenge", challenge);
+}
+
+static enum exit_code renew(struct site_pass *pass)
+{
+    const char *challenge = option_value(pass->site->cli, "challenge");
+
+    if (challenge && strcmp(challenge, site_recall("challenge").text) != 0) {
+        CLI_TRY(renewal_ask(pass, challenge));
+    } else if (!pass->pending || pass->pending->request.len == 0) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(site_approval_await(pass->site, pass->threshold));
+    note(pass->site->cli, "Applying the endorsement.");
+    CLI_TRY(site_run(pass->site, "perimeter apply --endorsement " SITE_SIGNED " --yes" PATIENTLY));
+    site_approval_discard();
+    return changed(pass);
+}
+
+/* --- a site that runs --- */
+
+static enum exit_code hosts_update(struct site_pass *pass)
+{
+    const char *version = site_string(pass->site, "version");
+    OWN(site_step) struct site_step step = {0};
+    bool is_due = false, has_nodes = false;
+
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        /* The update would stop at this host. What else is due goes first. */
+        if (*host->version && !host->answers) {
+            return EXIT_DONE;
+        }
+        is_due |= *host->version && (host->is_on_trial || strcmp(host->version, version) != 0);
+        has_nodes |= host->section->kind == SITE_SECTION_NODE;
+    }
+    if (!is_due) {
+        return EXIT_DONE;
+    }
+    site_step_add(&step, "host update --all --image images/%s/member.efi", version);
+    if (has_nodes) {
+        site_step_add(&step, "--image images/%s/node.efi", version);
+    }
+    if (pass->site->cli->assume_yes) {
+        site_step_add(&step, "--yes");
+    }
+    CLI_TRY(site_run_step(pass->site, &step, NULL, true));
+    /* The survey has skipped the boots of the trials, and now finds the new version. */
+    return changed(pass);
+}
+
+/* Each is added once. Later changes are made with the `network` and `user` commands. */
+static enum exit_code once(const struct site *site, const char *kind, const char *name,
+                           struct site_step *step)
+{
+    const struct phrase record = phrase_of("%s-%s", kind, name);
+
+    if (*site_recall(record.text).text) {
+        return EXIT_DONE;
+    }
+    note(site->cli, "Adding the %s %s.", kind, name);
+    site_step_add(step, "--wait");
+    CLI_TRY(site_run_step(site, step, NULL, false));
+    return site_remember(site, record.text, "added");
+}
+
+static enum exit_code tenants_add(const struct site *site)
+{
+    for (size_t i = 0; i < site->file.section_count; i++) {
+        const struct site_section *network = &site->file.sections[i];
+        OWN(site_step) struct site_step step = {0};
+
+        if (network->kind != SITE_SECTION_NETWORK) {
+            continue;
+        }
+        site_step_add(&step, "network add %s", network->name);
+        for (size_t k = 0; site_network_key(k); k++) {
+            if (config_has(network->keys, site_network_key(k))) {
+                site_step_add(&step, "--%s %s", site_network_key(k),
+                              config_string(network->keys, site_network_key(k)));
+            }
+        }
+        CLI_TRY(once(site, "network", network->name, &step));
+    }
+    for (size_t i = 0; i < config_list_size(site->file.keys, "customers"); i++) {
+        const char *path = config_list_item(site->file.keys, "customers", i);
+        const char *file = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+        const struct phrase name = phrase_of("%.*s", (int)strcspn(file, "."), file);
+        OWN(site_step) struct site_step step = {0};
+
+        site_step_add(&step, "user add %s --role customer --public-key %s", name.text, path);
+        CLI_TRY(once(site, "customer", name.text, &step));
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code leftovers_await(struct site_pass *pass)
+{
+    const uint64_t end_s = pass->bundle->endorsement.not_after_s;
+
+    if (end_s < now_s() + ENDORSEMENT_RENEWAL_S) {
+        return site_wait(pass->site, "challenge",
+                         "the endorsement ends at %s; have a key holder run `tccpctl ete "
+                         "challenge`, and give the result as --challenge",
+                         time_show(end_s).text);
+    }
+    CLI_TRY(hosts_await(pass, true));
+    CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        if (pass->hosts->items[i].needs_reboot) {
+            client_warn(&pass->site->cli->client, "reboot-needed",
+                        "a changed setting takes effect only after `tccpctl host reboot %s`",
+                        pass->hosts->items[i].section->name);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code maintain(struct site_pass *pass)
+{
+    const bool is_renewing = pass->pending && pass->pending->request.len > 0;
+
+    CLI_TRY(site_hosts_configure(pass->site, pass->hosts));
+    CLI_TRY(tenants_add(pass->site));
+    if (!is_renewing) {
+        CLI_TRY(manifest_settle(pass));
+    }
+    /* An update can take days if a VM cannot move, and must not let the endorsement expire. */
+    if (!pass->has_changed && !is_renewing &&
+        (pass->bundle->endorsement.not_after_s > now_s() + ENDORSEMENT_URGENT_S)) {
+        CLI_TRY(hosts_update(pass));
+    }
+    if (!pass->has_changed) {
+        CLI_TRY(renew(pass));
+    }
+    return pass->has_changed ? EXIT_DONE : leftovers_await(pass);
+}
+
+static enum exit_code pass_run(struct site_pass *pass)
+{
+    CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
+    CLI_TRY(perimeter_read(pass));
+    CLI_TRY(site_hosts_make_drives(pass->site, pass->hosts));
+    if (!pass->is_founded) {
+        CLI_TRY(hosts_await(pass, false));
+    }
+    CLI_TRY(site_policy_make(pass->site, pass->hosts, &pass->policy));
+    CLI_TRY(site_approval_pending(pass->site, &pass->pending));
+    if (pass->is_founded) {
+        return maintain(pass);
+    }
+    /* The founder's bundle must not change once it has made the seed. */
+    if (!pass->pending || pass->pending->request.len == 0) {
+        CLI_TRY(manifest_settle(pass));
+        approval_cleanup(&pass->pending);
+        pass->pending = NULL;
+    }
+    return pass->has_changed ? EXIT_DONE : found(pass);
+}
+
+/* --- the command --- */
+
+static struct digest approval_fingerprint(void)
+{
+    struct stat about = {0};
+
+    (void)stat("approval", &about);
+    return sha256(
+        view_string(phrase_of("%ju %jd %jd.%ld", (uintmax_t)about.st_ino, (intmax_t)about.st_size,
+                              (intmax_t)about.st_ctim.tv_sec, about.st_ctim.tv_nsec)
+                        .text));
+}
+
+/* Key holders can take days, during which only their file is watched. Returns false at the end. */
+static bool pause_until_due(const struct site *site, const struct digest *before, uint64_t end_ms)
+{
+    const bool needs_file = strcmp(site->waits_for, "key-holders") == 0;
+    struct digest now;
+
+    do {
+        if (time_boot_ms() >= end_ms) {
+            return false;
+        }
+        (void)sleep(needs_file ? 1 : POLL_S);
+        now = approval_fingerprint();
+    } while (needs_file && digest_equal(&now, before));
+    return true;
+}
+
+static enum exit_code passes_run(struct site *site, struct site_hosts *hosts)
+{
+    const struct cli *cli = site->cli;
+    const uint64_t end_ms = option_is_set(cli, "timeout")
+                                ? time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000
+                                : UINT64_MAX;
+    struct phrase said = {""};
+
+    for (;;) {
+        OWN(site_pass) struct site_pass pass = {.site = site, .hosts = hosts};
+        const struct digest before = approval_fingerprint();
+        enum exit_code exit_code;
+
+        site->waits_for = NULL;
+        exit_code = pass_run(&pass);
+        if (pass.has_changed) {
+            continue;
+        }
+        if (!site->waits_for) {
+            return exit_code;
+        }
+        if (!option_is_set(cli, "wait") || strcmp(site->waits_for, "challenge") == 0) {
+            return EXIT_DONE;
+        }
+        if (strcmp(said.text, site->waiting.text) != 0) {
+            said = site->waiting;
+            note(cli, "Waiting: %s.", said.text);
+        }
+        if (!pause_until_due(site, &before, end_ms)) {
+            return EXIT_DONE;
+        }
+    }
+}
+
+static enum exit_code context_write(const struct site *site)
+{
+    OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
+    const char *separator = "";
+
+    writer_format(&text, "perimeter = \"%s\"\naddr = {", site->perimeter);
+    for (size_t i = 0; i < site->file.section_count; i++) {
+        if (site->file.sections[i].kind == SITE_SECTION_MEMBER) {
+            writer_format(&text, "%s\"%s\"", separator,
+                          site_host_address(&site->file, &site->file.sections[i], API_PORT).text);
+            separator = ", ";
+        }
+    }
+    writer_format(&text, "}\n");
+    CLI_TRY(cli_check(site->cli, "write client.conf", text.status));
+    return file_store(&site->cli->client, "client.conf", 0644, (struct view){text.data, text.size});
+}
+
+static enum exit_code outcome_show(const struct site *site)
+{
+    static const struct column columns[] = {{"SITE", "name", 0},
+                                            {"PERIMETER", "perimeter", 0},
+                                            {"VERSION", "version", 0},
+                                            {"WAITS FOR", "waits_for", 0},
+                                            {NULL, NULL, 0}};
+    OWN(value) struct value *object = value_object();
+
+    if (!site->waits_for) {
+        note(site->cli,
+             "The site is as its file says. client.conf has the settings for its users.");
+    }
+    value_set_string(object, "name", site_string(site, "name"));
+    value_set_string(object, "perimeter", site->perimeter);
+    value_set_string(object, "version", site_string(site, "version"));
+    value_set_string(object, "waits_for", site->waits_for);
+    value_set_string(object, "text", site->waits_for ? site->waiting.text : NULL);
+    CLI_TRY(output_object(site->cli, object, columns));
+    return site->waits_for ? report(site->cli, EXIT_NOT_READY, "then repeat this command", "%s",
+                                    site->waiting.text)
+                           : EXIT_DONE;
+}
+
+static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
+{
+    struct cli *cli = site->cli;
+    const char *passphrase = option_value(cli, "passphrase-file");
+    char directory[PATH_MAX], passphrase_path[PATH_MAX];
+    uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
+    OWN(fd) int lock = -1;
+    struct view challenge;
+
+    CLI_TRY(challenge_option(cli, buffer, &challenge));
+    CLI_TRY(site_file_load(cli, argument_at(cli, 0), &site->file));
+    if (passphrase && *passphrase != '/' && realpath(passphrase, passphrase_path)) {
+        passphrase = passphrase_path;
+    }
+    (void)snprintf(directory, sizeof directory, "%s", argument_at(cli, 0));
+    if (chdir(dirname(directory)) != 0) {
+        return report_errno(cli, "enter the directory of", argument_at(cli, 0));
+    }
+    CLI_TRY(folder_make(&cli->client, "state"));
+    lock = open("state", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
+        return report(cli, EXIT_FAILED, "wait for it, or interrupt it",
+                      "another `tccpctl site apply` is working on this site");
+    }
+    CLI_TRY(site_prepare(site, passphrase));
+    CLI_TRY(context_write(site));
+    site_hosts_list(site, hosts);
+    CLI_TRY(passes_run(site, hosts));
+    return outcome_show(site);
+}
+
+static enum exit_code site_apply_run(struct cli *cli)
+{
+    struct site site = {.cli = cli};
+    struct site_hosts *hosts = calloc(1, sizeof *hosts);
+    const enum exit_code exit_code =
+        hosts ? site_apply(&site, hosts) : report_status(cli, "start", STATUS_NO_MEMORY);
+
+    free(hosts);
+    private_key_cleanup(&site.key);
+    secret_free(&site.passphrase);
+    site_file_free(&site.file);
+    return exit_code;
+}
+
+OPTIONS(apply_options) = {
+    {"challenge", 0, "HEX", "at the end, renew the endorsement with this challenge"},
+    {"accept", 0, "CONSEQUENCE", "as for `perimeter apply`; repeatable"},
+    {"no-passphrase", 0, NULL, "do not encrypt the operator's key, if it has to be created"},
+    OPTIONS_END,
+};
+
+const struct cli_command site_commands[] = {
+    {"site", "apply", "FILE", 1, 1, "install or update a site of closed hosts",
+     "FILE describes the hosts, networks and image store; see tccp-site.conf(5). The command "
+     "builds the images, makes the drive images, founds the coordinator, and later updates the "
+     "hosts and withdraws the old images. It keeps its files in FILE's directory.\n"
+     "It goes as far as it can. If it then needs something, it says what, and exits with status 2. "
+     "With -o json, \"waits_for\" is drives, hosts, key-holders, challenge or null. Repeat the "
+     "command at any time, also after an interruption. With --wait, it keeps running until "
+     "everything is done. With --verbose, it shows each command that it runs.\n"
+     "For each signature, it writes the file `approval`. The key holders sign that with `ete "
+     "approve`, and you put it back in the same place.\n"
+     "Example:\n"
+     "  tccpctl site apply site.conf --wait",
+     apply_options, site_apply_run},
+    {0},
+};

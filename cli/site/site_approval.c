@@ -1,0 +1,183 @@
+#include "cli/site/site_approval.h"
+
+#include "lib/client/base/files.h"
+#include "lib/perimeter/manifest_text.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#define PENDING "state/pending"
+#define TRAVELLING "approval"
+#define STATEMENT "state/statement"
+
+/* The contents of the files in an approval that is being packed. */
+struct approval_parts {
+    size_t count;
+    struct bytes contents[3 * APPROVAL_LIST_MAX + 4];
+    ProtobufCBinaryData policies[APPROVAL_LIST_MAX], logs[APPROVAL_LIST_MAX],
+        confirmations[APPROVAL_LIST_MAX];
+};
+
+static void approval_parts_free(struct approval_parts *parts)
+{
+    for (size_t i = 0; i < parts->count; i++) {
+        bytes_free(&parts->contents[i]);
+    }
+}
+DEFINE_OWN_VALUE(approval_parts, approval_parts_free)
+
+static enum exit_code part_load(const struct site *site, struct approval_parts *parts,
+                                const char *path, ProtobufCBinaryData *ret_data)
+{
+    struct bytes *content = &parts->contents[parts->count++];
+
+    CLI_TRY(file_load(&site->cli->client, path, APPROVAL_SIZE_MAX, content));
+    *ret_data = protobuf_data(bytes_view(content));
+    return EXIT_DONE;
+}
+
+static enum exit_code issue(const struct site *site, const struct site_policy *policy,
+                            bool is_founded, struct approval_parts *parts, Tccp__Approval *approval)
+{
+    struct word_set members = policy->versions[IMAGE_MEMBER], nodes = policy->versions[IMAGE_NODE];
+    OWN(bytes) struct bytes packed = {0};
+
+    approval->format = APPROVAL_FORMAT;
+    approval->variant = protobuf_string(site_string(site, "variant"));
+    approval->member_versions = members.items;
+    approval->n_member_versions = members.count;
+    approval->node_versions = nodes.items;
+    approval->n_node_versions = nodes.count;
+    approval->policies = parts->policies;
+    approval->event_logs = parts->logs;
+    for (size_t i = 0; i < policy->node_policies.count; i++) {
+        CLI_TRY(part_load(site, parts, policy->node_policies.items[i],
+                          &parts->policies[approval->n_policies++]));
+    }
+    for (size_t i = 0; i < policy->all_models.count; i++) {
+        CLI_TRY(
+            part_load(site, parts,
+                      phrase_of("state/models/%s/eventlog.bin", policy->all_models.items[i]).text,
+                      &parts->logs[approval->n_event_logs++]));
+    }
+    if (is_founded || approval->request.len > 0) {
+        CLI_TRY(part_load(site, parts, SITE_BUNDLE, &approval->bundle));
+    }
+    if (is_founded) {
+        CLI_TRY(site_run(site, "perimeter show --allow-expired --closed " STATEMENT " --wait"));
+        CLI_TRY(part_load(site, parts, STATEMENT, &approval->closed));
+    }
+    CLI_TRY(cli_check(site->cli, "pack the approval",
+                      protobuf_pack(&approval->base, APPROVAL_SIZE_MAX, &packed)));
+    site_approval_discard();
+    return file_store(&site->cli->client, PENDING, 0644, bytes_view(&packed));
+}
+
+uint64_t site_approval_next_version(const struct manifest *in_force)
+{
+    const uint64_t issued = strtoull(site_recall("issued-version").text, NULL, 10);
+
+    return MAX(issued, in_force ? in_force->version : 0) + 1;
+}
+
+enum exit_code site_approval_ask_manifest(const struct site *site, const struct site_policy *policy,
+                                          const struct manifest *manifest, bool is_founded)
+{
+    OWN(approval_parts) struct approval_parts parts = {0};
+    Tccp__Approval approval = TCCP__APPROVAL__INIT;
+    OWN(bytes) struct bytes text = {0};
+
+    CLI_TRY(cli_check(site->cli, "print the manifest", manifest_print(manifest, &text)));
+    approval.manifest = protobuf_data(bytes_view(&text));
+    CLI_TRY(site_remember(site, "issued-version", phrase_of("%" PRIu64, manifest->version).text));
+    return issue(site, policy, is_founded, &parts, &approval);
+}
+
+enum exit_code site_approval_ask_endorsement(const struct site *site,
+                                             const struct site_policy *policy,
+                                             const struct site_step *requests, const char *backup,
+                                             bool is_founded)
+{
+    OWN(approval_parts) struct approval_parts parts = {0};
+    Tccp__Approval approval = TCCP__APPROVAL__INIT;
+
+    approval.confirmations = parts.confirmations;
+    for (size_t i = 0; i < MIN(requests->count, APPROVAL_LIST_MAX); i++) {
+        CLI_TRY(part_load(site, &parts, requests->words[i],
+                          i == 0 ? &approval.request
+                                 : &parts.confirmations[approval.n_confirmations++]));
+    }
+    if (backup) {
+        CLI_TRY(part_load(site, &parts, backup, &approval.backup));
+    }
+    return issue(site, policy, is_founded, &parts, &approval);
+}
+
+enum exit_code site_approval_pending(const struct site *site, Tccp__Approval **ret_approval)
+{
+    OWN(bytes) struct bytes content = {0};
+
+    if (!file_exists(PENDING)) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(file_load(&site->cli->client, PENDING, APPROVAL_SIZE_MAX, &content));
+    return cli_check(site->cli, "read " PENDING,
+                     approval_parse(bytes_view(&content), ret_approval));
+}
+
+void site_approval_discard(void)
+{
+    (void)unlink(PENDING);
+    (void)unlink(TRAVELLING);
+}
+
+/* The command that uses the document verifies the signatures. */
+static size_t signature_count(const Tccp__Approval *approval)
+{
+    Tccp__SignedDocument *document = (Tccp__SignedDocument *)protobuf_unpack(
+        &tccp__signed_document__descriptor, protobuf_view(approval->signed_document),
+        APPROVAL_SIZE_MAX);
+    const size_t count = document ? document->n_signatures : 0;
+
+    tccp__signed_document__free_unpacked(document, NULL);
+    return count;
+}
+
+enum exit_code site_approval_await(struct site *site, size_t threshold)
+{
+    const struct client_context *client = &site->cli->client;
+    OWN(approval) Tccp__Approval *pending = NULL, *returned = NULL;
+    OWN(bytes) struct bytes content = {0};
+
+    CLI_TRY(site_approval_pending(site, &pending));
+    ASSERT(pending);
+    CLI_TRY(file_load(client, file_exists(TRAVELLING) ? TRAVELLING : PENDING, APPROVAL_SIZE_MAX,
+                      &content));
+    if (!file_exists(TRAVELLING)) {
+        CLI_TRY(file_store(client, TRAVELLING, 0644, bytes_view(&content)));
+    }
+    if (approval_parse(bytes_view(&content), &returned) != STATUS_OK ||
+        !view_equal(protobuf_view(returned->manifest), protobuf_view(pending->manifest)) ||
+        !view_equal(protobuf_view(returned->request), protobuf_view(pending->request))) {
+        return site_wait(site, "key-holders",
+                         "the file `" TRAVELLING "` is incomplete or from an earlier step; put the "
+                         "right one there, or remove it to get a fresh copy");
+    }
+    if (signature_count(returned) < threshold) {
+        return site_wait(site, "key-holders",
+                         "the %s has %zu of %zu signatures; each key holder runs `tccpctl ete "
+                         "approve " TRAVELLING " --key KEY%s`, and the last one returns that file",
+                         pending->manifest.len > 0 ? "manifest" : "endorsement",
+                         signature_count(returned), threshold,
+                         pending->request.len > 0 && pending->closed.len > 0 ? " --challenge HEX"
+                                                                             : "");
+    }
+    (void)unlink(SITE_SIGNED ".closed");
+    if (returned->signed_closed.len > 0) {
+        CLI_TRY(file_store(client, SITE_SIGNED ".closed", 0644,
+                           protobuf_view(returned->signed_closed)));
+    }
+    return file_store(client, SITE_SIGNED, 0644, protobuf_view(returned->signed_document));
+}

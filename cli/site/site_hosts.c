@@ -1,0 +1,256 @@
+#include "cli/site/site_hosts.h"
+
+#include "cli/host/host_client.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/client/base/files.h"
+#include "lib/perimeter/approval.h"
+#include "lib/perimeter/cluster_trust.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { STATUS_TIMEOUT_S = 20, EVIDENCE_TIMEOUT_S = 120, PCR_OF_SECURE_BOOT = 7 };
+
+void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts)
+{
+    for (size_t i = 0; i < site->file.section_count; i++) {
+        const struct site_section *section = &site->file.sections[i];
+        struct site_host *host = &ret_hosts->items[ret_hosts->count];
+
+        if (site_section_is_host(section)) {
+            *host = (struct site_host){.section = section};
+            (void)sscanf(site_recall(phrase_of("%s.seen", section->name).text).text, "%63s %31s",
+                         host->version, host->model);
+            ret_hosts->count++;
+        }
+    }
+}
+
+/* --- the configuration --- */
+
+static const char *up_from(const char *path)
+{
+    return *path == '/' ? "" : "../";
+}
+
+/* The digest stands for the text. */
+static enum exit_code conf_write(const struct site *site, const struct site_section *host,
+                                 const char *version, struct digest *ret_digest)
+{
+    const char *identity = site_string(site, "identity");
+    const struct phrase keys = phrase_of("images/%s/secure-boot.auth", version);
+    OWN(writer) struct writer defaults = writer_new(CONFIG_FILE_SIZE_MAX);
+    OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
+
+    writer_format(&defaults, "operators = {\"%s%s.pub\"", up_from(identity), identity);
+    for (size_t i = 0; i < config_list_size(site->file.keys, "operators"); i++) {
+        const char *path = config_list_item(site->file.keys, "operators", i);
+
+        writer_format(&defaults, ", \"%s%s\"", up_from(path), path);
+    }
+    writer_format(&defaults, "}\n");
+    if (file_exists(keys.text)) {
+        writer_format(&defaults, "secure-boot-keys = \"../%s\"\n", keys.text);
+    }
+    if (host->kind == SITE_SECTION_MEMBER && file_exists(SITE_BUNDLE)) {
+        writer_format(&defaults, "bundle = \"../" SITE_BUNDLE "\"\n");
+    }
+    writer_u8(&defaults, '\0');
+    CLI_TRY(cli_check(site->cli, "write a configuration", defaults.status));
+    site_host_conf_write(&site->file, host, (const char *)defaults.data, &text);
+    CLI_TRY(cli_check(site->cli, "write a configuration", text.status));
+    *ret_digest = sha256((struct view){text.data, text.size});
+    return file_store(&site->cli->client, phrase_of("state/%s.conf", host->name).text, 0644,
+                      (struct view){text.data, text.size});
+}
+
+/* A drive that has not booted yet may have had a wrong address, so a changed one is made anew. */
+static enum exit_code drive_make(const struct site *site, const struct site_section *host)
+{
+    const char *sector_size = site_host_string(&site->file, host, "sector-size");
+    const struct phrase record = phrase_of("%s.drive", host->name);
+    const struct phrase path = phrase_of("drives/%s.img", host->name);
+    struct digest digest;
+    struct phrase inputs;
+
+    CLI_TRY(conf_write(site, host, site_string(site, "version"), &digest));
+    inputs = phrase_of("%s %s", hex_digest(&digest).text, sector_size);
+    if (strcmp(site_recall(record.text).text, inputs.text) == 0) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(folder_make(&site->cli->client, "drives"));
+    (void)unlink("state/drive.new");
+    CLI_TRY(site_run(site,
+                     "host image images/%s/%s.efi --config state/%s.conf --sector-size %s --reach "
+                     "%s --out state/drive.new",
+                     site_string(site, "version"), image_role_name(site_host_role(host)),
+                     host->name, *sector_size ? sector_size : "512",
+                     site_host_address(&site->file, host, 0).text));
+    if (rename("state/drive.new", path.text) != 0) {
+        return report_errno(site->cli, "create", path.text);
+    }
+    note(site->cli, "Wrote %s%s.", path.text,
+         *site_recall(record.text).text ? " again, because its settings have changed" : "");
+    return site_remember(site, record.text, inputs.text);
+}
+
+enum exit_code site_hosts_make_drives(const struct site *site, const struct site_hosts *hosts)
+{
+    for (size_t i = 0; i < hosts->count; i++) {
+        if (!*hosts->items[i].version && !hosts->items[i].answers) {
+            CLI_TRY(drive_make(site, hosts->items[i].section));
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code host_configure(const struct site *site, const struct site_host *host)
+{
+    OWN(site_step) struct site_step step = {0};
+    const char *name = host->section->name;
+    struct digest digest;
+
+    CLI_TRY(conf_write(site, host->section, host->version, &digest));
+    site_step_add(&step, "host configure %s state/%s.conf --reach %s --wait --timeout 2m", name,
+                  name, site_host_address(&site->file, host->section, 0).text);
+    return site_run_step(site, &step, NULL, false);
+}
+
+enum exit_code site_hosts_configure(const struct site *site, struct site_hosts *hosts)
+{
+    OWN(bytes) struct bytes bundle = {0};
+
+    CLI_TRY(file_load(&site->cli->client, SITE_BUNDLE, BUNDLE_SIZE_MAX, &bundle));
+    for (size_t i = 0; i < hosts->count; i++) {
+        struct site_host *host = &hosts->items[i];
+        const struct digest wanted = sha256(
+            host->section->kind == SITE_SECTION_MEMBER ? bytes_view(&bundle) : (struct view){0});
+
+        if (host->answers && !host->is_on_trial && *host->version &&
+            !digest_equal(&host->configured, &wanted)) {
+            CLI_TRY(host_configure(site, host));
+            host->configured = wanted;
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* --- the survey --- */
+
+/* Servers are of one model if they agree in the PCRs that no image changes. */
+static struct hex_short model_of(const struct evidence_folder *evidence)
+{
+    struct reader values = reader_of(bytes_view(&evidence->pcr_values));
+    struct sha256 hash;
+    struct digest digest;
+
+    sha256_init(&hash);
+    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
+        const struct view value =
+            reader_view(&values, evidence->pcr_mask >> pcr & 1 ? SHA256_SIZE : 0);
+
+        if ((PCR_MASK_VENDOR | 1U << PCR_OF_SECURE_BOOT) >> pcr & 1) {
+            sha256_update(&hash, value);
+        }
+    }
+    digest = sha256_final(&hash);
+    return hex_short(digest_view(&digest));
+}
+
+/* The first good boot of a model stays its evidence, so that its policies do not change. */
+static enum exit_code model_learn(const struct site *site, struct host_client *client,
+                                  struct site_host *host)
+{
+    const struct cli *cli = client->dial.cli;
+    OWN(evidence_folder) struct evidence_folder evidence = {0};
+    struct phrase directory, candidate;
+    struct hex_short model;
+
+    CLI_TRY(host_client_evidence(client, &evidence));
+    model = model_of(&evidence);
+    directory = phrase_of("state/models/%s", model.text);
+    candidate = phrase_of("state/models/%s-%s", host->section->name,
+                          hex_short(protobuf_view(client->state->boot)).text);
+    if (!file_exists(directory.text)) {
+        struct cli checking = *cli;
+        struct site quiet = *site;
+
+        if (!file_exists(candidate.text)) {
+            CLI_TRY(evidence_folder_store(cli, candidate.text, &evidence));
+        }
+        quiet.cli = &checking;
+        if (site_run(&quiet, "host check %s", candidate.text) != EXIT_DONE) {
+            return report(cli, EXIT_FAILED, "",
+                          "this boot cannot be approved; `tccpctl host check %s` says why",
+                          candidate.text);
+        }
+        if (rename(candidate.text, directory.text) != 0) {
+            return report_errno(cli, "create", directory.text);
+        }
+    }
+    (void)snprintf(host->model, sizeof host->model, "%s", model.text);
+    return EXIT_DONE;
+}
+
+static enum exit_code host_learn(const struct site *site, struct cli *cli, struct site_host *host)
+{
+    const char *name = host->section->name;
+    const struct phrase identity = phrase_of("state/identities/%s", name);
+    const struct phrase record = phrase_of("%s.seen", name);
+    OWN(host_client) struct host_client client = {0};
+    OWN(site_step) struct site_step step = {0};
+    struct hex_short boot;
+
+    CLI_TRY(host_client_open(&client, cli, name, site->key));
+    host->answers = true;
+    if (!digest_equal(&client.image.perimeter_id, &site->perimeter_id) ||
+        client.image.role != site_host_role(host->section) ||
+        !approval_word_is_valid(client.state->version)) {
+        host->answers = false;
+        return report(cli, EXIT_FAILED, "", "it runs the image of another perimeter or role");
+    }
+    host->is_serving = client.state->serving;
+    host->is_on_trial = client.state->trial_left_s > 0;
+    host->needs_reboot = client.state->reboot_needed;
+    host->sealed_manifest = client.state->sealed_manifest;
+    host->text = phrase_of("%s", client.state->text);
+    boot = hex_short(protobuf_view(client.state->boot));
+    if (host->is_on_trial || strstr(site_recall(record.text).text, boot.text)) {
+        return EXIT_DONE;
+    }
+    cli->client.timeout_s = EVIDENCE_TIMEOUT_S;
+    CLI_TRY(model_learn(site, &client, host));
+    if (!file_exists(identity.text)) {
+        site_step_add(&step, "host identity %s --timeout 2m", name);
+        CLI_TRY(site_run_step(site, &step, identity.text, false));
+    }
+    (void)snprintf(host->version, sizeof host->version, "%s", client.state->version);
+    return site_remember(site, record.text,
+                         phrase_of("%s %s %s", host->version, host->model, boot.text).text);
+}
+
+enum exit_code site_hosts_survey(const struct site *site, struct site_hosts *hosts)
+{
+    CLI_TRY(folder_make(&site->cli->client, "state/models"));
+    CLI_TRY(folder_make(&site->cli->client, "state/identities"));
+    for (size_t i = 0; i < hosts->count; i++) {
+        struct site_host *host = &hosts->items[i];
+        struct client_failure failure = {0};
+        struct cli cli = *site->cli;
+
+        /* One host's trouble must not stop the work on the others. */
+        cli.client.failure = &failure;
+        cli.client.timeout_s = STATUS_TIMEOUT_S;
+        host->answers = host->is_serving = host->needs_reboot = false;
+        if (!*host->version &&
+            !*site_recall(phrase_of("%s.drive", host->section->name).text).text) {
+            host->text = phrase_of("no answer so far");
+        } else if (host_learn(site, &cli, host) != EXIT_DONE && failure.code) {
+            host->text = phrase_of("%s", failure.text);
+        }
+    }
+    return EXIT_DONE;
+}

@@ -1,0 +1,32 @@
+/* A site's hosts: their drives, their configuration, and what was last seen of them. */
+#ifndef TCCP_CLI_SITE_HOSTS_H
+#define TCCP_CLI_SITE_HOSTS_H
+
+#include "cli/site/site.h"
+
+struct site_host {
+    const struct site_section *section;
+    /* These two are remembered, and are empty until the host has answered once. The version is that
+     * of its kept image. The model names the evidence in state/models. */
+    char version[64], model[32];
+    /* The rest is from the last survey. */
+    bool answers, is_serving, is_on_trial, needs_reboot;
+    uint64_t sealed_manifest;
+    struct phrase text;       /* Its diagnosis, or why it does not answer. */
+    struct digest configured; /* It stands for the bundle with which this run has configured it. */
+};
+
+struct site_hosts {
+    size_t count;
+    struct site_host items[SITE_SECTION_COUNT_MAX];
+};
+
+void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts);
+/* Makes a drive image for each host that has never answered. */
+enum exit_code site_hosts_make_drives(const struct site *site, const struct site_hosts *hosts);
+/* Asks each host for its state, and saves its identity and the evidence of a new model. */
+enum exit_code site_hosts_survey(const struct site *site, struct site_hosts *hosts);
+/* Gives each host that answers its configuration, and each member the present bundle. */
+enum exit_code site_hosts_configure(const struct site *site, struct site_hosts *hosts);
+
+#endif

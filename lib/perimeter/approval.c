@@ -1,0 +1,45 @@
+#include "lib/perimeter/approval.h"
+
+#include <string.h>
+
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+enum { WORD_LENGTH_MAX = 63, OVERHEAD_SIZE_MAX = 1 << 20 };
+
+bool approval_word_is_valid(const char *word)
+{
+    return strspn(word, ALPHANUMERIC) > 0 && !word[strspn(word, ALPHANUMERIC "._+~-")] &&
+           strlen(word) <= WORD_LENGTH_MAX;
+}
+
+static bool words_are_valid(char *const *words, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!approval_word_is_valid(words[i])) {
+            return false;
+        }
+    }
+    return count <= APPROVAL_LIST_MAX;
+}
+
+enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
+{
+    OWN(approval)
+    Tccp__Approval *approval = (Tccp__Approval *)protobuf_unpack_within(
+        &tccp__approval__descriptor, bytes, APPROVAL_SIZE_MAX, bytes.size + OVERHEAD_SIZE_MAX);
+
+    if (approval && approval->format > APPROVAL_FORMAT && *approval->variant) {
+        return STATUS_UNSUPPORTED;
+    }
+    if (!approval || approval->format != APPROVAL_FORMAT ||
+        (approval->manifest.len > 0) == (approval->request.len > 0) ||
+        approval->n_policies > APPROVAL_LIST_MAX || approval->n_event_logs > APPROVAL_LIST_MAX ||
+        approval->n_confirmations > APPROVAL_LIST_MAX ||
+        !approval_word_is_valid(approval->variant) ||
+        !words_are_valid(approval->member_versions, approval->n_member_versions) ||
+        !words_are_valid(approval->node_versions, approval->n_node_versions)) {
+        return STATUS_MALFORMED;
+    }
+    *ret_approval = TAKE(approval);
+    return STATUS_OK;
+}
