@@ -14,7 +14,8 @@ struct qmp;
 
 enum {
     QMP_OUTSTANDING_MAX = 32, /* commands that were sent and not answered */
-    QMP_GREETING_TIMEOUT_MS = 20000,
+    /* The first start after a boot includes IMA's hashing of QEMU and all its libraries. */
+    QMP_GREETING_TIMEOUT_MS = 45000,
 };
 
 enum qmp_start {
