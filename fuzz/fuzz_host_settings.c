@@ -23,7 +23,7 @@ static const char *const grammars[][2] = {
                   "|link add link " NIC " name " NIC " type vlan id [0-9]+"
                   "|link add name " NIC " type bridge forward_delay 0"
                   "|address replace " IP "/[0-9]+ dev " NIC "( nodad)?"
-                  "|link add name " NIC " type bond miimon 100 mode "
+                  "|link add name " NIC "( address [0-9a-f:]+)? type bond miimon 100 mode "
                   "(active-backup|802\\.3ad lacp_rate fast xmit_hash_policy layer3\\+4)"
                   "|route replace " IP "/[0-9]+ via " IP "( dev " NIC "( onlink)?)?)$"},
     {"^resolv\\.conf$", "^(options timeout:2|nameserver " IP ")$"},

@@ -222,7 +222,9 @@ bool dhcp_client_parse(struct dhcp_client *client, struct view packet)
     if (reply.type == TYPE_NAK && memcmp(reply.server, client->server, IP4_SIZE) == 0) {
         return start_over(client, client->sent_s + PAUSE_MIN_S);
     }
-    if (reply.type != TYPE_ACK) {
+    if (reply.type != TYPE_ACK ||
+        (client->phase == DHCP_RENEWING &&
+         memcmp(reply.lease.address, client->lease.address, IP4_SIZE) != 0)) {
         return false;
     }
     client->lease = reply.lease;

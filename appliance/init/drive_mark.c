@@ -12,6 +12,7 @@ enum status drive_mark_parse(struct view content, struct drive_mark *ret_mark)
         mark.position = reader_u8(&reader);
         mark.generation = reader_u64(&reader);
         mark.volume_size = reader_u64(&reader);
+        mark.last_pair = reader_u64(&reader);
         reader_require(&reader, role != DRIVE_SINGLE && role < DRIVE_ROLE_COUNT &&
                                     mark.position < 2 && mark.volume_size > 0 &&
                                     mark.volume_size % DRIVE_MIB == 0);
@@ -29,6 +30,7 @@ void drive_mark_write(const struct drive_mark *mark, struct writer *content)
         writer_u8(content, (uint8_t)mark->position);
         writer_u64(content, mark->generation);
         writer_u64(content, mark->volume_size);
+        writer_u64(content, mark->last_pair);
     }
 }
 
@@ -49,6 +51,6 @@ bool drive_marks_are_paired(const struct drive_mark *first, const struct drive_m
 
 bool drive_mark_is_obsolete(const struct drive_mark *mark, const struct drive_mark *in_use)
 {
-    return (mark->role == DRIVE_PAIRED || mark->role == DRIVE_SPARE) &&
-           mark->generation <= in_use->generation;
+    return mark->role == DRIVE_SPARE ||
+           (mark->role == DRIVE_PAIRED && mark->generation <= in_use->last_pair);
 }

@@ -2,13 +2,14 @@
  * The content of DRIVE_RECORD_SLOTS, which marks a drive as this host's, and says how it relates to
  * the other drive of a mirror. Pure.
  *
- *     both slots' GUIDs [ | u8 role | u8 position | u64 generation | u64 size of the volume ]
+ *     both slots' GUIDs [ | u8 role | u8 position | u64 generation | u64 size of the volume
+ *                         | u64 generation of the last complete pair ]
  *
  * A drive that has never been in a mirror has only the GUIDs. Images without mirrors accept only
  * that form, so they cannot write to one half of a mirror.
  *
  * Invariants:
- * - The generation grows whenever a drive goes on without its partner, and before it gets a new
+ * - The generation grows whenever a drive runs without its partner, and before it gets a new
  * one.
  * - A drive is DRIVE_ALONE before the volume is written without its partner for more than a moment.
  *   For that moment, the kernel's own metadata has the failure (volume_mirror.h).
@@ -32,6 +33,7 @@ struct drive_mark {
     unsigned position; /* 0, or 1 for the drive that has joined the other. */
     uint64_t generation;
     uint64_t volume_size; /* 0 for DRIVE_SINGLE, whose volume fills the drive. */
+    uint64_t last_pair;   /* This drive has all that the drives of that generation had. */
 };
 
 WARN_UNUSED enum status drive_mark_parse(struct view content, struct drive_mark *ret_mark);

@@ -12,14 +12,13 @@
 
 #define HAS_FAILED "has failed"
 
-enum { MARK_SIZE_MAX = 64 };
+enum { MARK_SIZE_MAX = 64, STALL_COUNT_MAX = 30 };
 
 /* --- single drives --- */
 
-static struct member_drive member_open(const struct drive_set *set,
-                                       const struct surveyed_drive *about)
+static struct open_drive drive_open(const struct drive_set *set, const struct surveyed_drive *about)
 {
-    struct member_drive drive = {openat(set->devices, about->name, O_RDWR | O_CLOEXEC), 0, *about};
+    struct open_drive drive = {openat(set->devices, about->name, O_RDWR | O_CLOEXEC), 0, *about};
     struct stat info;
 
     if (drive.fd >= 0 && fstat(drive.fd, &info) == 0) {
@@ -60,6 +59,7 @@ static enum status generation_begin(struct drive_set *set, unsigned survivor)
 {
     struct drive_mark mark = set->mark;
 
+    mark.last_pair = mark.role == DRIVE_PAIRED ? mark.generation : mark.last_pair;
     mark.role = DRIVE_ALONE;
     mark.position = 0;
     mark.generation = MAX(mark.generation + 1, (uint64_t)time(NULL));
@@ -86,14 +86,17 @@ static void drive_reject(struct drive_set *set, const struct surveyed_drive *abo
 /* Without a reason, the drive is healthy and merely no longer wanted. */
 static enum status drive_drop(struct drive_set *set, unsigned position, const char *why)
 {
-    struct member_drive dropped = set->drives[position];
+    struct open_drive dropped = set->drives[position];
     const struct mirror_health health = volume_mirror_health(&set->volume);
     const unsigned survivor = !position;
     /* The first drive can fail between the end of a rebuild and the marks that record it. */
     const bool is_complete = survivor == 0 || set->second == SECOND_PAIRED ||
                              (health.has_failed[0] && health.is_in_sync[1]);
 
-    if (!is_complete || health.has_failed[survivor]) {
+    /* Only the kernel knows if a drive has missed the last writes before a power cut. */
+    if (!is_complete || health.has_failed[survivor] ||
+        (health.is_in_sync[position] && !health.is_in_sync[survivor]) ||
+        (!why && set->second == SECOND_PAIRED && !set->volume.is_mirrored)) {
         return STATUS_IO;
     }
     TRY(generation_begin(set, survivor));
@@ -204,7 +207,7 @@ static void drives_choose(struct drive_set *set, const uint8_t slot_guid[DRIVE_G
 
     drive_survey_take(set->root, &survey);
     for (size_t i = 0; i < survey.count; i++) {
-        struct member_drive drive = member_open(set, &survey.drives[i]);
+        struct open_drive drive = drive_open(set, &survey.drives[i]);
         struct drive_mark mark;
 
         if (drive.about.size < DRIVE_SIZE_MIN || mark_read(drive.fd, &mark) != STATUS_OK ||
@@ -232,20 +235,22 @@ enum status drive_set_open(const char *root, const uint8_t slot_guid[DRIVE_GUID_
     struct drive_set set = {.root = root, .drives = {{.fd = -1}, {.fd = -1}}, .copy = -1};
     struct drive_mark second = {.role = DRIVE_SINGLE};
     char path[PATH_MAX];
-    bool lacks_partner;
+    bool is_waiting;
 
     (void)snprintf(path, sizeof path, "%s/dev", root);
     set.devices = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     drives_choose(&set, slot_guid, &second);
+    is_waiting = is_patient && set.mark.role != DRIVE_SINGLE && set.drives[1].fd < 0;
     if (set.drives[1].fd >= 0 && drive_marks_are_paired(&set.mark, &second)) {
         set.second = SECOND_PAIRED;
         records_reconcile(&set);
     } else {
         fd_close(&set.drives[1].fd);
+        is_waiting |= is_patient && set.mark.role >= DRIVE_PAIRED;
     }
-    lacks_partner = set.second == SECOND_NONE && set.mark.role >= DRIVE_PAIRED;
-    if (set.drives[0].fd < 0 || (lacks_partner && is_patient) ||
-        (lacks_partner && set.mark.role == DRIVE_PAIRED &&
+    if (set.drives[0].fd < 0 || is_waiting ||
+        (set.second == SECOND_NONE &&
+         (set.mark.role == DRIVE_PAIRED || set.mark.role == DRIVE_ALONE) &&
          generation_begin(&set, 0) != STATUS_OK)) {
         fd_close(&set.drives[0].fd);
         fd_close(&set.devices);
@@ -253,6 +258,27 @@ enum status drive_set_open(const char *root, const uint8_t slot_guid[DRIVE_GUID_
     }
     *ret_set = set;
     return STATUS_OK;
+}
+
+enum status drive_set_wipe(const struct drive_set *set)
+{
+    enum status status = STATUS_NOT_FOUND;
+    struct drive_survey survey;
+
+    drive_survey_take(set->root, &survey);
+    for (size_t i = 0; i < survey.count; i++) {
+        OWN(fd) int drive = drive_open(set, &survey.drives[i]).fd;
+        struct drive_mark mark;
+
+        if (mark_read(drive, &mark) == STATUS_OK && has_slot(&mark, set->mark.guids[0])) {
+            const enum status own =
+                drive_record_write(drive, DRIVE_RECORD_SEED, (struct view){0})
+                    ?: drive_record_write(drive, DRIVE_RECORD_LABEL, (struct view){0});
+
+            status = status == STATUS_NOT_FOUND || status == STATUS_OK ? own : status;
+        }
+    }
+    return status;
 }
 
 static bool mirror_start(struct drive_set *set)
@@ -314,11 +340,9 @@ void drive_set_configure(struct drive_set *set, const struct host_settings *sett
     set->is_configured = true;
 }
 
-/* After a repair of the first drive, its GUIDs are new, and only the label shows the relation. */
 static bool is_expendable(const struct drive_set *set, int drive)
 {
     OWN(bytes) struct bytes label = {0};
-    OWN(bytes) struct bytes own_label = {0};
     const enum status status = drive_record_read(drive, DRIVE_RECORD_LABEL, &label);
     struct drive_mark mark;
 
@@ -326,13 +350,8 @@ static bool is_expendable(const struct drive_set *set, int drive)
     if (mark_read(drive, &mark) != STATUS_OK) {
         return status == STATUS_NOT_FOUND || status == STATUS_MALFORMED;
     }
-    if (status == STATUS_NOT_FOUND) {
-        return true;
-    }
-    return drive_mark_is_obsolete(&mark, &set->mark) &&
-           (has_slot(&mark, set->mark.guids[0]) ||
-            (drive_set_read(set, DRIVE_RECORD_LABEL, &own_label) == STATUS_OK &&
-             view_equal(bytes_view(&label), bytes_view(&own_label))));
+    return status == STATUS_NOT_FOUND ||
+           (has_slot(&mark, set->mark.guids[0]) && drive_mark_is_obsolete(&mark, &set->mark));
 }
 
 static void copy_begin(struct drive_set *set)
@@ -352,12 +371,12 @@ static const char *drive_join(struct drive_set *set, const struct surveyed_drive
 {
     const char *objection =
         drive_mirror_objection(about, drive_set_volume_size(set), set->drives[0].about.sector_size);
-    struct member_drive drive;
+    struct open_drive drive;
 
     if (objection || (set->rejection && about->sequence == set->rejected_sequence)) {
         return objection ? objection : set->rejection;
     }
-    drive = member_open(set, about);
+    drive = drive_open(set, about);
     /* sysfs shows a new drive a moment before it can be opened. */
     if (drive.fd < 0) {
         return "cannot be opened";
@@ -418,6 +437,12 @@ static bool rebuild_advance(struct drive_set *set)
     if (!set->volume.is_mirrored) {
         return mirror_start(set);
     }
+    /* The kernel gives a rebuild up silently if it cannot read the source. */
+    set->stall_count = set->health.is_idle && !set->health.is_complete ? set->stall_count + 1 : 0;
+    if (set->stall_count > STALL_COUNT_MAX) {
+        set->stall_count = 0;
+        return false;
+    }
     if (set->health.is_complete) {
         /* If only the first of these marks is written, the next boot rebuilds the drive again. */
         if (mark_store(set->drives[1].fd, set->mark, DRIVE_PAIRED, 1) != STATUS_OK ||
@@ -432,7 +457,7 @@ static bool rebuild_advance(struct drive_set *set)
     return true;
 }
 
-static bool is_present(const struct drive_survey *survey, const struct member_drive *drive)
+static bool is_present(const struct drive_survey *survey, const struct open_drive *drive)
 {
     for (size_t i = 0; i < survey->count; i++) {
         if (survey->drives[i].sequence == drive->about.sequence) {
@@ -458,7 +483,7 @@ static void pair_tend(struct drive_set *set, const struct drive_survey *survey)
         }
     }
     if (!rebuild_advance(set)) {
-        (void)!drive_drop(set, 1, "could not be rebuilt");
+        (void)!drive_drop(set, 1, "could not be rebuilt, because one of the two drives has errors");
     }
 }
 

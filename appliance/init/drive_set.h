@@ -18,7 +18,7 @@
 #include "lib/appliance/host_settings.h"
 #include "lib/appliance/init_link.h"
 
-struct member_drive {
+struct open_drive {
     int fd; /* -1 if there is none. */
     dev_t number;
     struct surveyed_drive about;
@@ -29,13 +29,14 @@ enum second_drive { SECOND_NONE, SECOND_COPYING, SECOND_SPARE, SECOND_PAIRED };
 struct drive_set {
     const char *root; /* It is put before /sys and /dev. */
     int devices;      /* /dev as it was before the kernel was closed. */
-    struct member_drive drives[2];
+    struct open_drive drives[2];
     struct drive_mark mark; /* The first drive's. */
     enum second_drive second;
     int copy;
     bool is_copy_outdated;
     struct volume_mirror volume;
     struct mirror_health health;
+    unsigned stall_count;
     /* What the configuration says. Until it is known, no drive joins or is released. */
     bool is_configured;
     struct wanted_drive {
@@ -67,6 +68,8 @@ WARN_UNUSED enum status drive_set_read(const struct drive_set *set, enum drive_r
                                        struct bytes *ret_content);
 WARN_UNUSED enum status drive_set_write(struct drive_set *set, enum drive_record record,
                                         struct view content);
+/* Blanks the label and the seed on every drive of this host, even one that is not in use. */
+WARN_UNUSED enum status drive_set_wipe(const struct drive_set *set);
 /* Does something to the slots or records of each drive in use. */
 WARN_UNUSED enum status drive_set_apply(struct drive_set *set,
                                         enum status (*action)(int drive, const void *argument),

@@ -159,6 +159,11 @@ static void boot(struct closed_host *host)
     log_event(LOG_NOTICE, "booted", "role=%s version=%s slot=%u trial=%s",
               image_role_name(image->role), image->version, host->slots.running,
               host->slots.is_on_trial ? "yes" : "no");
+    if (host->slots.is_outdated) {
+        (void)snprintf(host->status.fault, INIT_SENTENCE_SIZE,
+                       "the firmware has booted an outdated drive of the mirror; pull it, or let "
+                       "it be rebuilt, and then run `tccpctl host reboot`");
+    }
     iommu_check(PCI_DEVICES_DIRECTORY, host->status.iommu_fault);
     config_apply(host, is_in_setup_mode);
     host->services = host_services_new(host->panel, image->role);
@@ -240,12 +245,6 @@ static void serve(struct closed_host *host)
     }
 }
 
-static enum status wipe(struct drive_set *drives)
-{
-    TRY(drive_set_write(drives, DRIVE_RECORD_SEED, (struct view){0}));
-    return drive_set_write(drives, DRIVE_RECORD_LABEL, (struct view){0});
-}
-
 int main(void)
 {
     struct closed_host host = {0};
@@ -262,7 +261,9 @@ int main(void)
               host.ending == ENDING_POWEROFF ? "no" : "yes");
     host_services_stop(&host.services);
     (void)crypt_volume_unmount(&host.volume);
-    if (host.ending == ENDING_WIPE && wipe(&host.drives) != STATUS_OK) {
+    /* A drive may have failed during the last writes. */
+    drive_set_tend(&host.drives);
+    if (host.ending == ENDING_WIPE && drive_set_wipe(&host.drives) != STATUS_OK) {
         log_event(LOG_ERROR, "wipe-failed", "text=\"the drive cannot be written\"");
     }
     machine_end(host.panel, host.ending == ENDING_POWEROFF ? RB_POWER_OFF : RB_AUTOBOOT, 1);

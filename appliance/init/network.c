@@ -45,7 +45,8 @@ bool booted_network_start(struct booted_network *network, struct panel *panel,
     network->panel = panel;
     ASSERT(host_network_plan(settings, &network->plan, &fault) == STATUS_OK);
     for (size_t i = 0; i < network->plan.interface_count; i++) {
-        if (network->plan.interfaces[i].is_named) {
+        if (network->plan.interfaces[i].kind == INTERFACE_NIC &&
+            network->plan.interfaces[i].is_named) {
             nic_name(control, &network->plan.interfaces[i]);
         }
     }

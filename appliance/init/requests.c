@@ -181,6 +181,10 @@ static enum status slot_change(struct boot_slots *slots, enum init_request reque
                     "the running image is on trial; finish its update, or return to the previous "
                     "image with `tccpctl host reboot`");
     }
+    if (status == STATUS_NOT_READY) {
+        return fail(reply, status,
+                    "it has booted an outdated drive of its mirror; reboot it first");
+    }
     if (status == STATUS_UNTRUSTED) {
         return fail(reply, status, "the slot does not hold what was sent; check the drive");
     }

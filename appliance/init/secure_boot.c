@@ -90,7 +90,7 @@ static bool defaults_add(int variables, const char *name, const char *default_na
     return value_of(&present).size > 0 || value_of(&defaults).size > 0;
 }
 
-/* Without the vendor's certificates, the option ROMs of this boot are allowed by their digests. */
+/* db may lack the vendor's certificates, so the option ROMs of this boot are allowed by digest. */
 static bool option_roms_add(struct writer *lists)
 {
     OWN(writer) struct writer content = file_content(AT_FDCWD, EVENT_LOG_PATH);
@@ -121,12 +121,13 @@ const char *secure_boot_enroll(int variables, struct view keys)
     OWN(writer) struct writer dbx = writer_new(VARIABLE_SIZE_MAX);
     OWN(writer) struct writer kek = writer_new(VARIABLE_SIZE_MAX);
     struct signed_variable platform;
+    bool has_certificates;
 
     if (signed_variable_parse(keys, &platform) != STATUS_OK) {
         return "reading secure-boot-keys";
     }
-    if (!defaults_add(variables, DATABASE("db"), GLOBAL("dbDefault"), &db) &&
-        !option_roms_add(&db)) {
+    has_certificates = defaults_add(variables, DATABASE("db"), GLOBAL("dbDefault"), &db);
+    if (!option_roms_add(&db) && !has_certificates) {
         return "finding the option ROMs in the TPM's event log";
     }
     (void)defaults_add(variables, DATABASE("dbx"), GLOBAL("dbxDefault"), &dbx);

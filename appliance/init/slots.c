@@ -123,6 +123,15 @@ static bool running_is_default(const struct boot_slots *slots)
     return reader_u16_le(&order) == DRIVE_SLOT_OPTION + slots->running;
 }
 
+static bool running_is_erased(const struct boot_slots *slots)
+{
+    uint8_t sector[512];
+
+    return pread(slots->drives->drives[0].fd, sector, sizeof sector,
+                 DRIVE_SLOTS_OFFSET + (slots->running ? DRIVE_SLOT_SIZE : 0)) == sizeof sector &&
+           view_is_zero(VIEW_OF_ARRAY(sector));
+}
+
 void boot_slots_attach(struct boot_slots *slots, struct drive_set *drives)
 {
     OWN(bytes) struct bytes trial = {0};
@@ -134,8 +143,9 @@ void boot_slots_attach(struct boot_slots *slots, struct drive_set *drives)
         /* A mark that cannot be removed must not cause a reboot at every boot. */
         slots->has_missed_trial = trial_forget(slots) == STATUS_OK && !slots->is_on_trial;
     }
+    slots->is_outdated = running_is_erased(slots);
     /* The other slot may hold an image that has failed its trial. */
-    if (!slots->is_on_trial && running_is_default(slots)) {
+    if (!slots->is_on_trial && !slots->is_outdated && running_is_default(slots)) {
         other_disable(slots);
     }
 }
@@ -145,6 +155,9 @@ enum status boot_slots_keep(struct boot_slots *slots)
     OWN(writer) struct writer order = variable_begin();
     uint8_t old[EFI_VARIABLE_SIZE_MAX];
 
+    if (slots->is_outdated) {
+        return STATUS_NOT_READY;
+    }
     for (unsigned slot = 0; slot < DRIVE_SLOT_COUNT; slot++) {
         OWN(writer) struct writer option = variable_begin();
         char name[64];

@@ -23,6 +23,9 @@ struct boot_slots {
     /* The other slot should have booted instead. If the firmware tried it and went on to this one,
      * the PCRs show that, and the host would be refused. */
     bool has_missed_trial;
+    /* The running image is from an outdated drive of the mirror, and has been erased on the other.
+     * The other slot then holds the only image, so nothing may change the slots. */
+    bool is_outdated;
     bool is_other_writable;
 };
 

@@ -2,6 +2,7 @@
 
 #include "appliance/init/mapper.h"
 #include "lib/appliance/drive.h"
+#include "lib/base/log.h"
 #include "lib/base/secret.h"
 #include "lib/base/text.h"
 
@@ -60,9 +61,10 @@ static bool metadata_load(const struct volume_mirror *mirror, uint8_t position, 
     sha256_update(&hash, (struct view){&position, 1});
     key = sha256_final(&hash);
     hex_encode(digest_view(&key), hex);
+    /* The kernel reads its bitmap in the drive's own sectors, so these must not be larger. */
     is_loaded = mapper_load(mirror->control, metadata_names[position], DRIVE_MIRROR_SIZE, "crypt",
-                            "aes-xts-plain64 %s 0 %u:%u %d 1 sector_size:4096", hex, major(drive),
-                            minor(drive), DRIVE_MIRROR_OFFSET / MAPPER_SECTOR_SIZE);
+                            "aes-xts-plain64 %s 0 %u:%u %d", hex, major(drive), minor(drive),
+                            DRIVE_MIRROR_OFFSET / MAPPER_SECTOR_SIZE);
     secret_wipe(&hash, sizeof hash);
     secret_wipe(&key, sizeof key);
     secret_wipe(hex, sizeof hex);
@@ -114,6 +116,7 @@ bool volume_mirror_use_two(struct volume_mirror *mirror, dev_t first, dev_t seco
                     minor(metadata[0]), major(data[0]), minor(data[0]), major(metadata[1]),
                     minor(metadata[1]), major(data[1]), minor(data[1]));
     if (!mirror->is_mirrored) {
+        log_event(LOG_ERROR, "mirror-not-started", "error=\"%s\"", strerror(errno));
         halves_remove(mirror);
     }
     return mirror->is_mirrored;
@@ -132,6 +135,7 @@ struct mirror_health mirror_health_of(const char *status)
     return (struct mirror_health){
         .has_failed = {states[0] == 'D', states[1] == 'D'},
         .is_in_sync = {states[0] == 'A', states[1] == 'A'},
+        .is_idle = strcmp(action, "idle") == 0,
         .is_complete =
             strcmp(states, "AA") == 0 && total > 0 && done == total && strcmp(action, "idle") == 0,
         .percent = done < total ? (unsigned)(100.0 * (double)done / (double)total) : 100};

@@ -24,7 +24,7 @@ struct volume_mirror {
 
 struct mirror_health {
     bool has_failed[2], is_in_sync[2]; /* By the drives' positions. */
-    bool is_complete;
+    bool is_idle, is_complete;
     unsigned percent;
 };
 

@@ -5,6 +5,7 @@
 #include "cli/host/host_conf.h"
 #include "cli/host/host_uki.h"
 
+#include "lib/appliance/signed_variable.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
@@ -15,6 +16,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 struct drive_plan {
@@ -129,6 +131,24 @@ static enum exit_code host_prepare(const struct cli *cli, const struct host_sett
     return known_host_add_address(cli, ret_host, reach ? reach : first.right);
 }
 
+/* With another key, the firmware would refuse the host's only image after the enrollment. */
+static enum exit_code signer_check(const struct cli *cli, const struct host_uki *uki,
+                                   const struct host_settings *settings)
+{
+    enum { CERTIFICATE_OFFSET = 44 }; /* The signature list's header, and the entry's owner. */
+    struct signed_variable keys;
+
+    if (signed_variable_parse(host_settings_value(settings, SETTING_SECURE_BOOT_KEYS, 0), &keys) !=
+            STATUS_OK ||
+        (keys.lists.size > CERTIFICATE_OFFSET &&
+         memmem(uki->content.data, uki->content.size, keys.lists.data + CERTIFICATE_OFFSET,
+                keys.lists.size - CERTIFICATE_OFFSET))) {
+        return EXIT_DONE;
+    }
+    return report(cli, EXIT_FAILED, "use the secure-boot.auth of the same build",
+                  "%s is not signed with the key in secure-boot-keys", uki->path);
+}
+
 enum exit_code host_image_run(struct cli *cli)
 {
     struct drive_plan plan = {
@@ -142,6 +162,7 @@ enum exit_code host_image_run(struct cli *cli)
     CLI_TRY(options_read(cli, &plan));
     CLI_TRY(host_uki_load(cli, argument_at(cli, 0), &uki));
     CLI_TRY(host_conf_load(cli, option_value(cli, "config"), &uki.identity, &conf));
+    CLI_TRY(signer_check(cli, &uki, &conf.settings));
     CLI_TRY(host_prepare(cli, &conf.settings, &host));
     writer_view(&record, bytes_view(&conf.record));
     CLI_TRY(cli_check(cli, "make the host's key", key_draw(&record, &host)));

@@ -161,7 +161,10 @@ static enum exit_code service_run(struct update_job *job)
     role = update_role_of(job->host.image.role);
     if (job->host.waits &&
         !view_equal(bytes_view(&ended_boot), protobuf_view(job->host.state->boot))) {
-        return return_await(job, role, REFUSAL_PATIENCE_S);
+        CLI_TRY(return_await(job, role, REFUSAL_PATIENCE_S));
+        note(job->cli, "%s: the earlier service is over; repeat the command only to begin another",
+             job->name);
+        return EXIT_DONE;
     }
     CLI_TRY(switch_off(job, role));
     client_waiting(&job->cli->client, RESUME_HINT);

@@ -119,7 +119,8 @@ static enum status master_set(const struct planning *planning, enum host_setting
 static enum status link_add(const struct planning *planning, enum host_setting user,
                             const char *name, int *ret_index)
 {
-    int members[HOST_BOND_MEMBER_COUNT_MAX];
+    int members[HOST_BOND_MEMBER_COUNT_MAX] = {0};
+    struct host_interface *bond;
     struct setting_word entry;
     size_t count = 0;
 
@@ -141,7 +142,10 @@ static enum status link_add(const struct planning *planning, enum host_setting u
         TRY(nic_add(planning, SETTING_BONDS, strsep(&rest, "+"), &members[count]));
     }
     *ret_index = interface_append(planning->network, name, INTERFACE_BOND, INTERFACE_NONE);
-    planning->network->interfaces[*ret_index].uses_lacp = strncmp(entry.right, "lacp:", 5) == 0;
+    bond = &planning->network->interfaces[*ret_index];
+    bond->uses_lacp = strncmp(entry.right, "lacp:", 5) == 0;
+    bond->is_named = planning->network->interfaces[members[0]].is_named;
+    memcpy(bond->mac, planning->network->interfaces[members[0]].mac, MAC_SIZE);
     for (size_t i = 0; i < count; i++) {
         TRY(master_set(planning, SETTING_BONDS, members[i], *ret_index));
     }
@@ -422,7 +426,12 @@ static void interface_create(const struct host_network *network, size_t index, s
     case INTERFACE_NIC:
         return;
     case INTERFACE_BOND:
-        writer_format(text, "link add name %s type bond miimon 100 mode %s\n", name,
+        writer_format(text, "link add name %s", name);
+        /* A DHCP reservation must still match when the first NIC is missing. */
+        if (interface->is_named) {
+            writer_format(text, " address %s", mac_show(interface->mac).text);
+        }
+        writer_format(text, " type bond miimon 100 mode %s\n",
                       interface->uses_lacp ? "802.3ad lacp_rate fast xmit_hash_policy layer3+4"
                                            : "active-backup");
         break;

@@ -32,7 +32,7 @@ struct host_interface {
     int master;   /* The bond or bridge to which it belongs. */
     unsigned mtu; /* 0 leaves the kernel's default. */
     bool has_address, uses_lacp, is_named;
-    uint8_t mac[MAC_SIZE]; /* It selects a NIC that is named in `nics`. */
+    uint8_t mac[MAC_SIZE]; /* It selects a NIC that is named in `nics`. A bond has its first's. */
 };
 
 struct host_address {

@@ -92,6 +92,7 @@ TEST(another_transaction_and_an_unusable_address_are_ignored)
     assert_int_equal(tick(&exchange, 400), REQUEST);
     assert_false(answer(&exchange, ACK, 1, 127));
     assert_false(answer(&exchange, ACK, 1, 224));
+    assert_false(answer(&exchange, ACK, 1, 11));
     exchange.sent[4] ^= 1;
     assert_false(answer(&exchange, ACK, 1, 10));
 }

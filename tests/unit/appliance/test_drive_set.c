@@ -100,7 +100,7 @@ static void unplug(const struct test_machine *machine, const char *name)
 
 #define MARK(role, position, generation)                                                           \
     (&(struct drive_mark){                                                                         \
-        {{1}, {2}}, role, position, generation, drive_volume_size(DRIVE_SIZE_MIN)})
+        {{1}, {2}}, role, position, generation, drive_volume_size(DRIVE_SIZE_MIN), 0})
 
 static void configure(struct test_machine *machine, const char *first, const char *second)
 {
@@ -230,27 +230,54 @@ TEST(of_two_drives_that_have_each_run_alone_neither_is_overwritten_until_it_is_n
     copy_await(&machine);
 }
 
+TEST(a_drive_of_an_earlier_pair_does_not_overwrite_one_of_a_later_pair_but_a_wipe_reaches_both)
+{
+    OWN(test_machine) struct test_machine machine = machine_new();
+
+    plug(&machine, "1", MARK(DRIVE_PAIRED, 1, 5));
+    boot(&machine);
+    plug(&machine, "2", MARK(DRIVE_PAIRED, 0, 6));
+    drive_set_tend(&machine.set);
+    assert_non_null(strstr(machine.set.problem, "is left alone"));
+    assert_ok(drive_set_wipe(&machine.set));
+    assert_true(holds(&machine, "2", DRIVE_RECORD_LABEL, (struct view){0}));
+}
+
+TEST(the_drive_that_ran_last_wins_even_if_it_was_the_older_one)
+{
+    OWN(test_machine) struct test_machine machine = machine_new();
+
+    plug(&machine, "1", MARK(DRIVE_ALONE, 0, 6));
+    boot(&machine);
+    plug(&machine, "2", MARK(DRIVE_ALONE, 0, 7));
+    boot(&machine);
+    assert_runs_from(&machine, "1", MIRROR_DEGRADED);
+}
+
 TEST(the_drive_of_another_host_is_left_alone)
 {
     OWN(test_machine) struct test_machine machine = machine_new();
     OWN(fd) int other = file_open(&machine, "dev", "2", "");
 
     plug(&machine, "1", MARK(DRIVE_ALONE, 0, 9));
-    plug(&machine, "2", &(struct drive_mark){{{7}, {8}}, DRIVE_PAIRED, 1, 5, DRIVE_MIB});
+    plug(&machine, "2", &(struct drive_mark){{{7}, {8}}, DRIVE_PAIRED, 1, 5, DRIVE_MIB, 0});
     assert_ok(drive_record_write(other, DRIVE_RECORD_LABEL, view_string("other")));
     boot(&machine);
     assert_runs_from(&machine, "1", MIRROR_DEGRADED);
     assert_true(holds(&machine, "2", DRIVE_RECORD_LABEL, view_string("other")));
 }
 
-TEST(a_drive_that_is_no_longer_named_is_released_but_never_the_last_one)
+TEST(a_drive_that_may_be_the_only_complete_one_is_never_released)
 {
     OWN(test_machine) struct test_machine machine = pair_new();
 
     boot(&machine);
+    /* Before the volume is unlocked, nothing shows which drive has the last writes. */
+    configure(&machine, "2", "3");
+    assert_runs_from(&machine, "1", MIRROR_COMPLETE);
+    unplug(&machine, "1");
     configure(&machine, "2", "3");
     assert_runs_from(&machine, "2", MIRROR_DEGRADED);
-    assert_true(holds(&machine, "1", DRIVE_RECORD_LABEL, (struct view){0}));
     configure(&machine, "3", "4");
     assert_true(holds(&machine, "2", DRIVE_RECORD_LABEL, LABEL));
     assert_non_null(strstr(machine.set.problem, "host's own drive"));

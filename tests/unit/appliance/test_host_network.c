@@ -108,7 +108,8 @@ TEST(a_bond_takes_its_nics_while_they_are_down_and_a_vlan_keeps_the_usual_mtu)
     assert_renders(NICS "bonds bond0=active-backup:nic0+nic1;nic bond0.7;" ADDRESS
                         "mtus bond0=9000;",
                    "link set dev nic1 addrgenmode none\n"
-                   "link add name bond0 type bond miimon 100 mode active-backup\n"
+                   "link add name bond0 address 02:00:00:00:00:0a type bond miimon 100 mode "
+                   "active-backup\n"
                    "link set dev nic0 master bond0\n"
                    "link set dev nic1 master bond0\n"
                    "link set dev bond0 addrgenmode none\n"
