@@ -195,7 +195,7 @@ enum exit_code host_client_evidence(struct host_client *host, struct evidence_fo
         *parts[i] = protobuf_take(&reply->evidence[i]);
     }
     return ret_evidence->quote.size > 0
-               ? EXIT_DONE
+               ? evidence_folder_read_quote(host->dial.cli, host->name, ret_evidence)
                : report(host->dial.cli, EXIT_FAILED, "see `tccpctl host log`", "%s sent no quote",
                         host->name);
 }

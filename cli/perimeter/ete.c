@@ -261,6 +261,8 @@ OPTIONS(ete_approve_options) = {
     {"firmware-application", 0, "DIGEST",
      "let the firmware start this application before the image; repeatable"},
     {"closed-since", 0, "EPOCH", "vouch for the closed epochs from before this key took part"},
+    {"with", 0, "FILE", "review this further policy, which the site does not manage; repeatable"},
+    {"backup", 0, "FILE", "test your share with this backup, instead of the approval's"},
     {"allow-behind", 0, NULL, "as for `ete endorse`"},
     {"unpack", 0, "DIR", "only write the file's parts to DIR, so that you can read them"},
     OPTIONS_END,

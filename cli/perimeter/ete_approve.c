@@ -4,7 +4,7 @@
  * Invariants:
  * - It makes no decision of its own. It unpacks the files, and runs `ete sign` or `ete endorse`.
  * - The images, the challenge, the root and the firmware's applications come from the key holder,
- *   and never from the approval.
+ *   and never from the approval. There is always a member image, so the epoch is checked as closed.
  */
 #include "cli/common/output.h"
 #include "cli/perimeter/closed_review.h"
@@ -19,6 +19,7 @@
 #include <string.h>
 
 #define SIGNED_NAME "signed"
+#define BUNDLE_NAME "bundle.tccp"
 
 struct approving {
     struct cli *cli;
@@ -29,7 +30,7 @@ struct approving {
     /* The command that does the work, and the memory of its options. */
     struct cli inner;
     struct option_spec specs[OPTION_COUNT_MAX];
-    char *paths[OPTION_COUNT_MAX + 3];
+    char *paths[OPTION_COUNT_MAX + 4];
     size_t path_count;
 };
 
@@ -110,9 +111,11 @@ static enum exit_code parts_unpack(struct approving *job)
 
     CLI_TRY(part_give(job, NULL, "manifest", approval->manifest));
     CLI_TRY(part_give(job, NULL, "request", approval->request));
-    CLI_TRY(part_give(job, is_manifest ? "previous" : "manifest", "bundle.tccp", approval->bundle));
+    CLI_TRY(part_give(job, is_manifest ? "bundle" : "manifest", BUNDLE_NAME, approval->bundle));
     CLI_TRY(part_give(job, "closed", "statement", approval->closed));
-    CLI_TRY(part_give(job, "backup", "coordinator.backup", approval->backup));
+    if (!option_is_set(job->cli, "backup")) {
+        CLI_TRY(part_give(job, "backup", "coordinator.backup", approval->backup));
+    }
     CLI_TRY(parts_give(job, "with", "policy", approval->policies, approval->n_policies));
     CLI_TRY(parts_give(job, "like", "eventlog", approval->event_logs, approval->n_event_logs));
     CLI_TRY(parts_give(job, "confirmation", "confirmation", approval->confirmations,
@@ -154,22 +157,49 @@ static enum exit_code images_give(struct approving *job, const char *role, char 
     return EXIT_DONE;
 }
 
+/* With an older manifest, the operator could hide that something removed since then comes back. */
+static enum exit_code previous_give(struct approving *job, struct view ledger,
+                                    const struct manifest *previous)
+{
+    return previous->version == ledger_highest(ledger, LEDGER_MANIFEST) &&
+                   ledger_has(ledger, LEDGER_MANIFEST, previous->version, &previous->digest)
+               ? inner_give(job, "previous", path_keep(job, job->directory, BUNDLE_NAME))
+               : EXIT_DONE;
+}
+
 /* The operator could present a renewal as a founding, but the ledger remembers the founding. */
-static enum exit_code challenge_require(const struct approving *job)
+static enum exit_code renewal_review(const struct approving *job, struct view ledger,
+                                     const struct manifest *manifest)
+{
+    if (job->approval->closed.len == 0 &&
+        !ledger_has(ledger, LEDGER_ENDORSEMENT, manifest->epoch, NULL)) {
+        return EXIT_DONE;
+    }
+    if (!option_is_set(job->cli, "challenge")) {
+        return report_usage(job->cli, "this renews the endorsement, so give the key holders' "
+                                      "challenge as --challenge");
+    }
+    if (!option_is_set(&job->inner, "backup")) {
+        client_alert(&job->cli->client, "backup-missing",
+                     "the approval has no backup of the coordinator, so your share of the seed is "
+                     "not tested; give one as --backup");
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code history_review(struct approving *job)
 {
     OWN(manifest_file) struct manifest_file file = {.manifest = NULL};
     OWN(bytes) struct bytes ledger = {0};
 
-    if (job->approval->request.len == 0 || option_is_set(job->cli, "challenge")) {
+    if (job->approval->bundle.len == 0) {
         return EXIT_DONE;
     }
-    CLI_TRY(manifest_file_load(job->cli, phrase_of("%s/bundle.tccp", job->directory).text, &file));
+    CLI_TRY(manifest_file_load(job->cli, phrase_of("%s/" BUNDLE_NAME, job->directory).text, &file));
     CLI_TRY(ledger_load(job->cli, option_value(job->cli, "key"), &ledger));
-    return job->approval->closed.len > 0 ||
-                   ledger_has(bytes_view(&ledger), LEDGER_ENDORSEMENT, file.manifest->epoch, NULL)
-               ? report_usage(job->cli, "this renews the endorsement, so give the key holders' "
-                                        "challenge as --challenge")
-               : EXIT_DONE;
+    return job->approval->manifest.len > 0
+               ? previous_give(job, bytes_view(&ledger), file.manifest)
+               : renewal_review(job, bytes_view(&ledger), file.manifest);
 }
 
 /* The inner command's answer would name a temporary file. */
@@ -265,7 +295,7 @@ enum exit_code ete_approve(struct cli *cli)
         return report_errno(cli, "create a directory in", "/tmp");
     }
     CLI_TRY(parts_unpack(&job));
-    CLI_TRY(challenge_require(&job));
+    CLI_TRY(history_review(&job));
     CLI_TRY(inner_run(&job));
     return signatures_store(&job, path);
 }

@@ -77,9 +77,8 @@ static enum exit_code part_load(const struct cli *cli, const char *path, const s
     return file_load(&cli->client, file, part->size_max, part_of(folder, part));
 }
 
-/* `where` it comes from, for reports. */
-static enum exit_code quote_read(const struct cli *cli, const char *where,
-                                 struct evidence_folder *folder)
+enum exit_code evidence_folder_read_quote(const struct cli *cli, const char *where,
+                                          struct evidence_folder *folder)
 {
     struct tpm_quote_info info;
 
@@ -107,7 +106,7 @@ enum exit_code evidence_folder_load(const struct cli *cli, const char *path,
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
         CLI_TRY(part_load(cli, path, &parts[i], &folder));
     }
-    CLI_TRY(quote_read(cli, path, &folder));
+    CLI_TRY(evidence_folder_read_quote(cli, path, &folder));
     *ret_folder = TAKE(folder);
     return EXIT_DONE;
 }
@@ -150,7 +149,7 @@ enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
         CLI_TRY(cli_check(cli, "save the evidence", bytes_copy(copies[i].from, copies[i].to)));
     }
     (void)snprintf(where, sizeof where, "what %s shows", name);
-    CLI_TRY(quote_read(cli, where, &folder));
+    CLI_TRY(evidence_folder_read_quote(cli, where, &folder));
     *ret_folder = TAKE(folder);
     return EXIT_DONE;
 }

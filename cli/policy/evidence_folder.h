@@ -45,6 +45,10 @@ enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
                                        const struct evidence_view *evidence, struct view qualifying,
                                        struct evidence_folder *ret_folder);
 
+/* Fills in `pcr_mask` and `firmware` once the files are there. `where` names their source. */
+enum exit_code evidence_folder_read_quote(const struct cli *cli, const char *where,
+                                          struct evidence_folder *folder);
+
 /* Is there a folder of this name in which files lie already, or something else? Reported then. */
 enum exit_code evidence_folder_check_new(const struct cli *cli, const char *path);
 /* Writes it to a new or empty folder: for its owner alone. */

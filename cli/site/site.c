@@ -28,10 +28,11 @@ enum exit_code site_run_step(const struct site *site, struct site_step *step, co
 {
     const char *context = option_value(site->cli, "context");
     OWN(site_step) struct site_step whole = {0};
-    bool has_address = false;
+    bool has_address = false, has_format = false;
 
     site_step_add(&whole, "tccpctl");
     for (size_t i = 0; i < step->count; i++) {
+        has_format |= strcmp(step->words[i], "--output") == 0;
         has_address |= strcmp(step->words[i], "--addr") == 0;
         site_step_add(&whole, "%s", step->words[i]);
     }
@@ -47,7 +48,10 @@ enum exit_code site_run_step(const struct site *site, struct site_step *step, co
     if (context) {
         site_step_add(&whole, "--context %s", context);
     }
-    site_step_add(&whole, "--identity %s --output table", site_string(site, "identity"));
+    site_step_add(&whole, "--identity %s", site_string(site, "identity"));
+    if (!has_format) {
+        site_step_add(&whole, "--output table");
+    }
     if (!is_shown) {
         site_step_add(&whole, "--no-color");
     }
@@ -203,6 +207,15 @@ static enum exit_code images_prepare(const struct site *site)
          "The key holders build them too, from the same sources:\n  appliance/build --perimeter %s "
          "--version %s %s --out images/%s",
          site->perimeter, version, options.text, version);
+    /* Nodes keep their first epoch, because their volumes outlive a rotation. */
+    if (config_number(site->file.keys, "members-epoch") > 1) {
+        const struct phrase epoch =
+            phrase_of("%u", (unsigned)config_number(site->file.keys, "members-epoch"));
+
+        site_step_add(&step, "--epoch %s member", epoch.text);
+        CLI_TRY(site_step_run(site->cli, &step, &(struct step_setup){.is_shown = true}));
+        note(site->cli, "They then repeat that with `--epoch %s member` added.", epoch.text);
+    }
     return site_remember(site, record.text, options.text);
 }
 

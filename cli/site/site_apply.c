@@ -8,6 +8,7 @@
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
+#include "lib/perimeter/manifest_diff.h"
 #include "lib/perimeter/manifest_text.h"
 #include "lib/transport/timer.h"
 
@@ -68,6 +69,8 @@ static enum exit_code perimeter_read(struct site_pass *pass)
 
     pass->is_founded = *site_recall("founded").text;
     if (pass->is_founded) {
+        /* A corrected setting may be what the coordinator needs in order to answer. */
+        CLI_TRY(site_hosts_configure(site, pass->hosts));
         CLI_TRY(site_run(site, "perimeter show --allow-expired --out " SITE_BUNDLE PATIENTLY));
     }
     if (!file_exists(SITE_BUNDLE)) {
@@ -79,6 +82,13 @@ static enum exit_code perimeter_read(struct site_pass *pass)
     status = bundle_check(bytes_view(&bytes), &expectation, &pass->bundle, &refusal);
     CLI_TRY(cli_check_either(site->cli, "read " SITE_BUNDLE, status, &refusal));
     pass->threshold = pass->bundle->root.threshold;
+    if (pass->bundle->manifest->epoch != config_number(site->file.keys, "members-epoch")) {
+        return report(site->cli, EXIT_FAILED,
+                      "after a rotation, copy the members' new member.efi into images/VERSION, and "
+                      "then set members-epoch in the site file",
+                      "the perimeter is in epoch %" PRIu64 ", but members-epoch is not",
+                      pass->bundle->manifest->epoch);
+    }
     return EXIT_DONE;
 }
 
@@ -168,6 +178,22 @@ static enum exit_code manifest_install(struct site_pass *pass, uint64_t version)
     return changed(pass);
 }
 
+/* Whatever was added to the manifest by hand, and is not in the site file, shows here as removed.
+ */
+static enum exit_code changes_show(const struct site_pass *pass, const struct manifest *in_force,
+                                   const struct manifest *next)
+{
+    OWN(bytes) struct bytes changes = {0};
+
+    if (in_force) {
+        CLI_TRY(cli_check(pass->site->cli, "compare the manifests",
+                          manifest_diff(in_force, next, &changes)));
+        note(pass->site->cli, "The next manifest has these changes:\n%.*s", (int)changes.size,
+             (const char *)changes.data);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code manifest_settle(struct site_pass *pass)
 {
     const struct manifest *in_force = pass->bundle ? pass->bundle->manifest : NULL;
@@ -194,6 +220,7 @@ static enum exit_code manifest_settle(struct site_pass *pass)
         manifest_cleanup(&manifest);
         manifest = NULL;
         CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, &next, &manifest));
+        CLI_TRY(changes_show(pass, in_force, manifest));
         CLI_TRY(site_approval_ask_manifest(pass->site, &pass->policy, manifest, pass->is_founded));
     }
     CLI_TRY(site_approval_await(pass->site, pass->threshold));
@@ -202,22 +229,33 @@ static enum exit_code manifest_settle(struct site_pass *pass)
 
 /* --- endorsements --- */
 
-static const struct site_host *first_member(const struct site_pass *pass)
+/* The first member founds the coordinator, and stays the founder if the site file is reordered. */
+static const struct site_host *founder_find(const struct site_pass *pass)
 {
-    const struct site_host *host = pass->hosts->items;
+    const struct phrase name = site_recall("founder");
 
-    while (host->section->kind != SITE_SECTION_MEMBER) {
-        host++;
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_section *section = pass->hosts->items[i].section;
+
+        if (section->kind == SITE_SECTION_MEMBER &&
+            (!*name.text || strcmp(section->name, name.text) == 0)) {
+            return &pass->hosts->items[i];
+        }
     }
-    return host;
+    return NULL;
 }
 
 static enum exit_code found(struct site_pass *pass)
 {
     struct site *site = pass->site;
-    const struct site_host *founder = first_member(pass);
+    const struct site_host *founder = founder_find(pass);
     OWN(site_step) struct site_step requests = {0};
 
+    if (!founder) {
+        return report(site->cli, EXIT_FAILED, "keep it in the site file until the founding is over",
+                      "the member %s has made the seed", site_recall("founder").text);
+    }
+    CLI_TRY(site_remember(site, "founder", founder->section->name));
     CLI_TRY(site_hosts_configure(site, pass->hosts));
     if (!pass->pending) {
         site_step_add(&requests, "state/request");
@@ -259,6 +297,11 @@ static enum exit_code reseals_await(const struct site_pass *pass)
     return EXIT_DONE;
 }
 
+static struct phrase endorsement_end(const struct site_pass *pass)
+{
+    return phrase_of("%" PRIu64, pass->bundle->endorsement.not_after_s);
+}
+
 static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
 {
     struct site *site = pass->site;
@@ -283,6 +326,7 @@ static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
         backup = "state/coordinator.backup";
         CLI_TRY(site_run(site, "cluster backup %s" PATIENTLY, backup));
     }
+    CLI_TRY(site_remember(site, "renewing", endorsement_end(pass).text));
     CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, backup, true));
     return site_remember(site, "challenge", challenge);
 }
@@ -305,11 +349,24 @@ static enum exit_code renew(struct site_pass *pass)
 
 /* --- a site that runs --- */
 
+static const struct site_host *outdated_find(const struct site_pass *pass)
+{
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        if (*host->version &&
+            (host->is_on_trial || strcmp(host->version, site_string(pass->site, "version")) != 0)) {
+            return host;
+        }
+    }
+    return NULL;
+}
+
 static enum exit_code hosts_update(struct site_pass *pass)
 {
     const char *version = site_string(pass->site, "version");
     OWN(site_step) struct site_step step = {0};
-    bool is_due = false, has_nodes = false;
+    bool has_nodes = false;
 
     for (size_t i = 0; i < pass->hosts->count; i++) {
         const struct site_host *host = &pass->hosts->items[i];
@@ -318,10 +375,9 @@ static enum exit_code hosts_update(struct site_pass *pass)
         if (*host->version && !host->answers) {
             return EXIT_DONE;
         }
-        is_due |= *host->version && (host->is_on_trial || strcmp(host->version, version) != 0);
         has_nodes |= host->section->kind == SITE_SECTION_NODE;
     }
-    if (!is_due) {
+    if (!outdated_find(pass)) {
         return EXIT_DONE;
     }
     site_step_add(&step, "host update --all --image images/%s/member.efi", version);
@@ -332,22 +388,30 @@ static enum exit_code hosts_update(struct site_pass *pass)
         site_step_add(&step, "--yes");
     }
     CLI_TRY(site_run_step(pass->site, &step, NULL, true));
-    /* The survey has skipped the boots of the trials, and now finds the new version. */
-    return changed(pass);
+    CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
+    return outdated_find(pass) ? EXIT_DONE : changed(pass);
 }
 
-/* Each is added once. Later changes are made with the `network` and `user` commands. */
-static enum exit_code once(const struct site *site, const char *kind, const char *name,
+/* Each is added once, unless it exists. Later changes are made with the commands of that noun. */
+static enum exit_code once(const struct site *site, const char *noun, const char *name,
                            struct site_step *step)
 {
-    const struct phrase record = phrase_of("%s-%s", kind, name);
+    const struct phrase record = phrase_of("%s-%s", noun, name);
+    OWN(site_step) struct site_step listing = {0};
+    OWN(bytes) struct bytes names = {0};
 
     if (*site_recall(record.text).text) {
         return EXIT_DONE;
     }
-    note(site->cli, "Adding the %s %s.", kind, name);
-    site_step_add(step, "--wait");
-    CLI_TRY(site_run_step(site, step, NULL, false));
+    site_step_add(&listing, "%s list --output name --wait", noun);
+    CLI_TRY(site_run_step(site, &listing, "state/names", false));
+    CLI_TRY(file_load(&site->cli->client, "state/names", APPROVAL_SIZE_MAX, &names));
+    if (!view_begins_with(bytes_view(&names), phrase_of("%s\n", name).text) &&
+        !view_contains(bytes_view(&names), phrase_of("\n%s\n", name).text)) {
+        note(site->cli, "Adding the %s %s.", noun, name);
+        site_step_add(step, "--wait");
+        CLI_TRY(site_run_step(site, step, NULL, false));
+    }
     return site_remember(site, record.text, "added");
 }
 
@@ -376,7 +440,7 @@ static enum exit_code tenants_add(const struct site *site)
         OWN(site_step) struct site_step step = {0};
 
         site_step_add(&step, "user add %s --role customer --public-key %s", name.text, path);
-        CLI_TRY(once(site, "customer", name.text, &step));
+        CLI_TRY(once(site, "user", name.text, &step));
     }
     return EXIT_DONE;
 }
@@ -392,6 +456,10 @@ static enum exit_code leftovers_await(struct site_pass *pass)
                          time_show(end_s).text);
     }
     CLI_TRY(hosts_await(pass, true));
+    if (outdated_find(pass)) {
+        return site_wait(pass->site, "hosts", "%s has not been seen with the new image yet (%s)",
+                         outdated_find(pass)->section->name, outdated_find(pass)->text.text);
+    }
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
     for (size_t i = 0; i < pass->hosts->count; i++) {
         if (pass->hosts->items[i].needs_reboot) {
@@ -407,6 +475,11 @@ static enum exit_code maintain(struct site_pass *pass)
 {
     const bool is_renewing = pass->pending && pass->pending->request.len > 0;
 
+    /* The endorsement has been renewed meanwhile, by hand or by a run that was killed. */
+    if (is_renewing && strcmp(site_recall("renewing").text, endorsement_end(pass).text) != 0) {
+        site_approval_discard();
+        return changed(pass);
+    }
     CLI_TRY(site_hosts_configure(pass->site, pass->hosts));
     CLI_TRY(tenants_add(pass->site));
     if (!is_renewing) {
@@ -427,6 +500,7 @@ static enum exit_code pass_run(struct site_pass *pass)
 {
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
     CLI_TRY(perimeter_read(pass));
+    site_hosts_forget(pass->hosts, pass->bundle ? pass->bundle->manifest : NULL);
     CLI_TRY(site_hosts_make_drives(pass->site, pass->hosts));
     if (!pass->is_founded) {
         CLI_TRY(hosts_await(pass, false));
@@ -437,7 +511,7 @@ static enum exit_code pass_run(struct site_pass *pass)
         return maintain(pass);
     }
     /* The founder's bundle must not change once it has made the seed. */
-    if (!pass->pending || pass->pending->request.len == 0) {
+    if (!*site_recall("founder").text) {
         CLI_TRY(manifest_settle(pass));
         approval_cleanup(&pass->pending);
         pass->pending = NULL;
@@ -490,6 +564,7 @@ static enum exit_code passes_run(struct site *site, struct site_hosts *hosts)
         site->waits_for = NULL;
         exit_code = pass_run(&pass);
         if (pass.has_changed) {
+            *said.text = '\0';
             continue;
         }
         if (!site->waits_for) {

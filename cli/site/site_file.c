@@ -29,6 +29,8 @@ static const struct config_key site_keys[] = {
     {"source", CONFIG_STRING, .is_required = true},
     {"version", CONFIG_STRING, .is_required = true},
     {"variant", CONFIG_STRING, .default_string = "server"},
+    {"members-epoch", CONFIG_NUMBER, .default_number = 1, .number_min = 1,
+     .number_max = UINT32_MAX},
     {"build-options", .type = CONFIG_STRINGS},
     {"secure-boot-key", CONFIG_STRING, .default_string = "db.key"},
     {"secure-boot-certificate", CONFIG_STRING, .default_string = "db.pem"},

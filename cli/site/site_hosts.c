@@ -7,7 +7,9 @@
 #include "lib/client/base/files.h"
 #include "lib/perimeter/approval.h"
 #include "lib/perimeter/cluster_trust.h"
+#include "lib/predict/boot_path.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -27,6 +29,29 @@ void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts)
             ret_hosts->count++;
         }
     }
+}
+
+void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *manifest)
+{
+    static const char *const suffixes[] = {"seen", "conf", "request", "drive"};
+    glob_t found = {0};
+
+    (void)glob("state/*.drive", 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        char *name = strchr(found.gl_pathv[i], '/') + 1;
+        bool is_known;
+
+        *strrchr(name, '.') = '\0';
+        is_known = manifest && (manifest_node_by_name(manifest, name) ||
+                                manifest_member_by_name(manifest, name));
+        for (size_t k = 0; k < hosts->count; k++) {
+            is_known |= strcmp(hosts->items[k].section->name, name) == 0;
+        }
+        for (size_t k = 0; !is_known && k < ARRAY_SIZE(suffixes); k++) {
+            (void)unlink(phrase_of("state/%s.%s", name, suffixes[k]).text);
+        }
+    }
+    globfree(&found);
 }
 
 /* --- the configuration --- */
@@ -140,12 +165,24 @@ enum exit_code site_hosts_configure(const struct site *site, struct site_hosts *
 
 /* --- the survey --- */
 
-/* Servers are of one model if they agree in the PCRs that no image changes. */
-static struct hex_short model_of(const struct evidence_folder *evidence)
+static struct hex_short hash_end(struct sha256 *hash)
+{
+    const struct digest digest = sha256_final(hash);
+
+    return hex_short(digest_view(&digest));
+}
+
+/* Servers are of one model if they agree in the PCRs that no image changes, and in what precedes
+ * the image. An update changes the boot option, but every policy allows those of the slots, so a
+ * host keeps its model as long as its firmware stays. */
+static struct phrase model_of(const struct evidence_folder *evidence, const char *present)
 {
     struct reader values = reader_of(bytes_view(&evidence->pcr_values));
+    struct hex_short firmware;
+    struct event_log log;
+    struct event event;
+    struct boot_path path;
     struct sha256 hash;
-    struct digest digest;
 
     sha256_init(&hash);
     for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
@@ -156,8 +193,20 @@ static struct hex_short model_of(const struct evidence_folder *evidence)
             sha256_update(&hash, value);
         }
     }
-    digest = sha256_final(&hash);
-    return hex_short(digest_view(&digest));
+    firmware = hash_end(&hash);
+    if (strncmp(present, firmware.text, strlen(firmware.text)) == 0) {
+        return phrase_of("%s", present);
+    }
+    sha256_init(&hash);
+    if (boot_path_read(bytes_view(&evidence->event_log), &path, NULL) == STATUS_OK &&
+        event_log_open(bytes_view(&evidence->event_log), &log, NULL) == STATUS_OK) {
+        while (event_log_next(&log, &event, NULL) == STATUS_OK &&
+               event.number < path.loader_event) {
+            sha256_update(&hash, event.pcr == PCR_BOOT_PATH ? digest_view(&event.digest)
+                                                            : (struct view){0});
+        }
+    }
+    return phrase_of("%s.%.8s", firmware.text, hash_end(&hash).text);
 }
 
 /* The first good boot of a model stays its evidence, so that its policies do not change. */
@@ -166,11 +215,10 @@ static enum exit_code model_learn(const struct site *site, struct host_client *c
 {
     const struct cli *cli = client->dial.cli;
     OWN(evidence_folder) struct evidence_folder evidence = {0};
-    struct phrase directory, candidate;
-    struct hex_short model;
+    struct phrase model, directory, candidate;
 
     CLI_TRY(host_client_evidence(client, &evidence));
-    model = model_of(&evidence);
+    model = model_of(&evidence, host->model);
     directory = phrase_of("state/models/%s", model.text);
     candidate = phrase_of("state/models/%s-%s", host->section->name,
                           hex_short(protobuf_view(client->state->boot)).text);
@@ -191,7 +239,7 @@ static enum exit_code model_learn(const struct site *site, struct host_client *c
             return report_errno(cli, "create", directory.text);
         }
     }
-    (void)snprintf(host->model, sizeof host->model, "%s", model.text);
+    (void)snprintf(host->model, sizeof host->model, "%.31s", model.text);
     return EXIT_DONE;
 }
 
@@ -223,10 +271,8 @@ static enum exit_code host_learn(const struct site *site, struct cli *cli, struc
     }
     cli->client.timeout_s = EVIDENCE_TIMEOUT_S;
     CLI_TRY(model_learn(site, &client, host));
-    if (!file_exists(identity.text)) {
-        site_step_add(&step, "host identity %s --timeout 2m", name);
-        CLI_TRY(site_run_step(site, &step, identity.text, false));
-    }
+    site_step_add(&step, "host identity %s --timeout 2m", name);
+    CLI_TRY(site_run_step(site, &step, identity.text, false));
     (void)snprintf(host->version, sizeof host->version, "%s", client.state->version);
     return site_remember(site, record.text,
                          phrase_of("%s %s %s", host->version, host->model, boot.text).text);

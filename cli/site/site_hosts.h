@@ -4,6 +4,8 @@
 
 #include "cli/site/site.h"
 
+#include "lib/perimeter/manifest.h"
+
 struct site_host {
     const struct site_section *section;
     /* These two are remembered, and are empty until the host has answered once. The version is that
@@ -22,6 +24,9 @@ struct site_hosts {
 };
 
 void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts);
+/* Forgets the hosts that are in neither the site file nor the manifest, which may be NULL. Their
+ * names can then be given to other machines. */
+void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *manifest);
 /* Makes a drive image for each host that has never answered. */
 enum exit_code site_hosts_make_drives(const struct site *site, const struct site_hosts *hosts);
 /* Asks each host for its state, and saves its identity and the evidence of a new model. */

@@ -76,10 +76,11 @@ static enum exit_code needs_list(const struct site *site, const struct site_host
     return EXIT_DONE;
 }
 
-/* A version and a model never change, so the words of the command determine its result. */
+/* A model never changes, and the images of a version change only at a rotation. */
 static enum exit_code policy_predict(const struct site *site, struct site_step *step,
                                      struct phrase *ret_path)
 {
+    const uint64_t epoch = config_number(site->file.keys, "members-epoch");
     struct sha256 hash;
     struct digest digest;
 
@@ -87,6 +88,7 @@ static enum exit_code policy_predict(const struct site *site, struct site_step *
     for (size_t i = 0; i < step->count; i++) {
         sha256_update(&hash, view_string(step->words[i]));
     }
+    sha256_update(&hash, (struct view){(const uint8_t *)&epoch, sizeof epoch});
     digest = sha256_final(&hash);
     *ret_path = phrase_of("state/%s.policy", hex_short(digest_view(&digest)).text);
     return file_exists(ret_path->text) ? EXIT_DONE
@@ -199,14 +201,6 @@ static void text_replace(char **text, struct phrase value)
 static void members_merge(const struct site *site, manifest_message *next, manifest_message *old)
 {
     for (size_t i = 0; i < next->n_members; i++) {
-        for (size_t k = 0; k < old->n_members; k++) {
-            if (strcmp(next->members[i]->name, old->members[k]->name) == 0) {
-                Tccp__MemberEntry *drafted = next->members[i];
-
-                next->members[i] = old->members[k];
-                old->members[k] = drafted;
-            }
-        }
         for (size_t k = 0; k < site->file.section_count; k++) {
             const struct site_section *host = &site->file.sections[k];
 
@@ -215,6 +209,15 @@ static void members_merge(const struct site *site, manifest_message *next, manif
                              site_host_address(&site->file, host, API_PORT));
                 text_replace(&next->members[i]->raft_address,
                              site_host_address(&site->file, host, RAFT_PORT));
+            }
+        }
+        /* A new address for a running member needs its own procedure, or it costs the majority. */
+        for (size_t k = 0; k < old->n_members; k++) {
+            if (strcmp(next->members[i]->name, old->members[k]->name) == 0) {
+                Tccp__MemberEntry *drafted = next->members[i];
+
+                next->members[i] = old->members[k];
+                old->members[k] = drafted;
             }
         }
     }

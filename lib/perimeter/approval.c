@@ -33,7 +33,8 @@ enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
     }
     if (!approval || approval->format != APPROVAL_FORMAT ||
         (approval->manifest.len > 0) == (approval->request.len > 0) ||
-        approval->n_policies > APPROVAL_LIST_MAX || approval->n_event_logs > APPROVAL_LIST_MAX ||
+        approval->n_member_versions == 0 || approval->n_policies > APPROVAL_LIST_MAX ||
+        approval->n_event_logs > APPROVAL_LIST_MAX ||
         approval->n_confirmations > APPROVAL_LIST_MAX ||
         !approval_word_is_valid(approval->variant) ||
         !words_are_valid(approval->member_versions, approval->n_member_versions) ||

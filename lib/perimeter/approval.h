@@ -19,7 +19,8 @@ static inline void approval_cleanup(Tccp__Approval **approval)
     tccp__approval__free_unpacked(*approval, NULL);
 }
 
-/* Afterwards, the variant and the versions are safe as parts of a path and of a command. */
+/* Afterwards, the variant and the versions are safe as parts of a path and of a command.
+ * There is at least one version for members. */
 WARN_UNUSED enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval);
 /* Whether this can be the version or the variant of an image, and the name of its directory. */
 bool approval_word_is_valid(const char *word);

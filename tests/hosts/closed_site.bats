@@ -21,20 +21,25 @@ commands_under() {
 # apply_begin HEADING: starts the page's `site apply`.
 apply_begin() {
     rm -f applied
+    answered=$(asked_count)
     { closed_guide "$1" site.md && echo 0 || echo 1; } >applying 3>&- && mv applying applied &
 }
 
-asks_or_has_ended() {
-    [ -e applied ] || { [ -e approval ] && [ "$(sha256sum <approval)" != "${answered:-}" ]; }
+asked_count() {
+    grep -c '^Waiting: .* has 0 of 2 signatures' "$run/guide.log" || true
 }
 
-# sign HEADING: waits for an approval, and has it travel to the key holders and back.
+asks_or_has_ended() {
+    [ -e applied ] || [ "$(asked_count)" -gt "$answered" ]
+}
+
+# sign HEADING: waits until `site apply` asks for signatures, and has the key holders give them.
 sign() {
     wait_until "$closed_patience_s" asks_or_has_ended
     [ ! -e applied ] || tail -n 20 "$run/guide.log"
     [ ! -e applied ]
+    answered=$((answered + 1))
     closed_guide "$1" site.md
-    answered=$(sha256sum <approval) || answered=''
 }
 
 apply_end() {

@@ -17,7 +17,7 @@ setup_file() {
     # No other test needs the release's init and host service.
     flock "$release/lock" env -u MAKEFLAGS -u MAKELEVEL make -s -C "$release/build" TCCP_WARNINGS=-w \
         appliance/init/{early-init,tccp-init} appliance/host/tccp-host
-    closed_begin tc1 n1
+    closed_begin tc1 'n1 n2'
 }
 
 # in_release COMMAND...: runs it with the release's programs and guide.
@@ -45,12 +45,23 @@ in_release() {
     vm_stop early
 }
 
-@test "both hosts update in place, and the old images are withdrawn" {
+@test "all hosts update in place under a running VM, and the old images are withdrawn" {
     closed_guide Update
+    # The only member goes first, because its reboot can outlast the nodes' leases.
+    tccpctl host update tc1 --image v2/member.efi
+    closed_works n1 n2
+    # Emulated hosts encrypt too slowly to migrate a busy guest. This blocks its loop where it writes its page.
+    printf '%s\n' '#!/bin/sh' 'until mkfifo /run/page; do :; done; echo idle >/dev/console' >user-data
+    closed_launch running --node n1 --user-data user-data --may-migrate
+    closed_eventually closed_guest_shows running '^idle'
+    boots=$(carol vm log running --wait | grep -a 'counting from')
     closed_guide 'Roll it out'
-    for name in tc1 n1; do
+    for name in tc1 n1 n2; do
         [ "$(closed_status $name '"\(.version) \(.slot) \(.trial_left)"')" = '2 1 null' ]
     done
+    vm_says running '.state == "running"'
+    [ "$(carol vm log running --wait | grep -a 'counting from')" = "$boots" ]
+    vm_stop running
     closed_guide 'Withdraw the old images'
 }
 
@@ -79,7 +90,7 @@ in_release() {
         closed_on $name
     done
     closed_works tc1 n1
-    closed_launch new --ephemeral
+    closed_launch new --ephemeral --node n1
     closed_eventually closed_guest_shows new 'count [1-9]'
     closed_proof_says_yes new
     vm_says new .disk_authenticated

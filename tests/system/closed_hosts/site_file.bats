@@ -45,7 +45,7 @@ line_of() {
         tccpctl ete new-key key-$n.pem --no-passphrase
     done
     run ! tccpctl site apply site.conf
-    [[ $output == *'/home/alice/tccp/appliance/build'* ]]
+    [[ $output == *'../tccp/appliance/build'* ]]
     [ -e ete/perimeter.root ]
 }
 
