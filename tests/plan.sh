@@ -61,3 +61,4 @@ part plain "Random sequences 101 to 150" TCCP_SEQUENCES=101-150 random_sequences
 part plain "Random sequences 151 to 200" TCCP_SEQUENCES=151-200 random_sequences
 part alone "Closed hosts: bonds, mirrors and firmware updates" closed_hardware
 part alone "Closed hosts: a site, and its month" closed_site
+part alone "Closed hosts: changes and a rotation on a site" closed_site_changes

@@ -7,7 +7,9 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { API_PORT = 7440 };
@@ -208,15 +210,22 @@ static enum exit_code images_prepare(const struct site *site)
          "--version %s %s --out images/%s",
          site->perimeter, version, options.text, version);
     /* Nodes keep their first epoch, because their volumes outlive a rotation. */
-    if (config_number(site->file.keys, "members-epoch") > 1) {
-        const struct phrase epoch =
-            phrase_of("%u", (unsigned)config_number(site->file.keys, "members-epoch"));
+    if (site_epoch(site) > 1) {
+        const struct phrase epoch = phrase_of("%" PRIu64, site_epoch(site));
 
         site_step_add(&step, "--epoch %s member", epoch.text);
         CLI_TRY(site_step_run(site->cli, &step, &(struct step_setup){.is_shown = true}));
         note(site->cli, "They then repeat that with `--epoch %s member` added.", epoch.text);
+        CLI_TRY(site_remember(site, phrase_of("epoch-of-%s", version).text, epoch.text));
     }
     return site_remember(site, record.text, options.text);
+}
+
+uint64_t site_images_epoch(const struct site *site)
+{
+    const struct phrase record = phrase_of("epoch-of-%s", site_string(site, "version"));
+
+    return strtoull(site_recall(record.text).text, NULL, 10) ?: 1;
 }
 
 enum exit_code site_prepare(struct site *site, const char *passphrase_path)

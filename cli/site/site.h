@@ -18,6 +18,8 @@
 
 #define SITE_ROOT "ete/perimeter.root"
 #define SITE_BUNDLE "state/bundle.tccp"
+/* The options of a command that may have to wait for a host or for the coordinator. */
+#define SITE_PATIENTLY " --wait --timeout 5m"
 
 struct site {
     struct cli *cli;
@@ -35,6 +37,14 @@ static inline const char *site_string(const struct site *site, const char *key)
 {
     return config_string(site->file.keys, key);
 }
+
+static inline uint64_t site_epoch(const struct site *site)
+{
+    return config_number(site->file.keys, "members-epoch");
+}
+
+/* The epoch for which the members' image of the site's version was built. */
+uint64_t site_images_epoch(const struct site *site);
 
 /* Records what the site waits for, and returns EXIT_NOT_READY without a report. */
 PRINTF_LIKE(3, 4)

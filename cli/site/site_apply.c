@@ -3,6 +3,7 @@
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/site/site_approval.h"
+#include "cli/site/site_rotation.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
@@ -17,8 +18,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-
-#define PATIENTLY " --wait --timeout 5m"
 
 enum {
     DAY_S = 86400,
@@ -55,6 +54,11 @@ static enum exit_code changed(struct site_pass *pass)
     return EXIT_DONE;
 }
 
+static bool asks_for_next_epoch(const struct site_pass *pass)
+{
+    return pass->is_founded && pass->bundle->manifest->epoch < site_epoch(pass->site);
+}
+
 static enum exit_code perimeter_read(struct site_pass *pass)
 {
     const struct site *site = pass->site;
@@ -68,10 +72,10 @@ static enum exit_code perimeter_read(struct site_pass *pass)
     enum status status;
 
     pass->is_founded = *site_recall("founded").text;
-    if (pass->is_founded) {
+    if (pass->is_founded && !site_rotation_is_under_way()) {
         /* A corrected setting may be what the coordinator needs in order to answer. */
         CLI_TRY(site_hosts_configure(site, pass->hosts));
-        CLI_TRY(site_run(site, "perimeter show --allow-expired --out " SITE_BUNDLE PATIENTLY));
+        CLI_TRY(site_run(site, "perimeter show --allow-expired --out " SITE_BUNDLE SITE_PATIENTLY));
     }
     if (!file_exists(SITE_BUNDLE)) {
         CLI_TRY(root_files_load(site->cli, SITE_ROOT, &root));
@@ -82,11 +86,11 @@ static enum exit_code perimeter_read(struct site_pass *pass)
     status = bundle_check(bytes_view(&bytes), &expectation, &pass->bundle, &refusal);
     CLI_TRY(cli_check_either(site->cli, "read " SITE_BUNDLE, status, &refusal));
     pass->threshold = pass->bundle->root.threshold;
-    if (pass->bundle->manifest->epoch != config_number(site->file.keys, "members-epoch")) {
+    if (pass->bundle->manifest->epoch > site_epoch(site)) {
         return report(site->cli, EXIT_FAILED,
-                      "after a rotation, copy the members' new member.efi into images/VERSION, and "
-                      "then set members-epoch in the site file",
-                      "the perimeter is in epoch %" PRIu64 ", but members-epoch is not",
+                      "set members-epoch in the site file; if you have rotated with single "
+                      "commands, also copy the members' member.efi into images/VERSION",
+                      "the perimeter has reached epoch %" PRIu64 ", but members-epoch is lower",
                       pass->bundle->manifest->epoch);
     }
     return EXIT_DONE;
@@ -106,10 +110,10 @@ static enum exit_code hosts_await(struct site_pass *pass, bool needs_service)
                 phrase_of("%.300s%s%s", names.text, *names.text ? ", " : "", host->section->name);
         }
     }
-    if (first && !first->answers && !*first->version) {
+    if (first && site_host_needs_drive(first)) {
         return site_wait(
             pass->site, "drives",
-            "write drives/NAME.img to the drive of each new host, and switch it on: %s "
+            "write drives/NAME.img to the drive of each of these hosts, and switch it on: %s "
             "(%s)",
             names.text, first->text.text);
     }
@@ -160,11 +164,16 @@ static enum exit_code manifest_install(struct site_pass *pass, uint64_t version)
     const struct cli *cli = pass->site->cli;
     OWN(site_step) struct site_step step = {0};
 
+    if (asks_for_next_epoch(pass)) {
+        CLI_TRY(site_rotation_begin(pass->site, pass->hosts));
+        site_approval_discard();
+        return changed(pass);
+    }
     if (!pass->is_founded) {
         site_step_add(&step, "perimeter bundle " SITE_BUNDLE " --root " SITE_ROOT
                              " --manifest " SITE_SIGNED);
     } else {
-        site_step_add(&step, "perimeter apply " SITE_SIGNED " --yes" PATIENTLY);
+        site_step_add(&step, "perimeter apply " SITE_SIGNED " --yes" SITE_PATIENTLY);
         for (size_t i = 0; i < pass->policy.node_policies.count; i++) {
             site_step_add(&step, "--with %s", pass->policy.node_policies.items[i]);
         }
@@ -260,21 +269,23 @@ static enum exit_code found(struct site_pass *pass)
     if (!pass->pending) {
         site_step_add(&requests, "state/request");
         note(site->cli, "Having %s make the seed.", founder->section->name);
-        CLI_TRY(site_run(site, "cluster bootstrap --addr relay:%s --out state/request" PATIENTLY,
+        CLI_TRY(site_run(site,
+                         "cluster bootstrap --addr relay:%s --out state/request" SITE_PATIENTLY,
                          founder->section->name));
         CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, NULL, false));
     }
     CLI_TRY(site_approval_await(site, pass->threshold));
     note(site->cli, "Founding the coordinator.");
     if (!founder->is_serving) {
-        CLI_TRY(site_run(site,
-                         "cluster bootstrap --addr relay:%s --endorsement " SITE_SIGNED PATIENTLY,
-                         founder->section->name));
+        CLI_TRY(site_run(
+            site, "cluster bootstrap --addr relay:%s --endorsement " SITE_SIGNED SITE_PATIENTLY,
+            founder->section->name));
     }
-    CLI_TRY(site_run(site, "user enroll" PATIENTLY));
-    CLI_TRY(site_run(site, "perimeter apply --closed " SITE_SIGNED ".closed --yes" PATIENTLY));
+    CLI_TRY(site_run(site, "user enroll" SITE_PATIENTLY));
+    CLI_TRY(site_run(site, "perimeter apply --closed " SITE_SIGNED ".closed --yes" SITE_PATIENTLY));
     for (size_t i = 0; i < pass->policy.node_policies.count; i++) {
-        CLI_TRY(site_run(site, "policy upload %s" PATIENTLY, pass->policy.node_policies.items[i]));
+        CLI_TRY(
+            site_run(site, "policy upload %s" SITE_PATIENTLY, pass->policy.node_policies.items[i]));
     }
     CLI_TRY(site_remember(site, "founded", "yes"));
     site_approval_discard();
@@ -314,9 +325,9 @@ static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
 
         if (host->section->kind == SITE_SECTION_MEMBER && host->is_serving) {
             site_step_add(&requests, "state/%s.request", host->section->name);
-            CLI_TRY(site_run(site,
-                             "cluster request --addr relay:%s --challenge %s --out %s" PATIENTLY,
-                             host->section->name, challenge, requests.words[requests.count - 1]));
+            CLI_TRY(site_run(
+                site, "cluster request --addr relay:%s --challenge %s --out %s" SITE_PATIENTLY,
+                host->section->name, challenge, requests.words[requests.count - 1]));
         }
     }
     if (requests.count == 0) {
@@ -324,7 +335,7 @@ static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
     }
     if (!*backup) {
         backup = "state/coordinator.backup";
-        CLI_TRY(site_run(site, "cluster backup %s" PATIENTLY, backup));
+        CLI_TRY(site_run(site, "cluster backup %s" SITE_PATIENTLY, backup));
     }
     CLI_TRY(site_remember(site, "renewing", endorsement_end(pass).text));
     CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, backup, true));
@@ -342,7 +353,8 @@ static enum exit_code renew(struct site_pass *pass)
     }
     CLI_TRY(site_approval_await(pass->site, pass->threshold));
     note(pass->site->cli, "Applying the endorsement.");
-    CLI_TRY(site_run(pass->site, "perimeter apply --endorsement " SITE_SIGNED " --yes" PATIENTLY));
+    CLI_TRY(
+        site_run(pass->site, "perimeter apply --endorsement " SITE_SIGNED " --yes" SITE_PATIENTLY));
     site_approval_discard();
     return changed(pass);
 }
@@ -496,10 +508,32 @@ static enum exit_code maintain(struct site_pass *pass)
     return pass->has_changed ? EXIT_DONE : leftovers_await(pass);
 }
 
+static enum exit_code rotate(struct site_pass *pass)
+{
+    if (asks_for_next_epoch(pass)) {
+        CLI_TRY(site_rotation_check(pass->site, pass->hosts));
+    }
+    CLI_TRY(site_policy_make(pass->site, pass->hosts, &pass->policy));
+    CLI_TRY(site_approval_pending(pass->site, &pass->pending));
+    if (asks_for_next_epoch(pass)) {
+        return manifest_settle(pass);
+    }
+    CLI_TRY(site_rotation_continue(pass->site, pass->hosts, &pass->policy, pass->pending,
+                                   pass->threshold));
+    return changed(pass);
+}
+
 static enum exit_code pass_run(struct site_pass *pass)
 {
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
     CLI_TRY(perimeter_read(pass));
+    if (asks_for_next_epoch(pass) || site_rotation_is_under_way()) {
+        return rotate(pass);
+    }
+    if (!pass->is_founded && site_epoch(pass->site) != 1) {
+        return report(pass->site->cli, EXIT_FAILED, "remove members-epoch, and raise `version`",
+                      "a new site begins in epoch 1");
+    }
     site_hosts_forget(pass->hosts, pass->bundle ? pass->bundle->manifest : NULL);
     CLI_TRY(site_hosts_make_drives(pass->site, pass->hosts));
     if (!pass->is_founded) {

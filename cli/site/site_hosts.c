@@ -10,7 +10,9 @@
 #include "lib/predict/boot_path.h"
 
 #include <glob.h>
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -23,9 +25,12 @@ void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts)
         struct site_host *host = &ret_hosts->items[ret_hosts->count];
 
         if (site_section_is_host(section)) {
+            char epoch[24] = "";
+
             *host = (struct site_host){.section = section};
-            (void)sscanf(site_recall(phrase_of("%s.seen", section->name).text).text, "%63s %31s",
-                         host->version, host->model);
+            (void)sscanf(site_recall(phrase_of("%s.seen", section->name).text).text,
+                         "%63s %31s %23s", host->version, host->model, epoch);
+            host->epoch = strtoull(epoch, NULL, 10);
             ret_hosts->count++;
         }
     }
@@ -52,6 +57,22 @@ void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *ma
         }
     }
     globfree(&found);
+}
+
+enum exit_code site_hosts_retire(const struct site *site, uint64_t epoch)
+{
+    return site_remember(site, "retired-before", phrase_of("%" PRIu64, epoch).text);
+}
+
+static bool is_retired(const struct site_host *host)
+{
+    return host->section->kind == SITE_SECTION_MEMBER && *host->version &&
+           host->epoch < strtoull(site_recall("retired-before").text, NULL, 10);
+}
+
+bool site_host_needs_drive(const struct site_host *host)
+{
+    return !host->answers && (!*host->version || is_retired(host));
 }
 
 /* --- the configuration --- */
@@ -93,7 +114,7 @@ static enum exit_code conf_write(const struct site *site, const struct site_sect
 }
 
 /* A drive that has not booted yet may have had a wrong address, so a changed one is made anew. */
-static enum exit_code drive_make(const struct site *site, const struct site_section *host)
+enum exit_code site_host_make_drive(const struct site *site, const struct site_section *host)
 {
     const char *sector_size = site_host_string(&site->file, host, "sector-size");
     const struct phrase record = phrase_of("%s.drive", host->name);
@@ -102,7 +123,8 @@ static enum exit_code drive_make(const struct site *site, const struct site_sect
     struct phrase inputs;
 
     CLI_TRY(conf_write(site, host, site_string(site, "version"), &digest));
-    inputs = phrase_of("%s %s", hex_digest(&digest).text, sector_size);
+    inputs = phrase_of("%s %s %" PRIu64, hex_digest(&digest).text, sector_size,
+                       host->kind == SITE_SECTION_MEMBER ? site_epoch(site) : 1);
     if (strcmp(site_recall(record.text).text, inputs.text) == 0) {
         return EXIT_DONE;
     }
@@ -117,16 +139,15 @@ static enum exit_code drive_make(const struct site *site, const struct site_sect
     if (rename("state/drive.new", path.text) != 0) {
         return report_errno(site->cli, "create", path.text);
     }
-    note(site->cli, "Wrote %s%s.", path.text,
-         *site_recall(record.text).text ? " again, because its settings have changed" : "");
+    note(site->cli, "Wrote %s%s.", path.text, *site_recall(record.text).text ? " again" : "");
     return site_remember(site, record.text, inputs.text);
 }
 
 enum exit_code site_hosts_make_drives(const struct site *site, const struct site_hosts *hosts)
 {
     for (size_t i = 0; i < hosts->count; i++) {
-        if (!*hosts->items[i].version && !hosts->items[i].answers) {
-            CLI_TRY(drive_make(site, hosts->items[i].section));
+        if (site_host_needs_drive(&hosts->items[i])) {
+            CLI_TRY(site_host_make_drive(site, hosts->items[i].section));
         }
     }
     return EXIT_DONE;
@@ -274,8 +295,10 @@ static enum exit_code host_learn(const struct site *site, struct cli *cli, struc
     site_step_add(&step, "host identity %s --timeout 2m", name);
     CLI_TRY(site_run_step(site, &step, identity.text, false));
     (void)snprintf(host->version, sizeof host->version, "%s", client.state->version);
-    return site_remember(site, record.text,
-                         phrase_of("%s %s %s", host->version, host->model, boot.text).text);
+    host->epoch = client.image.epoch_min;
+    return site_remember(
+        site, record.text,
+        phrase_of("%s %s %" PRIu64 " %s", host->version, host->model, host->epoch, boot.text).text);
 }
 
 enum exit_code site_hosts_survey(const struct site *site, struct site_hosts *hosts)
@@ -296,6 +319,10 @@ enum exit_code site_hosts_survey(const struct site *site, struct site_hosts *hos
             host->text = phrase_of("no answer so far");
         } else if (host_learn(site, &cli, host) != EXIT_DONE && failure.code) {
             host->text = phrase_of("%s", failure.text);
+        }
+        if (is_retired(host)) {
+            host->answers = host->is_serving = false;
+            host->text = phrase_of("its drive is from before the rotation");
         }
     }
     return EXIT_DONE;

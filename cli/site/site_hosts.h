@@ -8,9 +8,10 @@
 
 struct site_host {
     const struct site_section *section;
-    /* These two are remembered, and are empty until the host has answered once. The version is that
-     * of its kept image. The model names the evidence in state/models. */
+    /* These are remembered, and are empty until the host has answered once. The version and the
+     * epoch are those of its kept image. The model names the evidence in state/models. */
     char version[64], model[32];
+    uint64_t epoch;
     /* The rest is from the last survey. */
     bool answers, is_serving, is_on_trial, needs_reboot;
     uint64_t sealed_manifest;
@@ -27,7 +28,12 @@ void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts);
 /* Forgets the hosts that are in neither the site file nor the manifest, which may be NULL. Their
  * names can then be given to other machines. */
 void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *manifest);
-/* Makes a drive image for each host that has never answered. */
+/* From now on, a member with the image of an earlier epoch counts as one that does not answer. */
+enum exit_code site_hosts_retire(const struct site *site, uint64_t epoch);
+/* Whether it has never answered, or has been retired. */
+bool site_host_needs_drive(const struct site_host *host);
+enum exit_code site_host_make_drive(const struct site *site, const struct site_section *host);
+/* Makes a drive image for each host that needs one. */
 enum exit_code site_hosts_make_drives(const struct site *site, const struct site_hosts *hosts);
 /* Asks each host for its state, and saves its identity and the evidence of a new model. */
 enum exit_code site_hosts_survey(const struct site *site, struct site_hosts *hosts);

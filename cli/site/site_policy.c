@@ -64,7 +64,10 @@ static enum exit_code needs_list(const struct site *site, const struct site_host
         if (*host->version) {
             member_count += role == IMAGE_MEMBER;
             CLI_TRY(word_add(site, &policy->versions[role], site_string(site, "version")));
-            CLI_TRY(word_add(site, &policy->versions[role], host->version));
+            /* A member's image of an earlier epoch is replaced together with its drive. */
+            if (role == IMAGE_NODE || host->epoch >= site_epoch(site)) {
+                CLI_TRY(word_add(site, &policy->versions[role], host->version));
+            }
             CLI_TRY(word_add(site, &policy->models[role], host->model));
             CLI_TRY(word_add(site, &policy->all_models, host->model));
         }
@@ -80,7 +83,7 @@ static enum exit_code needs_list(const struct site *site, const struct site_host
 static enum exit_code policy_predict(const struct site *site, struct site_step *step,
                                      struct phrase *ret_path)
 {
-    const uint64_t epoch = config_number(site->file.keys, "members-epoch");
+    const uint64_t epoch = site_epoch(site);
     struct sha256 hash;
     struct digest digest;
 
@@ -273,7 +276,7 @@ enum exit_code site_manifest_make(const struct site *site, const struct site_pol
     nodes_merge(next, old);
     others_keep(next, old);
     if (in_force) {
-        next->epoch = in_force->epoch;
+        next->epoch = site_epoch(site);
         next->lease_s = in_force->lease_s;
     }
     if (config_has(site->file.keys, "lease-s")) {

@@ -3,10 +3,8 @@
 # The tests of this file build on each other: the first one boots the hosts.
 # network: its own
 
-# shellcheck source=tests/hosts/closed.bash
-. "$TOP_SRCDIR/tests/hosts/closed.bash"
-
-page=$TOP_SRCDIR/docs/operate/site.md
+# shellcheck source=tests/hosts/site.bash
+. "$TOP_SRCDIR/tests/hosts/site.bash"
 
 setup_file() {
     closed_begin tc1 n1
@@ -18,36 +16,6 @@ commands_under() {
         is_wanted && /^tccpctl / { count++ } END { print count }' "$page"
 }
 
-# apply_begin HEADING: starts the page's `site apply`.
-apply_begin() {
-    rm -f applied
-    answered=$(asked_count)
-    { closed_guide "$1" site.md && echo 0 || echo 1; } >applying 3>&- && mv applying applied &
-}
-
-asked_count() {
-    grep -c '^Waiting: .* has 0 of 2 signatures' "$run/guide.log" || true
-}
-
-asks_or_has_ended() {
-    [ -e applied ] || [ "$(asked_count)" -gt "$answered" ]
-}
-
-# sign HEADING: waits until `site apply` asks for signatures, and has the key holders give them.
-sign() {
-    wait_until "$closed_patience_s" asks_or_has_ended
-    [ ! -e applied ] || tail -n 20 "$run/guide.log"
-    [ ! -e applied ]
-    answered=$((answered + 1))
-    closed_guide "$1" site.md
-}
-
-apply_end() {
-    wait_until "$closed_patience_s" [ -e applied ]
-    tail -n 20 "$run/guide.log"
-    [ "$(<applied)" = 0 ]
-}
-
 # has_key NAME VARIABLE PATTERN
 has_key() {
     virt-fw-vars --input "$perimeter/$1.vars" --print --verbose 2>&1 | sed -n "/^name=$2 /,/^\$/p" | grep -- "$3"
@@ -55,11 +23,7 @@ has_key() {
 
 @test "site apply makes the keys, the images and the drives, and says what it waits for" {
     rm db.key db.pem
-    closed_guide '1. Collect the public keys' site.md
-    store_server_logins "$(base64 -d carol.key.pub | sha256sum | cut -c 1-64)"
-    # A guest under nested emulation can keep its host's only CPU from renewing a short lease.
-    sed -n '/^```ini/,/^```$/p' "$page" | sed "/^\`/d; /^\[member tc[23]\]/,+1d; s|^source = .*|source = \"$source\"|
-        s/^variant = .*/variant = \"$variant\"\nlease-s = 120/; s|^image-store = .*|image-store = \"$store\"|" >site.conf
+    site_describe '/^\[member tc[23]\]/,+1d'
     run -2 --separate-stderr tccpctl site apply site.conf -o json
     [ "$(jq -r .waits_for <<<"$output")" = drives ]
     cp ete/perimeter.root .
@@ -69,10 +33,8 @@ has_key() {
     # The member still has its vendor's db. The node has no keys at all.
     virt-fw-vars --input /usr/share/OVMF/OVMF_VARS_4M.ms.fd --delete PK --output "$perimeter/tc1.vars"
     cp /usr/share/OVMF/OVMF_VARS_4M.fd "$perimeter/n1.vars"
-    for name in tc1 n1; do
-        cp --sparse=always "drives/$name.img" "$name.img"
-        closed_on "$name"
-    done
+    drive_boot tc1
+    drive_boot n1
     apply_begin '3. Apply it'
     sign '4. Sign'
     sign '4. Sign'
@@ -84,14 +46,7 @@ has_key() {
 }
 
 @test "the customer's VM has the host profile, after twelve commands" {
-    local guest=$programs/guest/demo
-
-    install -D client.conf "$perimeter/.config/tccp/config"
-    echo "export TCCP_IDENTITY=$PWD/operator.key" >>"$perimeter/settings"
-    carol user enroll
-    # A cloud image would be too slow under nested emulation.
-    carol image seal "$guest/disk.raw" --out web --kernel "$guest/kernel" --initrd "$guest/initrd" \
-        --append "$(cat "$guest/cmdline")" --memory 96M --vcpu 1
+    site_customer
     closed_launch web --network lan
     closed_eventually closed_guest_shows web 'count 2'
     closed_proof_says_yes web
