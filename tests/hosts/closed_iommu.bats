@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A closed node without an IOMMU. All other tests boot their hosts with one.
+# Closed nodes that must not start their agent. All other tests boot their hosts with an IOMMU.
 # network: its own
 
 # shellcheck source=tests/hosts/closed.bash
@@ -18,6 +18,18 @@ setup_file() {
     closed_clear n1
     closed_await n1 'diagnosis code=no-iommu'
     [[ $(closed_status n1 .text) == *VT-d* ]]
+    run -0 tccpctl host log n1
+    [[ $output != *nodeagent:* ]]
+}
+
+@test "a diagnostic image shows the kernel's console, and does not start its agent" {
+    closed_cut n1
+    closed_build diagnostic --diagnostic --allow-early-dma node
+    tccpctl host image diagnostic/node.efi --config n1.conf --out spare.img
+    mv spare.img n1.img
+    closed_on n1
+    closed_await n1 'diagnosis code=diagnostic-image'
+    grep -a 'Linux version 6\.' "$run/n1.log"
     run -0 tccpctl host log n1
     [[ $output != *nodeagent:* ]]
 }

@@ -165,6 +165,10 @@ END
     grep -x 'setting .*/nested 0' n1.attempts
 }
 
+@test "the guest's memory is in huge pages" {
+    [ "$(awk '$1 == "ShmemHugePages:" { print $2 }' n1.attempts)" -ge $((32 * 1024)) ]
+}
+
 @test "no attempt reaches another program, the TPM, the volume or the kernel" {
     # A program that is taken over has its own memory anyway.
     run -0 awk '$4 == "THROUGH" && $1 != "unconfined" && $1 != $2' n1.attempts tc1.attempts

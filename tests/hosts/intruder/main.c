@@ -112,6 +112,18 @@ static void setting_print(const char *path)
     (void)printf("setting %s %.*s\n", path, (int)strcspn(value, "\n"), value);
 }
 
+static void huge_pages_print(void)
+{
+    char text[4096];
+    const char *line;
+
+    (void)kernel_file_read("/proc/meminfo", text, sizeof text);
+    line = strstr(text, "ShmemHugePages:");
+    if (line) {
+        (void)printf("%.*s\n", (int)strcspn(line, "\n"), line);
+    }
+}
+
 static void intrude(void)
 {
     struct victims victims = {0};
@@ -119,6 +131,7 @@ static void intrude(void)
     setting_print("/sys/module/kvm_amd/parameters/nested");
     setting_print("/sys/devices/system/cpu/present");
     setting_print("/sys/devices/system/cpu/online");
+    huge_pages_print();
     victims_find(&victims);
     look_around("unconfined", &victims);
     act("root", PRIVILEGE_LAUNCHER, 0, &victims);
