@@ -118,7 +118,7 @@ static void host_check(const struct cli *cli, struct checkup *checkup)
     if (!is_member && !is_node && !is_web) {
         checkup_error(checkup, "not-configured",
                       "/etc/tccp has no configuration of a member, a node or tccp-web",
-                      "configure this host (docs/operate/operations.md); for the whole cluster, "
+                      "configure this host (docs/operate/install.md); for the whole cluster, "
                       "use `tccpctl status`");
     }
 }

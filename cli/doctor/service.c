@@ -16,7 +16,7 @@ static const struct logged_fault {
     const char *code, *text, *fix;
 } logged_faults[] = {
     {"tpm-unavailable", "tpm-available", false, "tpm-unusable", "the TPM has stopped working",
-     "look for the cause in `dmesg`, and see docs/operate/tpms.md"},
+     "look for the cause in `dmesg`, and see `man nodeagent`"},
     {"refused-by-coordinator", "registered", true, "node-refused",
      "the coordinator refuses this node",
      "as an operator, run `tccpctl node explain`; add a new host to the manifest first"},
