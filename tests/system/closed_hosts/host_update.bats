@@ -204,6 +204,7 @@ update_killed_at() {
     perimeter_ctl node cordon n2
     update n2 --image node-1.efi
     node_has n2 .cordoned
+    perimeter_ctl node uncordon n2
 }
 
 # service_begin NAME: runs `host service` until the host is off.

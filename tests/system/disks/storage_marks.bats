@@ -157,7 +157,7 @@ mount_points_are_untouched() {
     perimeter_logged n1 'drive-failed .*Read-only file system'
     [ "$(perimeter_json '.problems[] | select(.code == "nodes-drive-failed") | .severity' status)" = page ]
     run -1 customer vm launch image --name doomed --node n1 --ephemeral
-    [[ $output == *'failed drive'* ]]
+    [[ $output == *'cannot take the VM'* ]]
     mount -o remount,bind,rw n1/disk
     eventually 60 n1 -- customer vm launch image --name doomed --node n1 --ephemeral --dry-run
 }
