@@ -1,4 +1,4 @@
-/* `vm export`, `vm import`, `vm copy` and `vm rescue` (docs/guide/backups.md). */
+/* `vm export`, `vm import`, `vm copy` and `vm rescue` (docs/guide/backups.md and rescue.md). */
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"

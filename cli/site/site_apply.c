@@ -230,7 +230,8 @@ static enum exit_code manifest_settle(struct site_pass *pass)
         manifest = NULL;
         CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, &next, &manifest));
         CLI_TRY(changes_show(pass, in_force, manifest));
-        CLI_TRY(site_approval_ask_manifest(pass->site, &pass->policy, manifest, pass->is_founded));
+        CLI_TRY(site_approval_ask_manifest(pass->site, &pass->policy, manifest,
+                                           pass->is_founded ? in_force : NULL));
     }
     CLI_TRY(site_approval_await(pass->site, pass->threshold));
     return manifest_install(pass, manifest->version);

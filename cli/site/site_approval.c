@@ -39,7 +39,8 @@ static enum exit_code part_load(const struct site *site, struct approval_parts *
 }
 
 static enum exit_code issue(const struct site *site, const struct site_policy *policy,
-                            bool is_founded, struct approval_parts *parts, Tccp__Approval *approval)
+                            bool has_statement, struct approval_parts *parts,
+                            Tccp__Approval *approval)
 {
     struct word_set members = policy->versions[IMAGE_MEMBER], nodes = policy->versions[IMAGE_NODE];
     OWN(bytes) struct bytes packed = {0};
@@ -62,10 +63,7 @@ static enum exit_code issue(const struct site *site, const struct site_policy *p
                       phrase_of("state/models/%s/eventlog.bin", policy->all_models.items[i]).text,
                       &parts->logs[approval->n_event_logs++]));
     }
-    if (is_founded || approval->request.len > 0) {
-        CLI_TRY(part_load(site, parts, SITE_BUNDLE, &approval->bundle));
-    }
-    if (is_founded) {
+    if (has_statement) {
         CLI_TRY(site_run(site, "perimeter show --allow-expired --closed " STATEMENT " --wait"));
         CLI_TRY(part_load(site, parts, STATEMENT, &approval->closed));
     }
@@ -83,7 +81,8 @@ uint64_t site_approval_next_version(const struct manifest *in_force)
 }
 
 enum exit_code site_approval_ask_manifest(const struct site *site, const struct site_policy *policy,
-                                          const struct manifest *manifest, bool is_founded)
+                                          const struct manifest *manifest,
+                                          const struct manifest *in_force)
 {
     OWN(approval_parts) struct approval_parts parts = {0};
     Tccp__Approval approval = TCCP__APPROVAL__INIT;
@@ -92,13 +91,16 @@ enum exit_code site_approval_ask_manifest(const struct site *site, const struct 
     CLI_TRY(cli_check(site->cli, "print the manifest", manifest_print(manifest, &text)));
     approval.manifest = protobuf_data(bytes_view(&text));
     CLI_TRY(site_remember(site, "issued-version", phrase_of("%" PRIu64, manifest->version).text));
-    return issue(site, policy, is_founded, &parts, &approval);
+    if (in_force) {
+        CLI_TRY(part_load(site, &parts, SITE_BUNDLE, &approval.bundle));
+    }
+    return issue(site, policy, in_force && in_force->epoch == manifest->epoch, &parts, &approval);
 }
 
 enum exit_code site_approval_ask_endorsement(const struct site *site,
                                              const struct site_policy *policy,
                                              const struct site_step *requests, const char *backup,
-                                             bool is_founded)
+                                             bool is_renewal)
 {
     OWN(approval_parts) struct approval_parts parts = {0};
     Tccp__Approval approval = TCCP__APPROVAL__INIT;
@@ -112,7 +114,8 @@ enum exit_code site_approval_ask_endorsement(const struct site *site,
     if (backup) {
         CLI_TRY(part_load(site, &parts, backup, &approval.backup));
     }
-    return issue(site, policy, is_founded, &parts, &approval);
+    CLI_TRY(part_load(site, &parts, SITE_BUNDLE, &approval.bundle));
+    return issue(site, policy, is_renewal, &parts, &approval);
 }
 
 enum exit_code site_approval_pending(const struct site *site, Tccp__Approval **ret_approval)

@@ -18,14 +18,16 @@ void site_approval_discard(void);
 
 /* The version for the next manifest. */
 uint64_t site_approval_next_version(const struct manifest *in_force);
-/* These replace the pending approval. `is_founded` adds the statement on closed members. */
+/* These replace the pending approval. Within an epoch that has begun, they add its statement on
+ * closed members. `in_force` is NULL before the founding. */
 enum exit_code site_approval_ask_manifest(const struct site *site, const struct site_policy *policy,
-                                          const struct manifest *manifest, bool is_founded);
+                                          const struct manifest *manifest,
+                                          const struct manifest *in_force);
 /* `requests` are paths. Those after the first are confirmations. `backup` may be NULL. */
 enum exit_code site_approval_ask_endorsement(const struct site *site,
                                              const struct site_policy *policy,
                                              const struct site_step *requests, const char *backup,
-                                             bool is_founded);
+                                             bool is_renewal);
 
 /* Waits, in the sense of site_wait(), until the approval is back with enough signatures. */
 enum exit_code site_approval_await(struct site *site, size_t threshold);

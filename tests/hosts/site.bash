@@ -6,6 +6,12 @@
 
 page=$TOP_SRCDIR/docs/operate/site.md
 
+# After a failure, a `site apply` may still be waiting.
+teardown_file() {
+    pkill --ns $$ --nslist net -f 'tccpctl site apply' || true
+    perimeter_finish
+}
+
 # site_describe SED-SCRIPT: makes the keys, and writes the page's site file with these changes.
 site_describe() {
     closed_guide '1. Collect the public keys' site.md
@@ -27,6 +33,7 @@ site_customer() {
 
     install -D client.conf "$perimeter/.config/tccp/config"
     echo "export TCCP_IDENTITY=$PWD/operator.key" >>"$perimeter/settings"
+    closed_enter
     carol user enroll
     carol image seal "$guest/disk.raw" --out web --kernel "$guest/kernel" --initrd "$guest/initrd" \
         --append "$(cat "$guest/cmdline")" --memory 96M --vcpu 1

@@ -1,5 +1,5 @@
 /* The copies of disks that nodes store: listing, downloading and discarding them
- * (docs/guide/backups.md, "Rescue"). Failures are reported. */
+ * (docs/guide/rescue.md). Failures are reported. */
 #ifndef TCCP_CLIENT_DISK_COPIES_H
 #define TCCP_CLIENT_DISK_COPIES_H
 
