@@ -29,8 +29,9 @@ case "\$1 \$2" in
 'ete init' | 'ete new-key' | 'user new') set -- "\$@" --no-passphrase ;;
 'ete sign' | 'ete endorse' | 'ete approve' | 'ete recover') set -- "\$@" --yes ;;
 'perimeter apply' | 'host update' | 'cluster rotate') set -- "\$@" --yes ;;
-'site apply') set -- "\$@" --no-passphrase --yes ;;
+'site apply') set -- "\$@" --yes ;;
 esac
+[ ! -e ${perimeter@Q}/passphrase ] || set -- "\$@" --passphrase-file ${perimeter@Q}/passphrase
 HOME=${perimeter@Q} XDG_CONFIG_HOME= exec ${programs@Q}/cli/tccpctl "\$@"
 END
     cat >"$perimeter/bin/appliance/build" <<END

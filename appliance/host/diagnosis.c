@@ -134,7 +134,8 @@ static struct host_diagnosis of_outage(const struct host_facts *facts, bool is_c
 
     if (facts->init.service == SERVICE_UNCONFIGURED) {
         return say("unconfigured",
-                   "the configuration has no %s yet; set that key with `tccpctl host configure`",
+                   "the configuration has no %s yet; `tccpctl site apply` sets that key, or else "
+                   "use `tccpctl host configure`",
                    facts->init.image.role == IMAGE_NODE ? "coordinators" : "bundle");
     }
     if (facts->bundle.code != REFUSAL_NONE) {

@@ -30,7 +30,7 @@ struct approving {
     /* The command that does the work, and the memory of its options. */
     struct cli inner;
     struct option_spec specs[OPTION_COUNT_MAX];
-    char *paths[OPTION_COUNT_MAX + 4];
+    char *paths[OPTION_COUNT_MAX + 6];
     size_t path_count;
 };
 
@@ -133,10 +133,14 @@ static enum exit_code images_give(struct approving *job, const char *role, char 
                                   size_t count)
 {
     const char *builds = option_value(job->cli, "builds");
-    char beside[PATH_MAX], perimeter[PERIMETER_ID_TEXT_SIZE];
+    char beside[PATH_MAX], perimeter[PERIMETER_ID_TEXT_SIZE], here[PATH_MAX];
 
     path_beside(option_value(job->cli, "key"), "images", sizeof beside, beside);
     builds = builds ? builds : beside;
+    /* The hint's command runs in another directory. */
+    if (*builds != '/' && getcwd(here, sizeof here)) {
+        builds = path_keep(job, here, builds);
+    }
     perimeter_id_print(&job->root.root.id, perimeter);
     for (size_t i = 0; i < count; i++) {
         const char *path = path_keep(job, builds, phrase_of("%s/%s.efi", versions[i], role).text);
@@ -275,9 +279,12 @@ enum exit_code ete_approve(struct cli *cli)
         return report(cli, EXIT_FAILED,
                       status == STATUS_UNSUPPORTED
                           ? "use a newer tccpctl"
-                          : "`tccpctl site apply` writes one; sign other files with `tccpctl ete "
+                          : "an approval is a binary file from `tccpctl site apply`, which must be "
+                            "copied unchanged; sign other files with `tccpctl ete "
                             "sign` or `tccpctl ete endorse`",
-                      "%s is not an approval that this release can read", path);
+                      "%s is not an approval%s", path,
+                      status == STATUS_UNSUPPORTED ? " that this release can read"
+                                                   : ", or is damaged");
     }
     job.approval = approval;
     if (option_is_set(cli, "unpack")) {
@@ -287,6 +294,13 @@ enum exit_code ete_approve(struct cli *cli)
         return report_usage(cli, "--key is missing");
     }
     CLI_TRY(root_files_load(cli, key, &job.root));
+    if (approval_signature_count(approval) >= job.root.root.threshold) {
+        return report(cli, EXIT_FAILED,
+                      "give it to the operator; if you were asked to sign something new, ask for "
+                      "the current file",
+                      "the %s in %s already has all its signatures",
+                      approval->manifest.len > 0 ? "manifest" : "endorsement", path);
+    }
     CLI_TRY(images_give(&job, "member", approval->member_versions, approval->n_member_versions));
     CLI_TRY(images_give(&job, "node", approval->node_versions, approval->n_node_versions));
     (void)snprintf(job.directory, sizeof job.directory, "/tmp/tccp-approval-XXXXXX");

@@ -174,7 +174,7 @@ static enum exit_code signing_key_prepare(const struct site *site)
 }
 
 /* One version must stay one pair of images, because hosts and key holders know them by it. */
-static enum exit_code images_prepare(const struct site *site)
+enum exit_code site_images_prepare(const struct site *site)
 {
     const char *version = site_string(site, "version");
     const struct phrase record = phrase_of("build-%s", version);
@@ -231,6 +231,5 @@ uint64_t site_images_epoch(const struct site *site)
 enum exit_code site_prepare(struct site *site, const char *passphrase_path)
 {
     CLI_TRY(identity_prepare(site, passphrase_path));
-    CLI_TRY(root_prepare(site));
-    return images_prepare(site);
+    return root_prepare(site);
 }

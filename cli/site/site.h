@@ -60,7 +60,9 @@ PRINTF_LIKE(2, 3) enum exit_code site_run(const struct site *site, const char *f
 struct phrase site_recall(const char *name);
 enum exit_code site_remember(const struct site *site, const char *name, const char *text);
 
-/* Creates what is missing of the operator's key, the Secure Boot key, the root and the images. */
+/* Creates the operator's key and the root if they are missing, and reads them. */
 enum exit_code site_prepare(struct site *site, const char *passphrase_path);
+/* Creates the Secure Boot key and the images of the site's version if they are missing. */
+enum exit_code site_images_prepare(const struct site *site);
 
 #endif

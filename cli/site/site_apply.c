@@ -3,12 +3,14 @@
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/site/site_approval.h"
+#include "cli/site/site_check.h"
 #include "cli/site/site_rotation.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/base/words.h"
 #include "lib/perimeter/manifest_diff.h"
 #include "lib/perimeter/manifest_text.h"
 #include "lib/transport/timer.h"
@@ -636,6 +638,42 @@ static enum exit_code context_write(const struct site *site)
     return file_store(&site->cli->client, "client.conf", 0644, (struct view){text.data, text.size});
 }
 
+static void variable_write(struct writer *text, const char *name, const char *value)
+{
+    writer_format(text, "export %s=", name);
+    shell_word_write(text, value);
+    writer_u8(text, '\n');
+}
+
+/* The hosts' keys stay in the site's directory, because two sites may use the same host names. */
+static enum exit_code environment_write(const struct site *site)
+{
+    OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
+    OWN(writer) struct writer addresses = writer_new(CONFIG_FILE_SIZE_MAX);
+    char hosts[PATH_MAX], identity[PATH_MAX];
+
+    CLI_TRY(folder_make(&site->cli->client, "hosts"));
+    if (!realpath("hosts", hosts) || !realpath(site_string(site, "identity"), identity) ||
+        setenv("TCCP_HOSTS", hosts, 1) != 0) {
+        return report_errno(site->cli, "write", "operator.env");
+    }
+    for (size_t i = 0; i < site->file.section_count; i++) {
+        if (site->file.sections[i].kind == SITE_SECTION_MEMBER) {
+            writer_format(&addresses, "%s%s", addresses.size > 0 ? "," : "",
+                          site_host_address(&site->file, &site->file.sections[i], API_PORT).text);
+        }
+    }
+    writer_u8(&addresses, '\0');
+    CLI_TRY(cli_check(site->cli, "write operator.env", addresses.status));
+    variable_write(&text, "TCCP_PERIMETER", site->perimeter);
+    variable_write(&text, "TCCP_ADDR", (const char *)addresses.data);
+    variable_write(&text, "TCCP_IDENTITY", identity);
+    variable_write(&text, "TCCP_HOSTS", hosts);
+    CLI_TRY(cli_check(site->cli, "write operator.env", text.status));
+    return file_store(&site->cli->client, "operator.env", 0644,
+                      (struct view){text.data, text.size});
+}
+
 static enum exit_code outcome_show(const struct site *site)
 {
     static const struct column columns[] = {{"SITE", "name", 0},
@@ -646,8 +684,8 @@ static enum exit_code outcome_show(const struct site *site)
     OWN(value) struct value *object = value_object();
 
     if (!site->waits_for) {
-        note(site->cli,
-             "The site is as its file says. client.conf has the settings for its users.");
+        note(site->cli, "The site is as its file says. client.conf has the settings for its users, "
+                        "and `. ./operator.env` sets yours.");
     }
     value_set_string(object, "name", site_string(site, "name"));
     value_set_string(object, "perimeter", site->perimeter);
@@ -685,7 +723,10 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
                       "another `tccpctl site apply` is working on this site");
     }
     CLI_TRY(site_prepare(site, passphrase));
+    CLI_TRY(site_check(site));
+    CLI_TRY(site_images_prepare(site));
     CLI_TRY(context_write(site));
+    CLI_TRY(environment_write(site));
     site_hosts_list(site, hosts);
     CLI_TRY(passes_run(site, hosts));
     return outcome_show(site);

@@ -136,18 +136,6 @@ void site_approval_discard(void)
     (void)unlink(TRAVELLING);
 }
 
-/* The command that uses the document verifies the signatures. */
-static size_t signature_count(const Tccp__Approval *approval)
-{
-    Tccp__SignedDocument *document = (Tccp__SignedDocument *)protobuf_unpack(
-        &tccp__signed_document__descriptor, protobuf_view(approval->signed_document),
-        APPROVAL_SIZE_MAX);
-    const size_t count = document ? document->n_signatures : 0;
-
-    tccp__signed_document__free_unpacked(document, NULL);
-    return count;
-}
-
 enum exit_code site_approval_await(struct site *site, size_t threshold)
 {
     const struct client_context *client = &site->cli->client;
@@ -168,12 +156,12 @@ enum exit_code site_approval_await(struct site *site, size_t threshold)
                          "the file `" TRAVELLING "` is incomplete or from an earlier step; put the "
                          "right one there, or remove it to get a fresh copy");
     }
-    if (signature_count(returned) < threshold) {
+    if (approval_signature_count(returned) < threshold) {
         return site_wait(site, "key-holders",
                          "the %s has %zu of %zu signatures; each key holder runs `tccpctl ete "
                          "approve " TRAVELLING " --key KEY%s`, and the last one returns that file",
                          pending->manifest.len > 0 ? "manifest" : "endorsement",
-                         signature_count(returned), threshold,
+                         approval_signature_count(returned), threshold,
                          pending->request.len > 0 && pending->closed.len > 0 ? " --challenge HEX"
                                                                              : "");
     }

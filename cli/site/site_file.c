@@ -149,7 +149,7 @@ static enum exit_code section_end(const struct cli *cli, const char *path, unsig
     return EXIT_DONE;
 }
 
-static enum exit_code site_check(const struct cli *cli, const char *path,
+static enum exit_code keys_check(const struct cli *cli, const char *path,
                                  const struct site_file *site)
 {
     static const char *const words[] = {"version", "variant"};
@@ -193,7 +193,7 @@ enum exit_code site_file_load(const struct cli *cli, const char *path, struct si
         }
     }
     CLI_TRY(section_end(cli, path, 0, &text, ret_site));
-    return site_check(cli, path, ret_site);
+    return keys_check(cli, path, ret_site);
 }
 
 /* --- hosts --- */
@@ -217,6 +217,17 @@ static const struct config_file *keys_with(const struct site_file *site,
         }
     }
     return best ? best->keys : NULL;
+}
+
+const struct config_file *site_host_keys(const struct site_file *site,
+                                         const struct site_section *host, const char *key)
+{
+    for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
+        if (is_site_key(setting) && strcmp(setting_rule_of(setting)->name, key) == 0) {
+            return keys_with(site, host, key, host_conf_key(setting).type == CONFIG_STRINGS);
+        }
+    }
+    return NULL;
 }
 
 const char *site_host_string(const struct site_file *site, const struct site_section *host,
@@ -290,10 +301,7 @@ void site_host_conf_write(const struct site_file *site, const struct site_sectio
     writer_format(text, "# `tccpctl site apply` writes this file. Edit the site file instead.\n");
     writer_format(text, "name = \"%s\"\n%s", host->name, defaults);
     for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
-        const struct config_key key = host_conf_key(setting);
-        const struct config_file *keys =
-            is_site_key(setting) ? keys_with(site, host, key.name, key.type == CONFIG_STRINGS)
-                                 : NULL;
+        const struct config_file *keys = site_host_keys(site, host, setting_rule_of(setting)->name);
 
         if (keys) {
             key_write(keys, setting, text);

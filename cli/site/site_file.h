@@ -52,6 +52,9 @@ static inline enum image_role site_host_role(const struct site_section *host)
 /* The keys of a network. Each is the option of `network add` of the same name. NULL ends them. */
 const char *site_network_key(size_t index);
 
+/* The most specific section that gives a host this key of tccp-host.conf(5), or NULL. */
+const struct config_file *site_host_keys(const struct site_file *site,
+                                         const struct site_section *host, const char *key);
 /* A host's value of a key that is no list, from the most specific section. It may be empty. */
 const char *site_host_string(const struct site_file *site, const struct site_section *host,
                              const char *key);

@@ -82,9 +82,8 @@ static const char *up_from(const char *path)
     return *path == '/' ? "" : "../";
 }
 
-/* The digest stands for the text. */
-static enum exit_code conf_write(const struct site *site, const struct site_section *host,
-                                 const char *version, struct digest *ret_digest)
+enum exit_code site_host_conf_store(const struct site *site, const struct site_section *host,
+                                    const char *version, struct digest *ret_digest)
 {
     const char *identity = site_string(site, "identity");
     const struct phrase keys = phrase_of("images/%s/secure-boot.auth", version);
@@ -122,7 +121,7 @@ enum exit_code site_host_make_drive(const struct site *site, const struct site_s
     struct digest digest;
     struct phrase inputs;
 
-    CLI_TRY(conf_write(site, host, site_string(site, "version"), &digest));
+    CLI_TRY(site_host_conf_store(site, host, site_string(site, "version"), &digest));
     inputs = phrase_of("%s %s %" PRIu64, hex_digest(&digest).text, sector_size,
                        host->kind == SITE_SECTION_MEMBER ? site_epoch(site) : 1);
     if (strcmp(site_recall(record.text).text, inputs.text) == 0) {
@@ -159,7 +158,7 @@ static enum exit_code host_configure(const struct site *site, const struct site_
     const char *name = host->section->name;
     struct digest digest;
 
-    CLI_TRY(conf_write(site, host->section, host->version, &digest));
+    CLI_TRY(site_host_conf_store(site, host->section, host->version, &digest));
     site_step_add(&step, "host configure %s state/%s.conf --reach %s --wait --timeout 2m", name,
                   name, site_host_address(&site->file, host->section, 0).text);
     return site_run_step(site, &step, NULL, false);
@@ -295,7 +294,7 @@ static enum exit_code host_learn(const struct site *site, struct cli *cli, struc
     site_step_add(&step, "host identity %s --timeout 2m", name);
     CLI_TRY(site_run_step(site, &step, identity.text, false));
     (void)snprintf(host->version, sizeof host->version, "%s", client.state->version);
-    host->epoch = client.image.epoch_min;
+    host->epoch = client.state->epoch_min;
     return site_remember(
         site, record.text,
         phrase_of("%s %s %" PRIu64 " %s", host->version, host->model, host->epoch, boot.text).text);

@@ -30,6 +30,9 @@ void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts);
 void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *manifest);
 /* From now on, a member with the image of an earlier epoch counts as one that does not answer. */
 enum exit_code site_hosts_retire(const struct site *site, uint64_t epoch);
+/* Writes state/NAME.conf for the images of that version. The digest stands for the text. */
+enum exit_code site_host_conf_store(const struct site *site, const struct site_section *host,
+                                    const char *version, struct digest *ret_digest);
 /* Whether it has never answered, or has been retired. */
 bool site_host_needs_drive(const struct site_host *host);
 enum exit_code site_host_make_drive(const struct site *site, const struct site_section *host);

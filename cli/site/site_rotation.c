@@ -119,8 +119,8 @@ enum exit_code site_rotation_continue(struct site *site, const struct site_hosts
         CLI_TRY(site_host_make_drive(site, successor->section));
         return site_wait(site, "drives",
                          "write drives/%s.img to the drive of %s, and switch it on; leave the "
-                         "other members running",
-                         name.text, name.text);
+                         "other members running (%s: %s)",
+                         name.text, name.text, name.text, successor->text.text);
     }
     if (!pending || pending->request.len == 0) {
         site_step_add(&requests, "state/request");

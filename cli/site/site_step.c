@@ -107,8 +107,10 @@ static enum exit_code messages_pass(const struct cli *cli, const struct site_ste
     }
     /* The user has not typed that command, so its wrong usage is a fault of the site file. */
     return report(cli, is_own && status != EXIT_USAGE ? (enum exit_code)status : EXIT_FAILED,
-                  status == EXIT_USAGE ? "see tccp-site.conf(5)" : hint, "`%s%s%s` has failed: %s",
-                  step->words[is_own], is_own ? " " : "", is_own ? step->words[2] : "", message);
+                  status == EXIT_USAGE && !strstr(hint, "passphrase") ? "see tccp-site.conf(5)"
+                                                                      : hint,
+                  "`%s%s%s` has failed: %s", step->words[is_own], is_own ? " " : "",
+                  is_own ? step->words[2] : "", message);
 }
 
 static void command_show(const struct cli *cli, const struct site_step *step)
@@ -130,17 +132,15 @@ enum exit_code site_step_run(const struct cli *cli, struct site_step *step,
     const bool is_shown = setup->is_shown && cli->format != FORMAT_JSON;
     OWN(fd) int output = fd_of_view("output", (struct view){0});
     OWN(fd) int errors = fd_of_view("errors", (struct view){0});
-    OWN(fd) int passphrase = -1;
+    /* Unlike a pipe, this can be read again by a command that opens several sessions. */
+    OWN(fd) int passphrase = fd_of_view("passphrase", setup->passphrase);
     OWN(writer) struct writer printed = writer_new(OUTPUT_SIZE_MAX);
     OWN(writer) struct writer messages = writer_new(OUTPUT_SIZE_MAX);
-    int ends[2], status;
+    int status;
 
-    if (output < 0 || errors < 0 || pipe2(ends, O_CLOEXEC) != 0) {
+    if (output < 0 || errors < 0 || passphrase < 0) {
         return report_errno(cli, "run", step->words[0]);
     }
-    passphrase = ends[0];
-    (void)!fd_write_all(ends[1], setup->passphrase);
-    (void)close(ends[1]);
     if (setup->passphrase.size > 0) {
         site_step_add(step, "--passphrase-file %s", phrase_of("/dev/fd/%d", PASSPHRASE_FD).text);
     }

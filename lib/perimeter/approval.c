@@ -1,5 +1,7 @@
 #include "lib/perimeter/approval.h"
 
+#include "proto/perimeter.pb-c.h"
+
 #include <string.h>
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -43,4 +45,15 @@ enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
     }
     *ret_approval = TAKE(approval);
     return STATUS_OK;
+}
+
+size_t approval_signature_count(const Tccp__Approval *approval)
+{
+    Tccp__SignedDocument *document = (Tccp__SignedDocument *)protobuf_unpack(
+        &tccp__signed_document__descriptor, protobuf_view(approval->signed_document),
+        APPROVAL_SIZE_MAX);
+    const size_t count = document ? document->n_signatures : 0;
+
+    tccp__signed_document__free_unpacked(document, NULL);
+    return count;
 }

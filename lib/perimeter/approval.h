@@ -25,4 +25,7 @@ WARN_UNUSED enum status approval_parse(struct view bytes, Tccp__Approval **ret_a
 /* Whether this can be the version or the variant of an image, and the name of its directory. */
 bool approval_word_is_valid(const char *word);
 
+/* The signatures are only counted. The command that uses the document verifies them. */
+size_t approval_signature_count(const Tccp__Approval *approval);
+
 #endif

@@ -67,7 +67,7 @@ has_key() {
     mkdir own
     cp -r images/1 own/
     run -4 tccpctl ete approve approval --key key-3.pem --builds own
-    [[ $output == *'appliance/build --perimeter tccp1-'*'--version 2 --out own/2'* ]]
+    [[ $output == *'appliance/build --perimeter tccp1-'*'--version 2 --out /'*/own/2* ]]
     cp -r images/1 own/2
     run -3 tccpctl ete approve approval --key key-3.pem --builds own
     [ ! -e key-3.pem.ledger ]
@@ -101,5 +101,7 @@ has_key() {
     run -2 tccpctl site apply site.conf --challenge "$challenge"
     [[ $output == *'1 of 2 signatures'* ]]
     tccpctl ete approve approval --key key-1.pem --challenge "$challenge"
+    run -1 tccpctl ete approve approval --key key-2.pem --challenge "$challenge"
+    [[ $output == *'already has all its signatures'* ]]
     tccpctl site apply site.conf
 }

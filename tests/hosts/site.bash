@@ -16,6 +16,7 @@ teardown_file() {
 site_describe() {
     closed_guide '1. Collect the public keys' site.md
     store_server_logins "$(base64 -d carol.key.pub | sha256sum | cut -c 1-64)"
+    echo "the operator's passphrase" >"$perimeter/passphrase"
     # A guest under nested emulation can keep its host's only CPU from renewing a short lease.
     sed -n '/^```ini/,/^```$/p' "$page" | sed "/^\`/d; $1; s|^source = .*|source = \"$source\"|
         s/^variant = .*/variant = \"$variant\"\nlease-s = 120/; s|^image-store = .*|image-store = \"$store\"|" >site.conf
@@ -32,7 +33,7 @@ site_customer() {
     local guest=$programs/guest/demo
 
     install -D client.conf "$perimeter/.config/tccp/config"
-    echo "export TCCP_IDENTITY=$PWD/operator.key" >>"$perimeter/settings"
+    cat operator.env >>"$perimeter/settings"
     closed_enter
     carol user enroll
     carol image seal "$guest/disk.raw" --out web --kernel "$guest/kernel" --initrd "$guest/initrd" \

@@ -22,6 +22,18 @@ refused() {
     [[ $output == *"$2"* ]]
 }
 
+# Makes the files that the example names.
+files_make() {
+    for n in 1 2 3; do
+        tccpctl ete new-key key-$n.pem --no-passphrase
+    done
+    tccpctl user new carol --out carol.key --no-passphrase
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca -keyout ca.key -out tpm-ca.pem
+    cp tpm-ca.pem store-ca.pem
+    mkdir store-logins
+    echo nodes:secret >store-logins/nodes
+}
+
 line_of() {
     grep -n -m 1 -- "$1" example.conf | cut -d : -f 1
 }
@@ -37,19 +49,33 @@ line_of() {
     [ ! -e operator.key ]
 }
 
+@test "a mistake in a host's keys, a network or a file is named before the images are built" {
+    files_make
+    refused 's|192.0.2.12/24|192.0.2.12|' "site.conf:$(line_of 192.0.2.12/24): addresses: "
+    refused 's|^bridges.*|bonds = {"bond0=lacp:nic0+nic1"}|; /^networks/d' "site.conf:$(line_of ^bridges): bonds: "
+    refused 's|192.0.2.12/24|192.0.2.11/24|' 'tc1 and n1 both have the address 192.0.2.11'
+    refused 's|250/24|250|' "site.conf:$(line_of ^range): range: "
+    refused 's|store-ca.pem|typo.pem|' 'cannot open typo.pem'
+    refused 's|tpm-ca.pem|carol.key.pub|' "site.conf:$(line_of ^manufacturer-cas): manufacturer-cas: "
+    sed 's/network lan/network lam/; s/carol.key.pub/karol.key.pub/' example.conf >site.conf
+    run -4 tccpctl site apply site.conf
+    [[ $output == *'no node has the network lam'*karol.key.pub* ]]
+    [ ! -e db.key ]
+}
+
 @test "a site file from another editor is read alike, and a failed step is named" {
     sed 's/$/\r/; s/^\[node n1\]/  [ Node n1 ] # a comment/' example.conf | iconv -t UTF-16 >site.conf
     run -4 tccpctl site apply site.conf --no-passphrase
     [[ $output == *'ete init'*key-1.pem.pub* ]]
-    for n in 1 2 3; do
-        tccpctl ete new-key key-$n.pem --no-passphrase
-    done
+    files_make
     run ! tccpctl site apply site.conf
     [[ $output == *'../tccp/appliance/build'* ]]
     [ -e ete/perimeter.root ]
 }
 
 @test "the operator's passphrase reaches each step" {
+    run ! tccpctl site apply example.conf </dev/null
+    [[ $output == *--passphrase-file* ]]
     echo 'a long passphrase' >passphrase
     run -4 tccpctl site apply example.conf --passphrase-file passphrase
     grep -q ENCRYPTED operator.key

@@ -1,0 +1,149 @@
+#include "cli/site/site_check.h"
+
+#include "cli/common/passphrase.h"
+#include "cli/host/host_conf.h"
+#include "cli/site/site_hosts.h"
+
+#include "lib/attest/certificate_list.h"
+#include "lib/base/ip_range.h"
+#include "lib/client/base/files.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define HINT "see tccp-site.conf(5)"
+
+static enum exit_code report_key(const struct site *site, const struct config_file *keys,
+                                 const char *key, struct phrase text)
+{
+    char error[CONFIG_ERROR_SIZE];
+
+    (void)!config_error(keys, key, error, "%s", text.text);
+    return report(site->cli, EXIT_FAILED, HINT, "%s", error);
+}
+
+static enum exit_code files_check(const struct site *site)
+{
+    static const char *const key_lists[] = {"operators", "customers"};
+    const struct config_file *keys = site->file.keys;
+
+    for (size_t i = 0; i < config_list_size(keys, "manufacturer-cas"); i++) {
+        const char *path = config_list_item(keys, "manufacturer-cas", i);
+        OWN(certificate_list) struct certificate_list list = {0};
+        OWN(bytes) struct bytes content = {0};
+        enum status status;
+
+        CLI_TRY(file_load(&site->cli->client, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
+        status = certificate_list_parse(&list, bytes_view(&content));
+        if (status != STATUS_OK) {
+            return report_key(site, keys, "manufacturer-cas",
+                              phrase_of("%s %s", path, certificate_list_error(status)));
+        }
+    }
+    for (size_t k = 0; k < ARRAY_SIZE(key_lists); k++) {
+        for (size_t i = 0; i < config_list_size(keys, key_lists[k]); i++) {
+            OWN(public_key) struct public_key *key = NULL;
+
+            CLI_TRY(
+                public_key_load(&site->cli->client, config_list_item(keys, key_lists[k], i), &key));
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* The operator has not written the host's configuration, so a fault is shown in the site file. */
+static enum exit_code failure_report(const struct site *site, const struct site_section *host,
+                                     const char *path, struct client_failure *failure)
+{
+    static const char detour[] = "state/../";
+    const struct config_file *keys = NULL;
+    char key[64] = "", *text = failure->text, *found;
+    int end = 0;
+
+    while ((found = strstr(text, detour))) {
+        memmove(found, found + strlen(detour), strlen(found + strlen(detour)) + 1);
+    }
+    if (strncmp(text, path, strlen(path)) == 0) {
+        text += strlen(path);
+        text += strspn(text, ":0123456789 ");
+        (void)sscanf(text, "%63[a-z-]: %n", key, &end);
+        keys = end > 0 ? site_host_keys(&site->file, host, key) : NULL;
+    }
+    return keys ? report_key(site, keys, key, phrase_of("%s (for %s)", text + end, host->name))
+                : report(site->cli, EXIT_FAILED, HINT, "%s (for %s)", text, host->name);
+}
+
+static enum exit_code host_check(const struct site *site, const struct site_section *host)
+{
+    const struct image_identity image = {.role = site_host_role(host),
+                                         .perimeter_id = site->perimeter_id};
+    const struct phrase path = phrase_of("state/%s.conf", host->name);
+    const struct phrase address = site_host_address(&site->file, host, 0);
+    OWN(host_conf) struct host_conf conf = {0};
+    struct client_failure failure = {0};
+    struct cli cli = *site->cli;
+    struct digest digest;
+
+    CLI_TRY(site_host_conf_store(site, host, site_string(site, "version"), &digest));
+    cli.client.failure = &failure;
+    if (host_conf_load(&cli, path.text, &image, &conf) != EXIT_DONE) {
+        return failure_report(site, host, path.text, &failure);
+    }
+    for (const struct site_section *other = site->file.sections; other < host; other++) {
+        if (site_section_is_host(other) &&
+            strcmp(site_host_address(&site->file, other, 0).text, address.text) == 0) {
+            return report(site->cli, EXIT_FAILED, "give each host its own `addresses` or `reach`",
+                          "%s and %s both have the address %s", other->name, host->name,
+                          address.text);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static bool is_offered(const struct site_file *file, const char *network)
+{
+    for (size_t i = 0; i < file->section_count; i++) {
+        const struct site_section *section = &file->sections[i];
+
+        for (size_t k = 0; section->kind != SITE_SECTION_NETWORK &&
+                           k < config_list_size(section->keys, "networks");
+             k++) {
+            if (view_begins_with(view_string(config_list_item(section->keys, "networks", k)),
+                                 phrase_of("%s=", network).text)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static enum exit_code range_check(const struct site *site, const struct site_section *network,
+                                  const char *key, size_t address_size)
+{
+    struct ip_range range;
+    const char *fault =
+        config_has(network->keys, key)
+            ? ip_range_parse(view_string(config_string(network->keys, key)), address_size, &range)
+            : NULL;
+
+    return fault ? report_key(site, network->keys, key, phrase_of("%s", fault)) : EXIT_DONE;
+}
+
+enum exit_code site_check(const struct site *site)
+{
+    for (size_t i = 0; i < site->file.section_count; i++) {
+        const struct site_section *section = &site->file.sections[i];
+
+        if (site_section_is_host(section)) {
+            CLI_TRY(host_check(site, section));
+        } else if (section->kind == SITE_SECTION_NETWORK) {
+            CLI_TRY(range_check(site, section, "range", IP4_SIZE));
+            CLI_TRY(range_check(site, section, "range6", IP6_SIZE));
+            if (!is_offered(&site->file, section->name)) {
+                client_warn(&site->cli->client, "network-unused",
+                            "no node has the network %s in its `networks`", section->name);
+            }
+        }
+    }
+    return files_check(site);
+}
