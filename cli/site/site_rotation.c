@@ -76,8 +76,21 @@ enum exit_code site_rotation_begin(const struct site *site, const struct site_ho
                           " --manifest " NEXT_MANIFEST);
 }
 
-static enum exit_code hand_over(const struct site *site, const struct site_policy *policy,
-                                const char *successor)
+/* This is not repeated, because an interrupted handover has left no coordinator to upload to. */
+static enum exit_code policies_upload(const struct site *site, const struct site_policy *policy)
+{
+    const struct phrase epoch = phrase_of("%" PRIu64, site_epoch(site));
+
+    if (strcmp(site_recall("uploaded-for-epoch").text, epoch.text) == 0) {
+        return EXIT_DONE;
+    }
+    for (size_t i = 0; i < policy->node_policies.count; i++) {
+        CLI_TRY(site_run(site, "policy upload %s" SITE_PATIENTLY, policy->node_policies.items[i]));
+    }
+    return site_remember(site, "uploaded-for-epoch", epoch.text);
+}
+
+static enum exit_code hand_over(const struct site *site, const char *successor)
 {
     const struct phrase audit = phrase_of("audit-before-epoch-%" PRIu64, site_epoch(site));
     const struct phrase backup = phrase_of("backup-of-epoch-%" PRIu64, site_epoch(site));
@@ -96,9 +109,6 @@ static enum exit_code hand_over(const struct site *site, const struct site_polic
         CLI_TRY(site_run(site, "audit import %s" SITE_PATIENTLY, audit.text));
     }
     note(site->cli, "That is done, and the backup is %s.", backup.text);
-    for (size_t i = 0; i < policy->node_policies.count; i++) {
-        CLI_TRY(site_run(site, "policy upload %s" SITE_PATIENTLY, policy->node_policies.items[i]));
-    }
     return EXIT_DONE;
 }
 
@@ -132,7 +142,8 @@ enum exit_code site_rotation_continue(struct site *site, const struct site_hosts
         CLI_TRY(site_approval_ask_endorsement(site, policy, &requests, NULL, false));
     }
     CLI_TRY(site_approval_await(site, threshold));
-    CLI_TRY(hand_over(site, policy, name.text));
+    CLI_TRY(policies_upload(site, policy));
+    CLI_TRY(hand_over(site, name.text));
     CLI_TRY(site_hosts_retire(site, site_epoch(site)));
     (void)unlink("state/" SUCCESSOR);
     site_approval_discard();
