@@ -36,8 +36,8 @@ has_key() {
     drive_boot tc1
     drive_boot n1
     apply_begin '3. Apply it'
-    sign '4. Sign'
-    sign '4. Sign'
+    holders_sign '4. Sign'
+    holders_sign '4. Sign'
     apply_end
     grep -a keys-enrolled "$run/tc1.log"
     has_key tc1 db 'Microsoft'
@@ -78,7 +78,7 @@ has_key() {
     echo "challenge=$(tccpctl ete challenge -o name)" >>"$perimeter/settings"
     apply_begin 'Every month'
     for _ in allow withdraw endorse; do
-        sign "Sign the month's approvals"
+        holders_sign "Sign the month's approvals"
     done
     apply_end
     for name in tc1 n1; do

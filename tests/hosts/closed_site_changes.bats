@@ -31,8 +31,8 @@ asks_for_drives() {
         drive_boot "$name"
     done
     apply_begin '3. Apply it'
-    sign '4. Sign'
-    sign '4. Sign'
+    holders_sign '4. Sign'
+    holders_sign '4. Sign'
     apply_end
     site_customer
     closed_eventually tolerates_a_failure
@@ -41,7 +41,7 @@ asks_for_drives() {
     apply_begin '3. Apply it'
     asks_for_drives '.*: n1 '
     drive_boot n1
-    sign '4. Sign'
+    holders_sign '4. Sign'
     apply_end
     closed_launch old
     closed_eventually closed_guest_shows old 'count [3-9]'
@@ -54,7 +54,7 @@ asks_for_drives() {
     closed_on tc3
     closed_await tc3 ' booted '
     apply_begin '3. Apply it'
-    sign '4. Sign'
+    holders_sign '4. Sign'
     apply_end
     closed_eventually tolerates_a_failure
 }
@@ -69,12 +69,12 @@ asks_for_drives() {
     rm drives/*.img
     sed -i 's/^version = .*/version = "2"/' site.conf
     apply_begin '3. Apply it'
-    sign '4. Sign'
+    holders_sign '4. Sign'
     asks_for_drives drives/tc1.img
     [ "$(ls drives)" = tc1.img ]
     closed_cut tc1
     drive_boot tc1
-    sign '4. Sign'
+    holders_sign '4. Sign'
     asks_for_drives '.*: tc2, tc3 '
     [ -s backup-of-epoch-2 ]
     for name in tc2 tc3; do
@@ -82,7 +82,7 @@ asks_for_drives() {
         drive_boot $name
     done
     # This withdraws the nodes' old image.
-    sign '4. Sign'
+    holders_sign '4. Sign'
     apply_end
     [ "$(tccpctl status -o json | jq .epoch)" = 2 ]
     closed_eventually tolerates_a_failure
@@ -101,7 +101,7 @@ asks_for_drives() {
 @test "a node whose section is removed leaves the manifest" {
     sed -i '/^\[node n1\]/,+1d' site.conf
     apply_begin '3. Apply it'
-    sign '4. Sign'
+    holders_sign '4. Sign'
     apply_end
     refute grep 'node n1' <(tccpctl perimeter show --text)
 }

@@ -55,8 +55,8 @@ asks_or_has_ended() {
     [ -e applied ] || [ "$(asked_count)" -gt "$answered" ]
 }
 
-# sign HEADING: waits until `site apply` asks for signatures, and has the key holders give them.
-sign() {
+# holders_sign HEADING: waits until `site apply` asks for signatures, and has the key holders give them.
+holders_sign() {
     wait_until "$closed_patience_s" asks_or_has_ended
     [ ! -e applied ] || tail -n 20 "$run/guide.log"
     [ ! -e applied ]
