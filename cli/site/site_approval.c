@@ -18,6 +18,7 @@ struct approval_parts {
     struct bytes contents[3 * APPROVAL_LIST_MAX + 4];
     ProtobufCBinaryData policies[APPROVAL_LIST_MAX], logs[APPROVAL_LIST_MAX],
         confirmations[APPROVAL_LIST_MAX];
+    struct word_set member_versions, node_versions; /* Their texts are borrowed. */
 };
 
 static void approval_parts_free(struct approval_parts *parts)
@@ -42,15 +43,17 @@ static enum exit_code issue(const struct site *site, const struct site_policy *p
                             bool has_statement, struct approval_parts *parts,
                             Tccp__Approval *approval)
 {
-    struct word_set members = policy->versions[IMAGE_MEMBER], nodes = policy->versions[IMAGE_NODE];
+    struct word_set *members = &parts->member_versions, *nodes = &parts->node_versions;
     OWN(bytes) struct bytes packed = {0};
 
+    *members = policy->versions[IMAGE_MEMBER];
+    *nodes = policy->versions[IMAGE_NODE];
     approval->format = APPROVAL_FORMAT;
     approval->variant = protobuf_string(site_string(site, "variant"));
-    approval->member_versions = members.items;
-    approval->n_member_versions = members.count;
-    approval->node_versions = nodes.items;
-    approval->n_node_versions = nodes.count;
+    approval->member_versions = members->items;
+    approval->n_member_versions = members->count;
+    approval->node_versions = nodes->items;
+    approval->n_node_versions = nodes->count;
     approval->policies = parts->policies;
     approval->event_logs = parts->logs;
     for (size_t i = 0; i < policy->node_policies.count; i++) {
