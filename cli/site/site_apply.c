@@ -640,8 +640,13 @@ static enum exit_code context_write(const struct site *site)
 
 static void variable_write(struct writer *text, const char *name, const char *value)
 {
-    writer_format(text, "export %s=", name);
-    shell_word_write(text, value);
+    OWN(writer) struct writer word = writer_new(CONFIG_FILE_SIZE_MAX);
+
+    writer_format(&word, "%s=%s", name, value);
+    writer_u8(&word, '\0');
+    ASSERT(word.status == STATUS_OK);
+    writer_format(text, "export");
+    shell_word_write(text, (const char *)word.data);
     writer_u8(text, '\n');
 }
 
@@ -724,9 +729,9 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
     }
     CLI_TRY(site_prepare(site, passphrase));
     CLI_TRY(site_check(site));
-    CLI_TRY(site_images_prepare(site));
     CLI_TRY(context_write(site));
     CLI_TRY(environment_write(site));
+    CLI_TRY(site_images_prepare(site));
     site_hosts_list(site, hosts);
     CLI_TRY(passes_run(site, hosts));
     return outcome_show(site);

@@ -73,6 +73,19 @@ line_of() {
     [ -e ete/perimeter.root ]
 }
 
+@test "operator.env sets up a shell for the site, whatever its directory is called" {
+    mkdir "a \$site's"
+    cd "a \$site's"
+    files_make
+    cp ../example.conf site.conf
+    run ! tccpctl site apply site.conf --no-passphrase
+    # shellcheck disable=SC1091  # the command has written it
+    . ./operator.env
+    [ "$TCCP_HOSTS" = "$(realpath hosts)" ]
+    [ "$TCCP_ADDR" = 192.0.2.11:7440,192.0.2.13:7440,192.0.2.14:7440 ]
+    [ "$TCCP_PERIMETER" = "$(tccpctl ete show ete -o name)" ]
+}
+
 @test "the operator's passphrase reaches each step" {
     run ! tccpctl site apply example.conf </dev/null
     [[ $output == *--passphrase-file* ]]
