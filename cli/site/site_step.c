@@ -86,6 +86,20 @@ static const char *after(const char *line, const char *prefix)
     return strncmp(line, prefix, strlen(prefix)) == 0 ? line + strlen(prefix) : NULL;
 }
 
+/* A hint that repeats the step's own command line would not work outside this run. */
+static struct phrase hint_adapt(const char *hint, int status)
+{
+    const char *command = strstr(hint, "tccpctl perimeter apply state/");
+    const char *options = command ? strstr(command, " --accept ") : NULL;
+
+    if (options) {
+        return phrase_of("%.*srepeat this command with%s", (int)(command - hint), hint, options);
+    }
+    /* The user has not typed the step, so its wrong usage is a fault of the site file. */
+    return phrase_of(
+        "%s", status == EXIT_USAGE && !strstr(hint, "passphrase") ? "see tccp-site.conf(5)" : hint);
+}
+
 /* Repeats the command's warnings, and turns its last message into our own failure. */
 static enum exit_code messages_pass(const struct cli *cli, const struct site_step *step, int status,
                                     char *text)
@@ -105,12 +119,9 @@ static enum exit_code messages_pass(const struct cli *cli, const struct site_ste
     if (status == 0) {
         return EXIT_DONE;
     }
-    /* The user has not typed that command, so its wrong usage is a fault of the site file. */
     return report(cli, is_own && status != EXIT_USAGE ? (enum exit_code)status : EXIT_FAILED,
-                  status == EXIT_USAGE && !strstr(hint, "passphrase") ? "see tccp-site.conf(5)"
-                                                                      : hint,
-                  "`%s%s%s` has failed: %s", step->words[is_own], is_own ? " " : "",
-                  is_own ? step->words[2] : "", message);
+                  hint_adapt(hint, status).text, "`%s%s%s` has failed: %s", step->words[is_own],
+                  is_own ? " " : "", is_own ? step->words[2] : "", message);
 }
 
 static void command_show(const struct cli *cli, const struct site_step *step)

@@ -98,10 +98,12 @@ asks_for_drives() {
     vm_stop new
 }
 
-@test "a node whose section is removed leaves the manifest" {
+@test "a node whose section is removed leaves the manifest, once the loss of its disks is accepted" {
     sed -i '/^\[node n1\]/,+1d' site.conf
-    apply_begin '3. Apply it'
-    holders_sign '4. Sign'
-    apply_end
+    run -2 tccpctl site apply site.conf
+    closed_guide '4. Sign' site.md
+    run ! tccpctl site apply site.conf
+    [[ $output == *'repeat this command with --accept stranded-disks'* ]]
+    tccpctl site apply site.conf --accept stranded-disks
     refute grep 'node n1' <(tccpctl perimeter show --text)
 }
