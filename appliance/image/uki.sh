@@ -7,11 +7,11 @@ uki_size_max=$((124 << 20))
 
 kernel_options()
 {
-    local changes=''
+    # Only one serial port can be a console, so the second one keeps the kernel's early output instead.
+    local consoles='earlycon=efifb earlyprintk=ttyS1,115200,keep console=ttyS0,115200 console=tty0' changes=''
 
     [ "$early_dma" = block ] || changes+='s/efi=disable_early_pci_dma//;'
-    [ "$diagnostic" = no ] ||
-        changes+='s/console=null/earlycon=efifb console=ttyS1,115200 console=ttyS0,115200 console=tty0/; s/panic=-1/panic=0/'
+    [ "$diagnostic" = no ] || changes+="s/console=null/$consoles/; s/panic=-1/panic=0/"
     sed "s/#.*//; s/\r//; $changes" "$top/appliance/cmdline" | xargs
 }
 

@@ -27,9 +27,10 @@ setup_file() {
     closed_build diagnostic --diagnostic --allow-early-dma node
     tccpctl host image diagnostic/node.efi --config n1.conf --out spare.img
     mv spare.img n1.img
-    closed_on n1
+    closed_on n1 -serial "file:$run/second-port.log"
     closed_await n1 'diagnosis code=diagnostic-image'
     grep -a 'Linux version 6\.' "$run/n1.log"
+    grep -a 'Linux version 6\.' "$run/second-port.log"
     run -0 tccpctl host log n1
     [[ $output != *nodeagent:* ]]
 }
