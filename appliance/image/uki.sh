@@ -95,12 +95,50 @@ uki_sign()
     mv "$1.signed" "$1"
 }
 
-# platform_key_make FILE: writes the certificate as a platform key that is signed by itself, as setup mode requires.
+# little_endian SIZE NUMBER: prints the number as that many bytes.
+little_endian()
+{
+    local i
+
+    for ((i = 0; i < $1; i++)); do
+        printf '%b' "$(printf '\\x%02x' $(($2 >> 8 * i & 255)))"
+    done
+}
+
+# Prints the time of the sources as an EFI_TIME.
+efi_time()
+{
+    local fields field
+
+    read -ra fields < <(date -u -d "@$time" '+%Y %-m %-d %-H %-M %-S')
+    little_endian 2 "${fields[0]}"
+    for field in "${fields[@]:1}" 0 0 0 0 0 0 0 0 0; do
+        little_endian 1 "$field"
+    done
+}
+
+# platform_key_make FILE: writes the certificate as a platform key that is signed by itself, as setup mode requires. The
+# format is UEFI's EFI_VARIABLE_AUTHENTICATION_2. sbvarsign counts months from 0, and so can write an invalid date.
 platform_key_make()
 {
+    local global_guid='\x61\xdf\xe4\x8b\xca\x93\xd2\x11\xaa\x0d\x00\xe0\x98\x03\x2b\x8c'
+    local pkcs7_guid='\x9d\xd2\xaf\x4a\xdf\x68\xee\x49\x8a\xa9\x34\x7d\x37\x56\x65\xa7'
+    local attributes=0x27 header_size=24 revision=0x200 type=0xef1 content_info_size=19
+
     openssl x509 -in "$cert" -outform DER -out "$work/certificate"
     quietly sbsiglist --owner "$root_uuid" --type x509 --output "$work/list" "$work/certificate"
-    quietly sbvarsign --key "$key" --cert "$cert" --output "$work/signed" \
-        --attr NON_VOLATILE,BOOTSERVICE_ACCESS,RUNTIME_ACCESS,TIME_BASED_AUTHENTICATED_WRITE_ACCESS PK "$work/list"
+    { printf '%b' 'P\x00K\x00' "$global_guid" && little_endian 4 $attributes && efi_time && cat "$work/list"; } >"$work/text"
+    openssl smime -sign -binary -noattr -md sha256 -signer "$cert" -inkey "$key" -in "$work/text" -outform DER \
+        -out "$work/content-info"
+    # UEFI wants the SignedData without the ContentInfo around it.
+    tail -c +$((content_info_size + 1)) "$work/content-info" >"$work/signature"
+    {
+        efi_time
+        little_endian 4 $((header_size + $(stat -c %s "$work/signature")))
+        little_endian 2 $revision
+        little_endian 2 $type
+        printf '%b' "$pkcs7_guid"
+        cat "$work/signature" "$work/list"
+    } >"$work/signed"
     mv "$work/signed" "$1"
 }

@@ -219,6 +219,12 @@ ca_make() {
     predict "$images" member | grep "$digest"
 }
 
+@test "the key for setup mode has a valid date in January too" {
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=signer -keyout key -out cert 2>/dev/null
+    SOURCE_DATE_EPOCH=$(date -u -d '2027-01-31 10:20:30' +%s) build --key key --cert cert member
+    [ "$(od -An -tu1 -N7 out/secure-boot.auth | xargs)" = '235 7 1 31 10 20 30' ]
+}
+
 @test "perimeter, epoch and version change the digest without packing the root again" {
     local option
 
