@@ -127,7 +127,12 @@ platform_key_make()
 
     openssl x509 -in "$cert" -outform DER -out "$work/certificate"
     quietly sbsiglist --owner "$root_uuid" --type x509 --output "$work/list" "$work/certificate"
-    { printf '%b' 'P\x00K\x00' "$global_guid" && little_endian 4 $attributes && efi_time && cat "$work/list"; } >"$work/text"
+    {
+        printf '%b' 'P\x00K\x00' "$global_guid"
+        little_endian 4 $attributes
+        efi_time
+        cat "$work/list"
+    } >"$work/text"
     openssl smime -sign -binary -noattr -md sha256 -signer "$cert" -inkey "$key" -in "$work/text" -outform DER \
         -out "$work/content-info"
     # UEFI wants the SignedData without the ContentInfo around it.

@@ -18,7 +18,8 @@ tolerates_a_failure() {
 
 # asks_for_drives PATTERN: waits until the running `site apply` says that.
 asks_for_drives() {
-    wait_until "$closed_patience_s" bash -c "[ -e applied ] || tail -n 1 '$run/guide.log' | grep -q '^Waiting: write $1'"
+    wait_until "$closed_patience_s" \
+        bash -c "[ -e applied ] || tail -n 1 '$run/guide.log' | grep -q '^Waiting: write $1'"
     tail -n 20 "$run/guide.log"
     [ ! -e applied ]
 }

@@ -19,7 +19,8 @@ site_describe() {
     echo "the operator's passphrase" >"$perimeter/passphrase"
     # A guest under nested emulation can keep its host's only CPU from renewing a short lease.
     sed -n '/^```ini/,/^```$/p' "$page" | sed "/^\`/d; $1; s|^source = .*|source = \"$source\"|
-        s/^variant = .*/variant = \"$variant\"\nlease-s = 120/; s|^image-store = .*|image-store = \"$store\"|" >site.conf
+        s/^variant = .*/variant = \"$variant\"\nlease-s = 120/
+        s|^image-store = .*|image-store = \"$store\"|" >site.conf
 }
 
 # drive_boot NAME: writes the drive that the site has made for this host, and switches it on.
