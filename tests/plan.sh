@@ -42,7 +42,7 @@ part plain "Scans of honest guests" health_honest test_scan_honest
 part plain "Kills around shared disks" BATS_LOG_FLAGS='--filter shared' disk_faults suspend_faults
 part plain "Kills around local disks" BATS_LOG_FLAGS='--filter local' disk_faults suspend_faults
 part plain "Kills during migrations" migration_faults agent_faults
-part plain "Debian guests" quickstart vtpm_debian apply_playbook cloud_init
+part plain "Debian guests" quickstart vtpm_debian apply_playbook cloud_init ssh_keys
 part plain "Other cloud images" ordinary_images
 part plain "Upgrades and packages" test_upgrade_older upgrade 'tests/packages/*'
 part plain "Playbooks in a lab" 'tests/lab/*'

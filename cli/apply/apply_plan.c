@@ -53,6 +53,9 @@ static const char *offline_change(const struct apply_difference *difference)
     if (difference->policy) {
         return "policy";
     }
+    if (difference->boot_data) {
+        return "SSH keys or user data";
+    }
     if (difference->size) {
         return "memory or CPUs";
     }
@@ -146,7 +149,7 @@ static bool power_prepare(struct apply_plan *plan, const struct apply_difference
 
 static void changes_add(struct apply_plan *plan, const struct apply_difference *difference)
 {
-    if (difference->name || difference->networks || difference->policy) {
+    if (difference->name || difference->networks || difference->policy || difference->boot_data) {
         action_add(plan, APPLY_SET_POLICY, 0);
     }
     if (difference->size) {

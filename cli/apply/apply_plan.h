@@ -42,7 +42,7 @@ struct apply_difference {
     bool wants_stopped, is_ephemeral, plugs_disks;
     bool awaits_first_boot; /* It is, or will be, launched without a start to get its disks. */
     const char *fixed_key;  /* a key that differs and cannot change, or NULL */
-    bool name, networks, policy, size, allow;
+    bool name, networks, policy, boot_data, size, allow;
     unsigned disk_count;
     struct apply_disk disks[APPLY_DISK_COUNT_MAX];
 };
@@ -50,7 +50,7 @@ struct apply_difference {
 enum apply_verb {
     APPLY_LAUNCH,
     APPLY_STOP,
-    APPLY_SET_POLICY, /* also networks and name */
+    APPLY_SET_POLICY, /* also networks, name, SSH keys and user data */
     APPLY_RESIZE,
     APPLY_ALLOW,
     APPLY_ADD_DISK,

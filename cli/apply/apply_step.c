@@ -69,6 +69,7 @@ static enum exit_code policy_step(const struct cli *cli, struct client_session *
                                   const struct apply_survey *survey, bool is_check)
 {
     /* The file has all settings, so none of a lost change is needed. */
+    OWN(policy_update)
     struct policy_update update = {.may_rerun_user_data = cli->assume_yes,
                                    .accepts_lost_change = true};
     OWN(policy_change) struct policy_change change = {0};
@@ -78,7 +79,8 @@ static enum exit_code policy_step(const struct cli *cli, struct client_session *
     }
     CLI_TRY(policy_update_begin(session, &survey->vm, &update));
     update.settings = survey->wanted.settings;
-    return is_check ? policy_update_check(&cli->client, &survey->vm, &update)
+    update.boot = survey->wanted.boot;
+    return is_check ? policy_update_check(session, &survey->vm, &update)
                     : policy_update_send(session, &survey->vm, &update, &change);
 }
 

@@ -103,6 +103,9 @@ static void difference_add(struct apply_survey *survey, const struct vm_field *f
         difference->networks = true;
     } else if (field->type == VM_FIELD_POLICY) {
         difference->policy = true;
+    } else if (field->offset == offsetof(struct vm_spec, boot.ssh_keys) ||
+               field->offset == offsetof(struct vm_spec, boot.user_data)) {
+        difference->boot_data = true;
     } else if (field->type == VM_FIELD_FIREWALL) {
         difference->allow = survey->wanted.settings.network_count > 0;
     } else if (field->offset == offsetof(struct vm_spec, machine.memory_size) ||
@@ -123,7 +126,7 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
     OWN(wiped_bytes) struct bytes boot_data = {0};
 
     TRY(vm_spec_of_status(&vm->request, &vm->settings, vm->status, &actual, ret_refusal));
-    TRY(vm_spec_open_boot_data(&actual, vm->request.guest, vm->secret.key, &vm->id, &boot_data));
+    TRY(owned_vm_open_boot_data(vm, &boot_data, &actual.boot));
     /* No key stands for this flag of earlier releases (ADR 73), so it stays as it is. */
     wanted->settings.policy.needs_host_profile = actual.settings.policy.needs_host_profile;
     /* The launch may have required the profile without a key in the file. */
@@ -218,6 +221,7 @@ struct vm_plan apply_survey_needs(const struct apply_survey *survey, const struc
         .vcpu_count = wanted->machine.vcpu_count,
         .memory_size = wanted->machine.memory_size,
         .changes_policy = apply_plan_has(plan, APPLY_SET_POLICY),
+        .changes_boot_data = survey->difference.boot_data,
         .starts = !survey->vm.status ||
                   (apply_plan_has(plan, APPLY_START) && !survey->difference.wants_stopped),
         .ends_stopped = survey->difference.wants_stopped,

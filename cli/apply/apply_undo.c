@@ -25,7 +25,7 @@ void apply_undo_prepare(struct apply_undo *undo, const struct apply_survey *surv
 static enum exit_code settings_restore(struct client_session *session, const struct owned_vm *vm,
                                        const struct vm_settings *settings)
 {
-    struct policy_update update = {.may_rerun_user_data = true};
+    OWN(policy_update) struct policy_update update = {.may_rerun_user_data = true};
     OWN(policy_change) struct policy_change change = {0};
 
     if (vm_settings_equal(&vm->settings, settings)) {

@@ -2,7 +2,7 @@
  * Takes back the changes after which a VM did not start. Invariants:
  *
  * - No data is lost: a disk that was added is only detached, and one that has grown keeps its size.
- * - The firewall keeps its new rules, since they cannot prevent a start.
+ * - New firewall rules, SSH keys and user data stay, since they cannot prevent a start.
  * - It signs no settings unless the plan changed them, and never those that a recovery has brought
  *   back, since an owner had replaced them.
  * - A VM that a health response or a quarantine holds is left alone.

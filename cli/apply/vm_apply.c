@@ -206,7 +206,7 @@ static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(item_survey(cli, session, job, item, &survey));
     if (survey.vm.status) {
-        vm_settings_note_changes(cli, &survey.vm.settings, &survey.wanted.settings);
+        CLI_TRY(vm_note_changes(cli, &survey.vm, &survey.wanted.settings, &survey.wanted.boot));
     }
     CLI_TRY(plan_make(cli, &survey, &plan));
     for (unsigned i = 0; i < plan.count; i++) {

@@ -163,6 +163,36 @@ static enum exit_code user_data_read(const struct spec_text *given, struct bytes
     return EXIT_DONE;
 }
 
+enum exit_code boot_data_read(const struct spec_text *given, struct boot_files *files,
+                              struct boot_data *boot)
+{
+    const bool has_keys = spec_text_has(given, "ssh-key"),
+               drops_keys = spec_text_has(given, "no-ssh-key"),
+               has_data = spec_text_has(given, "user-data"),
+               drops_data = spec_text_has(given, "no-user-data");
+
+    if ((has_keys && drops_keys) || (has_data && drops_data)) {
+        const char *key = has_keys && drops_keys ? "ssh-key" : "user-data";
+
+        return report_usage(given->cli, "--%s and --no-%s exclude each other", key, key);
+    }
+    CLI_TRY(has_keys ? ssh_keys_read(given, &files->ssh_keys) : EXIT_DONE);
+    CLI_TRY(has_data ? user_data_read(given, &files->user_data) : EXIT_DONE);
+    if (has_keys || drops_keys) {
+        boot->ssh_keys = bytes_view(&files->ssh_keys);
+    }
+    if (has_data || drops_data) {
+        boot->user_data = bytes_view(&files->user_data);
+    }
+    return EXIT_DONE;
+}
+
+void boot_files_free(struct boot_files *files)
+{
+    bytes_free(&files->ssh_keys);
+    wiped_bytes_cleanup(&files->user_data);
+}
+
 static enum exit_code second_key_read(const struct spec_text *given, struct bytes *ret_key)
 {
     OWN(public_key) struct public_key *key = NULL;

@@ -25,6 +25,16 @@ enum exit_code launch_input_read(const struct spec_text *given, const struct lau
 /* Replaces the networks if --network or --no-network is given. */
 enum exit_code networks_read(const struct spec_text *given, struct vm_settings *settings);
 
+struct boot_files {
+    struct bytes ssh_keys, user_data;
+};
+void boot_files_free(struct boot_files *files);
+DEFINE_OWN_VALUE(boot_files, boot_files_free)
+/* Applies --ssh-key, --user-data and their opposites. *boot then points into *files, which starts
+ * as zeroes, and must be freed in either case. */
+enum exit_code boot_data_read(const struct spec_text *given, struct boot_files *files,
+                              struct boot_data *boot);
+
 /* The rules of all these words together. */
 enum exit_code firewall_read(const struct cli *cli, const char *const *words, size_t count,
                              struct firewall *ret_firewall);

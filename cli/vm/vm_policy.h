@@ -1,13 +1,13 @@
-/* Shows how a VM's policy, networks and name change. */
+/* Shows how a VM's settings change. */
 #ifndef TCCP_CLI_VM_POLICY_H
 #define TCCP_CLI_VM_POLICY_H
 
 #include "cli/common/cli.h"
 
-#include "lib/protocol/vm/policy_change.h"
+#include "lib/client/vm/vm_owner.h"
 
 /* Prints a note for each setting that differs, because a file also resets what it leaves out. */
-void vm_settings_note_changes(const struct cli *cli, const struct vm_settings *from,
-                              const struct vm_settings *to);
+enum exit_code vm_note_changes(const struct cli *cli, const struct owned_vm *vm,
+                               const struct vm_settings *to, const struct boot_data *to_boot);
 
 #endif

@@ -39,4 +39,13 @@ bool secret_equal(struct view left, struct view right);
 /* Overwrites memory that held a secret, in a way that the compiler cannot leave out. */
 void secret_wipe(void *data, size_t size);
 
+/* For OWN(wiped_bytes): what may hold secrets, but is too large for a struct secret. */
+static inline void wiped_bytes_cleanup(struct bytes *bytes)
+{
+    if (bytes->size > 0) {
+        secret_wipe(bytes->data, bytes->size);
+    }
+    bytes_free(bytes);
+}
+
 #endif

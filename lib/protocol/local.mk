@@ -1,11 +1,15 @@
 # SANS-IO: both sides of every protocol, step by step.
 noinst_LIBRARIES += lib/protocol/libprotocol.a
-nodist_lib_protocol_libprotocol_a_SOURCES = lib/protocol/cloudinit/token_script.c
-CLEANFILES += lib/protocol/cloudinit/token_script.c
+nodist_lib_protocol_libprotocol_a_SOURCES = lib/protocol/cloudinit/token_script.c lib/protocol/cloudinit/keys_script.c
+CLEANFILES += $(nodist_lib_protocol_libprotocol_a_SOURCES)
 
+# The string has the name of the file that it is written to.
+script_to_string = $(AM_V_GEN)$(MKDIR_P) $(@D) && { echo 'const char $(@F:.c=)[] ='; \
+	sed 's/[\\"]/\\&/g; s/.*/"&\\n"/' $<; echo ';'; } >$@.new && mv $@.new $@
 lib/protocol/cloudinit/token_script.c: lib/protocol/cloudinit/tccp-token
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && { echo 'const char token_script[] ='; \
-		sed 's/[\\"]/\\&/g; s/.*/"&\\n"/' $<; echo ';'; } >$@.new && mv $@.new $@
+	$(script_to_string)
+lib/protocol/cloudinit/keys_script.c: lib/protocol/cloudinit/update-ssh-keys
+	$(script_to_string)
 
 lib_protocol_libprotocol_a_SOURCES = \
 	%D%/audit/audit_entry.c %D%/audit/audit_entry.h \

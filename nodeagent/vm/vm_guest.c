@@ -57,27 +57,31 @@ static enum status volume_write(int fd, const struct boot_volume_content *conten
                : STATUS_IO;
 }
 
-static enum status volume_make(struct vm_entry *entry, struct view box, struct view key)
+static enum status volume_make(struct vm_entry *entry, const struct ordered_guest *ordered,
+                               struct view key)
 {
+    const struct guest_setup *setup = ordered->request.guest;
+    const struct policy_change *change = &ordered->change;
     struct entry_guest *guest = entry->guest;
     struct boot_volume_content content = {.vm = entry->record.vm,
                                           .key = key,
                                           .cards = guest->cards,
                                           .card_count = guest->card_count,
-                                          .networks_number = guest->networks_number,
+                                          .networks_number = change->networks_number,
+                                          .user_data_number = change->user_data_number,
+                                          .is_changed = change->boot_data.size > 0,
                                           .version = guest->version,
                                           .has_token_port = entry->tokens.is_enabled};
-    OWN(bytes) struct bytes plaintext = {0};
-    enum status status;
+    OWN(wiped_bytes) struct bytes launch_plaintext = {0}, plaintext = {0};
+    struct boot_data at_launch;
 
-    TRY(vm_box_open(key, BOX_BOOT_DATA, &entry->record.vm, box, &plaintext));
-    status = boot_data_parse(bytes_view(&plaintext), &content.data);
-    if (status == STATUS_OK) {
-        guest->volume_fd = memfd_create("boot-data", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-        status = guest->volume_fd >= 0 ? volume_write(guest->volume_fd, &content) : STATUS_IO;
-    }
-    secret_wipe(plaintext.data, plaintext.size);
-    return status;
+    TRY(boot_data_open(key, &content.vm, bytes_view(&setup->boot_data), &launch_plaintext,
+                       &at_launch));
+    TRY(boot_data_open(key, &content.vm, policy_change_boot_data(change, setup), &plaintext,
+                       &content.data));
+    content.launch_keys = at_launch.ssh_keys;
+    guest->volume_fd = memfd_create("boot-data", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    return guest->volume_fd >= 0 ? volume_write(guest->volume_fd, &content) : STATUS_IO;
 }
 
 /* --- cards --- */
@@ -214,7 +218,6 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
 
     guest->version = ordered->version;
     guest->policy = ordered->change.version;
-    guest->networks_number = ordered->change.networks_number;
     guest->options = ordered->options;
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
@@ -226,8 +229,7 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
         TRY(bytes_copy(bytes_view(&setup->owners[i].key), &guest->owners[i]));
     }
     TRY(secret_copy(key, &guest->key));
-    return entry->is_held ? console_key(entry)
-                          : volume_make(entry, bytes_view(&setup->boot_data), key);
+    return entry->is_held ? console_key(entry) : volume_make(entry, ordered, key);
 }
 
 enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_order *order,

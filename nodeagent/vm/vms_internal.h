@@ -72,7 +72,6 @@ struct entry_guest {
     bool is_ordered;
     uint32_t options; /* a set of enum machine_option */
     struct policy_version policy;
-    uint64_t networks_number;
     unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;

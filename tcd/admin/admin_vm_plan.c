@@ -22,6 +22,7 @@ static enum status planned_read(const Tccp__PlannedVm *message, const struct vm 
         .memory_size = message->memory_size,
         .disk_growth = message->disk_growth,
         .changes_policy = message->changes_policy,
+        .changes_boot_data = message->changes_boot_data,
         .starts = message->starts,
         .ends_stopped = message->ends_stopped,
     };

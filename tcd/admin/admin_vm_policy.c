@@ -45,6 +45,7 @@ static void change_propose(struct admin_call *call, const struct vm *vm,
         .replaces = vm->policy_number,
         .digest = change->version.digest,
         .signed_change = protobuf_view(call->request->vm_policy_set->change),
+        .has_boot_data = change->boot_data.size > 0,
         .policy = settings->policy,
         .network_count = settings->network_count,
     };
@@ -73,9 +74,10 @@ void admin_vm_policy_set(struct admin_call *call)
     if (status == STATUS_OK) {
         status = change_verify(call->session, vm, &change, &refusal);
     }
-    if (status == STATUS_OK) {
-        change_propose(call, vm, &change);
-    } else {
+    if (status != STATUS_OK) {
         admin_refuse_or_fail(call, status, &refusal);
+    } else if (change.boot_data.size == 0 ||
+               admin_has_level(call, LEVEL_BOOT_CHANGES, "changes of SSH keys and user data")) {
+        change_propose(call, vm, &change);
     }
 }

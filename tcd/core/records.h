@@ -430,6 +430,7 @@ struct vm {
     struct launch_policy policy;
     struct bytes policy_change;        /* an owner's latest, as received; see policy_changes.h */
     uint64_t policy_number;            /* of that change; 0: the VM is as it was launched */
+    bool has_changed_boot_data;        /* That change has SSH keys and user data. */
     uint64_t forgotten_policy_number;  /* a higher one from its disk's label, or 0 */
     uint8_t pseudonym[PSEUDONYM_SIZE]; /* of the owner, in what the customer sees */
     uint64_t ticket_expiry_s;

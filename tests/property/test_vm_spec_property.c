@@ -294,8 +294,9 @@ static struct vm_spec spec_observe(void)
     settings = vm_settings_of_request(&trial.parsed);
     assert_ok(launch_policy_parse(protobuf_view(status->launch_policy), &settings.policy, NULL));
     assert_ok(vm_spec_of_status(&trial.parsed, &settings, status, &spec, NULL));
-    assert_ok(vm_spec_open_boot_data(&spec, trial.parsed.guest, VIEW_OF_ARRAY(world.vm->key),
-                                     &world.vm->vm, &trial.boot_data));
+    assert_ok(boot_data_open(VIEW_OF_ARRAY(world.vm->key), &world.vm->vm,
+                             bytes_view(&trial.parsed.guest->boot_data), &trial.boot_data,
+                             &spec.boot));
     return spec;
 }
 

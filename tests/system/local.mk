@@ -95,6 +95,8 @@ TESTS += tests/system/vtpm/test_vtpm
 tests_system_vtpm_test_vtpm_SOURCES = %D%/vtpm/test_vtpm.c $(VTPM_WORLD)
 tests_system_vtpm_test_vtpm_LDADD = $(LINK_DISK_WORLD)
 TESTS += %D%/vtpm/vtpm.bats
+LONG_TESTS += %D%/vms/ssh_keys.bats
+tests/system/vms/ssh_keys.log: TEST_LIMIT_S = 2700
 LONG_TESTS += %D%/vtpm/vtpm_debian.bats %D%/vtpm/vtpm_recovery.bats
 tests/system/vtpm/vtpm_debian.log: TEST_LIMIT_S = 5400
 

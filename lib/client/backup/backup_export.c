@@ -37,8 +37,7 @@ static enum exit_code spec_read(struct backup_export *backup)
     enum status status = vm_spec_of_status(&vm->request, &vm->settings, vm->status, spec, &refusal);
 
     if (status == STATUS_OK) {
-        status = vm_spec_open_boot_data(spec, vm->request.guest, vm->secret.key, &vm->id,
-                                        &backup->boot_data);
+        status = owned_vm_open_boot_data(vm, &backup->boot_data, &spec->boot);
     }
     CLIENT_TRY(client_check_either(client, "read the VM's settings", status, &refusal));
     /* Members of earlier releases report the policy only with the files. Until then, a copy's

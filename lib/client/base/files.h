@@ -53,13 +53,4 @@ int file_open_regular(const char *path);
 WARN_UNUSED enum status file_read_at(int directory, const char *name, size_t size_max,
                                      struct bytes *ret_content);
 
-/* For OWN(wiped_bytes): what may hold secrets, but is too large for a struct secret. */
-static inline void wiped_bytes_cleanup(struct bytes *bytes)
-{
-    if (bytes->size > 0) {
-        secret_wipe(bytes->data, bytes->size);
-    }
-    bytes_free(bytes);
-}
-
 #endif

@@ -26,8 +26,9 @@ static void differences_warn(const struct launch_job *launch)
 
     /* Boot data that does not open counts as different. The coordinator judges the request. */
     if (launch->recorded.guest) {
-        (void)!vm_spec_open_boot_data(&recorded, launch->recorded.guest, secret_view(&launch->key),
-                                      &launch->record.vm, &boot_data);
+        (void)!boot_data_open(secret_view(&launch->key), &launch->record.vm,
+                              bytes_view(&launch->recorded.guest->boot_data), &boot_data,
+                              &recorded.boot);
     }
     for (const struct vm_field *field = vm_fields; field->key; field++) {
         if (!(request->named_fields >> (field - vm_fields) & 1)) {

@@ -1,12 +1,14 @@
 #include "lib/client/launch/policy_update.h"
 
 #include "lib/base/arithmetic.h"
-#include "lib/client/base/files.h"
 #include "lib/client/vm/policy_memory.h"
+#include "lib/crypto/entropy.h"
 #include "lib/protocol/token/token_claims.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <inttypes.h>
+
+enum { BOOT_CHANGE_LEVEL = 8 };
 
 static const char what[] = "change the VM";
 
@@ -15,14 +17,30 @@ bool owned_vm_is_shared(const struct owned_vm *vm)
     return !view_equal(bytes_view(&vm->request.guest->owners[0].key), private_key_spki(vm->owner));
 }
 
-static bool has_user_data(const struct owned_vm *vm)
+void policy_update_free(struct policy_update *update)
 {
-    OWN(wiped_bytes) struct bytes plaintext = {0};
-    struct vm_spec spec = {0};
+    wiped_bytes_cleanup(&update->former_boot.plaintext);
+}
 
-    return vm_spec_open_boot_data(&spec, vm->request.guest, vm->secret.key, &vm->id, &plaintext) ==
-               STATUS_OK &&
-           spec.boot.user_data.size > 0;
+static bool has_new_user_data(const struct policy_update *update)
+{
+    return !view_equal(update->boot.user_data, update->former_boot.data.user_data);
+}
+
+static bool needs_boot_data(const struct policy_update *update)
+{
+    return update->former_boot.is_changed ||
+           !vm_boot_equal(&update->boot, &update->former_boot.data);
+}
+
+/* New networks make cloud-init install all SSH keys again, also those that were deleted inside the
+ * guest. For a VM of an earlier format, a node prevents that only if the change has boot data. */
+static bool would_reinstall_keys(const struct owned_vm *vm, const struct policy_update *update)
+{
+    return !guest_format_has(vm->status->guest_version, FEATURE_BOOT_CHANGE) &&
+           vm->request.guest->disk_lasts &&
+           !vm_settings_same_networks(&vm->settings, &update->settings) &&
+           update->boot.ssh_keys.size + update->boot.user_data.size > 0;
 }
 
 enum exit_code owned_vm_require_policy(const struct client_context *client,
@@ -56,17 +74,32 @@ static enum exit_code settings_check(const struct client_context *client, const 
         return client_fail_usage(
             client, "a VM with tokens needs a name without '@', which a SPIFFE id cannot hold");
     }
-    if (!vm_settings_same_networks(&vm->settings, wanted) && vm->request.guest->disk_lasts &&
-        has_user_data(vm) && !update->may_rerun_user_data) {
+    if (!vm->request.guest->disk_lasts || update->boot.user_data.size == 0 ||
+        update->may_rerun_user_data) {
+        return EXIT_DONE;
+    }
+    if (has_new_user_data(update)) {
+        return client_fail(client, EXIT_FAILED,
+                           "pass --yes if it is safe to run on a disk that is already set up",
+                           "cloud-init would run all of the new user data of %s", vm->name);
+    }
+    if (!vm_settings_same_networks(&vm->settings, wanted)) {
         return client_fail(client, EXIT_FAILED, "pass --yes if the user data is safe to run twice",
                            "new networks make cloud-init run the user data of %s again", vm->name);
     }
     return EXIT_DONE;
 }
 
-enum exit_code policy_update_check(const struct client_context *client, const struct owned_vm *vm,
+enum exit_code policy_update_check(struct client_session *session, const struct owned_vm *vm,
                                    const struct policy_update *update)
 {
+    const struct client_context *client = session_context(session);
+
+    if (needs_boot_data(update)) {
+        CLIENT_TRY(session_require_level(session, what, BOOT_CHANGE_LEVEL,
+                                         "new SSH keys and user data need",
+                                         "ask the operator to upgrade the coordinator"));
+    }
     CLIENT_TRY(settings_check(client, vm, update));
     /* Unlike at a launch this is no error, because an owner may have added a profile since. */
     if (health_policy_period_s(&update->settings.policy.health, PROPERTY_RUNTIME) > 0 &&
@@ -79,29 +112,88 @@ enum exit_code policy_update_check(const struct client_context *client, const st
     return EXIT_DONE;
 }
 
+static enum status boot_data_seal(const struct owned_vm *vm, const struct policy_update *update,
+                                  struct bytes *ret_box)
+{
+    struct boot_data data = update->boot;
+    OWN(wiped_bytes) struct bytes plaintext = {0};
+    OWN(secret) struct secret key = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+
+    data.host_name = update->former_boot.data.host_name;
+    TRY(boot_data_build(&data, &plaintext));
+    TRY(vm_box_key(vm->secret.key, BOX_BOOT_DATA, &vm->id, &key));
+    entropy_fill(nonce, sizeof nonce);
+    return vm_box_seal(secret_view(&key), nonce, bytes_view(&plaintext), ret_box);
+}
+
+static enum status change_sign(const struct owned_vm *vm, const struct policy_update *update,
+                               bool has_boot_data, struct policy_change *ret_change)
+{
+    const struct signer signer = signer_of_key(vm->owner);
+    struct policy_step step = {.perimeter_id = vm->scope.perimeter_id,
+                               .vm = vm->id,
+                               .previous = &vm->change,
+                               .from = &vm->settings,
+                               .to = &update->settings,
+                               .number = update->number + 1,
+                               .by_second_owner = owned_vm_is_shared(vm)};
+    OWN(bytes) struct bytes box = {0};
+
+    if (has_boot_data) {
+        TRY(boot_data_seal(vm, update, &box));
+        step.boot_data = bytes_view(&box);
+        step.user_data_number = has_new_user_data(update) && update->boot.user_data.size > 0
+                                    ? step.number
+                                    : update->former_boot.user_data_number;
+    }
+    return policy_change_make(&step, &signer, ret_change);
+}
+
+/* A refusal is left in the session. */
+static enum exit_code change_try(struct client_session *session, const struct owned_vm *vm,
+                                 const struct policy_update *update, bool has_boot_data,
+                                 struct policy_change *change)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__VmPolicySet request = TCCP__VM_POLICY_SET__INIT;
+
+    policy_change_free(change);
+    CLIENT_TRY(client_check(session_context(session), "sign the policy change",
+                            change_sign(vm, update, has_boot_data, change)));
+    request.vm = protobuf_data(digest_view(&vm->id));
+    request.change = protobuf_data(bytes_view(&change->bytes));
+    return session_try(session, SESSION_CHANGE, what, ADMIN_REQUEST(vm_policy_set, &request),
+                       &response);
+}
+
+/* Members of release 0.3 cannot parse a change with boot data. */
+static bool is_refused_as_too_new(const struct client_session *session)
+{
+    const enum refusal_code code = session_refusal(session);
+
+    return code == REFUSAL_MALFORMED || code == REFUSAL_TOO_LARGE || code == REFUSAL_LEVEL ||
+           code == REFUSAL_NO_PLACEMENT;
+}
+
 enum exit_code policy_update_send(struct client_session *session, const struct owned_vm *vm,
                                   const struct policy_update *update, struct policy_change *change)
 {
     const struct client_context *client = session_context(session);
-    const struct signer signer = signer_of_key(vm->owner);
-    const struct policy_step step = {.perimeter_id = vm->scope.perimeter_id,
-                                     .vm = vm->id,
-                                     .previous = &vm->change,
-                                     .from = &vm->settings,
-                                     .to = &update->settings,
-                                     .number = update->number + 1,
-                                     .by_second_owner = owned_vm_is_shared(vm)};
-    const enum status status = policy_change_make(&step, &signer, change);
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__VmPolicySet request = TCCP__VM_POLICY_SET__INIT;
+    const bool is_needed = needs_boot_data(update), is_wanted = would_reinstall_keys(vm, update);
     enum exit_code exit_code;
 
     CLIENT_TRY(settings_check(client, vm, update));
-    CLIENT_TRY(client_check(client, "sign the policy change", status));
-    request.vm = protobuf_data(digest_view(&vm->id));
-    request.change = protobuf_data(bytes_view(&change->bytes));
-    exit_code = session_try(session, SESSION_CHANGE, what, ADMIN_REQUEST(vm_policy_set, &request),
-                            &response);
+    exit_code = change_try(session, vm, update, is_needed || is_wanted, change);
+    if (is_wanted && !is_needed && is_refused_as_too_new(session)) {
+        exit_code = change_try(session, vm, update, false, change);
+        if (session_refusal(session) == REFUSAL_NONE && exit_code == EXIT_DONE) {
+            client_alert(client, "ssh-keys-return",
+                         "the coordinator or the node runs an earlier release, so the next start "
+                         "installs all SSH keys of the launch again; delete those that must not "
+                         "log in");
+        }
+    }
     /* The default hint of this code is about launches. */
     if (session_refusal(session) == REFUSAL_NO_PLACEMENT) {
         return client_refuse_with(client, what, session_refusal_said(session),
@@ -117,6 +209,19 @@ enum exit_code policy_update_send(struct client_session *session, const struct o
                      "machine cannot detect a return to the earlier policy");
     }
     return exit_code;
+}
+
+static enum exit_code boot_begin(const struct client_context *client, const struct owned_vm *vm,
+                                 const struct policy_change *latest, struct policy_update *update)
+{
+    CLIENT_TRY(client_check(
+        client, "read the VM's SSH keys and user data",
+        boot_data_open(vm->secret.key, &vm->id, policy_change_boot_data(latest, vm->request.guest),
+                       &update->former_boot.plaintext, &update->former_boot.data)));
+    update->former_boot.user_data_number = latest->user_data_number;
+    update->former_boot.is_changed = latest->boot_data.size > 0 || vm->change.boot_data.size > 0;
+    update->boot = update->former_boot.data;
+    return EXIT_DONE;
 }
 
 enum exit_code policy_update_begin(const struct client_session *session, const struct owned_vm *vm,
@@ -143,7 +248,7 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
             vm->status->forgotten_policy_number, vm->name);
     }
     if (policy_version_check(&vm->change.version, &known.version, NULL) == STATUS_OK) {
-        return EXIT_DONE;
+        return boot_begin(client, vm, &vm->change, update);
     }
     client_note(client,
                 "the coordinator lacks policy change %" PRIu64 ", so its settings are signed again",
@@ -155,5 +260,5 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
         memcpy(update->settings.name, vm->settings.name, sizeof vm->settings.name);
         update->settings.policy.health.token_needs = vm->settings.policy.health.token_needs;
     }
-    return EXIT_DONE;
+    return boot_begin(client, vm, &known, update);
 }

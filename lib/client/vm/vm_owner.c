@@ -109,6 +109,14 @@ enum exit_code vm_owner_open(struct client_session *session, const char *word,
     return client_check_either(client, "open the VM", status, &refusal);
 }
 
+enum status owned_vm_open_boot_data(const struct owned_vm *owned, struct bytes *ret_plaintext,
+                                    struct boot_data *ret_data)
+{
+    return boot_data_open(owned->secret.key, &owned->id,
+                          policy_change_boot_data(&owned->change, owned->request.guest),
+                          ret_plaintext, ret_data);
+}
+
 const char *location_folder(const char *location)
 {
     static const char scheme[] = "file://";

@@ -4,6 +4,7 @@
 #define TCCP_CLIENT_VM_OWNER_H
 
 #include "lib/client/vm/vm_find.h"
+#include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/policy_change.h"
 
 struct owned_vm {
@@ -36,6 +37,11 @@ WARN_UNUSED enum status owned_vm_take(const struct client_session *session,
 /* Of one that has only its id and its request, not yet authenticated. Reports nothing. */
 WARN_UNUSED enum status owned_vm_unlock(const struct client_session *session,
                                         struct owned_vm *owned, struct refusal *refusal);
+
+/* Its present boot data, as boot_data_open() gives it. */
+WARN_UNUSED enum status owned_vm_open_boot_data(const struct owned_vm *owned,
+                                                struct bytes *ret_plaintext,
+                                                struct boot_data *ret_data);
 
 /* The folder that an image's location names; NULL where that is a server. */
 const char *location_folder(const char *location);

@@ -32,6 +32,7 @@ static enum status message_fill(const struct vm_plan *plan, struct plan_message 
     body->disk_growth = plan->disk_growth;
     body->added_disk_count = plan->added_disk_count;
     body->changes_policy = plan->changes_policy;
+    body->changes_boot_data = plan->changes_boot_data;
     body->starts = plan->starts;
     body->ends_stopped = plan->ends_stopped;
     return STATUS_OK;

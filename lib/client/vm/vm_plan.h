@@ -10,7 +10,7 @@ struct vm_plan {
     struct vm_settings settings;
     uint32_t vcpu_count, added_disk_count;
     uint64_t memory_size, disk_growth;
-    bool changes_policy, starts, ends_stopped;
+    bool changes_policy, changes_boot_data, starts, ends_stopped;
 };
 
 /* Fails if the changes, in this order, would not fit. Members before release 0.4 cannot tell, which

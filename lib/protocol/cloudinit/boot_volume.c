@@ -1,5 +1,6 @@
 #include "lib/protocol/cloudinit/boot_volume.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/text.h"
 #include "lib/protocol/cloudinit/iso9660.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
@@ -15,22 +16,23 @@ enum {
     FALLBACK_METRIC_FIRST = 30000, /* likewise; above what network managers give their routes */
 };
 
-/* The build makes this from the file tccp-token. */
-extern const char token_script[];
+/* The build makes these from the files tccp-token and update-ssh-keys. */
+extern const char token_script[], keys_script[];
 
 /* The file that is being written, in its place on the volume. */
 struct file {
     uint8_t *at;
-    const uint8_t *end; /* of the volume, which has room for the largest input */
+    const uint8_t *end; /* of the volume */
+    bool is_cut;        /* Something did not fit. */
 };
 
 static void add(struct file *file, struct view bytes)
 {
-    ASSERT(bytes.size <= (size_t)(file->end - file->at));
-    if (bytes.size > 0) {
+    file->is_cut |= bytes.size > (size_t)(file->end - file->at);
+    if (bytes.size > 0 && !file->is_cut) {
         memcpy(file->at, bytes.data, bytes.size);
+        file->at += bytes.size;
     }
-    file->at += bytes.size;
 }
 
 PRINTF_LIKE(2, 3) static void add_format(struct file *file, const char *format, ...)
@@ -42,8 +44,8 @@ PRINTF_LIKE(2, 3) static void add_format(struct file *file, const char *format, 
     va_start(arguments, format);
     length = vsnprintf((char *)file->at, room, format, arguments);
     va_end(arguments);
-    ASSERT(length >= 0 && (size_t)length < room);
-    file->at += length;
+    file->is_cut |= length < 0 || (size_t)length >= room;
+    file->at += file->is_cut ? 0 : length;
 }
 
 /* Each line between these two; `after` replaces its newline. If they are YAML's single quotes, a
@@ -64,11 +66,12 @@ static void add_lines(struct file *file, const char *before, struct view lines, 
 static enum status write_meta_data(struct file *file, const struct boot_volume_content *content)
 {
     const struct boot_data *data = &content->data;
+    const uint64_t instance = max_u64(content->networks_number, content->user_data_number);
 
     add_format(file, "instance-id: \"tccp-%s", hex_short(digest_view(&content->vm)).text);
-    /* cloud-init configures the network only for an instance that it has not seen before. */
-    if (content->networks_number > 0) {
-        add_format(file, "-%" PRIu64, content->networks_number);
+    /* cloud-init configures the network and runs the user data only for a new instance. */
+    if (instance > 0) {
+        add_format(file, "-%" PRIu64, instance);
     }
     add_format(file, "\"\nlocal-hostname: \"%.*s\"\n", (int)data->host_name.size,
                (const char *)data->host_name.data);
@@ -283,11 +286,32 @@ static void add_token_installer(struct file *file)
     add_format(file, "    END\n    chmod 755 /usr/local/bin/tccp-token\n");
 }
 
+static void add_key_list(struct file *file, const char *function, struct view keys)
+{
+    add_format(file, "    %s() { cat <<'END'\n", function);
+    add_lines(file, "    ", keys, "\n");
+    add_format(file, "    END\n    }\n");
+}
+
+static void add_key_updater(struct file *file, const struct boot_volume_content *content)
+{
+    add_format(file,
+               "- type: text/cloud-boothook\n  content: |\n    #!/bin/sh\n"
+               "    instance=tccp-%s user_data_number=%" PRIu64 "\n",
+               hex_short(digest_view(&content->vm)).text, content->user_data_number);
+    add_key_list(file, "launch_keys", content->launch_keys);
+    add_key_list(file, "keys", content->data.ssh_keys);
+    add_lines(file, "    ", view_string(keys_script), "\n");
+}
+
 /* The script is a part of its own, because a `bootcmd` in the user data would replace ours. */
 static enum status write_vendor_data(struct file *file, const struct boot_volume_content *content)
 {
+    const bool updates_keys =
+        content->is_changed ||
+        (content->networks_number > 0 && guest_format_has(content->version, FEATURE_BOOT_CHANGE));
     const bool is_archive =
-        content->has_token_port ||
+        content->has_token_port || updates_keys ||
         (guest_format_has(content->version, FEATURE_ROUTES) && has_secondary(content));
     const char *indent = is_archive ? "    " : "";
     OWN(secret) struct secret private_key = {0};
@@ -296,8 +320,11 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
     TRY(ssh_host_key_public(content->key, &content->vm, &public_key));
     TRY(ssh_host_key_private(content->key, &content->vm, &private_key));
     if (is_archive) {
-        add_format(file, "#cloud-config-archive\n- type: text/cloud-boothook\n  content: |\n"
-                         "    #!/bin/sh\n");
+        add_format(file, "#cloud-config-archive\n");
+        if (updates_keys) {
+            add_key_updater(file, content);
+        }
+        add_format(file, "- type: text/cloud-boothook\n  content: |\n    #!/bin/sh\n");
         for (unsigned i = 0; i < content->card_count; i++) {
             add_source_routes(file, content->cards, i, false);
             add_source_routes(file, content->cards, i, true);
@@ -329,12 +356,15 @@ enum status boot_volume_make(const struct boot_volume_content *content, uint8_t 
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         uint8_t *begin = volume + sector * ISO_SECTOR_SIZE;
-        struct file file = {begin, volume + BOOT_VOLUME_SIZE};
+        struct file file = {.at = begin, .end = volume + BOOT_VOLUME_SIZE};
 
         if (kinds[i].write == write_token_script && !content->has_token_port) {
             continue;
         }
         TRY(kinds[i].write(&file, content));
+        if (file.is_cut) {
+            return STATUS_TOO_LARGE;
+        }
         files[count] =
             (struct iso_file){kinds[i].name, (uint32_t)sector, (uint32_t)(file.at - begin)};
         sector += (files[count++].size + ISO_SECTOR_SIZE - 1) / ISO_SECTOR_SIZE;

@@ -7,7 +7,8 @@
  *     network-config  each card by its MAC: the coordinator's addresses, or DHCP
  *     tccp-token      only for a VM with a token port: the script, which vendor-data installs
  *     user-data       the owner's bytes, as they are
- *     vendor-data     the SSH host key; from version 3 on, the routes of further NICs
+ *     vendor-data     the SSH host key; from version 3 on, the routes of further NICs; after a
+ *                     change, the script update-ssh-keys
  */
 #ifndef TCCP_PROTOCOL_BOOT_VOLUME_H
 #define TCCP_PROTOCOL_BOOT_VOLUME_H
@@ -26,10 +27,14 @@ struct boot_volume_content {
     unsigned card_count;
     unsigned version; /* the guest version; 0 means 2 */
     bool has_token_port;
-    uint64_t networks_number; /* of the policy change that last altered its NICs, or 0 */
+    uint64_t networks_number;  /* of the policy change that last altered its NICs, or 0 */
+    uint64_t user_data_number; /* likewise for its user data */
+    bool is_changed;           /* `data` comes from a policy change. */
+    struct view launch_keys;   /* the SSH keys of the launch */
 };
 
-/* Into BOOT_VOLUME_SIZE bytes of zeroes; no copy of anything secret is left elsewhere. */
+/* Into BOOT_VOLUME_SIZE bytes of zeroes; no copy of anything secret is left elsewhere. Any real SSH
+ * keys fit, but thousands of short lines in their place give STATUS_TOO_LARGE. */
 WARN_UNUSED enum status boot_volume_make(const struct boot_volume_content *content,
                                          uint8_t *volume);
 

@@ -37,6 +37,8 @@ enum guest_feature {
     /* The disk engine authenticates its ephemeral disk, and copies it at a migration. */
     FEATURE_EPHEMERAL_STORE = GUEST_VERSION_INTEGRITY,
     FEATURE_OPTIONS = GUEST_VERSION_INTEGRITY, /* machine options other than the vTPM */
+    /* Nodes that know this format apply new SSH keys and user data, to VMs from format 2 on. */
+    FEATURE_BOOT_CHANGE = GUEST_VERSION_INTEGRITY,
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

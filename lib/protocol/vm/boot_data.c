@@ -84,3 +84,10 @@ enum status boot_data_parse(struct view bytes, struct boot_data *ret_data)
     *ret_data = data;
     return STATUS_OK;
 }
+
+enum status boot_data_open(struct view vm_key, const struct digest *vm, struct view box,
+                           struct bytes *ret_plaintext, struct boot_data *ret_data)
+{
+    TRY(vm_box_open(vm_key, BOX_BOOT_DATA, vm, box, ret_plaintext));
+    return boot_data_parse(bytes_view(ret_plaintext), ret_data);
+}

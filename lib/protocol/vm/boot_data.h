@@ -6,7 +6,7 @@
 #ifndef TCCP_PROTOCOL_BOOT_DATA_H
 #define TCCP_PROTOCOL_BOOT_DATA_H
 
-#include "lib/base/bytes.h"
+#include "lib/protocol/vm/vm_box.h"
 
 enum {
     HOST_NAME_LENGTH_MAX = 253,
@@ -29,5 +29,10 @@ bool host_name_is_valid(struct view name);
  * what was parsed point into them. */
 WARN_UNUSED enum status boot_data_build(const struct boot_data *data, struct bytes *ret_bytes);
 WARN_UNUSED enum status boot_data_parse(struct view bytes, struct boot_data *ret_data);
+
+/* Opens a box of BOX_BOOT_DATA. The result points into *ret_plaintext, which the caller wipes and
+ * frees even after a failure. */
+WARN_UNUSED enum status boot_data_open(struct view vm_key, const struct digest *vm, struct view box,
+                                       struct bytes *ret_plaintext, struct boot_data *ret_data);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "lib/base/message.h"
 #include "lib/base/time_text.h"
+#include "lib/protocol/vm/boot_data.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -9,6 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* Members of release 0.3 keep no larger change. */
+enum { SIZE_WITHOUT_BOOT_DATA_MAX = 5 * 1024 };
 
 /* --- settings --- */
 
@@ -184,11 +188,17 @@ void policy_change_free(struct policy_change *change)
 {
     bytes_free(&change->bytes);
     bytes_free(&change->basis);
+    bytes_free(&change->boot_data);
 }
 
 static struct view first_owners_latest(const struct policy_change *change)
 {
     return bytes_view(change->by_second_owner ? &change->basis : &change->bytes);
+}
+
+static size_t size_max(const Tccp__PolicyChange *message)
+{
+    return message->boot_data.len > 0 ? POLICY_CHANGE_SIZE_MAX : SIZE_WITHOUT_BOOT_DATA_MAX;
 }
 
 enum status policy_change_make(const struct policy_step *step, const struct signer *owner,
@@ -219,13 +229,15 @@ enum status policy_change_make(const struct policy_step *step, const struct sign
     message.networks_number = vm_settings_same_networks(step->from, step->to)
                                   ? step->previous->networks_number
                                   : step->number;
+    message.boot_data = protobuf_data(step->boot_data);
+    message.user_data_number = step->user_data_number;
     message.by_second_owner = step->by_second_owner;
     if (step->by_second_owner) {
         message.basis = protobuf_data(first_owners_latest(step->previous));
     }
     TRY(protobuf_pack(&message.base, POLICY_CHANGE_SIZE_MAX, &document));
     TRY(signed_message_make(SIGNED_POLICY_CHANGE, &scope, bytes_view(&document), owner, &bytes));
-    if (bytes.size > POLICY_CHANGE_SIZE_MAX) {
+    if (bytes.size > size_max(&message)) {
         return STATUS_TOO_LARGE;
     }
     return policy_change_parse(bytes_view(&bytes), ret_change, NULL) == STATUS_OK
@@ -270,12 +282,19 @@ enum status policy_change_parse(struct view bytes, struct policy_change *ret_cha
     if (!message || message->number == 0 || message->networks_number > message->number ||
         !message_digest(message->vm, &change.vm) ||
         !message_digest(message->launch_policy, &change.launch_policy) ||
-        (message->basis.len > 0 && !message->by_second_owner)) {
+        (message->basis.len > 0 && !message->by_second_owner) ||
+        message->user_data_number > (message->boot_data.len > 0 ? message->number : 0)) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy change");
+    }
+    if (bytes.size > size_max(message) ||
+        message->boot_data.len > BOOT_DATA_SIZE_MAX + VM_BOX_OVERHEAD) {
+        return refuse(refusal, REFUSAL_TOO_LARGE, "policy change of %zu bytes", bytes.size);
     }
     TRY(read_settings(message, &change.settings, refusal));
     change.version = (struct policy_version){message->number, sha256(bytes_view(&parts.document))};
     change.networks_number = message->networks_number;
+    change.user_data_number = message->user_data_number;
+    TRY(bytes_copy(protobuf_view(message->boot_data), &change.boot_data));
     change.by_second_owner = message->by_second_owner;
     TRY(bytes_copy(protobuf_view(message->basis), &change.basis));
     TRY(bytes_copy(bytes, &change.bytes));

@@ -1,5 +1,5 @@
 /*
- * An owner's signed change of a VM's policy, networks and name (ADR 169). Invariants:
+ * An owner's signed change of a VM's policy, networks, name and boot data (ADR 169). Invariants:
  *
  * - A change replaces all settings, so only the latest one matters.
  * - It counts only for the VM that it names, and only if one of that VM's owners has signed it.
@@ -11,9 +11,11 @@
 
 #include "lib/protocol/vm/launch_request.h"
 
-enum { POLICY_CHANGE_SIZE_MAX = 5 * 1024 }; /* It fits into an order beside the largest request. */
+/* A second owner's change holds boot data twice. It fits into an order beside the largest request.
+ */
+enum { POLICY_CHANGE_SIZE_MAX = 56 * 1024 };
 
-/* All that a change replaces. */
+/* All that a change replaces, apart from the boot data, which is sealed. */
 struct vm_settings {
     char name[REQUEST_NAME_LENGTH_MAX + 1];
     struct launch_policy policy;
@@ -51,11 +53,20 @@ struct policy_change {
     struct vm_settings settings;
     struct digest launch_policy; /* of the policy that the owner was told is in the ticket */
     uint64_t networks_number;    /* of the last change that altered the networks; 0: none has */
+    uint64_t user_data_number;   /* likewise for the user data */
+    struct bytes boot_data;      /* a box; empty: that of the launch */
     bool by_second_owner;
     struct bytes basis; /* With by_second_owner, the first owner's latest change, if any. */
 };
 void policy_change_free(struct policy_change *change);
 DEFINE_OWN_VALUE(policy_change, policy_change_free)
+
+/* The box with the boot data that the VM has after this change. */
+static inline struct view policy_change_boot_data(const struct policy_change *change,
+                                                  const struct guest_setup *setup)
+{
+    return bytes_view(change->boot_data.size > 0 ? &change->boot_data : &setup->boot_data);
+}
 
 struct policy_step {
     struct digest perimeter_id, vm;
@@ -63,6 +74,8 @@ struct policy_step {
     const struct vm_settings *from, *to;
     uint64_t number;
     bool by_second_owner;
+    struct view boot_data; /* These two are as in struct policy_change. */
+    uint64_t user_data_number;
 };
 /* STATUS_MALFORMED where policy_change_parse() would refuse the result; STATUS_TOO_LARGE. */
 WARN_UNUSED enum status policy_change_make(const struct policy_step *step,

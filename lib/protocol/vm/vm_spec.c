@@ -6,7 +6,7 @@
 
 #define MEMBER(kind, member) .type = (kind), .offset = offsetof(struct vm_spec, member)
 #define MACHINE_OPTION(name, bit)                                                                  \
-    .key = (name), .off_key = "no-" name, .type = VM_FIELD_OPTION, .option = (bit), .is_fixed = true
+    .key = (name), .off_key = "no-" name, .type = VM_FIELD_OPTION, .option = (bit)
 #define NOT_IN_BACKUPS(sentence) .lost_on = VM_PATH_IMPORT | VM_PATH_COPY, .loss = (sentence)
 
 /* clang-format off */
@@ -25,22 +25,20 @@ const struct vm_field vm_fields[] = {
      .is_repeatable = true},
     {"ssh-key", "FILE", "SSH public keys that may log in; repeatable",
      MEMBER(VM_FIELD_BYTES, boot.ssh_keys), .format = FEATURE_SETUP, .is_repeatable = true,
-     .is_fixed = true,
      NOT_IN_BACKUPS("a VM from this backup has only the SSH keys that are on its disk, unless you "
                     "give it --ssh-key")},
     {"user-data", "FILE",
      "user data for cloud-init: #cloud-config or a script, up to 16K, optionally compressed with "
      "gzip",
-     MEMBER(VM_FIELD_BYTES, boot.user_data), .format = FEATURE_SETUP, .is_fixed = true,
+     MEMBER(VM_FIELD_BYTES, boot.user_data), .format = FEATURE_SETUP,
      NOT_IN_BACKUPS("a VM from this backup has no user data, unless you give it --user-data")},
     {"hostname", "HOST", "the guest's host name (default: the VM's name)",
-     MEMBER(VM_FIELD_BYTES, boot.host_name), .format = FEATURE_SETUP, .is_fixed = true,
+     MEMBER(VM_FIELD_BYTES, boot.host_name), .format = FEATURE_SETUP,
      NOT_IN_BACKUPS("a VM from this backup uses its own name as its host name, unless you give it "
                     "--hostname")},
     {"second-key", "FILE",
      "the public key of a second owner, who gets the same rights to the VM as you",
      MEMBER(VM_FIELD_BYTES, second_key), .json_key = "second_key", .format = FEATURE_SETUP,
-     .is_fixed = true,
      NOT_IN_BACKUPS("a VM from this backup has no second owner, unless you give it --second-key")},
     {"memory", "SIZE", "the memory size in whole MiB, such as 4G (default: the image's)",
      MEMBER(VM_FIELD_SIZE, machine.memory_size), .json_key = "memory_size",
@@ -52,7 +50,7 @@ const struct vm_field vm_fields[] = {
      "the size of the boot disk, such as 20G (default and minimum: the image's size)",
      MEMBER(VM_FIELD_SIZE, disk_size), .json_key = "disk_size", .format = FEATURE_SETUP},
     {"ephemeral", NULL, "use no persistent disk, so that each start begins from the image",
-     MEMBER(VM_FIELD_FLAG, is_ephemeral), .is_fixed = true,
+     MEMBER(VM_FIELD_FLAG, is_ephemeral),
      NOT_IN_BACKUPS("a VM with an ephemeral disk cannot be exported")},
     {MACHINE_OPTION("vtpm", MACHINE_VTPM), .format = FEATURE_VTPM,
      .help = "give the VM a TPM 2.0, whose state is kept with its boot disk",
@@ -122,12 +120,22 @@ static bool has_lines(struct view text, struct view wanted)
     return is_found;
 }
 
+static bool has_same_lines(struct view one, struct view other)
+{
+    return has_lines(one, other) && has_lines(other, one);
+}
+
+bool vm_boot_equal(const struct boot_data *one, const struct boot_data *other)
+{
+    return has_same_lines(one->ssh_keys, other->ssh_keys) &&
+           view_equal(one->user_data, other->user_data);
+}
+
 /* The values of a repeatable field are lines, whose order means nothing. */
 static bool texts_equal(const struct vm_field *field, const struct view *one,
                         const struct view *other)
 {
-    return field->is_repeatable ? has_lines(*one, *other) && has_lines(*other, *one)
-                                : view_equal(*one, *other);
+    return field->is_repeatable ? has_same_lines(*one, *other) : view_equal(*one, *other);
 }
 
 bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,

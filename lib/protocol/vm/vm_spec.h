@@ -70,7 +70,6 @@ struct vm_field {
     unsigned format;  /* the first VM format that has it; 0: all have */
     unsigned lost_on; /* the paths that do not carry it */
     bool is_repeatable;
-    bool is_fixed; /* It cannot change after the launch. */
 };
 /* In the order of the help text. A row without a key ends it. */
 extern const struct vm_field vm_fields[];
@@ -85,6 +84,9 @@ const char *vm_field_loss(const struct vm_field *field, const struct vm_spec *sp
 
 /* The first machine option in the set that this VM format lacks, or NULL. */
 const struct vm_field *vm_option_beyond_format(uint32_t options, unsigned format);
+
+/* Compares what an owner can change: the SSH keys, in any order, and the user data. */
+bool vm_boot_equal(const struct boot_data *one, const struct boot_data *other);
 
 /* boot.host_name, or else the VM's name as a host name, which is written to `buffer`. */
 struct view vm_spec_host_name(const struct vm_spec *spec, char buffer[NAME_LENGTH_MAX + 1]);

@@ -168,14 +168,6 @@ enum status vm_spec_of_status(const struct launch_request *request,
     return STATUS_OK;
 }
 
-enum status vm_spec_open_boot_data(struct vm_spec *spec, const struct guest_setup *setup,
-                                   struct view vm_key, const struct digest *vm,
-                                   struct bytes *ret_plaintext)
-{
-    TRY(vm_box_open(vm_key, BOX_BOOT_DATA, vm, bytes_view(&setup->boot_data), ret_plaintext));
-    return boot_data_parse(bytes_view(ret_plaintext), &spec->boot);
-}
-
 uint32_t vm_options_of_status(const Tccp__VmStatus *status)
 {
     return status->machine_options | (status->vtpm ? MACHINE_VTPM : 0);

@@ -41,12 +41,6 @@ WARN_UNUSED enum status vm_spec_of_status(const struct launch_request *request,
                                           const struct vm_settings *settings,
                                           const Tccp__VmStatus *status, struct vm_spec *ret_spec,
                                           struct refusal *ret_refusal);
-/* Adds the boot data, which points into *ret_plaintext. Wipe and free that, even after a failure.
- */
-WARN_UNUSED enum status vm_spec_open_boot_data(struct vm_spec *spec,
-                                               const struct guest_setup *setup, struct view vm_key,
-                                               const struct digest *vm,
-                                               struct bytes *ret_plaintext);
 
 /* The machine options that the coordinator reports. */
 uint32_t vm_options_of_status(const Tccp__VmStatus *status);

@@ -44,7 +44,8 @@ enum signed_kind {
 const char *signed_kind_name(enum signed_kind kind);
 
 enum {
-    SIGNED_DOCUMENT_BYTES_MAX = 63 * 1024, /* Only an order with a CPU may need more than 56 KiB. */
+    /* Only an order with a CPU or with changed boot data may need more than 56 KiB. */
+    SIGNED_DOCUMENT_BYTES_MAX = 114 * 1024,
     SIGNED_MESSAGE_SIZE_MAX = SIGNED_DOCUMENT_BYTES_MAX + SIGNATURE_SIZE_MAX + 16,
 };
 

@@ -322,6 +322,7 @@ struct new_policy {
     struct digest vm; /* It stands first, as in all commands about a VM. */
     uint64_t number, replaces;
     struct view signed_change;
+    bool has_boot_data;
     struct digest digest;
     struct core_name name;
     struct launch_policy policy;

@@ -49,6 +49,7 @@ enum {
     LEVEL_DRIVES = 8,         /* nodes report failed drives and degraded mirrors */
     LEVEL_SEAL_COUNTER = 8,   /* closed members retire old copies of the seed */
     LEVEL_MIGRATION_KEY = 8,  /* which agents can key a migration with K_VM */
+    LEVEL_BOOT_CHANGES = 8,   /* owners change SSH keys and user data */
     LEVEL_LATEST = 8,         /* that this version knows */
 };
 

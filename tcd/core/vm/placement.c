@@ -22,6 +22,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .guest_version = vm->guest_version,
                                       .is_of_earlier_epoch = vm->epoch != 0,
                                       .has_policy_change = vm->policy_number != 0,
+                                      .has_boot_change = vm->has_changed_boot_data,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
                                       .has_second_disks = vm_data_disk_count(vm) > 0,
@@ -168,6 +169,7 @@ static enum objection guest_objection(const struct host_resources *host,
         (demand->is_of_earlier_epoch && !guest_format_has(host->guest_version, FEATURE_EPOCH)) ||
         (demand->has_policy_change &&
          !guest_format_has(host->guest_version, FEATURE_POLICY_CHANGE)) ||
+        (demand->has_boot_change && !guest_format_has(host->guest_version, FEATURE_BOOT_CHANGE)) ||
         (demand->has_discards && !guest_format_has(host->guest_version, FEATURE_DISCARD))) {
         return OBJECTION_RELEASE;
     }

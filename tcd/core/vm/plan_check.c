@@ -125,6 +125,7 @@ static struct placement_demand demand_of(const struct planned_vm *planned)
     demand.cpu = (struct cpu_reference){0};
     demand.policy = &planned->policy;
     demand.has_policy_change |= planned->changes_policy;
+    demand.has_boot_change |= planned->changes_boot_data;
     demand.has_second_disks |= planned->added_disk_count > 0;
     demand.network_count = planned->network_count;
     for (unsigned i = 0; i < planned->network_count; i++) {

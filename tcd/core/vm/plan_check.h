@@ -20,7 +20,7 @@ struct planned_vm {
     struct core_name networks[GUEST_CARD_COUNT_MAX];
     uint32_t vcpu_count, added_disk_count;
     uint64_t memory_size, disk_growth;
-    bool changes_policy, starts, ends_stopped;
+    bool changes_policy, changes_boot_data, starts, ends_stopped;
 };
 
 /* Bytes that a node would have given out. */

@@ -42,17 +42,22 @@ static enum status check_rights(const struct vm *vm, const struct command *comma
         launch_policy_needs_closed_hosts(&vm->policy)) {
         return refuse(ret_refusal, REFUSAL_POLICY_CHANGE, "the host profile is fixed at launch");
     }
+    if (vm->has_changed_boot_data && !change->has_boot_data) {
+        return refuse(ret_refusal, REFUSAL_POLICY_CHANGE,
+                      "it would bring back the SSH keys and the user data of the launch");
+    }
     return STATUS_OK;
 }
 
 /* A change cannot be withdrawn, so it must not leave the VM with only nodes that refuse it. */
 static enum status check_nodes(const struct registry *registry, const struct vm *vm,
-                               struct refusal *ret_refusal)
+                               bool has_boot_data, struct refusal *ret_refusal)
 {
+    const enum guest_feature needed = has_boot_data ? FEATURE_BOOT_CHANGE : FEATURE_POLICY_CHANGE;
     const struct node *node;
     size_t cursor = 0;
 
-    if (vm_policy_number_max(vm) > 0) {
+    if (has_boot_data ? vm->has_changed_boot_data : vm_policy_number_max(vm) > 0) {
         return STATUS_OK;
     }
     while ((node = registry_node_next(registry, &cursor))) {
@@ -61,12 +66,13 @@ static enum status check_nodes(const struct registry *registry, const struct vm 
                 ? node->id == vm->disk.node
                 : !vm_disk_lasts(vm) || strcmp(node->host.storage, vm->disk.storage) == 0;
 
-        if (has_disk && guest_format_has(node->host.guest_version, FEATURE_POLICY_CHANGE)) {
+        if (has_disk && guest_format_has(node->host.guest_version, needed)) {
             return STATUS_OK;
         }
     }
     return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
-                  "the nodes that reach its disk are too old to verify a policy change");
+                  "the nodes that reach its disk are too old to %s",
+                  has_boot_data ? "change SSH keys or user data" : "verify a policy change");
 }
 
 static enum status check_networks(const struct registry *registry, const struct vm *vm,
@@ -93,7 +99,7 @@ static enum status check_change(const struct registry *registry, const struct vm
     TRY(cards_check(registry, &plan->added, &command->actor, ret_refusal));
     TRY(cards_check(registry, &plan->added, &vm->customer, ret_refusal));
     TRY(check_networks(registry, vm, plan, ret_refusal));
-    return check_nodes(registry, vm, ret_refusal);
+    return check_nodes(registry, vm, command->policy_changed.has_boot_data, ret_refusal);
 }
 
 enum refusal_code vm_change_policy(struct registry *registry, const struct command *command)
@@ -110,6 +116,7 @@ enum refusal_code vm_change_policy(struct registry *registry, const struct comma
     vm->name = change->name;
     vm->policy = change->policy;
     vm->policy_number = change->number;
+    vm->has_changed_boot_data = change->has_boot_data;
     vm->forgotten_policy_number = 0;
     bytes_free(&vm->policy_change);
     vm->policy_change = state_copy(change->signed_change);
@@ -126,6 +133,7 @@ enum refusal_code vm_change_policy(struct registry *registry, const struct comma
 bool vm_policy_change_is_consistent(const struct vm *vm)
 {
     return (vm->policy_change.size > 0) == (vm->policy_number > 0 && vm->state != VM_DELETED) &&
+           (vm->policy_number > 0 || !vm->has_changed_boot_data) &&
            (vm->forgotten_policy_number == 0 || vm->forgotten_policy_number > vm->policy_number) &&
            (vm_policy_number_max(vm) == 0 || vm_has_setup(vm));
 }

@@ -61,13 +61,11 @@ web() {
     local line
 
     ssh-keygen -q -t ed25519 -N '' -f site/key
-    for line in 'ssh-key = {"key.pub"}' 'hostname = "www"' 'ephemeral = true' 'vtpm = true' \
-        'second-key = "../mallory.key.pub"'; do
+    for line in 'hostname = "www"' 'ephemeral = true' 'vtpm = true' 'second-key = "../mallory.key.pub"'; do
         web "$line"
         refused 1 "${line%% *} differs" site/web.vm --restart
     done
     describe web
-    refused 1 "user-data differs" site/web.vm --restart
     sed -i 's,"image","../image",' site/web.vm
     refused 1 "image differs" site/web.vm --restart
     web 'disk = {"data=1M"}'
@@ -164,7 +162,7 @@ web() {
     [[ $output == *"means 1024 bytes"* ]]
 }
 
-@test "the order of keys and rules is no difference, but that of networks is" {
+@test "the order of keys and rules is no difference, but that of networks is, and keys can change" {
     ssh-keygen -q -t ed25519 -N '' -f site/key2
     describe sets 'ssh-key = {"key.pub", "key2.pub"}' 'allow = {"icmp", "tcp/22"}' 'require = {"zone=n1,moon"}' \
         'on-unhealthy = {"startup-integrity=notify", "cpu-availability=notify"}' 'network = {"lan", "back"}'
@@ -174,7 +172,14 @@ web() {
     sed -i 's/"lan", "back"/"back", "lan"/' site/sets.vm
     refused 1 "change its networks" site/sets.vm
     sed -i 's/"key2.pub", //' site/sets.vm
-    refused 1 "ssh-key differs" site/sets.vm
+    sed -i 's/"back", "lan"/"lan", "back"/' site/sets.vm
+    refused 1 "change its SSH keys" site/sets.vm
+    applies "stop set-policy start" site/sets.vm --restart
+    [ "$(tccpctl vm policy show sets -o json | jq -r '.ssh_keys[]')" = "$(cat site/key.pub)" ]
+    echo 'user-data = "user-data"' >>site/sets.vm
+    refused 1 "--yes" site/sets.vm --restart
+    applies "stop set-policy start" site/sets.vm --restart --yes
+    applies "" site/sets.vm
     tccpctl vm stop sets --force --wait
 }
 

@@ -170,3 +170,25 @@ dave() {
     customer vm launch image --name web --wait
     shows '.policy_number == 8' vm proof get image/web.*.launch
 }
+
+@test "each owner changes the SSH keys and the user data, up to their limits, and later changes keep them" {
+    local id
+
+    id=$(vm_id shop)
+    vm_halt shop
+    ssh-keygen -q -t ed25519 -N '' -C "$(printf %0900d 0)" -f long
+    for _ in $(seq 8); do cat long.pub; done >many.pub
+    { echo '#!/bin/sh'; printf '# %016370d\n' 0; } >large
+    run -64 customer vm policy set shop --ssh-key many.pub --no-ssh-key
+    fails_with "private key" customer vm policy set shop --ssh-key long
+    fails_with "--yes" customer vm policy set shop --user-data large
+    shows '(.ssh_keys | length) == 8 and .user_data_size == 16383' \
+        vm policy set shop --ssh-key many.pub --user-data large --yes
+    shows '.changed == false' vm policy set shop --ssh-key many.pub
+    dave vm policy set "$id" --unset may-revert
+    customer vm start shop --wait
+    vm_halt shop
+    run -0 dave vm policy set "$id" --no-ssh-key
+    [[ $output == *"ssh-key: 000"*" -> none"* ]]
+    shows '.ssh_keys == [] and .user_data_size == 16383' vm policy show shop
+}

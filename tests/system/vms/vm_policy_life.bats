@@ -92,7 +92,8 @@ node_upgrade() {
     perimeter_ctl cluster backup saved
     customer vm policy set job --on-lost-lease stop
     customer vm start job --node n1 --wait
-    customer vm policy set db --may-migrate --network dmz
+    ssh-keygen -q -t ed25519 -N '' -C new -f new
+    customer vm policy set db --may-migrate --network dmz --ssh-key new.pub
     customer vm start db --wait
     customer vm migrate db --wait
     wipe tc1
@@ -121,7 +122,7 @@ node_upgrade() {
     mv .local/state/tccp/policies elsewhere
     fails_with "the machine that made that change" customer vm policy set db
     mv elsewhere .local/state/tccp/policies
-    shows '.policy_number == 2 and .may_migrate and .networks == ["dmz"]' vm policy set db
+    shows '.policy_number == 2 and .may_migrate and .networks == ["dmz"] and .ssh_key_names == ["new"]' vm policy set db
     customer vm start db --wait
     runs_on db n2
     shows '.policy_number == 2 and .on_lost_lease == "stop"' vm policy set job

@@ -164,7 +164,8 @@ TEST(the_largest_boot_data_fits_the_volume)
 {
     static uint8_t keys[BOOT_SSH_KEYS_SIZE_MAX], user_data[BOOT_USER_DATA_SIZE_MAX];
     struct guest_card cards[GUEST_CARD_COUNT_MAX] = {{.dns_count = CARD_DNS_COUNT_MAX}};
-    const struct boot_volume_content content = {
+    static uint8_t volume[BOOT_VOLUME_SIZE];
+    struct boot_volume_content content = {
         .key = VIEW_OF_ARRAY(vm_key),
         .data = {view_string("web"), VIEW_OF_ARRAY(keys), VIEW_OF_ARRAY(user_data)},
         .cards = cards,
@@ -188,6 +189,15 @@ TEST(the_largest_boot_data_fits_the_volume)
         cards[i] = cards[0];
     }
     assert_int_equal(strlen(file_of(&content, "joliet", "user-data")), sizeof user_data);
+
+    /* After a change, the keys are on the volume twice more. No real key is shorter than this. */
+    content.is_changed = true;
+    content.launch_keys = content.data.ssh_keys;
+    assert_status(boot_volume_make(&content, volume), STATUS_TOO_LARGE);
+    for (size_t i = 0; i < sizeof keys; i++) {
+        keys[i] = i % 64 == 63 ? '\n' : 'k';
+    }
+    assert_int_equal(strlen(file_of(&content, "joliet", "user-data")), sizeof user_data);
 }
 
 TEST(a_change_of_networks_makes_a_new_instance)
@@ -197,4 +207,18 @@ TEST(a_change_of_networks_makes_a_new_instance)
 
     assert_string_equal(file_of(&content, "joliet", "meta-data"),
                         "instance-id: \"tccp-0000000000000000-3\"\nlocal-hostname: \"web\"\n");
+}
+
+TEST(the_volume_of_an_earlier_format_gets_the_key_script_only_with_new_boot_data)
+{
+    struct boot_volume_content content = {.key = VIEW_OF_ARRAY(vm_key),
+                                          .data.host_name = view_string("web"),
+                                          .version = FEATURE_POLICY_CHANGE,
+                                          .networks_number = 3};
+
+    assert_null(strstr(file_of(&content, "joliet", "vendor-data"), "launch_keys"));
+    content.is_changed = true;
+    content.user_data_number = 5;
+    assert_non_null(strstr(file_of(&content, "joliet", "vendor-data"), "launch_keys"));
+    assert_non_null(strstr(file_of(&content, "joliet", "meta-data"), "0000-5\""));
 }

@@ -166,6 +166,35 @@ TEST(a_change_does_not_strand_a_local_disk_on_an_older_node)
     assert_verdict(fixture_policy_change(fixture_vm(&fixture, OTHER)), "none");
 }
 
+static void report_format(unsigned node, unsigned format)
+{
+    struct command command = fixture_node_command(&fixture, COMMAND_HOST_REPORTED, node);
+
+    command.host_reported = fixture_node(&fixture, node)->host;
+    command.host_reported.guest_version = format;
+    fixture_must(&fixture, command);
+}
+
+static struct command with_boot_data(void)
+{
+    struct command command = fixture_policy_change(web());
+
+    command.policy_changed.has_boot_data = true;
+    return command;
+}
+
+TEST(new_boot_data_needs_a_node_that_applies_it_and_is_never_dropped)
+{
+    report_format(NEW_NODE, FEATURE_POLICY_CHANGE);
+    fixture_must(&fixture, fixture_policy_change(web()));
+    assert_verdict(with_boot_data(), "no-placement");
+    report_format(OLD_NODE, FEATURE_BOOT_CHANGE);
+    fixture_must(&fixture, with_boot_data());
+    assert_verdict(fixture_policy_change(web()), "policy-change");
+    assert_verdict(start_on(NEW_NODE), "no-placement");
+    assert_verdict(start_on(OLD_NODE), "none");
+}
+
 TEST(a_vm_with_a_shared_disk_can_forbid_migration)
 {
     struct command command = fixture_policy_change(web());
