@@ -22,7 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ca.spki = private_key_spki(key);
     ASSERT(vtpm_ek_check(&ca, input, &ek, &refusal) != STATUS_OK);
     ASSERT(vtpm_ca_check(input, &expectation, &ca, &trust, &refusal) != STATUS_OK);
-    if (certificate_make_vtpm_ca(key, &ca.vm, input, 0, 1, &der) == STATUS_OK) {
+    if (certificate_make_vtpm_ca(VTPM_CA_PORTABLE, key, &ca.vm, input, 0, 1, &der) == STATUS_OK) {
         ASSERT(vtpm_ca_check(bytes_view(&der), &expectation, &ca, &trust, &refusal) != STATUS_OK);
     }
     return 0;

@@ -4,7 +4,6 @@
 #include "cli/common/settings.h"
 #include "cli/common/vm_command.h"
 
-#include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/remember.h"
 #include "lib/client/vm/vm_tpm.h"
@@ -15,10 +14,11 @@ static enum exit_code vm_tpm_ca(struct cli *cli)
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(writer) struct writer pem = writer_new((size_t)2 * CERTIFICATE_SIZE_MAX);
+    struct view der;
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(client_vtpm_ca_get(session, argument_at(cli, 0), &response));
-    certificate_write_pem(protobuf_view(response->vm_tpm_ca->certificate), &pem);
+    CLI_TRY(client_vtpm_ca_get(session, argument_at(cli, 0), &response, &der));
+    certificate_write_pem(der, &pem);
     return pem.status == STATUS_OK
                ? output_text(cli, "certificate", (struct view){pem.data, pem.size})
                : report_status(cli, "get the vTPM's CA", pem.status);

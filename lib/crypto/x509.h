@@ -12,6 +12,7 @@
  *            SEQUENCE { role ENUMERATED, perimeter OCTET STRING (32), epoch INTEGER,
  *                       registration INTEGER, kemKey OCTET STRING (0 or 65) }
  *     arc.2  bundle of the authority, not critical: OCTET STRING
+ *     arc.3  not an extension, but a subject directory attribute of a vTPM's CA: OCTET STRING
  */
 #ifndef TCCP_CRYPTO_X509_H
 #define TCCP_CRYPTO_X509_H
@@ -118,7 +119,7 @@ WARN_UNUSED enum status certificate_check_authority(struct view der, uint64_t no
                                                     struct refusal *refusal);
 
 struct certificate_parts {
-    struct view spki, bundle; /* inside the certificate's bytes */
+    struct view spki, bundle, attributes; /* inside the certificate's bytes */
     uint64_t not_before_s, not_after_s;
 };
 /* Checks only the signature: by the key `issuer_spki`, or by its own key if that is empty. */

@@ -10,7 +10,7 @@
 struct parsed {
     struct view signed_part, signature, serial, algorithm, issuer, subject, spki;
     uint64_t not_before_s, not_after_s;
-    struct view constraints, usage, identity, bundle; /* extensions; data is NULL when absent */
+    struct view constraints, usage, identity, bundle, attributes; /* extensions; NULL if absent */
 };
 
 /* Name with one common name and nothing else. */
@@ -39,6 +39,7 @@ static void read_extension(struct reader *list, struct parsed *parsed)
         {&x509_oid_key_usage, true, &parsed->usage},
         {&x509_oid_identity, true, &parsed->identity},
         {&x509_oid_bundle, false, &parsed->bundle},
+        {&x509_oid_directory_attributes, false, &parsed->attributes},
     };
     struct reader reader = der_enter(list, DER_SEQUENCE);
     struct view oid = der_value(&reader, DER_OID), contents;
@@ -352,7 +353,7 @@ enum status certificate_open(struct view der, struct view issuer_spki,
 
     TRY(parse(der, &parsed));
     TRY(public_key_parse(issuer_spki.size > 0 ? issuer_spki : parsed.spki, &issuer));
-    *ret_parts = (struct certificate_parts){parsed.spki, parsed.bundle, parsed.not_before_s,
-                                            parsed.not_after_s};
+    *ret_parts = (struct certificate_parts){parsed.spki, parsed.bundle, parsed.attributes,
+                                            parsed.not_before_s, parsed.not_after_s};
     return check_signature(&parsed, issuer, NULL);
 }

@@ -140,7 +140,9 @@ static void serial_derive(const struct content *content, uint8_t ret_serial[DERI
         times[i] = (uint8_t)(content->not_before_s >> (56 - 8 * i));
         times[8 + i] = (uint8_t)(content->not_after_s >> (56 - 8 * i));
     }
-    digest = sha256_list((struct view[]){content->spki, VIEW_OF_ARRAY(times), content->bundle}, 3);
+    digest = sha256_list(
+        (struct view[]){content->spki, VIEW_OF_ARRAY(times), content->bundle, content->extensions},
+        4);
     memcpy(ret_serial, digest.bytes, DERIVED_SERIAL_SIZE);
     ret_serial[0] = (uint8_t)((ret_serial[0] & 0x3f) | 0x40);
 }
@@ -234,6 +236,8 @@ enum status certificate_make_authority(const struct private_key *tc_sign, struct
 
 #define DER(...) VIEW_OF_ARRAY(((const uint8_t[]){__VA_ARGS__}))
 #define TCG_ARC 0x67, 0x81, 0x05 /* 2.23.133 */
+#define OID_SUBJECT_KEY_ID DER(0x55, 0x1d, 0x0e)
+#define OID_AUTHORITY_KEY_ID DER(0x55, 0x1d, 0x23)
 #define OID_ALTERNATIVE_NAME DER(0x55, 0x1d, 0x11)
 #define OID_EXTENDED_USAGE DER(0x55, 0x1d, 0x25)
 #define USAGE_EK_CERTIFICATE DER(0x30, 0x07, 0x06, 0x05, TCG_ARC, 0x08, 0x01)
@@ -242,13 +246,36 @@ enum status certificate_make_authority(const struct private_key *tc_sign, struct
 #define RSA_ENCRYPTION                                                                             \
     DER(0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01, 0x05, 0x00)
 
+/* RFC 7093, section 2, allows a hash of the whole SubjectPublicKeyInfo as a key identifier. */
+static enum status put_key_ids(struct writer *extensions, struct view subject_spki,
+                               struct view issuer_spki)
+{
+    enum { KEY_ID_SIZE = 20 };
+    const struct digest subject_id = sha256(subject_spki), issuer_id = sha256(issuer_spki);
+    OWN(writer) struct writer subject = writer_new(CERTIFICATE_SIZE_MAX);
+    OWN(writer) struct writer issuer = writer_new(CERTIFICATE_SIZE_MAX);
+    const size_t mark = der_begin(&issuer, DER_SEQUENCE);
+
+    der_put(&issuer, DER_PRIMITIVE_0, (struct view){issuer_id.bytes, KEY_ID_SIZE});
+    der_end(&issuer, mark);
+    der_put(&subject, DER_OCTET_STRING, (struct view){subject_id.bytes, KEY_ID_SIZE});
+    TRY(issuer.status);
+    TRY(subject.status);
+    put_extension(extensions, OID_SUBJECT_KEY_ID, false, (struct view){subject.data, subject.size});
+    put_extension(extensions, OID_AUTHORITY_KEY_ID, false, (struct view){issuer.data, issuer.size});
+    return extensions->status;
+}
+
 static enum status make_for_vtpm(const struct private_key *ca, const struct digest *vm,
-                                 struct content content, struct bytes *ret_der)
+                                 struct content content, struct writer *extensions,
+                                 struct bytes *ret_der)
 {
     const struct hex_digest id = hex_digest(vm);
     char issuer[CERTIFICATE_SUBJECT_SIZE_MAX + 1];
     uint8_t serial[DERIVED_SERIAL_SIZE];
 
+    TRY(put_key_ids(extensions, content.spki, private_key_spki(ca)));
+    content.extensions = (struct view){extensions->data, extensions->size};
     (void)snprintf(issuer, sizeof issuer, "tccp vTPM CA %.32s", id.text);
     content.issuer = view_string(issuer);
     content.subject = view_string(content.is_authority ? issuer : id.text);
@@ -257,17 +284,42 @@ static enum status make_for_vtpm(const struct private_key *ca, const struct dige
     return make(ca, &content, ret_der);
 }
 
-enum status certificate_make_vtpm_ca(const struct private_key *ca, const struct digest *vm,
-                                     struct view chain, uint64_t not_before_s, uint64_t not_after_s,
+static enum status put_vtpm_chain(struct writer *extensions, struct view chain)
+{
+    OWN(writer) struct writer attributes = writer_new(CERTIFICATE_SIZE_MAX);
+    const size_t list = der_begin(&attributes, DER_SEQUENCE);
+    const size_t attribute = der_begin(&attributes, DER_SEQUENCE);
+    size_t values;
+
+    der_put(&attributes, DER_OID, x509_oid_vtpm_chain);
+    values = der_begin(&attributes, DER_SET);
+    der_put(&attributes, DER_OCTET_STRING, chain);
+    der_end(&attributes, values);
+    der_end(&attributes, attribute);
+    der_end(&attributes, list);
+    TRY(attributes.status);
+    put_extension(extensions, x509_oid_directory_attributes, false,
+                  (struct view){attributes.data, attributes.size});
+    return extensions->status;
+}
+
+enum status certificate_make_vtpm_ca(enum vtpm_ca_form form, const struct private_key *ca,
+                                     const struct digest *vm, struct view chain,
+                                     uint64_t not_before_s, uint64_t not_after_s,
                                      struct bytes *ret_der)
 {
-    const struct content content = {.spki = private_key_spki(ca),
-                                    .not_before_s = not_before_s,
-                                    .not_after_s = not_after_s,
-                                    .is_authority = true,
-                                    .bundle = chain};
+    OWN(writer) struct writer extensions = writer_new(CERTIFICATE_SIZE_MAX);
+    struct content content = {.spki = private_key_spki(ca),
+                              .not_before_s = not_before_s,
+                              .not_after_s = not_after_s,
+                              .is_authority = true};
 
-    return make_for_vtpm(ca, vm, content, ret_der);
+    if (form == VTPM_CA_LEGACY) {
+        content.bundle = chain;
+    } else {
+        TRY(put_vtpm_chain(&extensions, chain));
+    }
+    return make_for_vtpm(ca, vm, content, &extensions, ret_der);
 }
 
 static enum status ek_issue(const struct private_key *ca, const struct digest *vm, struct view spki,
@@ -278,7 +330,7 @@ static enum status ek_issue(const struct private_key *ca, const struct digest *v
     const size_t names = der_begin(&tpm, DER_SEQUENCE);
     const size_t directory_name = der_begin(&tpm, DER_CONTEXT_4);
     const size_t attributes = der_begin(&tpm, DER_SEQUENCE);
-    struct content content = {.spki = spki, .not_after_s = X509_TIME_MAX_S, .usage = usage};
+    const struct content content = {.spki = spki, .not_after_s = X509_TIME_MAX_S, .usage = usage};
 
     /* The manufacturer that swtpm reports, the model, and no version, since nodes may differ. */
     put_attribute(&tpm, DER(TCG_ARC, 0x02, 0x01), view_string("id:49424D00"));
@@ -290,9 +342,7 @@ static enum status ek_issue(const struct private_key *ca, const struct digest *v
     TRY(tpm.status);
     put_extension(&extensions, OID_ALTERNATIVE_NAME, false, (struct view){tpm.data, tpm.size});
     put_extension(&extensions, OID_EXTENDED_USAGE, false, USAGE_EK_CERTIFICATE);
-    TRY(extensions.status);
-    content.extensions = (struct view){extensions.data, extensions.size};
-    return make_for_vtpm(ca, vm, content, ret_der);
+    return make_for_vtpm(ca, vm, content, &extensions, ret_der);
 }
 
 enum status certificate_issue_rsa_ek(const struct private_key *ca, const struct digest *vm,

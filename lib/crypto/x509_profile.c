@@ -15,8 +15,10 @@
 const struct view x509_oid_common_name = BYTES(0x55, 0x04, 0x03);
 const struct view x509_oid_basic_constraints = BYTES(0x55, 0x1d, 0x13);
 const struct view x509_oid_key_usage = BYTES(0x55, 0x1d, 0x0f);
+const struct view x509_oid_directory_attributes = BYTES(0x55, 0x1d, 0x09);
 const struct view x509_oid_identity = BYTES(ARC, 0x01);
 const struct view x509_oid_bundle = BYTES(ARC, 0x02);
+const struct view x509_oid_vtpm_chain = BYTES(ARC, 0x03);
 const struct view x509_leaf_constraints = BYTES(0x30, 0x00);
 const struct view x509_authority_constraints =
     BYTES(0x30, 0x06, 0x01, 0x01, 0xff, 0x02, 0x01, 0x00);

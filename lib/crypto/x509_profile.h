@@ -8,7 +8,7 @@
 
 /* Contents of OBJECT IDENTIFIERs. */
 extern const struct view x509_oid_common_name, x509_oid_basic_constraints, x509_oid_key_usage,
-    x509_oid_identity, x509_oid_bundle;
+    x509_oid_directory_attributes, x509_oid_identity, x509_oid_bundle, x509_oid_vtpm_chain;
 /* Whole contents of extensions: basicConstraints of a leaf and of the authority (path length 0);
  * keyUsage digitalSignature, and keyCertSign. */
 extern const struct view x509_leaf_constraints, x509_authority_constraints, x509_leaf_usage,

@@ -531,7 +531,9 @@ void admin_vm_tpm_ca_get(struct admin_call *call)
 {
     const struct vm *vm = admin_find_vm(call, call->request->vm_tpm_ca_get->vm);
     Tccp__VmTpmCa message = TCCP__VM_TPM_CA__INIT;
-    OWN(bytes) struct bytes certificate = {0};
+    const struct key_release *keys = call->session->admin->reconciler->keys;
+    OWN(bytes) struct bytes legacy = {0};
+    OWN(bytes) struct bytes portable = {0};
     enum status status;
 
     if (!vm) {
@@ -541,11 +543,15 @@ void admin_vm_tpm_ca_get(struct admin_call *call)
         admin_refuse_with(call, REFUSAL_NOT_FOUND, "the VM has no vTPM");
         return;
     }
-    status = key_release_vtpm_ca(call->session->admin->reconciler->keys, vm, &certificate);
+    status = key_release_vtpm_ca(keys, vm, VTPM_CA_LEGACY, &legacy);
+    if (status == STATUS_OK) {
+        status = key_release_vtpm_ca(keys, vm, VTPM_CA_PORTABLE, &portable);
+    }
     if (status != STATUS_OK) {
         admin_fail(call, status);
         return;
     }
-    message.certificate = protobuf_data(bytes_view(&certificate));
+    message.certificate = protobuf_data(bytes_view(&legacy));
+    message.portable_certificate = protobuf_data(bytes_view(&portable));
     admin_answer(call, &message.base);
 }

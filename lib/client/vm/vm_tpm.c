@@ -57,7 +57,7 @@ static enum exit_code ca_verify(const struct client_context *client,
 }
 
 enum exit_code client_vtpm_ca_get(struct client_session *session, const char *word,
-                                  Tccp__AdminResponse **ret_response)
+                                  Tccp__AdminResponse **ret_response, struct view *ret_der)
 {
     const struct client_context *client = session_context(session);
     static const char what[] = "get the vTPM's CA";
@@ -75,8 +75,14 @@ enum exit_code client_vtpm_ca_get(struct client_session *session, const char *wo
     get.vm = vm->vm;
     CLIENT_TRY(
         session_ask(session, SESSION_READ, what, ADMIN_REQUEST(vm_tpm_ca_get, &get), ret_response));
-    CLIENT_TRY(ca_verify(client, session_anchor(session),
-                         protobuf_view((*ret_response)->vm_tpm_ca->certificate), &ca, &trust));
+    *ret_der = protobuf_view((*ret_response)->vm_tpm_ca->portable_certificate);
+    if (ret_der->size == 0) {
+        *ret_der = protobuf_view((*ret_response)->vm_tpm_ca->certificate);
+        client_warn(client, "vtpm-ca-not-portable",
+                    "Go and GnuTLS cannot load this certificate. Get it again when the operator "
+                    "has upgraded the members");
+    }
+    CLIENT_TRY(ca_verify(client, session_anchor(session), *ret_der, &ca, &trust));
     if (!view_equal(digest_view(&ca.vm), protobuf_view(vm->vm))) {
         return client_fail(client, EXIT_UNTRUSTED, "", "cannot %s: the answer is about another VM",
                            what);

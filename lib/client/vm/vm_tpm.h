@@ -19,9 +19,9 @@ enum vtpm_loss {
 /* A quiet context gets this warning too. */
 void vm_tpm_warn(const struct client_context *client, enum vtpm_loss loss);
 
-/* The response holds the verified certificate. The caller frees it even after a failure. */
+/* The verified certificate lies in the response, which the caller frees even after a failure. */
 enum exit_code client_vtpm_ca_get(struct client_session *session, const char *word,
-                                  Tccp__AdminResponse **ret_response);
+                                  Tccp__AdminResponse **ret_response, struct view *ret_der);
 
 struct verified_ek {
     struct digest vm, key_id;

@@ -4,7 +4,6 @@
 #include "lib/base/text.h"
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/x509.h"
-#include "lib/crypto/x509_vtpm.h"
 #include "lib/perimeter/cluster_trust.h"
 #include "lib/protocol/wire/sealing.h"
 
@@ -73,9 +72,9 @@ static struct digest ca_statement(const struct digest *vm, struct view spki)
     return sha256_list((struct view[]){digest_view(vm), spki}, 2);
 }
 
-enum status vtpm_ca_make(struct view secret, const struct digest *vm, const struct scope *scope,
-                         struct view cluster_ca, const struct signer *tc_sign,
-                         struct bytes *ret_der)
+enum status vtpm_ca_make(enum vtpm_ca_form form, struct view secret, const struct digest *vm,
+                         const struct scope *scope, struct view cluster_ca,
+                         const struct signer *tc_sign, struct bytes *ret_der)
 {
     OWN(writer) struct writer chain = writer_new(CERTIFICATE_SIZE_MAX);
     OWN(private_key) struct private_key *key = NULL;
@@ -92,7 +91,7 @@ enum status vtpm_ca_make(struct view secret, const struct digest *vm, const stru
     writer_sized16(&chain, bytes_view(&signature));
     writer_view(&chain, cluster_ca);
     TRY(chain.status);
-    return certificate_make_vtpm_ca(key, vm, (struct view){chain.data, chain.size},
+    return certificate_make_vtpm_ca(form, key, vm, (struct view){chain.data, chain.size},
                                     cluster.not_before_s, cluster.not_after_s, ret_der);
 }
 
@@ -103,7 +102,7 @@ enum status vtpm_ca_check(struct view der, const struct bundle_expectation *expe
     OWN(public_key) struct public_key *tc_sign = NULL;
     struct certificate_parts parts = {0};
     const enum status status = certificate_open(der, (struct view){0}, &parts);
-    struct reader chain = reader_of(parts.bundle);
+    struct reader chain = reader_of(certificate_vtpm_chain(&parts));
     struct digest vm, statement;
     struct view signature;
 
@@ -128,7 +127,8 @@ enum status vtpm_ek_check(const struct vtpm_ca *ca, struct view der, struct view
 {
     struct certificate_parts parts;
 
-    if (certificate_open(der, ca->spki, &parts) != STATUS_OK || parts.bundle.size > 0) {
+    if (certificate_open(der, ca->spki, &parts) != STATUS_OK ||
+        certificate_vtpm_chain(&parts).size > 0) {
         return refuse(ret_refusal, REFUSAL_EK_CHAIN, "it is not an EK certificate of VM %s",
                       hex_short(digest_view(&ca->vm)).text);
     }

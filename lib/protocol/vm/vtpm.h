@@ -13,6 +13,7 @@
 #define TCCP_PROTOCOL_VTPM_H
 
 #include "lib/crypto/hpke.h"
+#include "lib/crypto/x509_vtpm.h"
 #include "lib/protocol/wire/signed_message.h"
 
 struct bundle_expectation;
@@ -41,9 +42,10 @@ WARN_UNUSED enum status vtpm_ek_certify(struct view secret, const struct digest 
 
 /* The CA's self-signed certificate. It has the dates of the cluster's CA certificate, and carries
  * that certificate and tc_sign's signature in an extension. */
-WARN_UNUSED enum status vtpm_ca_make(struct view secret, const struct digest *vm,
-                                     const struct scope *scope, struct view cluster_ca,
-                                     const struct signer *tc_sign, struct bytes *ret_der);
+WARN_UNUSED enum status vtpm_ca_make(enum vtpm_ca_form form, struct view secret,
+                                     const struct digest *vm, const struct scope *scope,
+                                     struct view cluster_ca, const struct signer *tc_sign,
+                                     struct bytes *ret_der);
 
 struct vtpm_ca {
     struct digest vm;

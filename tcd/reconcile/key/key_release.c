@@ -108,14 +108,14 @@ static enum status vtpm_secret_of(const struct key_release *keys, const struct v
 }
 
 enum status key_release_vtpm_ca(const struct key_release *keys, const struct vm *vm,
-                                struct bytes *ret_der)
+                                enum vtpm_ca_form form, struct bytes *ret_der)
 {
     const struct keyring *keyring = keys->context->keyring;
     const struct signer signer = keyring_signer(keyring);
     OWN(secret) struct secret secret = {0};
 
     TRY(vtpm_secret_of(keys, vm, &secret));
-    return vtpm_ca_make(secret_view(&secret), &vm->id, authority_scope(keyring->authority),
+    return vtpm_ca_make(form, secret_view(&secret), &vm->id, authority_scope(keyring->authority),
                         bytes_view(&keyring->credentials->ca_certificate), &signer, ret_der);
 }
 

@@ -13,6 +13,7 @@
 #ifndef TCCP_TCD_KEY_RELEASE_H
 #define TCCP_TCD_KEY_RELEASE_H
 
+#include "lib/crypto/x509_vtpm.h"
 #include "lib/protocol/order/launch_order.h"
 #include "lib/protocol/order/launch_proof.h"
 #include "tcd/reconcile/base/throttle.h"
@@ -59,6 +60,6 @@ void key_release_try_ticket(const struct key_release *keys, const struct vm *vm,
                             void *argument);
 /* The CA certificate of the VM's vTPM, vouched for by the current tc_sign. */
 WARN_UNUSED enum status key_release_vtpm_ca(const struct key_release *keys, const struct vm *vm,
-                                            struct bytes *ret_der);
+                                            enum vtpm_ca_form form, struct bytes *ret_der);
 
 #endif

@@ -95,7 +95,8 @@ has_counted() {
     fetch safe ecc.der
     for kind in ecc rsa; do
         [ "$(verify ca.pem safe.$kind.der -o json | jq -r .vm)" = "$(vm_id safe)" ]
-        openssl verify -CAfile ca.pem safe.$kind.der
+        openssl verify -x509_strict -CAfile ca.pem safe.$kind.der
+        openssl x509 -in safe.$kind.der | certtool --verify --load-ca-certificate ca.pem
         in_guest safe "tpm2 createek -G $kind -c ek.ctx -f pem -u ek.pem"
         fetch safe ek.pem
         openssl x509 -in safe.$kind.der -noout -pubkey | cmp - safe.ek.pem
@@ -108,6 +109,16 @@ has_counted() {
     [[ $output == *wrong-perimeter* ]]
     run perimeter_ctl vm tpm ca safe
     [[ $status != 0 && $output != *BEGIN* ]]
+}
+
+@test "Go verifies both EK certificates" {
+    local kind
+
+    only_with_all
+    openssl x509 -in ca.pem -outform der -out ca.der
+    for kind in ecc rsa; do
+        GOCACHE=$BATS_TEST_TMPDIR go run "$TOP_SRCDIR/tests/system/vtpm/verify_ek.go" ca.der safe.$kind.der
+    done
 }
 
 @test "tpm2_checkquote accepts a quote by a key that is in the certified TPM" {

@@ -1,5 +1,6 @@
 /* The secret and the certificates of a vTPM. */
 #include "tests/support/base/test.h"
+#include "tests/support/base/vectors.h"
 #include "tests/support/cluster/perimeter.h"
 
 #include "lib/attest/ek_certificate.h"
@@ -17,7 +18,7 @@ static const struct digest vm = {{1}}, other_vm = {{2}};
 static struct perimeter_test *perimeter;
 static struct bundle_expectation expectation;
 static struct scope scope;
-static struct bytes certificate; /* of the vTPM's CA */
+static struct bytes certificate, legacy; /* of the vTPM's CA */
 static struct vtpm_ca ca;
 static struct refusal refusal;
 
@@ -37,13 +38,17 @@ static int each_open(UNUSED void **state)
     tccp__perimeter_bundle__free_unpacked(message, NULL);
     assert_ok(certificate_make_authority(perimeter->tc_sign, bytes_view(&extension), NOW_S - 1,
                                          NOW_S + 1, &cluster_ca));
-    assert_ok(vtpm_ca_make(SECRET, &vm, &scope, bytes_view(&cluster_ca), &signer, &certificate));
+    assert_ok(vtpm_ca_make(VTPM_CA_PORTABLE, SECRET, &vm, &scope, bytes_view(&cluster_ca), &signer,
+                           &certificate));
+    assert_ok(vtpm_ca_make(VTPM_CA_LEGACY, SECRET, &vm, &scope, bytes_view(&cluster_ca), &signer,
+                           &legacy));
     return 0;
 }
 
 static int each_close(UNUSED void **state)
 {
     bytes_free(&certificate);
+    bytes_free(&legacy);
     perimeter_test_free(perimeter);
     return 0;
 }
@@ -66,11 +71,12 @@ static enum status check_remade(struct view secret, const struct digest *named)
     struct certificate_parts parts;
 
     assert_ok(certificate_open(bytes_view(&certificate), (struct view){0}, &parts));
-    assert_ok(bytes_copy(parts.bundle, &chain));
+    assert_ok(bytes_copy(certificate_vtpm_chain(&parts), &chain));
     memcpy(chain.data, named->bytes, sizeof named->bytes);
     assert_ok(vtpm_key_derive(secret, VTPM_KEY_CA, &material));
     assert_ok(private_key_derive_p256(secret_view(&material), &key));
-    assert_ok(certificate_make_vtpm_ca(key, named, bytes_view(&chain), 0, NOW_S, &remade));
+    assert_ok(certificate_make_vtpm_ca(VTPM_CA_PORTABLE, key, named, bytes_view(&chain), 0, NOW_S,
+                                       &remade));
     return check(&remade);
 }
 
@@ -125,5 +131,34 @@ TEST(an_ek_certificate_has_the_tcg_profile_and_holds_only_under_its_own_ca)
     assert_true(digest_equal(&ca.vm, &vm));
     assert_ok(vtpm_ek_check(&ca, bytes_view(&own), &spki, &refusal));
     assert_refused(vtpm_ek_check(&ca, bytes_view(&foreign), &spki, &refusal), refusal,
+                   REFUSAL_EK_CHAIN);
+}
+
+TEST(certificates_of_release_0_3_verify_with_each_other_and_with_the_present_ca)
+{
+    OWN(bytes) struct bytes old_ca = vector_load("vtpm/ca-0.3.der");
+    OWN(bytes) struct bytes old_ek = vector_load("vtpm/ek-0.3.der");
+    OWN(bytes) struct bytes id = vector_load("vtpm/perimeter-id.bin");
+    const struct view issuer = view_string("tccp vTPM CA 01000000000000000000000000000000");
+    struct view spki;
+
+    assert_ok(check(&certificate));
+    assert_ok(vtpm_ek_check(&ca, bytes_view(&old_ek), &spki, &refusal));
+    /* Other tools find the CA by its name. */
+    assert_non_null(memmem(old_ek.data, old_ek.size, issuer.data, issuer.size));
+    assert_non_null(memmem(certificate.data, certificate.size, issuer.data, issuer.size));
+    assert_ok(digest_of_view(bytes_view(&id), &expectation.perimeter_id));
+    assert_ok(check(&old_ca));
+    assert_ok(vtpm_ek_check(&ca, bytes_view(&old_ek), &spki, &refusal));
+}
+
+TEST(neither_form_of_the_ca_passes_for_an_ek_certificate)
+{
+    struct view spki;
+
+    assert_ok(check(&legacy));
+    assert_refused(vtpm_ek_check(&ca, bytes_view(&legacy), &spki, &refusal), refusal,
+                   REFUSAL_EK_CHAIN);
+    assert_refused(vtpm_ek_check(&ca, bytes_view(&certificate), &spki, &refusal), refusal,
                    REFUSAL_EK_CHAIN);
 }
