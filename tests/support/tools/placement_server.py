@@ -2,12 +2,14 @@
 
 If DIRECTORY/race exists, the next write of a provider's traits loses a race against one that adds HW_CPU_X86_SSE.
 While DIRECTORY/slow exists, each such write takes more than a second.
+A login at /v3/auth/tokens is refused, with a new request id each time, as Keystone does it.
 """
 
 import json
 import os
 import sys
 import time
+import uuid
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from wsgiref.simple_server import make_server
@@ -30,6 +32,9 @@ placement = wsgi.init_application()
 
 def application(environ: dict, start_response: Callable) -> Iterable[bytes]:
     request = Request(environ)
+    if request.path == "/v3/auth/tokens":
+        start_response("401 Unauthorized", [("X-OpenStack-Request-Id", f"req-{uuid.uuid4()}")])
+        return []
     is_write = request.method == "PUT" and request.path.endswith("/traits")
     if is_write and (directory / "slow").exists():
         time.sleep(1)  # This is the tests' interval.

@@ -107,6 +107,10 @@ refused() {
     refused 's/^interval = 1/interval = 0/' 'interval must be'
     refused 's/^interval.*/trait = HW_CPU_X86_AVX/' 'trait must be'
     refused 's/^token/tokken/' 'unknown key in [placement]: tokken'
+    refused 's/^token.*/timeout = soon/' 'timeout in [placement] must be'
+    refused 's/^token.*/certfile = missing.pem/' 'certfile in [placement] must name'
+    run -64 timeout 60 prlimit --as=1000000000 tccp-placement --config /dev/zero
+    [[ $output == *'larger than 4 MiB' ]]
     refused 's/second/\xe9/' 'not UTF-8'
     refused 's/^token.*/password hunter2/' 'line 12'
     [[ $output != *hunter2* ]]
@@ -116,6 +120,38 @@ refused() {
     sed "s|:$PORT|&/wrong|" bridge.conf >wrong.conf
     run -1 tccp-placement --config wrong.conf --clear
     [[ $output == *"http://127.0.0.1:$PORT/wrong/"* ]]
+}
+
+@test "the session options of nova.conf give it mutual TLS" {
+    port=$(free_ports 1)
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=test -keyout tls.pem.key \
+        -addext subjectAltName=IP:127.0.0.1 -out tls.pem
+    printf '%s\n' 'listen placement' "bind 127.0.0.1:$port ssl crt tls.pem ca-file tls.pem verify required" \
+        "server placement 127.0.0.1:$PORT" >haproxy.cfg
+    process_start haproxy haproxy -n 16 -f haproxy.cfg
+    sed "s|http://127.0.0.1:$PORT|https://127.0.0.1:$port|" bridge.conf >anonymous.conf
+    printf '%s\n' 'cafile = "tls.pem"' 'timeout = 30' 'insecure = False' 'split_loggers = true' >>anonymous.conf
+    printf '%s\n' 'certfile = tls.pem' 'keyfile = tls.pem.key' | cat anonymous.conf - >tls.conf
+    eventually 30 haproxy -- tccp-placement --config tls.conf --clear
+    run -1 tccp-placement --config anonymous.conf --clear
+    process_end haproxy
+}
+
+logins_reach() {
+    [ "$(grep -c /v3/auth/tokens "$run/placement.log")" -ge "$1" ]
+}
+
+@test "a refused login is reported once, and repeated ever more slowly" {
+    sed '/^auth_type/,$d' bridge.conf >login.conf
+    printf '%s\n' 'auth_type = v3password' "auth_url = http://127.0.0.1:$PORT/v3" 'user_id = tccp' \
+        'password = wrong' >>login.conf
+    process_start login env "HOME=$perimeter" tccp-placement --config login.conf
+    eventually 60 login -- logins_reach 3
+    mapfile -t times < <(grep /v3/auth/tokens "$run/placement.log" | grep -oE '[0-9]{2}:[0-9]{2}:[0-9]{2}')
+    # Instead of the interval of one second, it has waited for two and then for four.
+    [ $((($(date -ud "${times[2]}" +%s) - $(date -ud "${times[0]}" +%s) + 86400) % 86400)) -ge 6 ]
+    [ "$(grep -c 'HTTP 401' "$run/login.log")" = 1 ]
+    process_end login
 }
 
 @test "only good nodes are candidates, and a concurrent write of other traits is kept" {
