@@ -16,8 +16,8 @@ enum {
     FALLBACK_METRIC_FIRST = 30000, /* likewise; above what network managers give their routes */
 };
 
-/* The build makes these from the files tccp-token and update-ssh-keys. */
-extern const char token_script[], keys_script[];
+/* The build makes these from the files tccp-clock, tccp-token and update-ssh-keys. */
+extern const char clock_script[], token_script[], keys_script[];
 
 /* The file that is being written, in its place on the volume. */
 struct file {
@@ -279,11 +279,31 @@ static enum status write_token_script(struct file *file,
     return STATUS_OK;
 }
 
-static void add_token_installer(struct file *file)
+static enum status write_clock_script(struct file *file,
+                                      UNUSED const struct boot_volume_content *content)
 {
-    add_format(file, "    cat >/usr/local/bin/tccp-token <<'END'\n");
-    add_lines(file, "    ", view_string(token_script), "\n");
-    add_format(file, "    END\n    chmod 755 /usr/local/bin/tccp-token\n");
+    add(file, view_string(clock_script));
+    return STATUS_OK;
+}
+
+static void add_installer(struct file *file, const char *path, const char *script)
+{
+    add_format(file, "    cat >%s <<'END'\n", path);
+    add_lines(file, "    ", view_string(script), "\n");
+    add_format(file, "    END\n    chmod 755 %s\n", path);
+}
+
+/* Nothing is written to the guest's disk. An owner may have masked the unit, and cloud-init would
+ * report the failure to start it. It also waits for any process that has its pipes open. */
+static void add_clock_service(struct file *file)
+{
+    add_installer(file, "/run/tccp-clock", clock_script);
+    add_format(file,
+               "    if [ -d /run/systemd/system ]; then\n"
+               "        systemd-run --no-block --unit tccp-clock /bin/sh /run/tccp-clock || :\n"
+               "    else\n"
+               "        setsid /bin/sh /run/tccp-clock &\n"
+               "    fi </dev/null >/dev/null 2>&1\n");
 }
 
 static void add_key_list(struct file *file, const char *function, struct view keys)
@@ -310,8 +330,9 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
     const bool updates_keys =
         content->is_changed ||
         (content->networks_number > 0 && guest_format_has(content->version, FEATURE_BOOT_CHANGE));
+    const bool has_clock = guest_format_has(content->version, FEATURE_CLOCK);
     const bool is_archive =
-        content->has_token_port || updates_keys ||
+        has_clock || content->has_token_port || updates_keys ||
         (guest_format_has(content->version, FEATURE_ROUTES) && has_secondary(content));
     const char *indent = is_archive ? "    " : "";
     OWN(secret) struct secret private_key = {0};
@@ -330,7 +351,10 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
             add_source_routes(file, content->cards, i, true);
         }
         if (content->has_token_port) {
-            add_token_installer(file);
+            add_installer(file, "/usr/local/bin/tccp-token", token_script);
+        }
+        if (has_clock) {
+            add_clock_service(file);
         }
         add_format(file, "- type: text/cloud-config\n  content: |\n");
     }
@@ -348,8 +372,8 @@ enum status boot_volume_make(const struct boot_volume_content *content, uint8_t 
         enum status (*write)(struct file *file, const struct boot_volume_content *content);
     } kinds[] = {
         {"meta-data", write_meta_data},     {"network-config", write_network_config},
-        {"tccp-token", write_token_script}, {"user-data", write_user_data},
-        {"vendor-data", write_vendor_data},
+        {"tccp-clock", write_clock_script}, {"tccp-token", write_token_script},
+        {"user-data", write_user_data},     {"vendor-data", write_vendor_data},
     };
     struct iso_file files[ARRAY_SIZE(kinds)];
     size_t sector = ISO_FIRST_FILE_SECTOR, count = 0;
@@ -358,7 +382,9 @@ enum status boot_volume_make(const struct boot_volume_content *content, uint8_t 
         uint8_t *begin = volume + sector * ISO_SECTOR_SIZE;
         struct file file = {.at = begin, .end = volume + BOOT_VOLUME_SIZE};
 
-        if (kinds[i].write == write_token_script && !content->has_token_port) {
+        if ((kinds[i].write == write_token_script && !content->has_token_port) ||
+            (kinds[i].write == write_clock_script &&
+             !guest_format_has(content->version, FEATURE_CLOCK))) {
             continue;
         }
         TRY(kinds[i].write(&file, content));

@@ -5,6 +5,7 @@
  *
  *     meta-data       the VM's id, its host name, the SSH keys
  *     network-config  each card by its MAC: the coordinator's addresses, or DHCP
+ *     tccp-clock      from version 4 on: the script, which vendor-data installs and starts
  *     tccp-token      only for a VM with a token port: the script, which vendor-data installs
  *     user-data       the owner's bytes, as they are
  *     vendor-data     the SSH host key; from version 3 on, the routes of further NICs; after a

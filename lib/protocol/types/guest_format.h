@@ -39,6 +39,7 @@ enum guest_feature {
     FEATURE_OPTIONS = GUEST_VERSION_INTEGRITY, /* machine options other than the vTPM */
     /* Nodes that know this format apply new SSH keys and user data, to VMs from format 2 on. */
     FEATURE_BOOT_CHANGE = GUEST_VERSION_INTEGRITY,
+    FEATURE_CLOCK = GUEST_VERSION_INTEGRITY,        /* a script that sets the clock after a pause */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

@@ -25,7 +25,7 @@ while [ ! -b $disk ]; do usleep 200000; done # The disk is attached after the la
 while echo $count | dd of=$disk conv=sync oflag=direct 2>/dev/null && usleep 500000 &&
     [ "$(dd if=$disk count=1 iflag=direct 2>/dev/null | head -n 1)" = $count ]; do
     count=$((count + 1))
-    echo "tick $secret $count ."
+    echo "tick $secret $count $(date +%s) ."
 done
 END
 }
@@ -107,6 +107,17 @@ boots()
     refute grep -q "$secret" "$1.tick"
 }
 
+# lag_is VM OPERATOR SECONDS: compares the age of the time in VM.tick.
+lag_is()
+{
+    test $((EPOCHSECONDS - $(cut -d ' ' -f 4 "$1.tick"))) "$2" "$3"
+}
+
+clock_is_right()
+{
+    counts_beyond "$1" 0 && lag_is "$1" -le 4
+}
+
 # launch VM OPTION...
 launch()
 {
@@ -183,10 +194,16 @@ uses_at_most()
     [[ $output == *disk-changed*'saved memory'* ]]
     state_is web suspended
     cp -a first/. "$files"
+    # The next test needs a clock that has fallen behind.
+    eventually 20 n1 -- lag_is web -ge 8
     customer vm resume web --node n2 --wait
     continues web
     [ -n "$(perimeter_qemus n2)" ]
     eventually 30 n2 -- uses_at_most 16 "$files/0.data"
+}
+
+@test "the guest's clock is right after the resume" {
+    eventually 30 n2 -- clock_is_right web
 }
 
 @test "the memory of an earlier suspension is refused by name" {

@@ -29,6 +29,16 @@ state() {
     in_debian 'sudo tpm2_pcrread sha256:0,7,16 && cat /proc/sys/kernel/random/boot_id ~/file'
 }
 
+has_passed() {
+    [ "$EPOCHSECONDS" -ge "$1" ]
+}
+
+clock_is_right() {
+    local time
+
+    time=$(in_debian date +%s) && [ $((EPOCHSECONDS - time)) -le 5 ]
+}
+
 @test "Debian finds its TPM, and seals a LUKS key to it" {
     customer vm launch web --name safe --vtpm --network lan --ssh-key id_ed25519.pub --may-migrate --wait
     eventually 900 n1 n2 -- in_debian sudo true
@@ -43,8 +53,14 @@ state() {
     customer vm suspend safe --wait
     eventually 30 n1 -- refute helper_of n1 tccp-tpm
     eventually 30 n2 -- refute helper_of n2 tccp-tpm
+    # The next test needs a clock that has fallen behind.
+    eventually 30 n1 -- has_passed $((EPOCHSECONDS + 10))
     customer vm resume safe --wait
     state | diff before -
+}
+
+@test "the clock is right after the resume, without a time server" {
+    eventually 120 n1 n2 -- clock_is_right
 }
 
 @test "so they are after a migration, and systemd unlocks the volume" {

@@ -160,6 +160,19 @@ TEST(the_volume_tells_cloud_init_name_keys_and_addresses)
     assert_non_null(strstr(file_of(&content, "joliet", "vendor-data"), host_key.text));
 }
 
+/* The volume of a released format must not change, or its VMs could not migrate between releases.
+ */
+TEST(only_format_4_gets_the_clock_script)
+{
+    struct boot_volume_content content = {
+        .key = VIEW_OF_ARRAY(vm_key), .data = {view_string("web")}, .version = FEATURE_CLOCK};
+
+    assert_non_null(strstr(file_of(&content, "joliet", "tccp-clock"), "since_epoch"));
+    assert_non_null(strstr(file_of(&content, "joliet", "vendor-data"), "tccp-clock"));
+    content.version--;
+    assert_null(strstr(file_of(&content, "joliet", "vendor-data"), "tccp-clock"));
+}
+
 TEST(the_largest_boot_data_fits_the_volume)
 {
     static uint8_t keys[BOOT_SSH_KEYS_SIZE_MAX], user_data[BOOT_USER_DATA_SIZE_MAX];
