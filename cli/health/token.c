@@ -158,11 +158,23 @@ static struct value *option_list(const struct cli *cli, const char *name)
     return list;
 }
 
+static struct digest first_owner_of(const struct owned_vm *vm)
+{
+    return sha256(bytes_view(&vm->request.guest->owners[0].key));
+}
+
+static struct token_issuer_name issuer_of(const struct owned_vm *vm)
+{
+    const struct digest customer = first_owner_of(vm);
+
+    return token_issuer_name(vm->settings.policy.token_issuer, &vm->scope.perimeter_id, &customer);
+}
+
 static enum exit_code role_print(const struct cli *cli, const struct owned_vm *vm,
                                  bool is_development)
 {
     const struct health_policy *policy = &vm->settings.policy.health;
-    const struct digest customer = sha256(bytes_view(&vm->request.guest->owners[0].key));
+    const struct digest customer = first_owner_of(vm);
     OWN(value) struct value *role = value_object();
     struct value *claims;
 
@@ -172,6 +184,9 @@ static enum exit_code role_print(const struct cli *cli, const struct owned_vm *v
                      token_subject(&vm->scope.perimeter_id, &customer, vm->name).text);
     value_set(role, "bound_audiences", option_list(cli, "audience"));
     claims = value_child(role, "bound_claims");
+    if (vm->settings.policy.token_issuer[0]) {
+        value_set_string(claims, "/iss", issuer_of(vm).text);
+    }
     if (!option_is_set(cli, "by-name")) {
         value_set_hex(claims, "/tccp/vm", digest_view(&vm->id));
     }
@@ -223,6 +238,58 @@ static enum exit_code token_role_run(struct cli *cli)
     return role_print(cli, &vm, bundle->manifest->development);
 }
 
+/* --- token discovery --- */
+
+static struct value *list_of(const char *const *words)
+{
+    struct value *list = value_list();
+
+    for (; *words; words++) {
+        value_add(list, value_string(*words));
+    }
+    return list;
+}
+
+/* OpenID Connect Discovery 1.0, section 3. Nobody logs in here, so there is no
+ * authorization_endpoint. */
+static enum exit_code discovery_print(const struct cli *cli, const struct token_issuer_name *issuer)
+{
+    OWN(value) struct value *document = value_object();
+    char keys_url[sizeof issuer->text + sizeof "/jwks.json"];
+
+    (void)snprintf(keys_url, sizeof keys_url, "%s/jwks.json", issuer->text);
+    value_set_string(document, "issuer", issuer->text);
+    value_set_string(document, "jwks_uri", keys_url);
+    value_set(document, "response_types_supported", list_of((const char *[]){"id_token", NULL}));
+    value_set(document, "subject_types_supported", list_of((const char *[]){"public", NULL}));
+    value_set(document, "id_token_signing_alg_values_supported",
+              list_of((const char *[]){"ES256", NULL}));
+    value_set(
+        document, "claims_supported",
+        list_of((const char *[]){"iss", "sub", "aud", "iat", "nbf", "exp", "jti", "tccp", NULL}));
+    return document_print(cli, document);
+}
+
+static enum exit_code token_discovery_run(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(owned_vm) struct owned_vm vm = {0};
+    struct token_issuer_name issuer;
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
+    if (!vm.settings.policy.token_issuer[0]) {
+        char hint[256];
+
+        (void)snprintf(hint, sizeof hint,
+                       "while it is stopped, run `tccpctl vm policy set %s --token-issuer URL`",
+                       argument_at(cli, 0));
+        return report(cli, EXIT_FAILED, hint, "%s has no https issuer", vm.name);
+    }
+    issuer = issuer_of(&vm);
+    return discovery_print(cli, &issuer);
+}
+
 /* --- the commands --- */
 
 OPTIONS(token_keys_options) = {
@@ -238,6 +305,11 @@ OPTIONS(token_role_options) = {
      "select by first owner: a key id, a public key file (*.pub) or a user name"},
     OPTIONS_END,
 };
+OPTIONS(token_discovery_options) = {
+    {"owner", 0, "OWNER",
+     "select by first owner: a key id, a public key file (*.pub) or a user name"},
+    OPTIONS_END,
+};
 
 const struct cli_command token_commands[] = {
     {"token", "keys", "[BUNDLE]", 0, 1, "print the public key that verifies guests' tokens",
@@ -249,11 +321,19 @@ const struct cli_command token_commands[] = {
      "  tccpctl token keys >jwks.json",
      token_keys_options, token_keys_run},
     {"token", "role", "VM", 1, 1, "print a Vault role that accepts one VM's tokens",
-     "The role requires the VM's subject and id, and the health properties and host traits of its "
-     "present policy. Other services should check the same claims.\n"
+     "The role requires the VM's subject and id, and the issuer, health properties and host traits "
+     "that its present policy names. Other services should check the same claims.\n"
      "Example:\n"
      "  tccpctl token role web --audience vault --grant web |\n"
      "      vault write auth/jwt/role/web -",
      token_role_options, token_role_run},
+    {"token", "discovery", "VM", 1, 1,
+     "print the OpenID Connect discovery document of a VM's issuer",
+     "The VM's policy must have --token-issuer. Serve the document at "
+     "ISSUER/.well-known/openid-configuration, and the output of `token keys` at ISSUER/jwks.json. "
+     "It holds for all VMs with the same first owner and the same --token-issuer.\n"
+     "Example:\n"
+     "  tccpctl token discovery web >openid-configuration",
+     token_discovery_options, token_discovery_run},
     {0},
 };

@@ -6,6 +6,7 @@
 #include "lib/base/time_text.h"
 #include "lib/daemon/config_file.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -22,6 +23,7 @@ static const struct config_key keys[] = {
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
     {.name = "on-unhealthy", .type = CONFIG_STRINGS},
     {.name = "tokens", .type = CONFIG_STRINGS},
+    {.name = "token-issuer", .type = CONFIG_STRING},
     {.name = "attest-every", .type = CONFIG_STRING},
     {.name = "cpu-share", .type = CONFIG_STRING},
     {.name = "forbid-tracing", .type = CONFIG_FLAG},
@@ -156,6 +158,19 @@ static enum status max_pause_set(struct launch_policy *policy, const char *text,
     return STATUS_OK;
 }
 
+static enum status token_issuer_set(struct launch_policy *policy, const char *text,
+                                    struct refusal *ret_refusal)
+{
+    if (!token_prefix_is_valid(text)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "takes a URL such as https://id.example.org/tccp, of up to %d characters, "
+                      "with a lower-case host and no login, query, escape or final slash",
+                      TOKEN_PREFIX_LENGTH_MAX);
+    }
+    (void)snprintf(policy->token_issuer, sizeof policy->token_issuer, "%s", text);
+    return STATUS_OK;
+}
+
 /* The words that have a value, in a file and as options alike. */
 static const struct setter {
     const char *name, *subject; /* of the sentence that says what is wrong */
@@ -169,6 +184,7 @@ static const struct setter {
     {"max-pause", "max-pause", false, max_pause_set},
     {"on-unhealthy", "on-unhealthy", true, health_rule_add},
     {"tokens", "tokens", true, health_tokens_add},
+    {"token-issuer", "token-issuer", false, token_issuer_set},
     {"attest-every", "attest-every", false, health_period_set},
     {"cpu-share", "cpu-share", false, health_cpu_set},
 };
@@ -261,6 +277,9 @@ static enum exit_code combination_check(const struct spec_text *given,
     if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
         return report_usage(given->cli, "on-quarantine migrate needs may-migrate");
     }
+    if (policy->token_issuer[0] && !health->token_needs) {
+        return report_usage(given->cli, "token-issuer needs tokens");
+    }
     if (launch_policy_contradiction(policy)) {
         return report_usage(given->cli, "on-unhealthy: %s", launch_policy_contradiction(policy));
     }
@@ -314,6 +333,11 @@ enum exit_code policy_read(const struct spec_text *given, const struct launch_po
     policy.health.counts_unknown |= spec_text_has(given, "unknown-is-bad");
     if (former && !path) {
         unused_settings_reset(given, &policy.health);
+    }
+    /* Turning tokens off also ends an issuer that was inherited or read from a policy file. */
+    if (!policy.health.token_needs && !spec_text_has(given, "token-issuer") &&
+        (!path || spec_text_has(given, "tokens"))) {
+        policy.token_issuer[0] = '\0';
     }
     CLI_TRY(combination_check(given, &policy));
     *ret_policy = policy;

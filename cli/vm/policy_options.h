@@ -13,6 +13,7 @@
  *     needs-host-profile = false
  *     on-unhealthy = {"runtime-integrity=suspend", "cpu-availability=notify:3"}
  *     tokens = {"runtime-integrity"}
+ *     token-issuer = "https://id.example.org"
  *     attest-every = "1m"
  *     cpu-share = "50%"
  *     forbid-tracing = false
@@ -28,7 +29,10 @@
 #include "lib/protocol/vm/launch_policy.h"
 
 #define X(type, name, max) +1
-enum { POLICY_SETTING_COUNT = 3 /* require, on-... */ + 6 /* health */ POLICY_SETTING_LIST(X) };
+enum {
+    POLICY_SETTING_COUNT =
+        4 /* require, on-..., token-issuer */ + 6 /* health */ POLICY_SETTING_LIST(X)
+};
 #undef X
 
 const char *on_quarantine_name(enum on_quarantine response);
@@ -78,6 +82,9 @@ bool policy_key_is_list(const char *key);
     {"tokens", 0, "PROPERTY,...",                                                                  \
      "let the guest get signed tokens while these properties and startup-integrity are "           \
      "healthy; none turns tokens off"},                                                            \
+    {"token-issuer", 0, "URL",                                                                     \
+     "make the issuer of its tokens URL/PERIMETER/OWNER, for services that need an https "         \
+     "issuer (default: the perimeter id)"},                                                        \
     {"attest-every", 0, "DURATION",                                                                \
      "how often to check the properties of --on-unhealthy and --tokens (default: 1m)"},                 \
     {"cpu-share", 0, "PERCENT",                                                                    \

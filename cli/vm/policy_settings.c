@@ -53,6 +53,11 @@ static struct value *tokens_value(const struct launch_policy *policy)
     return list;
 }
 
+static struct value *token_issuer_value(const struct launch_policy *policy)
+{
+    return policy->token_issuer[0] ? value_string(policy->token_issuer) : value_null();
+}
+
 static struct value *lost_lease_value(const struct launch_policy *policy)
 {
     return value_string(policy->on_lost_lease == ON_LOST_LEASE_STOP ? "stop" : "pause");
@@ -110,6 +115,7 @@ static const struct policy_setting {
      1U << TRAIT_HOST_PROFILE, host_profile_value},
     {"on-unhealthy", "on_unhealthy", MEMBER(health.rule_count), 0, responses_value},
     {"tokens", "tokens", MEMBER(health.token_needs), 0, tokens_value},
+    {"token-issuer", "token_issuer", MEMBER(token_issuer), 0, token_issuer_value},
     {"attest-every", "attest_every", MEMBER(health.period_s), 0, period_value},
     {"cpu-share", "cpu_share", MEMBER(health.cpu_percent), 0, cpu_share_value},
     {"forbid-tracing", "forbid_tracing", MEMBER(health.forbids_tracing), 0, NULL},

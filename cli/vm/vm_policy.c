@@ -109,6 +109,11 @@ static void settings_note_changes(const struct cli *cli, const struct vm_setting
                     "a new name changes the subject of the VM's tokens, so update the "
                     "services that accept them");
     }
+    if (from->policy.health.token_needs && to->policy.health.token_needs &&
+        strcmp(from->policy.token_issuer, to->policy.token_issuer) != 0) {
+        client_warn(&cli->client, "token-issuer-changed",
+                    "the VM's tokens get another issuer, so update the services that accept them");
+    }
 }
 
 static enum exit_code boot_open(const struct cli *cli, const struct owned_vm *vm,

@@ -41,6 +41,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/registration/volume_keys.c %D%/registration/volume_keys.h \
 	%D%/token/token_claims.c %D%/token/token_claims.h \
 	%D%/token/token_line.c %D%/token/token_line.h \
+	%D%/token/token_prefix.c %D%/token/token_prefix.h \
 	%D%/vm/guest_machine.c %D%/vm/guest_machine.h \
 	%D%/vm/guest_machine_addresses.c %D%/vm/guest_machine_digest.c %D%/vm/guest_machine_manifest.c \
 	%D%/net/guest_card.c %D%/net/guest_card.h \

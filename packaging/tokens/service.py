@@ -21,7 +21,10 @@ import jwt
 def verify(token: str, keys: jwt.PyJWKSet, role: dict[str, Any]) -> dict[str, Any]:
     """Returns the token's claims, or raises PyJWTError or KeyError."""
     key = keys[jwt.get_unverified_header(token)["kid"]].key
-    claims = jwt.decode(token, key, algorithms=["ES256"], audience=role["bound_audiences"], leeway=5)
+    # nbf allows for a clock that is a minute behind, and PyJWT's check of iat would undo that.
+    claims = jwt.decode(
+        token, key, algorithms=["ES256"], audience=role["bound_audiences"], leeway=5, options={"verify_iat": False}
+    )
     # Every customer's tokens have the same key, so the signature alone proves little.
     if claims["sub"] != role["bound_subject"]:
         raise jwt.InvalidTokenError("This is another VM")

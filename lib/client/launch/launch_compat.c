@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-enum { RELEASE_0_2_LEVEL = 6, RELEASE_0_3_LEVEL = 7, SIGNED_MACHINE_LEVEL = 8 };
+enum { RELEASE_0_2_LEVEL = 6, RELEASE_0_3_LEVEL = 7, RELEASE_0_4_LEVEL = 8 };
 
 static const char what[] = "launch the VM";
 
@@ -17,7 +17,11 @@ enum exit_code launch_compat_check(const struct launch_job *launch)
 
     if (signed_option) {
         (void)snprintf(who_needs, sizeof who_needs, "--%s needs", signed_option->key);
-        return session_require_level(launch->session, what, SIGNED_MACHINE_LEVEL, who_needs, hint);
+        return session_require_level(launch->session, what, RELEASE_0_4_LEVEL, who_needs, hint);
+    }
+    if (launch->spec.settings.policy.token_issuer[0]) {
+        return session_require_level(launch->session, what, RELEASE_0_4_LEVEL,
+                                     "--token-issuer needs", hint);
     }
     if (machine->memory_size || machine->vcpu_count) {
         return session_require_level(

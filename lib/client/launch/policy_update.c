@@ -259,6 +259,8 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
     if (owned_vm_is_shared(vm)) {
         memcpy(update->settings.name, vm->settings.name, sizeof vm->settings.name);
         update->settings.policy.health.token_needs = vm->settings.policy.health.token_needs;
+        memcpy(update->settings.policy.token_issuer, vm->settings.policy.token_issuer,
+               sizeof vm->settings.policy.token_issuer);
     }
     return boot_begin(client, vm, &known, update);
 }

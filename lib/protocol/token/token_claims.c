@@ -4,6 +4,7 @@
 #include "lib/base/typed.h"
 #include "lib/health/health_policy.h"
 #include "lib/perimeter/root.h"
+#include "lib/protocol/token/token_prefix.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,6 +33,22 @@ struct token_subject token_subject(const struct digest *perimeter_id, const stru
     return subject;
 }
 
+struct token_issuer_name token_issuer_name(const char *prefix, const struct digest *perimeter_id,
+                                           const struct digest *customer)
+{
+    char perimeter[PERIMETER_ID_TEXT_SIZE];
+    struct token_issuer_name issuer;
+    int length;
+
+    ASSERT(!*prefix || token_prefix_is_valid(prefix));
+    perimeter_id_print(perimeter_id, perimeter);
+    length = *prefix ? snprintf(issuer.text, sizeof issuer.text, "%s/%s/%s", prefix, perimeter,
+                                hex_digest(customer).text)
+                     : snprintf(issuer.text, sizeof issuer.text, "%s", perimeter);
+    ASSERT(length > 0 && (size_t)length < sizeof issuer.text);
+    return issuer;
+}
+
 uint32_t token_host_traits(uint32_t required, bool is_of_earlier_epoch)
 {
     return is_of_earlier_epoch ? required & ~(1U << TRAIT_HOST_PROFILE) : required;
@@ -39,11 +56,12 @@ uint32_t token_host_traits(uint32_t required, bool is_of_earlier_epoch)
 
 static void write_standard_claims(struct writer *json, const struct token_claims *claims)
 {
-    char issuer[PERIMETER_ID_TEXT_SIZE], unique_id[HEX_SIZE(TOKEN_UNIQUE_ID_SIZE)];
+    const struct token_issuer_name issuer =
+        token_issuer_name(claims->issuer_prefix, &claims->perimeter_id, &claims->customer);
+    char unique_id[HEX_SIZE(TOKEN_UNIQUE_ID_SIZE)];
 
-    perimeter_id_print(&claims->perimeter_id, issuer);
     hex_encode(VIEW_OF_ARRAY(claims->unique_id), unique_id);
-    writer_format(json, "\"iss\":\"%s\",\"jti\":\"%s\",", issuer, unique_id);
+    writer_format(json, "\"iss\":\"%s\",\"jti\":\"%s\",", issuer.text, unique_id);
     writer_format(json, "\"sub\":\"%s\",",
                   token_subject(&claims->perimeter_id, &claims->customer, claims->name).text);
     writer_format(json, "\"aud\":\"%s\",", claims->request->audience);

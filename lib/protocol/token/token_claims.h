@@ -11,6 +11,7 @@ struct token_claims {
     struct digest perimeter_id;
     struct digest customer; /* the key id of the VM's first owner */
     const char *name;
+    const char *issuer_prefix; /* may be empty */
     const struct token_request *request;
     uint64_t issued_at_s, expires_at_s;
     uint8_t unique_id[TOKEN_UNIQUE_ID_SIZE];
@@ -32,6 +33,14 @@ struct token_subject {
 };
 struct token_subject token_subject(const struct digest *perimeter_id, const struct digest *customer,
                                    const char *name);
+
+/* Without a prefix, it is the perimeter id. With one, it ends with the customer's key id, so no
+ * choice of prefix yields another customer's issuer. The prefix must be empty or valid. */
+struct token_issuer_name {
+    char text[256];
+};
+struct token_issuer_name token_issuer_name(const char *prefix, const struct digest *perimeter_id,
+                                           const struct digest *customer);
 
 /* Of the traits that a VM's policy requires, those that its tokens name. As in a launch proof, the
  * host profile does not hold for a VM that an earlier seed opens. */

@@ -40,6 +40,7 @@ enum guest_feature {
     /* Nodes that know this format apply new SSH keys and user data, to VMs from format 2 on. */
     FEATURE_BOOT_CHANGE = GUEST_VERSION_INTEGRITY,
     FEATURE_CLOCK = GUEST_VERSION_INTEGRITY,        /* a script that sets the clock after a pause */
+    FEATURE_TOKEN_ISSUER = GUEST_VERSION_INTEGRITY, /* nodes can parse a policy that names one */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

@@ -113,6 +113,7 @@ enum status launch_policy_build(const struct launch_policy *policy, struct bytes
                                 : TCCP__ON_LOST_LEASE__ON_LOST_LEASE_PAUSE;
     message.on_quarantine = quarantine_wire[policy->on_quarantine];
     message.health = write_health(&policy->health, &health);
+    message.token_issuer = protobuf_string(policy->token_issuer);
 #define X(type, name, max) message.name = (__typeof__(message.name))policy->name;
     POLICY_SETTING_LIST(X)
 #undef X
@@ -191,6 +192,10 @@ enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_pol
     if (message->health && !read_health(message->health, &policy.health)) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy: health");
     }
+    if (message->token_issuer[0] && !token_prefix_is_valid(message->token_issuer)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "policy: token_issuer");
+    }
+    strcpy(policy.token_issuer, message->token_issuer);
     contradiction = launch_policy_contradiction(&policy);
     if (contradiction) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy: %s", contradiction);

@@ -8,6 +8,7 @@
 #include "lib/base/sha256.h"
 #include "lib/base/typed.h"
 #include "lib/health/health_policy.h"
+#include "lib/protocol/token/token_prefix.h"
 #include "lib/protocol/types/guest_format.h"
 #include "lib/protocol/types/protocol_text.h"
 #include "lib/protocol/vm/lost_lease.h"
@@ -62,13 +63,25 @@ struct launch_policy {
 #undef X
     enum on_quarantine on_quarantine;
     struct health_policy health;
+    char token_issuer[TOKEN_PREFIX_LENGTH_MAX + 1]; /* only its prefix; may be empty */
 };
+
+/* These are the settings that only the first owner may change. */
+static inline bool launch_policy_same_tokens(const struct launch_policy *one,
+                                             const struct launch_policy *other)
+{
+    return one->health.token_needs == other->health.token_needs &&
+           strcmp(one->token_issuer, other->token_issuer) == 0;
+}
 
 /* How its fields contradict each other; NULL where they do not. Inline: the pure core asks too. */
 static inline const char *launch_policy_contradiction(const struct launch_policy *policy)
 {
     if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
         return "on_quarantine migrate needs may_migrate";
+    }
+    if (policy->token_issuer[0] && !policy->health.token_needs) {
+        return "token-issuer needs tokens";
     }
     return health_policy_fault(&policy->health, policy->may_migrate);
 }
@@ -79,6 +92,9 @@ static inline const char *launch_policy_beyond_format(const struct launch_policy
 {
     if (policy->health.token_needs != 0 && !guest_format_has(version, FEATURE_TOKENS)) {
         return "--tokens";
+    }
+    if (policy->token_issuer[0] && !guest_format_has(version, FEATURE_TOKEN_ISSUER)) {
+        return "--token-issuer";
     }
     return policy->may_suspend && !guest_format_has(version, FEATURE_SUSPEND) ? "--may-suspend"
                                                                               : NULL;

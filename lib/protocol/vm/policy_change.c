@@ -152,7 +152,7 @@ static enum status check_policy_step(const struct launch_policy *from,
                       "--after is fixed at its launch, and must stay %s",
                       duration_show(from->after_ms / 1000).text);
     }
-    if (by_second_owner && from->health.token_needs != to->health.token_needs) {
+    if (by_second_owner && !launch_policy_same_tokens(from, to)) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
                       "only the first owner can change a VM's tokens");
     }

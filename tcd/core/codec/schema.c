@@ -316,6 +316,7 @@ static LAYOUT(vm_policy, struct launch_policy,
     ENUM(on_lost_lease, on_lost_lease, lost_lease_actions),
     ENUM(on_quarantine, on_quarantine, quarantine_responses),
     OPTIONAL_PART(health, health, health_policy, health_rules_are_empty),
+    TEXT(token_issuer, token_issuer),
     POLICY_SETTING_LIST(SETTING));
 
 /* --- commands --- */

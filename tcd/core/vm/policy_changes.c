@@ -34,7 +34,7 @@ static enum status check_rights(const struct vm *vm, const struct command *comma
     }
     if (!digest_equal(&command->actor, &vm->customer) &&
         (strcmp(change->name.text, vm->name.text) != 0 ||
-         change->policy.health.token_needs != vm->policy.health.token_needs)) {
+         !launch_policy_same_tokens(&change->policy, &vm->policy))) {
         return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,
                       "only the first owner changes a VM's name or tokens");
     }

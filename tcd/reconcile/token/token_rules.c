@@ -47,6 +47,10 @@ enum token_decision token_decide(const struct registry *registry, const struct v
     if (!vm->policy.health.token_needs || !token_name_is_valid(vm->name.text)) {
         return TOKEN_NOT_ENABLED;
     }
+    /* The codec of the replicated state checks only its length. */
+    if (vm->policy.token_issuer[0] && !token_prefix_is_valid(vm->policy.token_issuer)) {
+        return TOKEN_NOT_ENABLED;
+    }
     if (placement_allows(node, &vm->policy) != REFUSAL_NONE) {
         return TOKEN_NODE_NOT_GOOD;
     }
@@ -58,6 +62,7 @@ struct token_claims token_claims_of(const struct registry *registry, const struc
     struct token_claims claims = {
         .customer = vm->customer,
         .name = vm->name.text,
+        .issuer_prefix = vm->policy.token_issuer,
         .vm = vm->id,
         .image = vm->image,
         .generation = vm->generation,

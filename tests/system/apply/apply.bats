@@ -80,7 +80,7 @@ web() {
 
     id=$(tccpctl vm get web -o json | jq .vm)
     describe www 'former-name = "web"' 'user-data = "user-data"' 'network = {"lan", "bakc"}' 'memory = "96M"' \
-        'may-migrate = true'
+        'may-migrate = true' 'tokens = {"startup-integrity"}' 'token-issuer = "https://id.example/a"'
     refused 1 "--restart" site/www.vm
     refused 1 "may-migrate: no -> yes" site/www.vm --dry-run
     refused 1 "name: web -> www" site/www.vm --dry-run
@@ -91,6 +91,7 @@ web() {
     applies "stop set-policy resize start" site/www.vm --restart --yes
     vm_has www ".vm == $id"' and .state == "running" and .memory_size == 100663296 and .networks == ["lan", "back"]'
     tccpctl vm policy show www -o json | jq -e '.policy_number == 1 and .may_migrate'
+    tccpctl token discovery www | grep -F '"https://id.example/a/tccp1-'
     applies "" site/www.vm
 }
 

@@ -202,7 +202,10 @@ metric_exceeds() {
     run -64 customer token role web
     customer token role web --audience my-service >role.json
     customer token role web --audience my-service --by-name >by-name.json
-    process_start service "$TOP_SRCDIR/packaging/tokens/service.py" jwks.json role.json 8001
+    # This service's clock is half a minute behind.
+    echo -30 >clock
+    process_start service env "LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so" \
+        "TEST_WALL_CLOCK=$PWD/clock" "$TOP_SRCDIR/packaging/tokens/service.py" jwks.json role.json 8001
     process_start haproxy env LISTEN=127.0.0.1:8002 "KEY=$PWD/key.pem" AUDIENCE=my-service "VM=$(vm_id web)" \
         haproxy -n 16 -f "$TOP_SRCDIR/packaging/tokens/haproxy.cfg"
     token=$(in_guest 'tccp-token my-service')
@@ -212,6 +215,8 @@ metric_exceeds() {
         run -22 present $port "$(in_guest 'tccp-token other')"
         run -22 present $port ""
     done
+    present 8001 "$(in_guest 'tccp-token my-service')"
+    rm clock
 }
 
 @test "another customer's VM of the same name has another subject, even if it names the owner as its second" {
@@ -253,6 +258,52 @@ metric_exceeds() {
     jq '.bound_claims["/tccp/healthy/memory-isolation"] = true' role.json | "$vault" write auth/jwt/role/more -
     fails_with memory-isolation "$vault" write auth/jwt/login role=more "jwt=$(in_guest 'tccp-token my-service')"
     process_end vault
+}
+
+# kubernetes_user TOKEN
+kubernetes_user() {
+    curl -s --fail-with-body --noproxy '*' --cacert tls.pem -H "Authorization: Bearer $1" \
+        --json '{"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}' \
+        https://127.0.0.1:6443/apis/authentication.k8s.io/v1/selfsubjectreviews >review.json || return
+    jq -r .status.userInfo.username review.json
+}
+
+@test "Kubernetes accepts the tokens of a chosen issuer, which another customer cannot get" {
+    only_with_all
+    hash kube-apiserver etcd || skip "kube-apiserver or etcd is not on PATH"
+    prefix=https://127.0.0.1:8443/www
+    policy_change n1 --token-issuer $prefix
+    customer token discovery web >discovery.json
+    issuer=$(jq -r .issuer discovery.json)
+    directory=public/www${issuer#"$prefix"}
+    install -D -m 644 discovery.json "$directory/.well-known/openid-configuration"
+    customer token keys >"$directory/jwks.json"
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=test -keyout tls.key \
+        -addext subjectAltName=IP:127.0.0.1 -out tls.pem
+    process_start issuer env -C public openssl s_server -WWW -accept 127.0.0.1:8443 -cert ../tls.pem -key ../tls.key
+    process_start etcd etcd --data-dir etcd --listen-peer-urls http://127.0.0.1:2380 \
+        --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379
+    process_start kubernetes kube-apiserver --etcd-servers=http://127.0.0.1:2379 --bind-address=127.0.0.1 \
+        --advertise-address=10.9.0.1 --service-cluster-ip-range=10.10.0.0/24 --tls-cert-file=tls.pem \
+        --tls-private-key-file=tls.key --service-account-issuer=test --service-account-key-file=tls.pem \
+        --service-account-signing-key-file=tls.key --oidc-ca-file=tls.pem "--oidc-issuer-url=$issuer" \
+        --oidc-client-id=kubernetes --oidc-signing-algs=ES256 --oidc-username-prefix=tccp:
+    token=$(in_guest 'tccp-token kubernetes')
+    eventually 180 kubernetes etcd issuer -- kubernetes_user "$token"
+    [ "$(kubernetes_user "$token")" = "tccp:$(jq -r .bound_subject role.json)" ]
+    run -22 kubernetes_user "$(forged "$token")"
+    run -22 kubernetes_user "$(in_guest 'tccp-token other')"
+    launch dave daves --tokens startup-integrity --token-issuer $prefix
+    token=$(user=dave in_guest 'tccp-token kubernetes')
+    [ "$(claim "$token" .iss)" = "$(dave token discovery web | jq -r .issuer)" ]
+    run -22 kubernetes_user "$token"
+    for name in kubernetes etcd issuer; do
+        process_end $name
+    done
+    dave vm stop web --force --yes --wait
+    dave vm delete web --yes
+    policy_change n1 --unset token-issuer
+    [ "$(claim "$(in_guest 'tccp-token a')" .iss)" = "$(cat id)" ]
 }
 
 @test "a hooked system call ends the tokens, until the kernel is healthy again" {

@@ -103,11 +103,22 @@ dave() {
     run -5 dave vm policy set "$id" --name shop
     run -5 dave vm policy set "$id" --tokens startup-integrity
     run -64 customer vm policy set web --name a@b --tokens startup-integrity
-    run -0 customer vm policy set web --name shop --tokens startup-integrity
+    run -0 customer vm policy set web --name shop --tokens startup-integrity --token-issuer https://id.example
     [[ $output == *"tokens: none -> startup-integrity"* && $output != *subject* ]]
+    run -5 dave vm policy set "$id" --token-issuer https://dave.example
     dave vm policy set "$id" --may-revert
     shows '.signed_by == "second-owner" and .may_revert and .tokens == ["startup-integrity"]' vm policy show shop
     run -4 customer vm get web
+}
+
+@test "the discovery document and the role name the first owner's issuer" {
+    local issuer
+
+    issuer=https://id.example/$(cat id)/$(perimeter_json '.[] | select(.name == "carol") | .key_id' user list)
+    [ "$(dave token discovery "$(vm_id shop)" --owner carol.key.pub | jq -r .issuer)" = "$issuer" ]
+    shows ".bound_claims[\"/iss\"] == \"$issuer\"" token role shop --audience a
+    run -64 customer vm policy set shop --token-issuer 'https://id.example/#'
+    run -64 customer vm policy set shop --token-issuer https://id.example --tokens none
 }
 
 @test "the VM starts with its new NICs and health responses, and no longer migrates" {
@@ -139,6 +150,7 @@ dave() {
     vm_halt shop
     customer vm copy shop twin --image image --attest-every 2m --unknown-is-bad --wait --timeout 90s
     shows '.policy_number == 0 and .may_revert and .networks == ["dmz", "lan"]' vm policy show twin
+    shows '.token_issuer == "https://id.example"' vm policy show twin
     fails_with "has a VM named twin" customer vm policy set shop --name twin
 }
 
@@ -155,7 +167,8 @@ dave() {
     customer vm policy set double --name twin
     shows '.attest_every == "2m" and .unknown_is_bad == false' vm policy set twin --unset on-unhealthy
     run -64 customer vm policy set twin --tokens none --attest-every 2m
-    shows '.attest_every == "1m" and .tokens == []' vm policy set twin --tokens none
+    shows '.attest_every == "1m" and .tokens == [] and .token_issuer == null' vm policy set twin --tokens none
+    fails_with --token-issuer customer token discovery twin
 }
 
 @test "a change lets the operator suspend a VM, which resumes under that change" {

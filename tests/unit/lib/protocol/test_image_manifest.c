@@ -1,5 +1,7 @@
 #include "tests/support/vm/vm.h"
 
+#include <stdio.h>
+
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 
 static void assert_build_malformed(const struct image_manifest *manifest)
@@ -184,6 +186,27 @@ TEST(a_policy_beyond_its_limits_is_malformed)
     }
     policy.rule_count = POLICY_RULE_COUNT_MAX;
     assert_status(launch_policy_build(&policy, &bytes), STATUS_TOO_LARGE);
+}
+
+TEST(a_token_issuer_is_a_plain_https_url_and_needs_tokens)
+{
+    static const char *const bad[] = {
+        "id.example",   "http://a",     "https://",      "https://A",     "https://a/",
+        "https://a//b", "https://a/..", "https://a/./b", "https://a/b?",  "https://a/b#",
+        "https://a@b",  "https://a:",   "https://a:1b",  "https://a/%2e", "https://a/\"",
+        "https://a/\\", "https://a/b c"};
+    struct launch_policy policy = {.token_issuer = "https://id-1.example:8443/.My_tccp/~a"}, seen;
+    OWN(bytes) struct bytes bytes = {0};
+
+    assert_policy_malformed(&policy);
+    policy.health.token_needs = 1U << PROPERTY_STARTUP;
+    assert_ok(launch_policy_build(&policy, &bytes));
+    assert_ok(launch_policy_parse(bytes_view(&bytes), &seen, NULL));
+    assert_string_equal(seen.token_issuer, policy.token_issuer);
+    for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
+        (void)snprintf(policy.token_issuer, sizeof policy.token_issuer, "%s", bad[i]);
+        assert_policy_malformed(&policy);
+    }
 }
 
 TEST(a_policy_without_an_action_on_a_lost_lease_is_malformed)

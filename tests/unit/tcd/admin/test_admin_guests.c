@@ -155,7 +155,8 @@ static struct guest_setup *setup_make(const char *network)
 }
 
 /* network NULL: of guest version 1. client_max: the highest version that the client knows. */
-static const char *launch_up_to(const char *network, enum cpu_level cpu, uint32_t client_max)
+static const char *launch_with(const struct launch_policy *wanted, const char *network,
+                               enum cpu_level cpu, uint32_t client_max)
 {
     const struct vm_fixture *vm = world.vm;
     OWN(guest_setup) struct guest_setup *setup = network ? setup_make(network) : NULL;
@@ -170,8 +171,7 @@ static const char *launch_up_to(const char *network, enum cpu_level cpu, uint32_
     digest = image_manifest_digest(bytes_view(&manifest));
     assert_ok(image_manifest_sign(bytes_view(&manifest), &vm->scope.perimeter_id, &vm->by_customer,
                                   &signature));
-    assert_ok(launch_policy_build(&(struct launch_policy){.after_ms = 1000, .may_migrate = true},
-                                  &policy));
+    assert_ok(launch_policy_build(wanted, &policy));
     assert_ok(ticket_seal(&(struct ticket_content){.nonce = VIEW_OF_ARRAY(vm->nonce),
                                                    .key = VIEW_OF_ARRAY(vm->key),
                                                    .policy = bytes_view(&policy),
@@ -190,6 +190,12 @@ static const char *launch_up_to(const char *network, enum cpu_level cpu, uint32_
     message.request = protobuf_data(bytes_view(&request));
     message.guest_version_max = client_max;
     return ask(vm->customer, admin_vm_launch, &(Tccp__AdminRequest){.vm_launch = &message});
+}
+
+static const char *launch_up_to(const char *network, enum cpu_level cpu, uint32_t client_max)
+{
+    return launch_with(&(struct launch_policy){.after_ms = 1000, .may_migrate = true}, network, cpu,
+                       client_max);
 }
 
 static const char *launch(const char *network, enum cpu_level cpu)
@@ -291,6 +297,23 @@ TEST(version_4_waits_until_no_member_is_of_release_0_3)
     assert_int_equal(message_level(&traits.base), LEVEL_INTEGRITY);
     restart_at_level(LEVEL_INTEGRITY - 1);
     assert_int_equal(version_launched(GUEST_VERSION_LATEST), GUEST_VERSION_DISPLAY);
+}
+
+TEST(a_token_issuer_is_refused_while_a_member_or_the_node_is_of_release_0_3)
+{
+    const struct launch_policy policy = {.health.token_needs = 1U << PROPERTY_STARTUP,
+                                         .token_issuer = "https://id.example"};
+    struct command host = fixture_host(&world.core, 0);
+
+    host.host_reported.guest_version = GUEST_VERSION_DISPLAY;
+    host.host_reported.health_version = HEALTH_VERSION_SNAPSHOTS;
+    fixture_must(&world.core, host);
+    customer_add();
+    assert_string_equal(launch_with(&policy, "lan", CPU_HOST, GUEST_VERSION_LATEST),
+                        "nodes-too-old");
+    restart_at_level(LEVEL_TOKEN_ISSUER - 1);
+    customer_add();
+    assert_string_equal(launch_with(&policy, "lan", CPU_HOST, GUEST_VERSION_LATEST), "level");
 }
 
 TEST(a_vm_of_an_older_client_gets_version_2)

@@ -137,6 +137,31 @@ TEST(tokens_need_the_first_owner_and_a_format_that_has_them)
     assert_verdict(command, "none");
 }
 
+static struct command issuer_change_of(unsigned vm, unsigned version)
+{
+    struct command command = fixture_guest_launch(&fixture, vm, NEW_NODE);
+
+    command.launch_authorized.guest.traits.version = version;
+    command.launch_authorized.policy.health.token_needs = 1U << PROPERTY_STARTUP;
+    launch_and_stop(command, vm);
+    command = fixture_policy_change(fixture_vm(&fixture, vm));
+    strcpy(command.policy_changed.policy.token_issuer, "https://id.example");
+    return command;
+}
+
+TEST(an_issuer_needs_the_first_owner_and_a_format_whose_nodes_know_it)
+{
+    struct command command = fixture_node_command(&fixture, COMMAND_HOST_REPORTED, NEW_NODE);
+
+    command.host_reported = fixture_node(&fixture, NEW_NODE)->host;
+    command.host_reported.health_version = HEALTH_VERSION_FIRST;
+    fixture_must(&fixture, command);
+    assert_verdict(issuer_change_of(OTHER, FEATURE_TOKEN_ISSUER - 1), "policy-change");
+    command = issuer_change_of(OTHER + 1, FEATURE_TOKEN_ISSUER);
+    assert_verdict_as(FIXTURE_BOB, command, "not-authorized");
+    assert_verdict(command, "none");
+}
+
 TEST(the_host_profile_cannot_be_added)
 {
     struct command command = fixture_policy_change(web());

@@ -304,6 +304,35 @@ TEST(no_token_for_a_vm_whose_policy_allows_none)
     assert_string_equal(ask(0, OTHER), "not-enabled");
 }
 
+TEST(a_chosen_issuer_ends_with_the_perimeter_and_the_first_owner)
+{
+    struct command launch = launch_of(OTHER);
+    char perimeter[PERIMETER_ID_TEXT_SIZE], expected[512];
+    char *prefix = launch.launch_authorized.policy.token_issuer;
+
+    /* This is the longest prefix. */
+    (void)snprintf(prefix, TOKEN_PREFIX_LENGTH_MAX + 1, "https://%0*d",
+                   TOKEN_PREFIX_LENGTH_MAX - (int)strlen("https://"), 0);
+    run_healthy(OTHER, launch);
+    perimeter_id_print(&world.bundle.endorsement.perimeter_id, perimeter);
+    assert_string_equal(ask(0, OTHER), "ok");
+    (void)snprintf(expected, sizeof expected, "\"iss\":\"%s/%s/%s\",", prefix, perimeter,
+                   hex_digest(&launch.launch_authorized.customer).text);
+    assert_non_null(strstr(world.claims, expected));
+    assert_string_equal(ask(0, VM), "ok");
+    (void)snprintf(expected, sizeof expected, "\"iss\":\"%s\",", perimeter);
+    assert_non_null(strstr(world.claims, expected));
+}
+
+TEST(an_owner_cannot_add_a_claim_through_the_issuer)
+{
+    struct vm *vm = editable(fixture_vm(&world.core, VM));
+
+    ASSERT(vm);
+    strcpy(vm->policy.token_issuer, "https://a\",\"sub\":\"other");
+    assert_string_equal(ask(0, VM), "not-enabled");
+}
+
 TEST(a_node_cannot_add_a_claim_through_the_audience)
 {
     request_send(0, VM, "vault\",\"sub\":\"other");
