@@ -57,9 +57,10 @@ cli_libcli_a_SOURCES = \
 	%D%/console/vm_console.c \
 	%D%/console/vm_console_keyboard.c %D%/console/vm_console_keyboard.h \
 	%D%/console/vm_console_screen.c %D%/console/vm_console_screen.h \
-	%D%/console/vm_console_stream.c %D%/console/vm_console_stream.h \
 	%D%/console/vm_console_terminal.c %D%/console/vm_console_terminal.h \
 	%D%/console/vm_console_text.c %D%/console/vm_console_text.h \
+	%D%/console/vm_screenshot.c \
+	%D%/console/vm_stats.c \
 	%D%/disk/disk_commands.h \
 	%D%/disk/disk_deletion.c %D%/disk/disk_deletion.h \
 	%D%/disk/disk_options.c %D%/disk/disk_options.h \

@@ -1,6 +1,7 @@
 /* A console's frames and messages: each piece of the input, behind its length in one byte, goes to
  * the relay's parser, to both ends of a session that has passed its proofs, and to a log that
  * awaits the source of a migration. */
+#include "lib/base/arithmetic.h"
 #include "lib/protocol/console/console_frame.h"
 #include "lib/protocol/console/console_session.h"
 
@@ -40,6 +41,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct console_window window = {.size = 512};
     struct console_server server = {.start_generation = 1};
     struct console_client client = {.follows = true, .is_proven = true, .sent = 10};
+    struct console_server asked = {.start_generation = 1};
+    struct console_client asking = {.query = QUERY_USAGE, .is_proven = true};
     struct reader reader = reader_of((struct view){data, size});
 
     log.branch = log.seam = 0;
@@ -66,6 +69,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         serve(&server, &log);
         if (console_client_take(&client, &message, &step) == STATUS_OK) {
             ASSERT(step.backlog_size <= step.output.size && client.typed <= client.sent);
+        }
+        if (console_server_take(&asked, &log, &message) == STATUS_OK && asked.query != QUERY_NONE) {
+            console_server_answer(&asked,
+                                  (struct view){data, min_u64(size, CONSOLE_ANSWER_SIZE_MAX)});
+            while (console_server_next(&asked, &log, false, &step.answer)) {
+                ASSERT(step.answer.kind == CONSOLE_ANSWER && !asked.is_attached);
+            }
+        }
+        if (console_client_take(&asking, &message, &step) == STATUS_OK) {
+            ASSERT(asking.answer_received <= asking.answer_size &&
+                   asking.answer_size <= CONSOLE_ANSWER_SIZE_MAX);
         }
     }
     return 0;

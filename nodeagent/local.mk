@@ -38,12 +38,13 @@ dist_man_MANS += docs/man/tccp-launcher.8 docs/man/tccp-launcher.conf.5
 # Network cards: the agent's client, and tccp-port, whose parts are a library for tests.
 noinst_LIBRARIES += nodeagent/port/libportclient.a nodeagent/port/libport.a
 nodeagent_port_libportclient_a_SOURCES = \
+	%D%/net/card_name.c %D%/net/card_name.h \
 	%D%/net/port_client.c %D%/net/port_client.h \
-	%D%/net/port_message.c %D%/net/port_message.h
+	%D%/net/port_message.c %D%/net/port_message.h \
+	%D%/net/tap_traffic.c %D%/net/tap_traffic.h
 LINK_PORT_CLIENT = nodeagent/port/libportclient.a nodeagent/launcher/liblauncher.a lib/transport/libtransport.a $(LINK_PROTOCOL) \
 	$(LIBUV_LIBS)
 nodeagent_port_libport_a_SOURCES = \
-	%D%/helpers/port/card_name.c %D%/helpers/port/card_name.h \
 	%D%/helpers/port/card_rules.c %D%/helpers/port/card_rules.h \
 	%D%/helpers/port/device.c %D%/helpers/port/device.h \
 	%D%/helpers/port/dhcp_message.c %D%/helpers/port/dhcp_message.h \
@@ -157,6 +158,7 @@ nodeagent_libvm_a_SOURCES = \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \
 	%D%/qemu/boot_watch.c %D%/qemu/boot_watch.h \
 	%D%/qemu/registers.c %D%/qemu/registers.h \
+	%D%/qemu/screen_dump.c %D%/qemu/screen_dump.h \
 	%D%/qemu/vm.c %D%/qemu/vm.h \
 	%D%/qmp/qmp.c %D%/qmp/qmp.h \
 	%D%/qmp/qmp_json.h \
@@ -218,6 +220,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/health/switch_record.c %D%/health/switch_record.h \
 	%D%/health/switch_recorder.c %D%/health/switch_recorder.h \
 	%D%/health/token_port.c %D%/health/token_port.h \
+	%D%/health/usage_meter.c %D%/health/usage_meter.h \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
 	%D%/host/disk_disposal.c %D%/host/disk_disposal.h \
 	%D%/host/disk_folder.c %D%/host/disk_folder.h \
@@ -245,6 +248,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_parts.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
+	%D%/vm/vm_queries.c \
 	%D%/vm/vm_tokens.c \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \

@@ -5,6 +5,7 @@ web_libweb_a_SOURCES = \
 	%D%/html.c %D%/html.h \
 	%D%/metrics.c %D%/metrics.h \
 	%D%/page.c %D%/page.h \
+	%D%/page_graph.c %D%/page_graph.h \
 	%D%/page_lists.c %D%/page_lists.h \
 	%D%/page_problems.c %D%/page_problems.h \
 	%D%/page_table.c %D%/page_table.h \
@@ -32,6 +33,7 @@ web_tccp_web_SOURCES = \
 	%D%/poller.c %D%/poller.h \
 	%D%/reports.c %D%/reports.h \
 	%D%/server.c %D%/server.h \
+	%D%/usages.c %D%/usages.h \
 	%D%/web_config.c %D%/web_config.h
 web_tccp_web_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(MICROHTTPD_CFLAGS)
 web_tccp_web_LDADD = $(VERSION_STAMP) $(LINK_WEB) $(MICROHTTPD_LIBS)

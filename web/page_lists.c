@@ -2,11 +2,13 @@
 
 #include "lib/protocol/disk/drive_condition.h"
 #include "web/html.h"
+#include "web/page_graph.h"
 
 #include "lib/base/character.h"
 #include "lib/base/format.h"
 #include "lib/base/time_text.h"
 #include "lib/client/vm/health_text.h"
+#include "lib/client/vm/usage_rates.h"
 #include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cluster/member_status.h"
 
@@ -355,6 +357,40 @@ static void vm_cells(struct writer *out, const struct web_snapshot *snapshot,
     }
 }
 
+/* --- what a customer's running VMs use --- */
+
+static size_t usages_count(const struct web_snapshot *snapshot)
+{
+    return snapshot->usages ? snapshot->usage_count : PAGE_COUNT_UNKNOWN;
+}
+
+static struct page_item usage_item(const struct web_snapshot *snapshot, size_t index)
+{
+    const struct web_usage *usage = &snapshot->usages[index];
+
+    if (*usage->failure) {
+        return (struct page_item){usage->vm->name, "no data", .tone = TONE_IDLE};
+    }
+    return (struct page_item){usage->vm->name, vm_state_word(usage->vm), .tone = TONE_GOOD};
+}
+
+static void usage_cells(struct writer *out, const struct web_snapshot *snapshot,
+                        const struct page_item *item, struct page_note *note)
+{
+    const struct web_usage *usage = &snapshot->usages[item->index];
+
+    if (*usage->failure) {
+        html(out, "<td colspan=4>");
+        note_add(note, "%s", usage->failure);
+        vm_command(note, snapshot, "stats", usage->vm);
+        return;
+    }
+    for (enum page_graph graph = 0; graph < GRAPH_COUNT; graph++) {
+        page_graph_write(out, &usage->content, graph);
+    }
+    text_cell(out, usage_time_show(usage_period_s(&usage->content)).text);
+}
+
 /* --- disks: the boot disk of each VM, followed by the data disks --- */
 
 static size_t disks_count(const struct web_snapshot *snapshot)
@@ -574,7 +610,7 @@ static void bound_cells(struct writer *out, const struct web_snapshot *snapshot,
 
 /* --- the lists --- */
 
-_Static_assert(WEB_VERIFIED_VM_COUNT_MAX == 20, "the remark below names this number");
+_Static_assert(WEB_VERIFIED_VM_COUNT_MAX == 20, "the remarks below name this number");
 
 /* clang-format off */
 static const struct page_list lists[] = {
@@ -592,6 +628,11 @@ static const struct page_list lists[] = {
      {"Name", "State", "Address", "Owner", "Size", "Health", "Changed"},
      .if_empty = "You have no VMs. Launch one with `tccpctl vm launch IMAGE --name NAME`",
      .overview_count = 10, .count = vms_count, .item = vm_item, .cells = vm_cells},
+    {"usage", "Usage", FOR_CUSTOMERS, {"VM", "State", "CPU", "Disk", "Network", "Period"},
+     .if_empty = "None of your VMs is running.",
+     .remark = "Up to an hour, for up to 20 running VMs. The data is encrypted between each node "
+               "and this machine.",
+     .overview_count = 4, .count = usages_count, .item = usage_item, .cells = usage_cells},
     {"disks", "Disks", FOR_ALL, {"Name", "State", "Size", "Kind", "VM", "Owner"},
      .if_empty = "There are no persistent disks.",
      .overview_count = 6, .count = disks_count, .item = disk_item, .cells = disk_cells},

@@ -1,6 +1,7 @@
 #include "web/poll.h"
 
 #include "web/reports.h"
+#include "web/usages.h"
 
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/vm/vm_find.h"
@@ -25,6 +26,8 @@ struct polled_lists {
     Tccp__AdminResponse *vms, *disks, *quotas, *events;
     struct web_report *reports;
     size_t report_count;
+    struct web_usage *usages;
+    size_t usage_count;
 };
 
 struct web_poll {
@@ -100,7 +103,8 @@ static enum exit_code lists_ask(struct web_poll *poll, struct client_session *se
     }
     result = ask(session, "get the quota", ADMIN_EMPTY(quotas_list), &lists->quotas);
     CLIENT_TRY(unless_refused(session, result));
-    return web_reports_ask(session, lists->vms->vms, &lists->reports, &lists->report_count);
+    CLIENT_TRY(web_reports_ask(session, lists->vms->vms, &lists->reports, &lists->report_count));
+    return web_usages_ask(session, lists->vms->vms, &lists->usages, &lists->usage_count);
 }
 
 static enum exit_code staff_ask(struct web_poll *poll, struct client_session *session)
@@ -306,6 +310,8 @@ struct web_snapshot web_poll_snapshot(const struct web_poll *poll)
         .events = REPLY(poll->lists.events, events),
         .reports = poll->lists.reports,
         .report_count = poll->lists.report_count,
+        .usages = poll->lists.usages,
+        .usage_count = poll->lists.usage_count,
     };
     members_show(poll, &snapshot);
     return snapshot;
@@ -330,5 +336,6 @@ void web_poll_free(struct web_poll *poll)
     admin_response_cleanup(&poll->lists.quotas);
     admin_response_cleanup(&poll->lists.events);
     free(poll->lists.reports);
+    free(poll->lists.usages);
     free(poll);
 }

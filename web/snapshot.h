@@ -8,6 +8,7 @@
 #ifndef TCCP_WEB_SNAPSHOT_H
 #define TCCP_WEB_SNAPSHOT_H
 
+#include "lib/protocol/console/vm_usage.h"
 #include "lib/protocol/health/health_report.h"
 
 #include "proto/admin.pb-c.h"
@@ -29,6 +30,13 @@ struct web_report {
     char failure[512]; /* why it could not be verified; if this is set, the content is empty */
     struct health_report content;
     bool is_stale;
+};
+
+/* What a running VM uses, as its node has reported it to an owner. */
+struct web_usage {
+    const Tccp__VmStatus *vm;
+    char failure[512]; /* why there is no content; empty if there is */
+    struct vm_usage content;
 };
 
 struct web_snapshot {
@@ -57,6 +65,8 @@ struct web_snapshot {
     const Tccp__EventsReply *events;
     const struct web_report *reports;
     size_t report_count;
+    const struct web_usage *usages;
+    size_t usage_count;
 };
 
 /* What the leader knows about the member, or NULL. */

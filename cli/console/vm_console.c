@@ -136,7 +136,6 @@ static enum exit_code watch_stream(struct watch *watch)
 
     CLI_TRY(console_stream_open(
         &(struct console_stream_config){
-            .cli = watch->cli,
             .session = watch->session,
             .vm = watch->vm.id,
             .name = watch->vm.name,

@@ -3,7 +3,7 @@
 #ifndef TCCP_CLI_VM_CONSOLE_KEYBOARD_H
 #define TCCP_CLI_VM_CONSOLE_KEYBOARD_H
 
-#include "cli/console/vm_console_stream.h"
+#include "lib/client/vm/console_stream.h"
 
 enum { KEYBOARD_QUIET_MS = 2000 };
 

@@ -59,6 +59,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/session/trust.c %D%/session/trust.h \
 	%D%/store/image_catalog.c %D%/store/image_catalog.h \
 	%D%/store/image_users.c %D%/store/image_users.h \
+	%D%/vm/console_stream.c %D%/vm/console_stream.h \
 	%D%/vm/disk_copies.c %D%/vm/disk_copies.h \
 	%D%/vm/health_reports.c %D%/vm/health_reports.h \
 	%D%/vm/health_text.c %D%/vm/health_text.h \
@@ -66,6 +67,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/migration_text.c %D%/vm/migration_text.h \
 	%D%/vm/name_scope.c %D%/vm/name_scope.h \
 	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
+	%D%/vm/usage_rates.c %D%/vm/usage_rates.h \
 	%D%/vm/vm_change.c %D%/vm/vm_change.h \
 	%D%/vm/vm_disk_text.c %D%/vm/vm_disk_text.h \
 	%D%/vm/vm_find.c %D%/vm/vm_find.h \
@@ -77,6 +79,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_plan.c %D%/vm/vm_plan.h \
 	%D%/vm/vm_profile.c %D%/vm/vm_profile.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
+	%D%/vm/vm_query.c %D%/vm/vm_query.h \
 	%D%/vm/vm_state.c %D%/vm/vm_state.h \
 	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
 	%D%/vm/vm_wait.c %D%/vm/vm_wait.h

@@ -31,6 +31,8 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/console/console_log.c %D%/console/console_log.h \
 	%D%/console/console_message.c %D%/console/console_message.h \
 	%D%/console/console_session.c %D%/console/console_session.h \
+	%D%/console/screenshot.c %D%/console/screenshot.h \
+	%D%/console/vm_usage.c %D%/console/vm_usage.h \
 	%D%/disk/disk_export.h \
 	%D%/disk/disk_layer_key.h \
 	%D%/disk/disk_layout.h \

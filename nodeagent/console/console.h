@@ -6,6 +6,7 @@
 #ifndef TCCP_NODEAGENT_CONSOLE_H
 #define TCCP_NODEAGENT_CONSOLE_H
 
+#include "lib/protocol/console/console_message.h"
 #include "nodeagent/registration/registrant.h"
 
 enum {
@@ -55,6 +56,16 @@ struct console_keys {
 };
 /* No channel is opened before this. May be called again. STATUS_MALFORMED: an owner is no key. */
 WARN_UNUSED enum status console_set_keys(struct console *console, const struct console_keys *keys);
+
+/*
+ * An owner has asked. If this returns true, console_answer() follows, but not from inside the call.
+ * It returns false if the guest does not run here at the moment.
+ */
+typedef bool (*console_on_query)(void *argument, enum console_query query);
+/* With NULL, nobody answers any more, and the owners who wait are told to ask again. */
+void console_set_answerer(struct console *console, console_on_query on_query, void *argument);
+/* Sends a copy to each owner who waits for this query. An empty answer reports a failure. */
+void console_answer(struct console *console, enum console_query query, struct view answer);
 
 /* QEMU has stopped the guest, or lets it run again. Meanwhile owners keep what they type: the guest
  * may go on at another node. */

@@ -21,6 +21,7 @@ struct console_channel {
     struct console_tunnel tunnel;
     bool has_begun; /* TLS is open, and `server` counts */
     struct console_server server;
+    struct bytes answer; /* to its query, until all of it is encrypted */
 };
 
 static enum status send_frame(void *argument, const struct console_frame *frame)
@@ -39,6 +40,14 @@ static enum status send_frame(void *argument, const struct console_frame *frame)
 
 /* --- ending --- */
 
+static void answer_drop(struct console_channel *channel)
+{
+    if (channel->answer.size > 0) {
+        secret_wipe(channel->answer.data, channel->answer.size);
+    }
+    bytes_free(&channel->answer);
+}
+
 static void channel_detach(struct console_channel *channel)
 {
     struct console_channel **at;
@@ -54,6 +63,7 @@ static void channel_detach(struct console_channel *channel)
     channel->console = NULL;
     console_tunnel_free(&channel->tunnel);
     secret_wipe(&channel->server, sizeof channel->server);
+    answer_drop(channel);
 }
 
 static void channel_free(struct console_channel *channel)
@@ -102,6 +112,9 @@ static enum status pass_on(struct console_channel *channel)
             return STATUS_OK;
         }
         TRY(console_tunnel_write(&channel->tunnel, &message));
+        if (server->is_over) {
+            answer_drop(channel);
+        }
     }
 }
 
@@ -139,6 +152,64 @@ static void on_retry(void *argument)
             channel_close(channel, channel->reason);
         }
     }
+}
+
+/* --- queries --- */
+
+static bool awaits_answer(const struct console_channel *channel)
+{
+    return channel->server.query != QUERY_NONE && !channel->server.has_answer;
+}
+
+/* Owners who do not read must not fill the agent's memory, so the unsent answers of one VM together
+ * are no larger than one answer may be. */
+static bool has_room_for(const struct console *console, size_t size)
+{
+    for (const struct console_channel *channel = console->channels; channel;
+         channel = channel->next) {
+        size += channel->answer.size;
+    }
+    return size <= CONSOLE_ANSWER_SIZE_MAX;
+}
+
+void console_answer(struct console *console, enum console_query query, struct view answer)
+{
+    for (struct console_channel *channel = console ? console->channels : NULL, *next; channel;
+         channel = next) {
+        next = channel->next;
+        if (!awaits_answer(channel) || channel->server.query != query) {
+            continue;
+        }
+        if (!has_room_for(console, answer.size) ||
+            bytes_copy(answer, &channel->answer) != STATUS_OK) {
+            channel_close(channel, CONSOLE_BUSY);
+            continue;
+        }
+        console_server_answer(&channel->server, bytes_view(&channel->answer));
+        channel_serve(channel);
+    }
+}
+
+void console_set_answerer(struct console *console, console_on_query on_query, void *argument)
+{
+    if (!console) {
+        return;
+    }
+    console->on_query = on_query;
+    console->query_argument = argument;
+    for (struct console_channel *channel = console->channels, *next; channel; channel = next) {
+        next = channel->next;
+        if (awaits_answer(channel)) {
+            channel_close(channel, CONSOLE_ABSENT);
+        }
+    }
+}
+
+static bool query_pass_on(const struct console_channel *channel)
+{
+    const struct console *console = channel->console;
+
+    return console->on_query && console->on_query(console->query_argument, channel->server.query);
 }
 
 /* --- what comes in --- */
@@ -230,6 +301,7 @@ void consoles_take(struct consoles *consoles, struct view payload)
     struct console_channel *channel;
     struct console_frame frame;
     enum status status;
+    bool had_query;
 
     if (console_frame_parse(payload, &frame, &storage) != STATUS_OK) {
         return;
@@ -248,7 +320,12 @@ void consoles_take(struct consoles *consoles, struct view payload)
         }
         return;
     }
+    had_query = channel->server.query != QUERY_NONE;
     status = channel_take(channel, &frame);
+    if (status == STATUS_OK && !had_query && awaits_answer(channel) && !query_pass_on(channel)) {
+        channel_close(channel, CONSOLE_ABSENT);
+        return;
+    }
     if (status == STATUS_OK) {
         channel_serve(channel);
         return;

@@ -45,6 +45,8 @@ struct console {
     struct digest owners[CONSOLE_OWNER_COUNT_MAX]; /* key ids */
     size_t owner_count;
     struct console_channel *channels;
+    console_on_query on_query; /* may be NULL */
+    void *query_argument;
 };
 
 /* --- console.c --- */

@@ -16,6 +16,9 @@ enum {
     QMP_OUTSTANDING_MAX = 32, /* commands that were sent and not answered */
     /* The first start after a boot includes IMA's hashing of QEMU and all its libraries. */
     QMP_GREETING_TIMEOUT_MS = 45000,
+    /* For commands that are repeated. One that has timed out stays outstanding until QEMU answers,
+     * so repeating it would use up the limit above while QEMU is stopped. */
+    QMP_NO_TIMEOUT = INT32_MAX,
 };
 
 enum qmp_start {

@@ -247,6 +247,7 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
         entry->health = health_checker_new(entry->vms->health, &vm, order, key);
     }
     entry_tokens_open(entry);
+    entry_queries_open(entry);
     return cards_take(entry, order->guest, refusal);
 }
 

@@ -44,6 +44,7 @@ static void monitor_drop(struct vm_entry *entry)
     migrator_drop(entry->migrator);
     entry_suspend_close(entry);
     entry_power_close(entry);
+    entry_queries_close(entry);
     health_checker_free(TAKE(entry->health));
     vm_close(TAKE(entry->qemu.handle));
     fd_close(&entry->qmp_fd);
@@ -237,6 +238,7 @@ static void on_run(void *argument, enum status status, const char *error)
         keys_drop(entry);
     }
     log_entry(entry, LOG_NOTICE, "vm-runs", "");
+    entry_queries_open(entry);
     vms_tell_running(entry);
     disk_set_reconcile(entry->disks);
     if (entry->grant_generation > entry->record.granted_generation) {

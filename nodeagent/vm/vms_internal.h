@@ -19,6 +19,7 @@
 #include "nodeagent/disk/disk_set.h"
 #include "nodeagent/health/health_checker.h"
 #include "nodeagent/health/token_port.h"
+#include "nodeagent/health/usage_meter.h"
 #include "nodeagent/image/file_search.h"
 #include "nodeagent/image/image_jobs.h"
 #include "nodeagent/migration/migrator.h"
@@ -27,6 +28,7 @@
 #include "nodeagent/qemu/cpu_probe.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
+#include "nodeagent/qemu/screen_dump.h"
 #include "nodeagent/vm/vms.h"
 
 struct vms {
@@ -99,6 +101,10 @@ struct entry_guest {
     struct timer *boot_timer; /* likewise */
     struct boot_watch boot_watch;
     bool is_stopping;
+
+    /* From when the guest first runs until the monitor is closed. */
+    struct usage_meter *meter;
+    struct screen_dump *screen; /* NULL until an owner asks */
 };
 
 struct entry_tokens {
@@ -273,6 +279,12 @@ Tccp__BootCondition entry_boot_condition(const struct vm_entry *entry);
 void entry_stop(struct vm_entry *entry, uint64_t grace_ms);
 void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command);
 bool entry_is_rebooting(const struct vm_entry *entry);
+
+/* --- vm_queries.c; likewise --- */
+
+/* The guest runs, so its owners can ask for its usage and its screen. It may be called again. */
+void entry_queries_open(struct vm_entry *entry);
+void entry_queries_close(struct vm_entry *entry);
 
 /* --- vm_parts.c --- */
 

@@ -68,6 +68,8 @@ END
     closed_launch web --network lan --vtpm --user-data user-data
     closed_eventually closed_guest_shows web 'tpm: starts 00000002'
     closed_proof_says_yes web
+    closed_eventually carol vm screenshot web screen.png
+    carol vm stats web -o json --timeout "${closed_patience_s}s" | jq -e '.total | all(. != null) and .cpu_ms > 0'
 }
 
 @test "the VM is suspended, and its node stays trusted" {

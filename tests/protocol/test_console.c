@@ -258,3 +258,90 @@ TEST(a_follower_knows_which_bytes_are_old)
     assert_next(CONSOLE_SEAMLESS, "oldnew");
     assert_int_equal(step.backlog_size, 3);
 }
+
+/* --- queries --- */
+
+static void ask(enum console_query query)
+{
+    struct console_message proof;
+
+    client.query = query;
+    proof = shake_hands("tls", "tls", 1);
+    assert_ok(console_client_take(&client, &proof, &step));
+}
+
+TEST(a_query_needs_the_owners_proof)
+{
+    ask(QUERY_SCREENSHOT);
+    step.answer.proof.bytes[0] ^= 1;
+    assert_status(console_server_take(&server, &ring, &step.answer), STATUS_UNTRUSTED);
+    assert_int_equal(server.query, QUERY_NONE);
+}
+
+TEST(an_agent_of_an_earlier_release_is_not_sent_a_query)
+{
+    struct console_message proof;
+
+    client.query = QUERY_USAGE;
+    proof = shake_hands("tls", "tls", 1);
+    proof.query = QUERY_NONE;
+    assert_status(console_client_take(&client, &proof, &step), STATUS_UNSUPPORTED);
+    assert_false(step.has_answer);
+}
+
+TEST(a_channel_with_a_query_is_good_for_nothing_else)
+{
+    struct console_message message;
+
+    append("secret");
+    ask(QUERY_USAGE);
+    message = step.answer;
+    message.query = QUERY_LATEST + 1;
+    assert_status(console_server_take(&server, &ring, &message), STATUS_MALFORMED);
+    assert_ok(console_server_take(&server, &ring, &step.answer));
+    assert_false(deliver());
+    for (message = step.answer, message.kind = CONSOLE_PROOF; message.kind <= CONSOLE_ANSWER;
+         message.kind++) {
+        assert_status(console_server_take(&server, &ring, &message), STATUS_MALFORMED);
+    }
+}
+
+TEST(an_answer_arrives_in_parts_and_an_empty_one_in_one)
+{
+    static const uint8_t answer[CONSOLE_TEXT_SIZE_MAX + 1] = {[CONSOLE_TEXT_SIZE_MAX] = 'z'};
+
+    ask(QUERY_SCREENSHOT);
+    assert_ok(console_server_take(&server, &ring, &step.answer));
+    console_server_answer(&server, VIEW_OF_ARRAY(answer));
+    assert_true(deliver());
+    assert_false(client.is_over);
+    assert_next(CONSOLE_SEAMLESS, "z");
+    assert_true(client.is_over);
+    assert_false(deliver());
+
+    ask(QUERY_SCREENSHOT);
+    assert_ok(console_server_take(&server, &ring, &step.answer));
+    console_server_answer(&server, (struct view){0});
+    assert_next(CONSOLE_SEAMLESS, "");
+    assert_true(client.is_over);
+}
+
+TEST(an_answer_keeps_to_its_size_and_to_the_limit)
+{
+    static const struct {
+        const char *data;
+        uint64_t size;
+    } after_abc[] = {{"def", 5}, {"d", 6}, {"d", 2}, {"", 5}, {"", 0}};
+    struct console_message part = {CONSOLE_ANSWER, .data = view_string("abc"),
+                                   .number = CONSOLE_ANSWER_SIZE_MAX + 1};
+
+    ask(QUERY_USAGE);
+    assert_status(console_client_take(&client, &part, &step), STATUS_MALFORMED);
+    part.number = 5;
+    assert_ok(console_client_take(&client, &part, &step));
+    for (size_t i = 0; i < ARRAY_SIZE(after_abc); i++) {
+        part.data = view_string(after_abc[i].data);
+        part.number = after_abc[i].size;
+        assert_status(console_client_take(&client, &part, &step), STATUS_MALFORMED);
+    }
+}

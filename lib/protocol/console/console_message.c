@@ -6,7 +6,7 @@
 
 static bool has_proof(enum console_message_kind kind)
 {
-    return kind == CONSOLE_PROOF || kind == CONSOLE_ATTACH;
+    return kind == CONSOLE_PROOF || kind == CONSOLE_ATTACH || kind == CONSOLE_QUERY;
 }
 
 enum status console_message_pack(const struct console_message *message, struct bytes *ret_bytes)
@@ -25,6 +25,7 @@ enum status console_message_pack(const struct console_message *message, struct b
     wire.number = message->number;
     wire.follows = message->follows;
     wire.is_frozen = message->is_frozen;
+    wire.query = (Tccp__ConsoleQuery)message->query;
     return protobuf_pack(&wire.base, CONSOLE_MESSAGE_SIZE_MAX, ret_bytes);
 }
 
@@ -36,7 +37,7 @@ enum status console_message_parse(struct view bytes, struct console_message *ret
         &tccp__console_message__descriptor, bytes, CONSOLE_MESSAGE_SIZE_MAX);
     struct console_message message;
 
-    if (!wire || (int)wire->kind < CONSOLE_PROOF || (int)wire->kind > CONSOLE_LAST_PIECE ||
+    if (!wire || (int)wire->kind < CONSOLE_PROOF || (int)wire->kind > CONSOLE_ANSWER ||
         wire->data.len > CONSOLE_TEXT_SIZE_MAX) {
         return STATUS_MALFORMED;
     }
@@ -47,6 +48,7 @@ enum status console_message_parse(struct view bytes, struct console_message *ret
         .number = wire->number,
         .follows = wire->follows,
         .is_frozen = wire->is_frozen,
+        .query = (uint32_t)wire->query,
     };
     if (has_proof(message.kind) && !message_digest(wire->proof, &message.proof)) {
         return STATUS_MALFORMED;

@@ -10,6 +10,7 @@ enum {
     /* Bytes. With all that is around it, the largest fits into one frame of the relay. */
     CONSOLE_TEXT_SIZE_MAX = 15 * 1024,
     CONSOLE_MESSAGE_SIZE_MAX = CONSOLE_TEXT_SIZE_MAX + 128,
+    CONSOLE_ANSWER_SIZE_MAX = 8 * 1024 * 1024, /* of all messages that answer one query */
 };
 
 /* The numbers are those of proto/console.proto. */
@@ -23,7 +24,13 @@ enum console_message_kind {
     CONSOLE_ENDED,
     CONSOLE_PIECE,
     CONSOLE_LAST_PIECE,
+    CONSOLE_QUERY,
+    CONSOLE_ANSWER,
 };
+
+/* Likewise. */
+enum console_query { QUERY_NONE, QUERY_USAGE, QUERY_SCREENSHOT };
+enum { QUERY_LATEST = QUERY_SCREENSHOT };
 
 struct console_message {
     enum console_message_kind kind;
@@ -32,6 +39,7 @@ struct console_message {
     struct view data;
     uint64_t number;
     bool follows, is_frozen;
+    uint32_t query; /* an enum console_query, perhaps of a later release */
 };
 
 WARN_UNUSED enum status console_message_pack(const struct console_message *message,

@@ -1,5 +1,6 @@
 #include "lib/protocol/console/console_session.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/crypto/kdf.h"
 
 #include <string.h>
@@ -34,8 +35,8 @@ struct console_message console_server_begin(struct console_server *server, struc
 {
     *server = (struct console_server){.owner_proof = proof_of(key, "owner", exporter),
                                       .start_generation = start_generation};
-    return (struct console_message){.kind = CONSOLE_PROOF,
-                                    .proof = proof_of(key, "agent", exporter)};
+    return (struct console_message){
+        .kind = CONSOLE_PROOF, .proof = proof_of(key, "agent", exporter), .query = QUERY_LATEST};
 }
 
 static struct console_position first_position(const struct console_server *server,
@@ -54,9 +55,27 @@ static struct console_position first_position(const struct console_server *serve
         server->start_generation, log->branch - (log->branch > 0 && offset <= log->seam), offset};
 }
 
+static enum status take_query(struct console_server *server, const struct console_message *message)
+{
+    if (!proves(message, &server->owner_proof)) {
+        return STATUS_UNTRUSTED;
+    }
+    if (message->query == QUERY_NONE || message->query > QUERY_LATEST) {
+        return STATUS_MALFORMED;
+    }
+    server->query = (enum console_query)message->query;
+    return STATUS_OK;
+}
+
 enum status console_server_take(struct console_server *server, const struct console_log *log,
                                 const struct console_message *message)
 {
+    if (server->query != QUERY_NONE) {
+        return STATUS_MALFORMED;
+    }
+    if (!server->is_attached && message->kind == CONSOLE_QUERY) {
+        return take_query(server, message);
+    }
     if (!server->is_attached && message->kind == CONSOLE_ATTACH) {
         if (!proves(message, &server->owner_proof)) {
             return STATUS_UNTRUSTED;
@@ -82,6 +101,26 @@ void console_server_typed(struct console_server *server, size_t size)
     server->input_size -= size;
     memmove(server->input, server->input + size, server->input_size);
     server->typed += size;
+}
+
+void console_server_answer(struct console_server *server, struct view answer)
+{
+    ASSERT(server->query != QUERY_NONE && !server->has_answer);
+    ASSERT(answer.size <= CONSOLE_ANSWER_SIZE_MAX);
+    server->has_answer = true;
+    server->answer = answer;
+    server->answer_size = answer.size;
+}
+
+static struct console_message next_of_answer(struct console_server *server)
+{
+    struct view *left = &server->answer;
+    const struct view part = {left->data, min_u64(left->size, CONSOLE_TEXT_SIZE_MAX)};
+
+    server->is_over = part.size == left->size;
+    *left = (struct view){server->is_over ? NULL : left->data + part.size, left->size - part.size};
+    return (struct console_message){
+        .kind = CONSOLE_ANSWER, .data = part, .number = server->answer_size};
 }
 
 /* Moves a position that the log does not have to the next one that it has. False: it stays. */
@@ -138,6 +177,10 @@ bool console_server_next(struct console_server *server, const struct console_log
 {
     struct view data;
 
+    if (server->has_answer && !server->is_over) {
+        *ret_message = next_of_answer(server);
+        return true;
+    }
     if (!server->is_attached || server->is_over) {
         return false;
     }
@@ -184,13 +227,33 @@ static enum status take_proof(struct console_client *client, const struct consol
     if (!proves(message, &client->agent_proof)) {
         return STATUS_UNTRUSTED;
     }
+    if (message->query < client->query) {
+        return STATUS_UNSUPPORTED;
+    }
     client->is_proven = true;
     step->has_answer = true;
-    step->answer = (struct console_message){.kind = CONSOLE_ATTACH,
+    step->answer = (struct console_message){.kind = client->query ? CONSOLE_QUERY : CONSOLE_ATTACH,
                                             .proof = client->owner_proof,
                                             .position = client->position,
                                             .number = client->line_count,
-                                            .follows = client->follows};
+                                            .follows = client->follows,
+                                            .query = client->query};
+    return STATUS_OK;
+}
+
+static enum status take_answer(struct console_client *client, const struct console_message *message,
+                               struct console_step *step)
+{
+    if (message->kind != CONSOLE_ANSWER || message->number > CONSOLE_ANSWER_SIZE_MAX ||
+        (client->answer_received > 0 && message->number != client->answer_size) ||
+        message->data.size > message->number - client->answer_received ||
+        (message->data.size == 0 && message->number > 0)) {
+        return STATUS_MALFORMED;
+    }
+    client->answer_size = message->number;
+    client->answer_received += message->data.size;
+    client->is_over = client->answer_received == client->answer_size;
+    step->output = message->data;
     return STATUS_OK;
 }
 
@@ -234,6 +297,9 @@ enum status console_client_take(struct console_client *client,
     if (client->is_over) {
         return STATUS_MALFORMED;
     }
+    if (client->query != QUERY_NONE) {
+        return take_answer(client, message, ret_step);
+    }
     client->is_frozen = message->is_frozen;
     if (message->kind == CONSOLE_OUTPUT) {
         return take_output(client, message, ret_step);
@@ -266,7 +332,9 @@ uint64_t console_client_detach(struct console_client *client)
 {
     const uint64_t doubtful = client->sent - client->typed;
 
-    *client = (struct console_client){
-        .line_count = client->line_count, .follows = client->follows, .position = client->position};
+    *client = (struct console_client){.line_count = client->line_count,
+                                      .follows = client->follows,
+                                      .query = client->query,
+                                      .position = client->position};
     return doubtful;
 }

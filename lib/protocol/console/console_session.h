@@ -4,6 +4,11 @@
  *     agent   PROOF          OUTPUT ...   TYPED ...   CAUGHT_UP or ENDED
  *     owner         ATTACH      INPUT ...
  *
+ * An owner can instead use the channel for one query, and then neither reads nor types.
+ *
+ *     agent   PROOF         ANSWER ...
+ *     owner         QUERY
+ *
  *     key   = HKDF-SHA256(K_VM, info = "tccp-console" | vm)
  *     proof = HMAC-SHA256(key, "agent" or "owner" | exporter)
  */
@@ -35,6 +40,11 @@ struct console_server {
     size_t input_size;
     uint64_t typed, typed_told;
     bool is_frozen, is_frozen_told; /* the guest; the first is the caller's to set */
+
+    enum console_query query; /* The owner has proved itself, and asked this. */
+    bool has_answer;
+    struct view answer; /* what has not been sent yet */
+    size_t answer_size;
 };
 
 /* When TLS is open. Returns the first message. */
@@ -46,11 +56,13 @@ struct console_message console_server_begin(struct console_server *server, struc
 WARN_UNUSED enum status console_server_take(struct console_server *server,
                                             const struct console_log *log,
                                             const struct console_message *message);
-/* False while there is nothing to say. The data lies in the log. */
+/* False while there is nothing to say. The data lies in the log, or in the answer. */
 bool console_server_next(struct console_server *server, const struct console_log *log,
                          bool has_ended, struct console_message *ret_message);
 /* So many of the first bytes of `input` went to QEMU. */
 void console_server_typed(struct console_server *server, size_t size);
+/* Answers its query. An empty answer reports a failure. It must stay valid until `is_over`. */
+void console_server_answer(struct console_server *server, struct view answer);
 
 /* --- the owner's end, through all its channels --- */
 
@@ -58,6 +70,7 @@ struct console_client {
     /* Set by the caller; all else is zero at first. */
     uint64_t line_count; /* the last ones with which to begin, or CONSOLE_ALL_LINES */
     bool follows;
+    enum console_query query; /* If there is one, the two above do not matter. */
 
     struct console_position position; /* of the next output */
 
@@ -65,6 +78,7 @@ struct console_client {
     struct digest agent_proof, owner_proof;
     bool is_proven, is_attached, is_over, is_frozen;
     uint64_t sent, typed; /* bytes of input */
+    size_t answer_size, answer_received;
 };
 
 /* What lies between the output before and this one. */
@@ -80,14 +94,15 @@ struct console_step {
     struct console_message answer;
     enum console_break before;
     uint64_t missed;
-    struct view output;  /* in the message */
+    struct view output;  /* in the message; after a query, the next part of the answer */
     size_t backlog_size; /* so much of it was written before this channel was attached */
 };
 
 /* When the TLS of a channel is open. */
 void console_client_begin(struct console_client *client, struct view key,
                           const struct digest *exporter);
-/* Statuses as console_server_take(). Nothing is answered before the agent's proof holds. */
+/* Statuses as console_server_take(). Nothing is answered before the agent's proof holds.
+ * STATUS_UNSUPPORTED: the agent does not know the query. */
 WARN_UNUSED enum status console_client_take(struct console_client *client,
                                             const struct console_message *message,
                                             struct console_step *ret_step);

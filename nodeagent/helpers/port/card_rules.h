@@ -6,7 +6,7 @@
 #ifndef TCCP_NODEAGENT_PORT_CARD_RULES_H
 #define TCCP_NODEAGENT_PORT_CARD_RULES_H
 
-#include "nodeagent/helpers/port/card_name.h"
+#include "nodeagent/net/card_name.h"
 
 #include "lib/base/firewall.h"
 #include "lib/protocol/net/guest_card.h"

@@ -2,9 +2,9 @@
 #ifndef TCCP_NODEAGENT_PORT_WIRING_H
 #define TCCP_NODEAGENT_PORT_WIRING_H
 
-#include "nodeagent/helpers/port/card_name.h"
 #include "nodeagent/helpers/port/device.h"
 #include "nodeagent/helpers/port/ruleset.h"
+#include "nodeagent/net/card_name.h"
 #include "nodeagent/net/port_message.h"
 
 struct port_network {

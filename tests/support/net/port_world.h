@@ -6,7 +6,7 @@
 #ifndef TCCP_TESTS_SUPPORT_PORT_WORLD_H
 #define TCCP_TESTS_SUPPORT_PORT_WORLD_H
 
-#include "nodeagent/helpers/port/card_name.h"
+#include "nodeagent/net/card_name.h"
 #include "nodeagent/net/port_client.h"
 
 #include "lib/transport/timer.h"

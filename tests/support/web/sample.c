@@ -66,7 +66,16 @@ void web_sample_make(struct web_sample *sample, const char *text, uint64_t numbe
         .events = REPLY(events),
         .reports = &sample->report,
         .report_count = !is_staff,
+        .usages = sample->usages,
+        .usage_count = is_staff ? 0 : ARRAY_SIZE(sample->usages),
     };
+    for (size_t i = 0; i < ARRAY_SIZE(sample->usages); i++) {
+        sample->usages[i] = (struct web_usage){
+            .vm = sample->snapshot.vms->vms[0],
+            .content = {(unsigned)number, 2, {{.age_ms = number | 1}, {0, {number, number, 1}}}},
+        };
+    }
+    (void)snprintf(sample->usages[0].failure, sizeof sample->usages[0].failure, "%s", text);
     sample->report.vm = sample->snapshot.vms->vms[0];
     (void)snprintf(sample->report.failure, sizeof sample->report.failure, "%s", text);
 }

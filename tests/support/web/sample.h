@@ -7,6 +7,7 @@
 struct web_sample {
     struct web_snapshot snapshot;
     struct web_report report;
+    struct web_usage usages[2]; /* one with a failure, and one with counters */
     void *blocks[256];
     size_t block_count;
 };

@@ -121,7 +121,7 @@ other_start() {
     process_end other
 }
 
-@test "a customer sees their VM, disk, quota and verified health, but not the node" {
+@test "a customer sees their VM, disk, quota, usage and verified health, but not the node" {
     local view
 
     perimeter_ctl quota set carol --vms 3
@@ -133,8 +133,9 @@ other_start() {
     eventually 20 carol -- personal_has '>shop<.*>healthy<.*startup-integrity'
     personal_has '>orders<.*>attached<'
     personal_has '>vms<.*1 of 3'
+    eventually 20 carol -- personal_has ">shop<.*<path class=first d='M0 .*>used [0-9.]*%<"
     get "$url?view=events" | grep '>shop<'
-    for view in '' nodes members vms disks health events networks quota; do
+    for view in '' nodes members vms usage disks health events networks quota; do
         get --fail "$url?view=$view" >seen
         refute grep -w n1 seen
     done

@@ -169,6 +169,8 @@ snapshots_are() {
     else
         customer vm launch image --name web --node n1 --may-migrate --user-data user-data --wait --timeout 60s
         guest_says web "this is boot 1."
+        run -1 customer vm stats web
+        [[ $output == *"ask the operator to upgrade the node"* ]]
     fi
 }
 
@@ -253,6 +255,14 @@ snapshots_are() {
     }
     eventually 60 n1 tc1 -- all_have_new_grants
     [ "$(perimeter_qemus n1)" = "$qemus" ]
+    [ "$release_level" != 1 ] || return 0
+    customer vm stats web -o json | jq -e '.total.disk_read_bytes > 0'
+    if [ "$(perimeter_json .guest_version vm get web)" -ge 3 ]; then
+        customer vm screenshot web screen.png
+    else
+        run -1 customer vm screenshot web screen.png
+        [[ $output == *"has no display"*"export and import it"* ]]
+    fi
 }
 
 @test "an agent of today takes a snapshot and checks health with the helpers of the release" {

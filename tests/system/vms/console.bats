@@ -111,11 +111,57 @@ terminal_shows() {
     run -4 "$carol" vm log nobody
 }
 
-@test "another customer and the operator get neither log nor console" {
+stats_have() {
+    "$carol" vm stats web -o json | jq -e "$1"
+}
+
+# type_line TEXT: does not wait for the guest to be quiet afterwards.
+type_line() {
+    # shellcheck disable=SC2016  # the inner shell's
+    process_start typist bash -c 'echo "$2" | "$1" vm console web' - "$carol" "$1"
+}
+
+# A screen of one colour makes a much smaller file than one with the firmware's text.
+screen_is_emptier_than() {
+    "$carol" vm screenshot web screen.png && [ $((2 * $(stat -c %s screen.png))) -lt "$(stat -c %s "$1")" ]
+}
+
+@test "an owner gets the VM's usage, and nothing is committed for that" {
+    local revision
+
+    revision=$(perimeter_json .revision status)
+    stats_have '.name == "web" and .vcpu_count == 1 and .total.cpu_ms > 0 and .total.disk_read_bytes > 0 and
+        .total.network_sent_bytes == 0 and .peak.cpu_ms > 0 and (.history | length) > 0'
+    run -0 --separate-stderr "$perimeter/deputy" vm stats web --owner carol
+    [[ ${lines[0]} =~ ^RESOURCE\ +NOW\ +AVERAGE\ +PEAK\ +TOTAL$ ]]
+    [[ ${lines[1]} =~ ^cpu\ +[0-9.]+% ]]
+    [ "$(perimeter_json .revision status)" = "$revision" ]
+    run -4 "$carol" vm stats nobody
+}
+
+@test "a screenshot shows what is on the screen now, and replaces only a PNG" {
+    cd "$seen"
+    first=$("$carol" vm screenshot web -o json | jq -r 'select(.width == 720 and .height == 400) | .file')
+    [[ $first == web-2*.png ]]
+    [ "$(stat -c %a "$first")" = 600 ]
+    [ "$("$carol" vm screenshot web - | head -c 4 | tail -c 3)" = PNG ]
+    type_line 'printf "\033[2J" >/dev/tty0'
+    eventually 30 n1 -- screen_is_emptier_than "$first"
+    process_end typist
+    run -1 "$carol" vm screenshot web user-data
+    [[ $output == *"is not a PNG file"* ]]
+    refute grep -rlaF -D skip --exclude-dir=seen --exclude-dir=image IHDR "$perimeter"
+    for file in "/proc/$(perimeter_qemus n1)"/fd/*; do
+        [[ $(readlink "$file") != *memfd:screen* ]] || stat -L -c '%a %s' "$file"
+    done >files
+    [ "$(cat files)" = "0 0" ]
+}
+
+@test "another customer and the operator get neither log, console, usage nor screen" {
     local verb id
 
     id=$(vm_id web)
-    for verb in log console; do
+    for verb in log console stats screenshot; do
         run -4 "$perimeter/mallory" vm "$verb" "$id" </dev/null
         [[ $output != *count* ]]
         run -5 perimeter_ctl vm "$verb" "$id" </dev/null
@@ -197,12 +243,15 @@ terminal_shows() {
 }
 
 @test "the follower goes on when the agent is killed" {
-    local registration
+    local registration cpu_ms
 
     registration=$(perimeter_json .registration node get n1)
+    cpu_ms=$(stats_have .total.cpu_ms)
     kill -KILL "$(pgrep -P "$(process_pid n1)" -x nodeagent)"
     eventually 60 n1 -- refute shown_is_registration "$registration"
     goes_on
+    stats_have ".total.cpu_ms > $cpu_ms"
+    "$carol" vm screenshot web "$seen/screen.png"
 }
 
 shown_is_registration() {
@@ -218,6 +267,8 @@ shown_is_registration() {
     "$carol" vm log web >"$seen/log" 2>"$seen/log.said"
     grep -aq 'guest: ready' "$seen/log"
     refute grep -q missing "$seen/log.said"
+    stats_have '.total.cpu_ms > 0'
+    "$carol" vm screenshot web "$seen/screen.png"
 }
 
 @test "what was typed and printed is in no file, log, argument or raft data" {
@@ -242,6 +293,10 @@ shown_is_registration() {
     "$carol" vm log web | cmp - "$seen/follower"
     run -1 "$carol" vm console web <"$seen/input"
     [[ $output == *"some of the input may not have reached"* ]]
+    for verb in stats screenshot; do
+        run -1 "$carol" vm $verb web
+        [[ $output == *"tccpctl vm start web"* ]]
+    done
 }
 
 has_only_last_words() {

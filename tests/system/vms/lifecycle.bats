@@ -82,6 +82,19 @@ runs() {
     run ! curl -s --noproxy '*' --connect-timeout 2 http://10.9.0.10/
 }
 
+@test "its owner sees its traffic, its writes to the data disk, and its screen" {
+    local before
+
+    before=$(customer vm stats web -o json | jq .total)
+    # The bridge's address sends, and the firewall admits it. The guest refuses in a short answer.
+    run ! curl -s --noproxy '*' --max-time 5 http://10.9.0.10:22/
+    runs 1
+    customer vm stats web -o json | jq -e --argjson before "$before" '.total | [.cpu_ms > $before.cpu_ms,
+        .disk_written_bytes > $before.disk_written_bytes, .network_received_bytes > $before.network_received_bytes,
+        .network_sent_bytes > $before.network_sent_bytes] | all'
+    customer vm screenshot web screen.png
+}
+
 @test "its kernel is scanned" {
     customer vm attest web --property startup-integrity --property runtime-integrity --wait
 }
@@ -96,8 +109,11 @@ runs() {
 @test "it is suspended and resumed" {
     customer vm suspend web --wait
     eventually 30 n2 -- qemu_count n2 0
+    run -1 customer vm stats web
+    [[ $output == *"it is suspended"*"tccpctl vm resume web"* ]]
     customer vm resume web --wait
     runs 1
+    customer vm stats web -o json | jq -e '.total | all(. != null)'
     customer audit verify web
 }
 

@@ -24,6 +24,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate \
 	tests/unit/cli/test_effect \
+	tests/unit/cli/test_vm_queries \
 	tests/unit/cli/test_vm_second_disk \
 	tests/unit/cli/test_vm_snapshot
 check_PROGRAMS += $(UNIT_CLI)
@@ -59,6 +60,7 @@ tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_last_lines_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_library_index_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_apply_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_vm_queries_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_hints_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)

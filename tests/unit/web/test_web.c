@@ -183,3 +183,23 @@ TEST(a_customers_page_shows_what_a_recovery_may_have_lost)
     assert_true(has(&page, "disks that the recovered coordinator does not know"));
     assert_true(has(&page, "could not verify the latest firewall rules"));
 }
+
+TEST(a_graph_has_a_step_for_each_rate_and_a_gap_where_none_is_known)
+{
+    OWN(web_sample) struct web_sample sample = {0};
+    OWN(writer) struct writer page = {0};
+
+    web_sample_make(&sample, "text", 1, false);
+    sample.usages[1].content = (struct vm_usage){2,
+                                                 6,
+                                                 {{50000, {0}},
+                                                  {40000, {20000}},
+                                                  {30000, {20000}},
+                                                  {20000, {USAGE_UNKNOWN}},
+                                                  {10000, {20000}},
+                                                  {0, {25000}}}};
+    render(&page, &sample, (struct page_query){"usage", "", ""});
+    assert_true(has(&page, "d='M0 0H144V99H288M576 74H720'"));
+    assert_true(has(&page, ">used 25.0%</span> <span>peak 100.0%<"));
+    assert_true(has(&page, "<code>tccpctl vm stats text --owner text</code>"));
+}

@@ -350,6 +350,58 @@ TEST(nothing_is_typed_into_a_guest_that_may_go_on_elsewhere)
     assert_int_equal(console_client_room(&owner.client), 0);
 }
 
+/* --- queries --- */
+
+static bool count_query(void *argument, UNUSED enum console_query query)
+{
+    ++*(unsigned *)argument;
+    return true;
+}
+
+TEST(a_query_is_turned_away_while_nobody_can_answer_it)
+{
+    unsigned count = 0;
+
+    owner.client.query = QUERY_USAGE;
+    attach();
+    assert_closed(CONSOLE_ABSENT);
+    console_set_answerer(site.console, count_query, &count);
+    attach();
+    assert_int_equal(count, 1);
+    console_answer(site.console, QUERY_SCREENSHOT, view_string("for another query"));
+    console_set_answerer(site.console, NULL, NULL);
+    assert_closed(CONSOLE_ABSENT);
+}
+
+TEST(an_answer_is_encrypted_and_those_that_are_not_read_are_bounded)
+{
+    OWN(bytes) struct bytes answer = pattern_of(CONSOLE_ANSWER_SIZE_MAX / 2 + 1);
+    struct reader_end second = {.client.query = QUERY_SCREENSHOT};
+    unsigned count = 0;
+
+    memcpy(answer.data, "marked", sizeof "marked");
+    console_set_answerer(site.console, count_query, &count);
+    owner.client.query = QUERY_SCREENSHOT;
+    attach();
+    console_answer(site.console, QUERY_SCREENSHOT, bytes_view(&answer));
+    reader_dial(&second, &site);
+    reader_exchange(&second);
+    console_answer(site.console, QUERY_SCREENSHOT, bytes_view(&answer));
+    reader_exchange(&second);
+    assert_true(second.is_closed);
+    assert_int_equal(second.reason, CONSOLE_BUSY);
+
+    reader_await(&owner, answer.size);
+    assert_memory_equal(owner.text.data, answer.data, answer.size);
+    assert_false(view_contains((struct view){owner.wire.data, owner.wire.size}, "marked"));
+    assert_int_equal(count, 2);
+    reader_dial(&second, &site);
+    reader_exchange(&second);
+    console_answer(site.console, QUERY_SCREENSHOT, bytes_view(&answer));
+    reader_await(&second, answer.size);
+    reader_free(&second);
+}
+
 /* --- an agent that is killed --- */
 
 static void run_agent(void)

@@ -1,5 +1,6 @@
-#include "nodeagent/helpers/port/card_name.h"
+#include "nodeagent/net/card_name.h"
 #include "nodeagent/net/port_message.h"
+#include "nodeagent/net/tap_traffic.h"
 
 #include "tests/support/base/hex.h"
 #include "tests/support/base/test.h"
@@ -71,4 +72,20 @@ TEST(a_name_tells_instance_and_mac_and_no_other_name_is_a_cards)
     for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         assert_false(card_name_parse(others[i], CARD_TAP, &seen));
     }
+}
+
+TEST(a_guest_receives_what_its_tap_transmits)
+{
+    const struct view devices =
+        view_string("Inter-|   Receive                            |  Transmit\n"
+                    " tap10: 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16\n"
+                    "  tap1:5000000000 2 3 4 5 6 7 8      900 10 11 12 13 14 15 16\n"
+                    "  tap2: 1 2\n");
+    struct tap_traffic traffic;
+
+    assert_ok(tap_traffic_parse(devices, "tap1", &traffic));
+    assert_int_equal(traffic.sent, 5000000000);
+    assert_int_equal(traffic.received, 900);
+    assert_status(tap_traffic_parse(devices, "tap2", &traffic), STATUS_MALFORMED);
+    assert_status(tap_traffic_parse(devices, "tap", &traffic), STATUS_NOT_FOUND);
 }

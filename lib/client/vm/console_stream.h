@@ -2,14 +2,15 @@
  * A VM's console as one stream, whatever happens to leader, node and VM: opens a channel through
  * the leader, and after each interruption another one that goes on at the same byte.
  *
- * --timeout is for being without an answer: of the leader where the stream follows, of the node
+ * A stream with a query instead asks until one channel has brought the whole answer.
+ *
+ * The timeout is for being without an answer: of the leader where the stream follows, of the node
  * where it does not.
  */
-#ifndef TCCP_CLI_VM_CONSOLE_STREAM_H
-#define TCCP_CLI_VM_CONSOLE_STREAM_H
+#ifndef TCCP_CLIENT_CONSOLE_STREAM_H
+#define TCCP_CLIENT_CONSOLE_STREAM_H
 
-#include "cli/common/connect.h"
-
+#include "lib/client/session/session.h"
 #include "lib/protocol/console/console_session.h"
 
 struct console_stream;
@@ -24,15 +25,16 @@ enum stream_end {
 enum stream_loss { LOSS_NONE, LOSS_OF_OUTPUT, LOSS_OF_INPUT };
 
 struct console_stream_config {
-    const struct cli *cli;
     struct client_session *session;
     struct digest vm;
     const char *name;
     struct view key;     /* K_VM */
     uint64_t line_count; /* as console_client's */
     bool follows;
+    enum console_query query;
 
-    /* The guest's bytes, perhaps none; the first backlog_size were there before the stream came. */
+    /* The guest's bytes, perhaps none; the first backlog_size were there before the stream came.
+     * A query's answer comes whole, in one call. */
     void (*on_output)(void *argument, struct view output, size_t backlog_size);
     /* A sentence for people; "" where a failure is about to be reported. */
     void (*on_notice)(void *argument, const char *text, enum stream_loss loss);
@@ -54,6 +56,7 @@ void console_stream_stop(struct console_stream *stream, enum exit_code result);
 /* How many bytes may be typed now: CONSOLE_INPUT_SIZE_MAX when all before have reached QEMU, none
  * between two channels or while the guest is frozen. */
 size_t console_stream_room(const struct console_stream *stream);
+/* Sends between one byte and that many. */
 void console_stream_type(struct console_stream *stream, struct view input);
 
 #endif

@@ -1,4 +1,4 @@
-#include "cli/console/vm_console_stream.h"
+#include "lib/client/vm/console_stream.h"
 
 #include "lib/base/format.h"
 #include "lib/transport/console_tunnel.h"
@@ -20,6 +20,7 @@ enum {
 
 struct console_stream {
     struct console_stream_config config;
+    const struct client_context *context;
     struct secret key;
     struct tls_context *tls;
     struct timer *ticker, *pause;
@@ -31,9 +32,10 @@ struct console_stream {
     uint64_t number; /* of the last channel that was asked for */
     bool is_dialed;  /* it is not closed yet */
     struct console_tunnel tunnel;
-    bool has_begun; /* its TLS is open */
-    bool has_ended; /* the VM, by the leader's word at that channel's opening */
-    bool saw_end;   /* of QEMU, by the agent's */
+    bool has_begun;       /* its TLS is open */
+    bool has_ended;       /* the VM, by the leader's word at that channel's opening */
+    bool saw_end;         /* of QEMU, by the agent's */
+    struct writer answer; /* what this channel has brought of it */
 
     unsigned dialed_ticks, detached_ticks;
     const char *cause; /* why there is no channel */
@@ -53,6 +55,14 @@ static void notice(const struct console_stream *stream, enum stream_loss loss, c
 
 static const char *subject(const struct console_stream *stream)
 {
+    switch (stream->config.query) {
+    case QUERY_USAGE:
+        return "usage";
+    case QUERY_SCREENSHOT:
+        return "screen";
+    case QUERY_NONE:
+        break;
+    }
     return stream->config.on_room ? "console" : "log";
 }
 
@@ -61,7 +71,7 @@ static void set_cause(struct console_stream *stream, const char *cause)
     stream->cause = cause;
     (void)snprintf(stream->waiting, sizeof stream->waiting,
                    "the %s of %s was not reached in %u s: %s", subject(stream), stream->config.name,
-                   stream->config.cli->client.timeout_s, cause);
+                   session_timeout_s(stream->config.session), cause);
 }
 
 void console_stream_stop(struct console_stream *stream, enum exit_code result)
@@ -108,6 +118,7 @@ static void hang_up(struct console_stream *stream)
     const uint64_t doubtful = console_client_detach(&stream->client);
 
     console_tunnel_free(&stream->tunnel);
+    stream->answer.size = 0;
     stream->is_dialed = stream->has_begun = false;
     if (was_attached) {
         session_restart_timeout(stream->config.session);
@@ -135,10 +146,25 @@ static void fail(struct console_stream *stream, enum exit_code exit_code, const 
         return;
     }
     stream->config.on_notice(stream->config.argument, "", LOSS_NONE);
-    console_stream_stop(stream, report(stream->config.cli, exit_code,
-                                       "try again; if the problem persists, tell the operator",
-                                       "cannot read the %s of %s: %s", subject(stream),
-                                       stream->config.name, why));
+    console_stream_stop(stream, client_fail(stream->context, exit_code,
+                                            "try again; if the problem persists, tell the operator",
+                                            "cannot read the %s of %s: %s", subject(stream),
+                                            stream->config.name, why));
+}
+
+static void fail_too_old(struct console_stream *stream)
+{
+    const struct refusal refusal =
+        refusal_make(REFUSAL_VERSION, "the agent of its node is from an earlier release");
+
+    if (!stream->is_over) {
+        console_stream_stop(
+            stream,
+            client_refuse_with(
+                stream->context,
+                phrase_of("read the %s of %s", subject(stream), stream->config.name).text, &refusal,
+                "ask the operator to upgrade the node; the VM does not have to be restarted"));
+    }
 }
 
 static void take_close(struct console_stream *stream, const struct console_frame *frame)
@@ -158,6 +184,8 @@ static void take_close(struct console_stream *stream, const struct console_frame
         fail(stream, EXIT_UNTRUSTED, "its node refused this key, or the data that was sent");
     } else if (frame->has_ended && is_gone) {
         end(stream, stream->saw_end ? STREAM_VM_ENDED : STREAM_LOG_GONE);
+    } else if (frame->reason == CONSOLE_ABSENT && stream->config.query != QUERY_NONE) {
+        dial_later(stream, "its guest is not running at the moment");
     } else {
         dial_later(stream, causes[frame->reason]);
     }
@@ -234,6 +262,22 @@ static void take_last(struct console_stream *stream)
     }
 }
 
+static enum status take_answer_part(struct console_stream *stream, struct view part)
+{
+    struct writer *answer = &stream->answer;
+
+    writer_view(answer, part);
+    TRY(answer->status);
+    stream->dialed_ticks = stream->detached_ticks = 0;
+    session_restart_timeout(stream->config.session);
+    if (stream->client.is_over) {
+        stream->config.on_output(stream->config.argument, (struct view){answer->data, answer->size},
+                                 0);
+        end(stream, STREAM_CAUGHT_UP);
+    }
+    return STATUS_OK;
+}
+
 static enum status take_message(struct console_stream *stream,
                                 const struct console_message *message)
 {
@@ -243,6 +287,9 @@ static enum status take_message(struct console_stream *stream,
     TRY(console_client_take(&stream->client, message, &step));
     if (step.has_answer) {
         return console_tunnel_write(&stream->tunnel, &step.answer);
+    }
+    if (message->kind == CONSOLE_ANSWER) {
+        return take_answer_part(stream, step.output);
     }
     if (message->kind == CONSOLE_OUTPUT) {
         take_output(stream, &step, !was_attached);
@@ -329,6 +376,8 @@ static void on_answer(void *argument, const Tccp__AdminResponse *answer)
         fail(stream, EXIT_UNTRUSTED, "the node does not have the VM's key");
     } else if (status == STATUS_UNTRUSTED || status == STATUS_REFUSED) {
         fail(stream, EXIT_UNTRUSTED, tls_error(stream->tunnel.tls));
+    } else if (status == STATUS_UNSUPPORTED) {
+        fail_too_old(stream);
     } else if (status != STATUS_OK) {
         fail(stream, EXIT_FAILED, status_text(status));
     }
@@ -374,6 +423,11 @@ enum exit_code console_stream_run(struct console_stream *stream, enum stream_end
     exit_code =
         session_stream(session, what, &(struct session_stream){dial, on_answer, on_lost, stream});
     stream->is_over = true;
+    if (stream->is_dialed) {
+        /* The session may stay open, and a VM has only a few channels. */
+        (void)send_frame(stream,
+                         &(struct console_frame){.kind = CONSOLE_CLOSE, .channel = stream->number});
+    }
     timer_stop(stream->ticker);
     timer_stop(stream->pause);
     session_set_waiting(session, NULL, NULL);
@@ -392,8 +446,9 @@ static enum status stream_fill(struct console_stream *stream)
     if (!identity) {
         return STATUS_DENIED;
     }
-    stream->client =
-        (struct console_client){.line_count = config->line_count, .follows = config->follows};
+    stream->client = (struct console_client){
+        .line_count = config->line_count, .follows = config->follows, .query = config->query};
+    stream->answer = writer_new(CONSOLE_ANSWER_SIZE_MAX);
     stream->backoff = (struct backoff){.base_ms = PAUSE_MIN_MS / 2, .max_ms = PAUSE_MAX_MS};
     TRY(console_key_derive(config->key, &config->vm, &stream->key));
     TRY(console_tls_of_owner(identity, now_s(), &stream->tls));
@@ -409,9 +464,10 @@ enum exit_code console_stream_open(const struct console_stream_config *config,
 
     if (stream) {
         stream->config = *config;
+        stream->context = session_context(config->session);
         status = stream_fill(stream);
     }
-    CLI_TRY(cli_check(config->cli, "open a console", status));
+    CLIENT_TRY(client_check(session_context(config->session), "open a console", status));
     *ret_stream = TAKE(stream);
     return EXIT_DONE;
 }
@@ -423,5 +479,6 @@ void console_stream_close(struct console_stream *stream)
     console_tunnel_free(&stream->tunnel);
     tls_context_release(stream->tls);
     secret_free(&stream->key);
+    writer_free(&stream->answer);
     free(stream);
 }

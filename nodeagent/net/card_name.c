@@ -1,4 +1,4 @@
-#include "nodeagent/helpers/port/card_name.h"
+#include "nodeagent/net/card_name.h"
 
 #include "lib/base/text.h"
 
