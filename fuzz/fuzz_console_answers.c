@@ -8,7 +8,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct view input = {data, size};
-    OWN(writer) struct writer page = writer_new(64 * 1024);
+    OWN(writer) struct writer page = writer_new((size_t)64 * 1024);
     OWN(bytes) struct bytes packed = {0};
     struct screenshot_size picture;
     struct tap_traffic traffic;

@@ -67,7 +67,7 @@ static void line_write(struct writer *out, const struct vm_usage *usage, const s
 void page_graph_write(struct writer *out, const struct vm_usage *usage, enum page_graph graph)
 {
     const struct graph *shown = &graphs[graph];
-    struct usage_summary summaries[ARRAY_SIZE(shown->lines)];
+    struct usage_summary summaries[ARRAY_SIZE(shown->lines)] = {0};
     uint64_t peak = USAGE_UNKNOWN, top;
 
     for (size_t i = 0; i < shown->line_count; i++) {

@@ -459,17 +459,21 @@ static enum status stream_fill(struct console_stream *stream)
 enum exit_code console_stream_open(const struct console_stream_config *config,
                                    struct console_stream **ret_stream)
 {
-    OWN(console_stream) struct console_stream *stream = calloc(1, sizeof *stream);
+    const struct client_context *context = session_context(config->session);
+    struct console_stream *stream = calloc(1, sizeof *stream);
     enum status status = STATUS_NO_MEMORY;
 
     if (stream) {
         stream->config = *config;
-        stream->context = session_context(config->session);
+        stream->context = context;
         status = stream_fill(stream);
     }
-    CLIENT_TRY(client_check(session_context(config->session), "open a console", status));
-    *ret_stream = TAKE(stream);
-    return EXIT_DONE;
+    if (status == STATUS_OK) {
+        *ret_stream = stream;
+    } else if (stream) {
+        console_stream_close(stream);
+    }
+    return client_check(context, "open a console", status);
 }
 
 void console_stream_close(struct console_stream *stream)

@@ -4,12 +4,15 @@
 
 #include "proto/console.pb-c.h"
 
+#include <string.h>
+
 /* This leaves room for counters of later releases. */
 enum { USAGE_SIZE_MAX = 128 * 1024 };
 
 enum status vm_usage_pack(const struct vm_usage *usage, struct bytes *ret_bytes)
 {
     Tccp__UsageSample samples[USAGE_SAMPLE_COUNT_MAX], *pointers[USAGE_SAMPLE_COUNT_MAX];
+    uint64_t counters[USAGE_SAMPLE_COUNT_MAX][USAGE_COUNTER_COUNT]; /* protobuf-c has no const. */
     Tccp__VmUsage wire = TCCP__VM_USAGE__INIT;
 
     ASSERT(usage->sample_count <= USAGE_SAMPLE_COUNT_MAX);
@@ -17,8 +20,7 @@ enum status vm_usage_pack(const struct vm_usage *usage, struct bytes *ret_bytes)
         tccp__usage_sample__init(&samples[i]);
         samples[i].age_ms = usage->samples[i].age_ms;
         samples[i].n_counters = USAGE_COUNTER_COUNT;
-        /* protobuf-c only reads them, but has no const. */
-        samples[i].counters = (uint64_t *)(uintptr_t)usage->samples[i].counters;
+        samples[i].counters = memcpy(counters[i], usage->samples[i].counters, sizeof counters[i]);
         pointers[i] = &samples[i];
     }
     wire.vcpu_count = usage->vcpu_count;

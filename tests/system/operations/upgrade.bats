@@ -321,6 +321,7 @@ snapshots_are() {
     customer vm list
     [ "$release_level" -ge 6 ] || return 0
     customer vm get db
+    customer vm log db >/dev/null
     customer vm disk list db
     customer vm health db --healthy
     customer vm snapshot delete db mixed --yes
