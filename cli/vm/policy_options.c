@@ -12,6 +12,7 @@
 
 static const struct config_key keys[] = {
     {.name = "require", .type = CONFIG_STRINGS, .may_hold_secret = true},
+    {.name = "spread", .type = CONFIG_STRING},
     {.name = "on-lost-lease", .type = CONFIG_STRING},
     {.name = "on-quarantine", .type = CONFIG_STRING},
     {.name = "after", .type = CONFIG_STRING},
@@ -171,6 +172,18 @@ static enum status token_issuer_set(struct launch_policy *policy, const char *te
     return STATUS_OK;
 }
 
+static enum status spread_set(struct launch_policy *policy, const char *text,
+                              struct refusal *ret_refusal)
+{
+    struct typed_fault fault;
+
+    if (!typed_is_valid(TYPED_NAME, text, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
+    }
+    strcpy(policy->spread, text);
+    return STATUS_OK;
+}
+
 /* The words that have a value, in a file and as options alike. */
 static const struct setter {
     const char *name, *subject; /* of the sentence that says what is wrong */
@@ -181,6 +194,7 @@ static const struct setter {
     {"on-lost-lease", "on-lost-lease", false, lost_lease_set},
     {"on-quarantine", "on-quarantine", false, quarantine_set},
     {"after", "after", false, after_set},
+    {"spread", "spread", false, spread_set},
     {"max-pause", "max-pause", false, max_pause_set},
     {"on-unhealthy", "on-unhealthy", true, health_rule_add},
     {"tokens", "tokens", true, health_tokens_add},

@@ -2,6 +2,7 @@
  * A VM's policy from the command line, or a file (--policy) with the same words:
  *
  *     require = {"zone=a,b", "disk=ssd"}
+ *     spread = "web"
  *     on-lost-lease = "pause"
  *     on-quarantine = "fence"
  *     after = "5m"
@@ -31,7 +32,7 @@
 #define X(type, name, max) +1
 enum {
     POLICY_SETTING_COUNT =
-        4 /* require, on-..., token-issuer */ + 6 /* health */ POLICY_SETTING_LIST(X)
+        5 /* require, spread, on-..., token-issuer */ + 6 /* health */ POLICY_SETTING_LIST(X)
 };
 #undef X
 
@@ -56,6 +57,8 @@ bool policy_key_is_list(const char *key);
     {"require", 0, "KEY=VALUE,...",                                                                \
      "use only nodes whose attribute KEY has one of these values, or that have the trait "         \
      "secure-boot, hardware-tpm, memory-isolation or host-profile; repeatable"},                   \
+    {"spread", 0, "NAME",                                                                          \
+     "never share a node with your other VMs of this group; the operator can read its name"},      \
     {"on-lost-lease", 0, "ACTION",                                                                 \
      "pause or stop the VM when its node loses its lease (default: pause)"},                       \
     {"on-quarantine", 0, "ACTION",                                                                 \

@@ -32,6 +32,7 @@
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/policy_changes.h"
+#include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
@@ -139,6 +140,7 @@ struct registry *registry_new(void)
     TABLE_INIT(&registry->cards_by_address[FAMILY_IP6], struct vm_card, addresses[FAMILY_IP6]);
     TABLE_INIT(&registry->accounts, struct account, customer);
     TABLE_INIT(&registry->vm_names, struct name_use, key);
+    spread_index_init(registry);
     TABLE_INIT(&registry->disks, struct disk, id);
     TABLE_INIT(&registry->second_disks, struct disk, id);
     table_init(&registry->second_disks_by_name, sizeof(struct owned_name),
@@ -205,6 +207,7 @@ void registry_free(struct registry *registry)
     table_free_with(&registry->quotas, free);
     table_free_with(&registry->accounts, free);
     table_free_with(&registry->vm_names, free);
+    table_free_with(&registry->spread_groups, spread_group_free);
     table_free_with(&registry->members, free);
     table_free_with(&registry->users, free);
     table_free_with(&registry->nodes, free_node);

@@ -23,6 +23,10 @@ enum exit_code launch_compat_check(const struct launch_job *launch)
         return session_require_level(launch->session, what, RELEASE_0_4_LEVEL,
                                      "--token-issuer needs", hint);
     }
+    if (launch->spec.settings.policy.spread[0]) {
+        return session_require_level(launch->session, what, RELEASE_0_4_LEVEL, "--spread needs",
+                                     hint);
+    }
     if (machine->memory_size || machine->vcpu_count) {
         return session_require_level(
             launch->session, what, RELEASE_0_3_LEVEL, "--memory and --vcpu need",

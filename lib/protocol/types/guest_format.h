@@ -37,6 +37,7 @@ enum guest_feature {
     /* The disk engine authenticates its ephemeral disk, and copies it at a migration. */
     FEATURE_EPHEMERAL_STORE = GUEST_VERSION_INTEGRITY,
     FEATURE_OPTIONS = GUEST_VERSION_INTEGRITY, /* machine options other than the vTPM */
+    FEATURE_SPREAD = GUEST_VERSION_INTEGRITY,  /* nodes can parse a policy that names a group */
     /* Nodes that know this format apply new SSH keys and user data, to VMs from format 2 on. */
     FEATURE_BOOT_CHANGE = GUEST_VERSION_INTEGRITY,
     FEATURE_CLOCK = GUEST_VERSION_INTEGRITY,        /* a script that sets the clock after a pause */

@@ -114,6 +114,7 @@ enum status launch_policy_build(const struct launch_policy *policy, struct bytes
     message.on_quarantine = quarantine_wire[policy->on_quarantine];
     message.health = write_health(&policy->health, &health);
     message.token_issuer = protobuf_string(policy->token_issuer);
+    message.spread = protobuf_string(policy->spread);
 #define X(type, name, max) message.name = (__typeof__(message.name))policy->name;
     POLICY_SETTING_LIST(X)
 #undef X
@@ -196,6 +197,10 @@ enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_pol
         return refuse(refusal, REFUSAL_MALFORMED, "policy: token_issuer");
     }
     strcpy(policy.token_issuer, message->token_issuer);
+    if (message->spread[0] && !typed_is_valid(TYPED_NAME, message->spread, NULL)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "policy: spread");
+    }
+    strcpy(policy.spread, message->spread);
     contradiction = launch_policy_contradiction(&policy);
     if (contradiction) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy: %s", contradiction);

@@ -64,6 +64,7 @@ struct launch_policy {
     enum on_quarantine on_quarantine;
     struct health_policy health;
     char token_issuer[TOKEN_PREFIX_LENGTH_MAX + 1]; /* only its prefix; may be empty */
+    char spread[NAME_LENGTH_MAX + 1];               /* the name of its spread group, or "" */
 };
 
 /* These are the settings that only the first owner may change. */
@@ -95,6 +96,9 @@ static inline const char *launch_policy_beyond_format(const struct launch_policy
     }
     if (policy->token_issuer[0] && !guest_format_has(version, FEATURE_TOKEN_ISSUER)) {
         return "--token-issuer";
+    }
+    if (policy->spread[0] && !guest_format_has(version, FEATURE_SPREAD)) {
+        return "--spread";
     }
     return policy->may_suspend && !guest_format_has(version, FEATURE_SUSPEND) ? "--may-suspend"
                                                                               : NULL;

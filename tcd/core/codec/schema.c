@@ -317,6 +317,7 @@ static LAYOUT(vm_policy, struct launch_policy,
     ENUM(on_quarantine, on_quarantine, quarantine_responses),
     OPTIONAL_PART(health, health, health_policy, health_rules_are_empty),
     TEXT(token_issuer, token_issuer),
+    TEXT(spread, spread),
     POLICY_SETTING_LIST(SETTING));
 
 /* --- commands --- */

@@ -6,6 +6,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
 #include <inttypes.h>
@@ -15,6 +16,8 @@
 struct placement_demand placement_demand_of(const struct vm *vm, const struct node *runs_on)
 {
     struct placement_demand demand = {.policy = &vm->policy,
+                                      .customer = vm->customer,
+                                      .vm = vm,
                                       .memory_size = vm->memory_size,
                                       .vcpu_count = vm->vcpu_count,
                                       .runs_on = runs_on,
@@ -60,6 +63,7 @@ struct placement_demand placement_demand_of_launch(const struct command *launch)
 {
     const struct guest_launch *guest = &launch->launch_authorized.guest;
     struct placement_demand demand = {.policy = &launch->launch_authorized.policy,
+                                      .customer = launch->launch_authorized.customer,
                                       .memory_size = launch->launch_authorized.memory_size,
                                       .vcpu_count = launch->launch_authorized.vcpu_count,
                                       .guest_version = guest_launch_version(guest),
@@ -311,6 +315,10 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (lacks_cpu_features(&node->host.cpu, &demand->cpu)) {
         return OBJECTION_CPU_FEATURES;
     }
+    if (spread_holds_node(registry, &demand->customer, demand->policy->spread, demand->vm,
+                          node->id)) {
+        return OBJECTION_SPREAD;
+    }
     return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;
 }
 
@@ -430,6 +438,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
         [OBJECTION_CPU_FEATURES] = "without",
+        [OBJECTION_SPREAD] = "with another VM of its spread group",
         [OBJECTION_MEMORY] = "too little memory left",
     };
 

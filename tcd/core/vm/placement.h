@@ -7,6 +7,8 @@
 /* What a VM asks of a node that does not hold it yet. */
 struct placement_demand {
     const struct launch_policy *policy;
+    struct digest customer;
+    const struct vm *vm; /* NULL for a new one */
     uint64_t memory_size;
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */
@@ -62,6 +64,7 @@ enum objection {
     OBJECTION_DISK_SPACE,   /* less is left than a local disk needs */
     OBJECTION_CPU,          /* a guest that saw the one CPU does not survive on the other */
     OBJECTION_CPU_FEATURES, /* it lacks the vendor or a feature that the guest has */
+    OBJECTION_SPREAD,       /* Another VM of its spread group holds it. */
     OBJECTION_MEMORY,       /* less is left than it needs */
     OBJECTION_COUNT
 };

@@ -113,9 +113,11 @@ static enum status owner_change(struct plan_check *plan, const struct registry *
 }
 
 /* It leaves out the memory, which the plan counts, and what only saved memory needs. */
-static struct placement_demand demand_of(const struct planned_vm *planned)
+static struct placement_demand demand_of(const struct plan_check *plan,
+                                         const struct planned_vm *planned)
 {
-    struct placement_demand demand = {.guest_version = FEATURE_SETUP};
+    struct placement_demand demand = {.customer = plan->account.customer,
+                                      .guest_version = FEATURE_SETUP};
 
     if (planned->vm) {
         demand = placement_demand_of(planned->vm, NULL);
@@ -137,7 +139,7 @@ static struct placement_demand demand_of(const struct planned_vm *planned)
 static enum status start_place(struct plan_check *plan, const struct registry *registry,
                                const struct planned_vm *planned, struct refusal *ret_refusal)
 {
-    const struct placement_demand demand = demand_of(planned);
+    const struct placement_demand demand = demand_of(plan, planned);
     const struct node *node, *chosen = NULL;
     bool lacks_memory = false;
     uint64_t most_left = 0;

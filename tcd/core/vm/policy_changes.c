@@ -5,6 +5,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/vms.h"
 
 #include <inttypes.h>
@@ -89,12 +90,30 @@ static enum status check_networks(const struct registry *registry, const struct 
     return quota_check_addresses(registry, vm, gained > freed ? gained - freed : 0, ret_refusal);
 }
 
+/* Two VMs of a group with their disks on one node would keep each other from starting. */
+static enum status check_spread(const struct registry *registry, const struct vm *vm,
+                                const char *group, struct refusal *ret_refusal)
+{
+    if (strcmp(group, vm->policy.spread) == 0) {
+        return STATUS_OK;
+    }
+    if (vm_disk_is_local(vm) &&
+        spread_holds_node(registry, &vm->customer, group, vm, vm->disk.node)) {
+        return refuse(ret_refusal, REFUSAL_POLICY_CHANGE,
+                      "its disk is on the node of another VM of the group %s: migrate one of them "
+                      "first",
+                      group);
+    }
+    return spread_check_room(registry, &vm->customer, group, ret_refusal);
+}
+
 static enum status check_change(const struct registry *registry, const struct vm *vm,
                                 const struct command *command, const struct card_plan *plan,
                                 struct refusal *ret_refusal)
 {
     TRY(check_rights(vm, command, ret_refusal));
     TRY(account_check_change(registry, vm, &command->policy_changed, ret_refusal));
+    TRY(check_spread(registry, vm, command->policy_changed.policy.spread, ret_refusal));
     /* Sharing a VM opens neither owner's reserved networks to the other. */
     TRY(cards_check(registry, &plan->added, &command->actor, ret_refusal));
     TRY(cards_check(registry, &plan->added, &vm->customer, ret_refusal));
@@ -113,6 +132,7 @@ enum refusal_code vm_change_policy(struct registry *registry, const struct comma
         return state_refuse_as(registry, &refusal);
     }
     account_remove(registry, vm);
+    spread_remove(registry, vm);
     vm->name = change->name;
     vm->policy = change->policy;
     vm->policy_number = change->number;
@@ -121,6 +141,7 @@ enum refusal_code vm_change_policy(struct registry *registry, const struct comma
     bytes_free(&vm->policy_change);
     vm->policy_change = state_copy(change->signed_change);
     cards_replace(registry, &plan, &vm->guest);
+    spread_add(registry, vm);
     account_add(registry, vm);
     vm_note_aside(registry, vm);
     audit_number(registry, "policy-number", vm->policy_number);

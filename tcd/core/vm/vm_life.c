@@ -22,6 +22,7 @@
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
 #include <stdio.h>
@@ -71,6 +72,8 @@ enum status vm_check_admission(const struct registry *registry, const struct com
         return STATUS_OK;
     }
     TRY(account_check_launch(registry, launch, ret_refusal));
+    TRY(spread_check_room(registry, &launch->launch_authorized.customer,
+                          launch->launch_authorized.policy.spread, ret_refusal));
     TRY(cards_check(registry, &launch->launch_authorized.guest, &launch->launch_authorized.customer,
                     ret_refusal));
     TRY(second_disks_check_launch(registry, launch, ret_refusal));

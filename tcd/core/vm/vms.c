@@ -11,6 +11,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
 #include <stdlib.h>
@@ -246,6 +247,9 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
                             placement_reasons(registry, demand, node, 0, false).text);
     case OBJECTION_CPU:
         return state_refuse_node(registry, REFUSAL_NO_PLACEMENT, node, " has another CPU");
+    case OBJECTION_SPREAD:
+        return state_refuse_node(registry, REFUSAL_STALE_VERSION, node,
+                                 " has another VM of its spread group");
     case OBJECTION_MEMORY:
         return state_refuse_node(registry, REFUSAL_STALE_VERSION, node,
                                  " has no memory left for it");
@@ -298,6 +302,7 @@ static void count_owner(struct registry *registry, const struct vm *vm, enum cou
     count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
     disk_count_files(registry, &vm->disk, vm->owner.node, change);
     (change == ADDED ? account_add : account_remove)(registry, vm);
+    (change == ADDED ? spread_add : spread_remove)(registry, vm);
 }
 
 void vm_uncount(struct registry *registry, const struct vm *vm)

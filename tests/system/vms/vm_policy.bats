@@ -205,3 +205,22 @@ dave() {
     [[ $output == *"ssh-key: 000"*" -> none"* ]]
     shows '.ssh_keys == [] and .user_data_size == 16383' vm policy show shop
 }
+
+@test "the VMs of a spread group stay apart through launches, drains and restarts" {
+    local options=(--spread pair --may-migrate --ephemeral --wait)
+
+    run -64 customer vm launch image --name left --spread 'a b'
+    customer vm launch image --name left --node n1 "${options[@]}"
+    customer vm launch image --name right "${options[@]}"
+    runs_on right n2
+    fails_with "another VM of its spread group: 2 nodes" customer vm launch image --name third "${options[@]}"
+    fails_with "spread group" perimeter_ctl node drain n2
+    perimeter_ctl node uncordon n2
+    vm_halt left
+    customer vm migrate right --wait
+    process_end tc1
+    perimeter_start tc1
+    eventually 60 tc1 n2 -- customer vm start left --if-needed --wait
+    runs_on left n2
+    shows '.spread == "pair"' vm policy show left
+}
