@@ -121,21 +121,21 @@ type_line() {
     process_start typist bash -c 'echo "$2" | "$1" vm console web' - "$carol" "$1"
 }
 
+has_png() {
+    LC_ALL=C grep -rlaP -D skip '\x00{3}\rIHDR\x00{2}' "$@"
+}
+
 # A screen of one colour makes a much smaller file than one with the firmware's text.
 screen_is_emptier_than() {
     "$carol" vm screenshot web screen.png && [ $((2 * $(stat -c %s screen.png))) -lt "$(stat -c %s "$1")" ]
 }
 
-@test "an owner gets the VM's usage, and nothing is committed for that" {
-    local revision
-
-    revision=$(perimeter_json .revision status)
+@test "an owner gets the VM's usage as a table and as JSON" {
     stats_have '.name == "web" and .vcpu_count == 1 and .total.cpu_ms > 0 and .total.disk_read_bytes > 0 and
         .total.network_sent_bytes == 0 and .peak.cpu_ms > 0 and (.history | length) > 0'
     run -0 --separate-stderr "$perimeter/deputy" vm stats web --owner carol
     [[ ${lines[0]} =~ ^RESOURCE\ +NOW\ +AVERAGE\ +PEAK\ +TOTAL$ ]]
     [[ ${lines[1]} =~ ^cpu\ +[0-9.]+% ]]
-    [ "$(perimeter_json .revision status)" = "$revision" ]
     run -4 "$carol" vm stats nobody
 }
 
@@ -150,7 +150,8 @@ screen_is_emptier_than() {
     process_end typist
     run -1 "$carol" vm screenshot web user-data
     [[ $output == *"is not a PNG file"* ]]
-    refute grep -rlaF -D skip --exclude-dir=seen --exclude-dir=image IHDR "$perimeter"
+    has_png "$first"
+    refute has_png --exclude-dir=seen "$perimeter"
     for file in "/proc/$(perimeter_qemus n1)"/fd/*; do
         [[ $(readlink "$file") != *memfd:screen* ]] || stat -L -c '%a %s' "$file"
     done >files

@@ -86,7 +86,7 @@ runs() {
     local before
 
     before=$(customer vm stats web -o json | jq .total)
-    # The bridge's address sends, and the firewall admits it. The guest refuses in a short answer.
+    # The firewall admits this, and the guest answers that nothing listens there.
     run ! curl -s --noproxy '*' --max-time 5 http://10.9.0.10:22/
     runs 1
     customer vm stats web -o json | jq -e --argjson before "$before" '.total | [.cpu_ms > $before.cpu_ms,
