@@ -19,4 +19,4 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/p256.c %D%/p256.h \
 	%D%/sign.c %D%/sign.h %D%/sign_check.c \
 	%D%/x509.h %D%/x509_profile.c %D%/x509_profile.h \
-	%D%/x509_make.c %D%/x509_vtpm.c %D%/x509_vtpm.h %D%/x509_check.c
+	%D%/x509_make.c %D%/x509_role.c %D%/x509_vtpm.c %D%/x509_vtpm.h %D%/x509_check.c

@@ -270,17 +270,6 @@ enum status certificate_check_undated(struct view leaf, const struct public_key 
     return check_leaf(&parsed, tc_sign, scope, ret_certificate, refusal);
 }
 
-enum status certificate_require_role(const struct certificate *certificate,
-                                     enum certificate_role role, struct refusal *refusal)
-{
-    if (certificate->role != role) {
-        return refuse(refusal, REFUSAL_CERTIFICATE_ROLE, "\"%s\" is a %s, not a %s",
-                      certificate->subject, certificate_role_name(certificate->role),
-                      certificate_role_name(role));
-    }
-    return STATUS_OK;
-}
-
 /* ---- self-signed ones ---- */
 
 static enum status check_self_signed(const struct parsed *parsed, uint64_t now_s,

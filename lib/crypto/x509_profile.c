@@ -98,22 +98,3 @@ bool x509_name_good(struct view name)
     }
     return true;
 }
-
-const char *certificate_role_name(enum certificate_role role)
-{
-    switch (role) {
-    case ROLE_NONE:
-        return "none";
-    case ROLE_MEMBER:
-        return "member";
-    case ROLE_NODE:
-        return "node";
-    case ROLE_CUSTOMER:
-        return "customer";
-    case ROLE_OPERATOR:
-        return "operator";
-    case ROLE_AUDITOR:
-        return "auditor";
-    }
-    return "unknown";
-}
