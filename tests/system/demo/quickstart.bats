@@ -184,8 +184,8 @@ boot_id_is_not() {
     tccpctl vm launch web --name web --network lan --ssh-key id_ed25519.pub --user-data web.yaml --may-migrate --wait
     # Its sshd listens a moment before the guest lets users in.
     wait_until 900 in_web true || { tccpctl vm log web --tail 40; false; }
-    run -0 --separate-stderr in_web 'hostname; cat /etc/mark; systemctl is-active tccp-clock'
-    [ "$output" = "web"$'\n'"$MARK"$'\n'active ]
+    run -0 --separate-stderr in_web 'hostname; systemctl is-active tccp-clock; cat /etc/mark'
+    [ "$output" = $'web\nactive\n'"$MARK" ]
     [ -z "$stderr" ]
     run -7 in_web exit 7
     tccpctl vm log web | grep -q 'Linux version'
