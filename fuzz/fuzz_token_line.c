@@ -35,8 +35,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (result == TOKEN_LINE_REQUEST) {
         ASSERT(token_request_set(&again, view_string(request.id), view_string(request.audience),
                                  view_string(request.nonce)));
-        ASSERT(token_claims_print(&(struct token_claims){.name = "web", .request = &request},
-                                  &json) == STATUS_OK);
+        ASSERT(token_claims_print(
+                   &(struct token_claims){.name = "web", .issuer_prefix = "", .request = &request},
+                   &json) == STATUS_OK);
     }
     return 0;
 }
