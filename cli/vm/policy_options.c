@@ -180,7 +180,7 @@ static enum status spread_set(struct launch_policy *policy, const char *text,
     if (!typed_is_valid(TYPED_NAME, text, &fault)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
     }
-    strcpy(policy->spread, text);
+    (void)snprintf(policy->spread, sizeof policy->spread, "%s", text);
     return STATUS_OK;
 }
 
