@@ -4,7 +4,7 @@
  * Invariants:
  * - An update starts from the latest change that the coordinator or this machine has, and gets a
  *   higher number than either has seen.
- * - Once a change has boot data, so has every later one. The keys of the launch never return.
+ * - Once a change has boot data, so has every later one.
  * - A change that the coordinator has accepted is remembered, or the caller is warned.
  */
 #ifndef TCCP_CLIENT_POLICY_UPDATE_H
