@@ -56,7 +56,8 @@ LINK_TPM = lib/tpm/libtpm.a $(LINK_ATTEST) $(TSS2_LIBS)
 LINK_NET = lib/transport/libtransport.a $(LINK_CRYPTO) $(SSL_LIBS) $(LIBUV_LIBS)
 LINK_DAEMON = lib/daemon/libdaemon.a $(LINK_BASE) $(CONFUSE_LIBS) $(LIBUV_LIBS)
 LINK_ATTESTER = lib/attester/libattester.a lib/tpm/libtpm.a lib/transport/libtransport.a lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(TSS2_LIBS) $(SSL_LIBS) $(CONFUSE_LIBS) $(LIBUV_LIBS)
-LINK_CORE = tcd/core/libcore.a $(LINK_HEALTH) $(LINK_PROTO)
+# Of the protocols, the core calls only the parser of owner tables.
+LINK_CORE = tcd/core/libcore.a lib/protocol/libprotocol.a $(LINK_HEALTH) $(LINK_PROTO)
 
 include proto/local.mk
 include lib/base/local.mk

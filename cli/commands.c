@@ -33,10 +33,9 @@ static const struct option_spec owner_options[] = {
 
 const struct option_spec *command_noun_options(const struct cli_command *command)
 {
-    /* The commands that take only a directory make a new VM, which is the caller's own. The
-     * files of `vm apply` describe only the caller's VMs too. */
+    /* The commands that take only a directory make a new VM, which is the caller's own. */
     return strcmp(command->noun, "vm") == 0 && strcmp(command->arguments, "DIR") != 0 &&
-                   strcmp(command->verb, "apply") != 0
+                   strcmp(command->verb, "owner restore") != 0
                ? owner_options
                : NULL;
 }
@@ -112,19 +111,20 @@ extern const struct cli_command ete_commands[], perimeter_commands[], policy_com
     cluster_commands[], node_commands[], host_commands[], site_commands[], user_commands[],
     audit_commands[], network_commands[], quota_commands[], image_commands[],
     image_store_commands[], vm_commands[], vm_apply_commands[], vm_policy_commands[],
-    vm_disk_commands[], vm_snapshot_commands[], vm_backup_commands[], vm_tpm_commands[],
-    vm_health_commands[], vm_profile_commands[], vm_console_commands[], vm_screenshot_commands[],
-    vm_stats_commands[], vm_inventory_commands[], token_commands[], upgrade_commands[];
+    vm_owner_commands[], vm_disk_commands[], vm_snapshot_commands[], vm_backup_commands[],
+    vm_tpm_commands[], vm_health_commands[], vm_profile_commands[], vm_console_commands[],
+    vm_screenshot_commands[], vm_stats_commands[], vm_inventory_commands[], token_commands[],
+    upgrade_commands[];
 
 static const struct cli_command *const tables[] = {
-    ete_commands,         perimeter_commands,    policy_commands,     cluster_commands,
-    node_commands,        host_commands,         site_commands,       user_commands,
-    audit_commands,       network_commands,      quota_commands,      image_commands,
-    image_store_commands, vm_commands,           vm_apply_commands,   vm_policy_commands,
-    vm_disk_commands,     vm_snapshot_commands,  vm_backup_commands,  vm_tpm_commands,
-    vm_health_commands,   vm_profile_commands,   vm_console_commands, vm_screenshot_commands,
-    vm_stats_commands,    vm_inventory_commands, token_commands,      upgrade_commands,
-    lone_commands,
+    ete_commands,           perimeter_commands, policy_commands,       cluster_commands,
+    node_commands,          host_commands,      site_commands,         user_commands,
+    audit_commands,         network_commands,   quota_commands,        image_commands,
+    image_store_commands,   vm_commands,        vm_apply_commands,     vm_policy_commands,
+    vm_owner_commands,      vm_disk_commands,   vm_snapshot_commands,  vm_backup_commands,
+    vm_tpm_commands,        vm_health_commands, vm_profile_commands,   vm_console_commands,
+    vm_screenshot_commands, vm_stats_commands,  vm_inventory_commands, token_commands,
+    upgrade_commands,       lone_commands,
 };
 
 const struct cli_command *command_at(size_t index)

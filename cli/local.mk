@@ -3,6 +3,7 @@ bin_PROGRAMS += cli/tccpctl
 LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a $(LINK_SETTINGS)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
+	%D%/apply/apply_owners.c %D%/apply/apply_owners.h \
 	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \
 	%D%/apply/apply_step.c %D%/apply/apply_step.h \
 	%D%/apply/apply_survey.c %D%/apply/apply_survey.h \
@@ -169,6 +170,7 @@ cli_libcli_a_SOURCES = \
 	%D%/tenant/quota.c \
 	%D%/tenant/tenant_commands.h \
 	%D%/tenant/user.c \
+	%D%/tenant/user_replace_key.c %D%/tenant/user_replace_key.h \
 	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \
 	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
@@ -180,6 +182,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
+	%D%/vm/vm_owners.c %D%/vm/vm_owners.h \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_tpm.c

@@ -23,11 +23,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(bytes_copy(public_key_spki(fuzz->public_key), &key) == STATUS_OK);
     setup.owners[0].key = setup.owners[1].key = key;
     /* The fuzzer cannot sign an embedded change, so the first owner's name is the request's. */
-    if (policy_change_authenticate(&change, &request, &scope.perimeter_id, &change.vm, NULL) ==
-        STATUS_OK) {
+    if (policy_change_verify(&change, &request, (struct view){0}, &scope.perimeter_id, &change.vm,
+                             NULL) == STATUS_OK) {
         ASSERT(!change.by_second_owner || strcmp(change.settings.name, request.name) == 0);
     } else {
-        ASSERT(change.by_second_owner);
+        ASSERT(change.by_second_owner || change.signer.size > 0);
     }
     return 0;
 }

@@ -208,6 +208,11 @@ fuzz_fuzz_launch_policy_SOURCES = fuzz/fuzz_launch_policy.c fuzz/vm_fuzz.h $(FUZ
 fuzz_fuzz_launch_policy_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_launch_policy_LDFLAGS = $(LINK_FLAGS_FUZZ)
 
+FUZZ_TARGETS += fuzz/fuzz_owner_list
+fuzz_fuzz_owner_list_SOURCES = fuzz/fuzz_owner_list.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
+fuzz_fuzz_owner_list_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_owner_list_LDFLAGS = $(LINK_FLAGS_FUZZ)
+
 FUZZ_TARGETS += fuzz/fuzz_policy_change
 fuzz_fuzz_policy_change_SOURCES = fuzz/fuzz_policy_change.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
 fuzz_fuzz_policy_change_LDADD = $(LINK_PROTOCOL)

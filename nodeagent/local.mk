@@ -244,6 +244,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/migration/disk_transfers.c %D%/migration/disk_transfers.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \
 	%D%/vm/vm_guest.c \
+	%D%/vm/vm_owners.c %D%/vm/vm_owners.h \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_parts.c \
 	%D%/vm/vm_pause.c \

@@ -66,6 +66,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_vm_list.c \
 	%D%/admin/admin_vm_plan.c \
 	%D%/admin/admin_vm_policy.c \
+	%D%/admin/admin_owners.c \
 	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
 	%D%/admin/admission.c %D%/admin/admission.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \
@@ -167,6 +168,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/token/token_issuer.c %D%/reconcile/token/token_issuer.h \
 	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
 	%D%/reconcile/vm/firewall_records.c %D%/reconcile/vm/firewall_records.h \
+	%D%/reconcile/vm/owner_records.c %D%/reconcile/vm/owner_records.h \
 	%D%/reconcile/vm/grants.c %D%/reconcile/vm/grants.h \
 	%D%/reconcile/vm/guest_control.c %D%/reconcile/vm/guest_control.h
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)

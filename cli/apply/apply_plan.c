@@ -3,15 +3,11 @@
 const char *apply_verb_name(enum apply_verb verb)
 {
     static const char *const names[] = {
-        [APPLY_LAUNCH] = "launch",
-        [APPLY_STOP] = "stop",
-        [APPLY_SET_POLICY] = "set-policy",
-        [APPLY_RESIZE] = "resize",
-        [APPLY_ALLOW] = "allow",
-        [APPLY_ADD_DISK] = "add-disk",
-        [APPLY_ATTACH_DISK] = "attach-disk",
-        [APPLY_GROW_DISK] = "grow-disk",
-        [APPLY_START] = "start",
+        [APPLY_LAUNCH] = "launch",         [APPLY_STOP] = "stop",
+        [APPLY_SET_OWNERS] = "set-owners", [APPLY_SET_POLICY] = "set-policy",
+        [APPLY_RESIZE] = "resize",         [APPLY_ALLOW] = "allow",
+        [APPLY_ADD_DISK] = "add-disk",     [APPLY_ATTACH_DISK] = "attach-disk",
+        [APPLY_GROW_DISK] = "grow-disk",   [APPLY_START] = "start",
         [APPLY_FIRST_BOOT] = "first boot",
     };
 
@@ -149,6 +145,9 @@ static bool power_prepare(struct apply_plan *plan, const struct apply_difference
 
 static void changes_add(struct apply_plan *plan, const struct apply_difference *difference)
 {
+    if (difference->owners) {
+        action_add(plan, APPLY_SET_OWNERS, 0);
+    }
     if (difference->name || difference->networks || difference->policy || difference->boot_data) {
         action_add(plan, APPLY_SET_POLICY, 0);
     }

@@ -1,5 +1,6 @@
 #include "cli/apply/apply_step.h"
 
+#include "cli/apply/apply_owners.h"
 #include "cli/common/vm_command.h"
 
 #include "lib/client/base/files.h"
@@ -8,6 +9,8 @@
 #include "lib/client/launch/launch.h"
 #include "lib/client/launch/policy_update.h"
 #include "lib/client/vm/vm_change.h"
+
+enum { OWNER_LIST_LEVEL = 8 };
 
 /* Without this check, a misspelled network would be refused only after the VM was stopped. */
 static enum exit_code networks_check(const struct cli *cli, struct client_session *session,
@@ -90,6 +93,11 @@ enum exit_code apply_step_check(const struct cli *cli, struct client_session *se
     if (action.verb == APPLY_LAUNCH) {
         return launch_step(cli, session, survey, true);
     }
+    if (action.verb == APPLY_SET_OWNERS) {
+        return session_require_level(session, "apply the files", OWNER_LIST_LEVEL,
+                                     "the key `owner` needs",
+                                     "ask the operator to upgrade the coordinator");
+    }
     return action.verb == APPLY_SET_POLICY ? policy_step(cli, session, survey, true) : EXIT_DONE;
 }
 
@@ -111,6 +119,8 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
     case APPLY_STOP:
         CLI_TRY(grace_read(cli, true, &grace_ms));
         return client_vm_stop(session, &target, grace_ms, &result);
+    case APPLY_SET_OWNERS:
+        return apply_owners_set(cli, session, survey->file, &survey->vm);
     case APPLY_SET_POLICY:
         return policy_step(cli, session, survey, false);
     case APPLY_RESIZE:

@@ -1,5 +1,7 @@
 #include "cli/apply/apply_survey.h"
 
+#include "cli/apply/apply_owners.h"
+
 #include "lib/client/base/files.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/protocol/vm/guest_machine.h"
@@ -40,11 +42,29 @@ enum apply_power apply_power_of(const Tccp__VmStatus *vm, const struct launch_po
     return APPLY_HELD;
 }
 
-static bool is_callers(const struct client_session *session, ProtobufCBinaryData customer)
+/* Otherwise an administrator who forgets --owner would launch a second VM. */
+static enum exit_code shared_vm_refuse(const struct cli *cli, struct client_session *session,
+                                       const struct vm_file *file)
 {
-    const struct digest caller = session_caller(session);
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    bool is_listed = false;
 
-    return view_equal(protobuf_view(customer), digest_view(&caller));
+    for (unsigned i = 0; i < file->owner_count; i++) {
+        is_listed |= view_equal(public_key_spki(file->owners[i].key),
+                                private_key_spki(session_identity(session)->key));
+    }
+    if (!is_listed) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(vms_ask_about(session, file->name, false, &response));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = response->vms->vms[i];
+
+        if (strcmp(vm->name, file->name) == 0 && !vm_is_in(vm, WIRE_VM_DELETED)) {
+            return name_scope_report_other(&cli->client, "VM", file->name, vm_listed_owner(vm));
+        }
+    }
+    return EXIT_DONE;
 }
 
 /* Unlike other commands, this never takes a name for the beginning of an id. */
@@ -52,14 +72,16 @@ static enum exit_code own_vm_open(const struct cli *cli, struct client_session *
                                   const char *name, struct owned_vm *owned)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct name_scope scope;
 
     CLI_TRY(vms_ask_about(session, name, true, &response));
+    CLI_TRY(name_scope_read(session, &scope));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
         struct refusal refusal = {0};
         enum status status;
 
-        if (strcmp(vm->name, name) != 0 || !is_callers(session, vm->customer) ||
+        if (strcmp(vm->name, name) != 0 || !name_scope_prefers(&scope, vm_listed_owner(vm)) ||
             vm_is_in(vm, WIRE_VM_DELETED)) {
             continue;
         }
@@ -139,6 +161,10 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
     if (wanted->boot.host_name.size == 0) {
         actual.boot.host_name = wanted->boot.host_name;
     }
+    /* The second key is only how the owners began. */
+    if (survey->file->has_owners || vm->status->owner_table.len > 0) {
+        actual.second_key = wanted->second_key;
+    }
     survey->difference.power = apply_power_of(vm->status, &actual.settings.policy);
     if (!digest_equal(&survey->file->source.image.image, &vm->request.image)) {
         survey->difference.fixed_key = "image";
@@ -158,6 +184,7 @@ static enum exit_code data_disk_find(struct client_session *session,
     const struct vm_spec_disk *of_image = vm_spec_find_disk(&survey->wanted, disk->name);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct listed_disk attached;
+    struct name_scope scope;
 
     if (vm && listed_disk_named(vm, disk->name, &attached)) {
         disk->size = attached.size;
@@ -169,11 +196,12 @@ static enum exit_code data_disk_find(struct client_session *session,
     }
     disk->place = APPLY_DISK_ABSENT;
     CLI_TRY(disks_ask(session, disk->name, &response));
+    CLI_TRY(name_scope_read(session, &scope));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *listed = response->disks->disks[i];
 
         if (strcmp(listed->name, disk->name) == 0 && !listed->removed &&
-            is_callers(session, listed->customer)) {
+            name_scope_prefers(&scope, disk_listed_owner(listed))) {
             disk->place = listed->vm.len > 0 ? APPLY_DISK_IN_USE : APPLY_DISK_FREE;
             disk->size = listed->size;
         }
@@ -197,11 +225,18 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
         const enum status status = vm_compare(survey, &refusal);
 
         CLI_TRY(cli_check_either(cli, "read the VM's settings", status, &refusal));
+    } else if (cli->client.owner) {
+        return report(cli, EXIT_NOT_FOUND, "only its first owner can launch it, without --owner",
+                      "%s shares no VM %s with you", cli->client.owner, file->name);
     } else if (!difference->is_ephemeral && image_folder_disk_size(&file->source.image) == 0) {
         return report(cli, EXIT_FAILED, "use a directory that has all of the image's files",
                       "cannot create a persistent disk: the image's disk is not in %s",
                       file->image);
     }
+    if (!survey->vm.status) {
+        CLI_TRY(shared_vm_refuse(cli, session, file));
+    }
+    CLI_TRY(apply_owners_compare(cli, session, file, &survey->vm, &difference->owners));
     for (unsigned i = 0; i < file->disk_count; i++) {
         struct apply_disk *disk = &difference->disks[difference->disk_count++];
 

@@ -414,18 +414,22 @@ OPTIONS(apply_options) = {
 
 const struct cli_command vm_apply_commands[] = {
     {"vm", "apply", "FILE...", 1, ARGUMENT_COUNT_MAX, "launch or change VMs to match their files",
-     "Each file describes one VM. Its keys are the options of `vm launch`, and image, disk, state "
+     "Each file describes one VM. Its keys are the options of `vm launch`, and image, disk, owner, "
+     "state "
      "(running or stopped) and former-name. Paths are relative to the file:\n"
      "  name = \"web\"\n"
      "  image = \"images/debian\"\n"
      "  network = {\"lan\"}\n"
      "  disk = {\"data=10G\"}\n"
+     "  owner = {\"bob.key.pub=admin\", \"ci.key.pub=power\"}\n"
      "  may-migrate = true\n"
      "The command plans all files first, and checks them against the quota and the nodes. It then "
      "changes one VM at a time, and waits for each "
      "action. It undoes a change after which a VM does not start. If it is interrupted, run it "
      "again. With -o json, the key \"changed\" says whether "
      "there was anything to do.\n"
+     "The key owner lists all owners but the first. Other administrators apply the file with "
+     "--owner.\n"
      "It never deletes or replaces a VM or a disk. If a VM's policy has paused or stopped the VM, "
      "the command leaves it alone, and exits with status 3.\n"
      "Example:\n"

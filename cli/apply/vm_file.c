@@ -3,6 +3,7 @@
 #include "cli/vm/policy_options.h"
 #include "cli/vm/vm_launch.h"
 
+#include "lib/client/base/key_file.h"
 #include "lib/client/base/size_text.h"
 #include "lib/protocol/types/disk_state.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
@@ -16,6 +17,7 @@ static const struct config_key own_keys[] = {
     {.name = "former-name", .type = CONFIG_STRING},
     {.name = "state", .type = CONFIG_STRING, .default_string = "running"},
     {.name = "disk", .type = CONFIG_STRINGS},
+    {.name = "owner", .type = CONFIG_STRINGS},
 };
 enum { FILE_KEY_COUNT_MAX = ARRAY_SIZE(own_keys) + OPTION_COUNT_MAX };
 
@@ -33,6 +35,10 @@ void vm_file_free(struct vm_file *file)
 {
     for (size_t i = 0; i < file->option_count; i++) {
         free(file->values[i]);
+    }
+    for (unsigned i = 0; i < file->owner_count; i++) {
+        free(file->owners[i].path);
+        public_key_free(file->owners[i].key);
     }
     launch_input_free(&file->input);
     launch_source_free(&file->source);
@@ -225,6 +231,29 @@ static enum status disk_append(const struct vm_file_reader *reader, const char *
     return STATUS_OK;
 }
 
+static enum status owner_append(const struct vm_file_reader *reader, const char *text)
+{
+    const char *separator = strrchr(text, '=');
+    const enum owner_role role = separator ? owner_role_of_name(separator + 1) : OWNER_NONE;
+    struct vm_file *file = reader->file;
+    char *path;
+
+    if (role == OWNER_NONE || separator == text) {
+        return config_error(
+            reader->config, "owner", reader->error,
+            "write FILE=ROLE, such as \"bob.key.pub=admin\", with the role admin, power or viewer");
+    }
+    if (file->owner_count == OWNER_COUNT_MAX) {
+        return config_error(reader->config, "owner", reader->error,
+                            "a VM can have at most %d owners", OWNER_COUNT_MAX);
+    }
+    TRY(value_copy(reader, "owner", text, true, &file->owners[file->owner_count].path));
+    path = file->owners[file->owner_count].path;
+    path[strlen(path) - strlen(separator)] = '\0';
+    file->owners[file->owner_count++].role = role;
+    return STATUS_OK;
+}
+
 static enum status own_keys_read(const struct vm_file_reader *reader)
 {
     const struct config_file *config = reader->config;
@@ -240,6 +269,14 @@ static enum status own_keys_read(const struct vm_file_reader *reader)
     }
     for (size_t i = 0; i < config_list_size(config, "disk"); i++) {
         TRY(disk_append(reader, config_list_item(config, "disk", i)));
+    }
+    file->has_owners = config_has_list(config, "owner");
+    for (size_t i = 0; i < config_list_size(config, "owner"); i++) {
+        TRY(owner_append(reader, config_list_item(config, "owner", i)));
+    }
+    if (file->has_owners && config_has(config, "second-key")) {
+        return config_error(config, "second-key", reader->error,
+                            "with `owner`, list this key there instead, as FILE=admin");
     }
     if (config_flag(config, "ephemeral") && (file->disk_count || config_has(config, "disk-size"))) {
         return config_error(config, "ephemeral", reader->error,
@@ -272,6 +309,21 @@ enum status vm_file_parse(const char *path, struct view text, struct vm_file *re
     return STATUS_OK;
 }
 
+static enum exit_code owners_load(const struct cli *cli, struct vm_file *file)
+{
+    for (unsigned i = 0; i < file->owner_count; i++) {
+        CLI_TRY(public_key_load(&cli->client, file->owners[i].path, &file->owners[i].key));
+        for (unsigned earlier = 0; earlier < i; earlier++) {
+            if (view_equal(public_key_spki(file->owners[earlier].key),
+                           public_key_spki(file->owners[i].key))) {
+                return report_usage(cli, "owner: the key of %s is listed twice",
+                                    file->owners[i].path);
+            }
+        }
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file)
 {
     const struct spec_text given = {cli, file->option_count, file->options};
@@ -282,6 +334,7 @@ enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file)
                            file->disks[i].size);
         }
     }
+    CLI_TRY(owners_load(cli, file));
     CLI_TRY(image_folder_load(&cli->client, file->image, &file->source.image));
     file->source.key_file = spec_text_value(&given, "key-file");
     file->source.spec = vm_spec_of_image(&file->source.image.manifest);

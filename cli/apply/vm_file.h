@@ -1,7 +1,7 @@
 /*
  * The file that describes one VM to `vm apply` (docs/guide/apply.md). Its keys are the options of
- * `vm launch`, and image, disk, state and former-name. vm_file_parse() is pure, and checks the
- * syntax. vm_file_resolve() then reads the values, and the files that they name, into a
+ * `vm launch`, and image, disk, owner, state and former-name. vm_file_parse() is pure, and checks
+ * the syntax. vm_file_resolve() then reads the values, and the files that they name, into a
  * specification.
  */
 #ifndef TCCP_CLI_VM_FILE_H
@@ -12,6 +12,7 @@
 #include "lib/daemon/config_file.h"
 #include "lib/protocol/image/image_manifest.h"
 #include "lib/protocol/types/second_disk_name.h"
+#include "lib/protocol/vm/owner_table.h"
 
 enum { VM_FILE_SIZE_MAX = 64 * 1024 };
 
@@ -23,6 +24,13 @@ struct vm_file {
     unsigned disk_count;
     struct vm_spec_disk disks[SECOND_DISK_COUNT_MAX];
     bool size_lacks_unit[SECOND_DISK_COUNT_MAX];
+    bool has_owners; /* Without the key, the VM's owners stay as they are. */
+    unsigned owner_count;
+    struct {
+        char *path;
+        enum owner_role role;
+        struct public_key *key; /* set by vm_file_resolve() */
+    } owners[OWNER_COUNT_MAX];
     size_t option_count;
     struct given_option options[OPTION_COUNT_MAX];
     char *values[OPTION_COUNT_MAX]; /* what the options point to */

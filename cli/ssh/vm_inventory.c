@@ -52,6 +52,11 @@ static enum exit_code host_visit(const struct cli *cli, struct client_session *s
         return EXIT_DONE;
     }
     host.status = owned.response->vms->vms[0];
+    if (host.status->owner_table.len > 0 && host.status->request.len == 0) {
+        note(cli, "%s is left out, because only its administrators know its SSH host key",
+             listed->name);
+        return EXIT_DONE;
+    }
     status = view_equal(protobuf_view(host.status->customer), protobuf_view(listed->customer))
                  ? owned_vm_take(session, host.status, &owned, &refusal)
                  : refuse(&refusal, REFUSAL_PROOF, "its owner is not the one that was listed");

@@ -6,6 +6,7 @@
 #include "cli/tenant/tenant_commands.h"
 #include "cli/tenant/user_remove.h"
 
+#include "cli/tenant/user_replace_key.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
@@ -147,6 +148,17 @@ const struct cli_command user_commands[] = {
      "Example:\n"
      "  tccpctl user add carol --role customer --public-key carol.key.pub",
      user_add_options, user_add},
+    {"user", "replace-key", "FILE", 1, 1, "move your VMs, disks and quota to a new key",
+     "Run it with your old identity. FILE is the new private key, which an operator must have "
+     "admitted as a customer who has no VM or disk yet. The new key takes the old one's place "
+     "wherever that is an administrator, and gets its user name, quota and reserved networks. The "
+     "old key is then no user's any more.\n"
+     "VMs keep running, and keep their names, addresses, vTPMs and token subjects. They also keep "
+     "their own keys, so if the old key was stolen, use `vm copy` too.\n"
+     "If the command is interrupted, run it again.\n"
+     "Example:\n"
+     "  tccpctl user replace-key alice-2027.key",
+     NULL, user_replace_key},
     {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
     {"user", "remove", "NAME", 1, 1, "revoke a user's access",
      "The command first lists the VMs and data disks that the user owns. If there are any and "

@@ -10,7 +10,7 @@
 
 enum { LISTED_COUNT_MAX = 20 };
 
-/* What one user owns, as first or as second owner. */
+/* What one user owns, as an administrator. */
 struct holdings {
     const struct cli *cli;
     const Tccp__UsersReply *users;
@@ -21,7 +21,8 @@ struct holdings {
 
 struct holding {
     const char *kind, *name, *state;
-    ProtobufCBinaryData id, first_owner, second_owner;
+    ProtobufCBinaryData id;
+    struct owner_table owners;
     uint64_t disk_size;
 };
 
@@ -43,14 +44,23 @@ static const char *customer_name(const Tccp__UsersReply *users, ProtobufCBinaryD
 
 static void holding_add(struct holdings *holdings, const struct holding *holding)
 {
-    const bool is_first = is_same(holding->first_owner, holdings->user->key_id);
-    const char *other;
+    const char *other = NULL;
+    bool is_held = false;
     struct value *object;
 
-    if (!is_first && !is_same(holding->second_owner, holdings->user->key_id)) {
+    for (unsigned i = 0; i < holding->owners.count; i++) {
+        const struct owner *owner = &holding->owners.owners[i];
+        const ProtobufCBinaryData key_id = protobuf_data(digest_view(&owner->key_id));
+
+        if (owner->role == OWNER_ADMIN && is_same(key_id, holdings->user->key_id)) {
+            is_held = true;
+        } else if (owner->role == OWNER_ADMIN && !other) {
+            other = customer_name(holdings->users, key_id);
+        }
+    }
+    if (!is_held) {
         return;
     }
-    other = customer_name(holdings->users, is_first ? holding->second_owner : holding->first_owner);
     object = value_object();
     value_set_string(object, "kind", holding->kind);
     value_set_string(object, "name", holding->name);
@@ -81,8 +91,8 @@ static enum exit_code vms_add(struct holdings *holdings, struct client_session *
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         if (!vm_is_in(vm, WIRE_VM_DELETED)) {
-            holding_add(holdings, &(struct holding){"vm", vm->name, vm->state, vm->vm, vm->customer,
-                                                    vm->second_key, vm->disk_size});
+            holding_add(holdings, &(struct holding){"vm", vm->name, vm->state, vm->vm,
+                                                    listed_vm_owners(vm), vm->disk_size});
         }
     }
     return EXIT_DONE;
@@ -109,7 +119,7 @@ static enum exit_code disks_add(struct holdings *holdings, struct client_session
         if (!disk->removed) {
             holding_add(holdings, &(struct holding){
                                       "disk", disk->name, disk->vm.len ? "attached" : "detached",
-                                      disk->id, disk->customer, disk->second_key, disk->size});
+                                      disk->id, listed_disk_owners(disk), disk->size});
         }
     }
     return exit_code;

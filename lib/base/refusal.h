@@ -337,6 +337,10 @@ enum refusal_cause {
       "the VM's latest policy change is missing",                                                  \
       "if the coordinator was recovered, an owner stops the VM and runs `tccpctl vm policy set "   \
       "NAME`; otherwise tell the ETE's key holders")                                               \
+    X(OWNERS_OUTDATED, "owners-outdated", UNTRUSTED, ASKER,                                        \
+      "the latest list of owners is missing",                                                      \
+      "if the coordinator was recovered, run `tccpctl vm owner restore`; otherwise tell the "      \
+      "ETE's key holders")                                                                         \
     /* closed hosts */                                                                             \
     X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")      \
     /* recoveries */                                                                               \

@@ -29,6 +29,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/disk/disk_find.c %D%/disk/disk_find.h \
 	%D%/disk/disk_move.c %D%/disk/disk_move.h \
 	%D%/disk/disk_key.c %D%/disk/disk_key.h \
+	%D%/disk/owner_change.c %D%/disk/owner_change.h \
 	%D%/disk/snapshot.c %D%/disk/snapshot.h \
 	%D%/disk/snapshot_restore.c %D%/disk/snapshot_restore.h \
 	%D%/image/backup_info.c %D%/image/backup_info.h \
@@ -66,6 +67,8 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/listed_disk.c %D%/vm/listed_disk.h \
 	%D%/vm/migration_text.c %D%/vm/migration_text.h \
 	%D%/vm/name_scope.c %D%/vm/name_scope.h \
+	%D%/vm/owner_draft.c %D%/vm/owner_draft.h \
+	%D%/vm/owner_memory.c %D%/vm/owner_memory.h \
 	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
 	%D%/vm/usage_rates.c %D%/vm/usage_rates.h \
 	%D%/vm/vm_change.c %D%/vm/vm_change.h \

@@ -77,6 +77,8 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/launch_request.c %D%/vm/launch_request.h \
 	%D%/order/launched.c %D%/order/launched.h \
 	%D%/vm/policy_change.c %D%/vm/policy_change.h \
+	%D%/vm/owner_list.c %D%/vm/owner_list.h \
+	%D%/vm/owner_table.c %D%/vm/owner_table.h \
 	%D%/migration/migration_failure.h \
 	%D%/migration/migration_hello.c %D%/migration/migration_hello.h \
 	%D%/migration/migration_report.c %D%/migration/migration_report.h \

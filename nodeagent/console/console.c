@@ -250,28 +250,36 @@ static void on_patience(void *argument)
 
 /* --- beginning and end --- */
 
-enum status console_set_keys(struct console *console, const struct console_keys *keys)
+enum status console_set_key(struct console *console, uint64_t start_generation, struct view key)
 {
-    OWN(secret) struct secret key = {0};
-    struct digest owners[CONSOLE_OWNER_COUNT_MAX] = {0};
-    size_t count = 0;
+    OWN(secret) struct secret derived = {0};
 
     if (!console) {
         return STATUS_OK;
     }
-    do {
-        OWN(public_key) struct public_key *owner = NULL;
-
-        TRY(public_key_parse(keys->owners[count], &owner));
-        owners[count++] = public_key_id(owner);
-    } while (count < CONSOLE_OWNER_COUNT_MAX && keys->owners[count].size > 0);
-    TRY(console_key_derive(keys->key, &console->vm, &key));
+    TRY(console_key_derive(key, &console->vm, &derived));
     secret_free(&console->key);
-    console->key = TAKE(key);
-    console->start_generation = keys->start_generation;
-    memcpy(console->owners, owners, sizeof owners);
-    console->owner_count = count;
+    console->key = TAKE(derived);
+    console->start_generation = start_generation;
     return STATUS_OK;
+}
+
+void console_set_owners(struct console *console, const struct owner_table *table)
+{
+    if (!console) {
+        return;
+    }
+    for (size_t i = 0; i < console->owner_count; i++) {
+        if (owner_table_find(table, &console->owners[i]).role != OWNER_ADMIN) {
+            console_channels_close(console);
+        }
+    }
+    console->owner_count = 0;
+    for (unsigned i = 0; i < table->count; i++) {
+        if (table->owners[i].role == OWNER_ADMIN) {
+            console->owners[console->owner_count++] = table->owners[i].key_id;
+        }
+    }
 }
 
 static void console_release(struct console *console)

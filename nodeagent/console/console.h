@@ -7,11 +7,11 @@
 #define TCCP_NODEAGENT_CONSOLE_H
 
 #include "lib/protocol/console/console_message.h"
+#include "lib/protocol/vm/owner_table.h"
 #include "nodeagent/registration/registrant.h"
 
 enum {
     CONSOLE_AREA_SIZE = 1024 * 1024 + 4096, /* bytes: the log, and where it stands */
-    CONSOLE_OWNER_COUNT_MAX = 2,
 };
 
 /* --- the node's --- */
@@ -48,14 +48,15 @@ struct console;
 WARN_UNUSED enum status console_open(struct consoles *consoles, const struct digest *vm,
                                      int serial_fd, void *area, struct console **ret_console);
 
-/* Of an order. */
-struct console_keys {
-    uint64_t start_generation; /* tells this log from those of the VM's other starts */
-    struct view key;           /* K_VM; only a key derived from it is kept */
-    struct view owners[CONSOLE_OWNER_COUNT_MAX]; /* SubjectPublicKeyInfo; the second may be empty */
-};
-/* No channel is opened before this. May be called again. STATUS_MALFORMED: an owner is no key. */
-WARN_UNUSED enum status console_set_keys(struct console *console, const struct console_keys *keys);
+/*
+ * No channel is opened before this. It may be called again. start_generation tells this log from
+ * those of the VM's other starts. `key` is K_VM, and only a key derived from it is kept.
+ */
+WARN_UNUSED enum status console_set_key(struct console *console, uint64_t start_generation,
+                                        struct view key);
+/* Only administrators can open a channel. If one is removed, all channels have to be opened again.
+ */
+void console_set_owners(struct console *console, const struct owner_table *table);
 
 /*
  * An owner has asked. If this returns true, console_answer() follows, but not from inside the call.

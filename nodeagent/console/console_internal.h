@@ -42,7 +42,7 @@ struct console {
 
     struct secret key; /* empty: no order came yet */
     uint64_t start_generation;
-    struct digest owners[CONSOLE_OWNER_COUNT_MAX]; /* key ids */
+    struct digest owners[OWNER_COUNT_MAX]; /* key ids */
     size_t owner_count;
     struct console_channel *channels;
     console_on_query on_query; /* may be NULL */

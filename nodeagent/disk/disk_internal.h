@@ -86,10 +86,11 @@ struct disk_set {
     /* From the VM's order. */
     const char *folder; /* NULL: no order has come, or this node does not have its storage */
     bool is_shared;
-    bool is_ephemeral;     /* It has no `folder` either. */
-    bool must_stay;        /* Other nodes would expect an overlay, because of the VM's format. */
-    struct secret box_key; /* opens the keys of data disks */
-    struct bytes request;  /* the signed launch request, for the file `keys` */
+    bool is_ephemeral;       /* It has no `folder` either. */
+    bool must_stay;          /* Other nodes would expect an overlay, because of the VM's format. */
+    struct secret box_key;   /* opens the keys of data disks */
+    struct bytes request;    /* the signed launch request, for the file `keys` */
+    struct bytes owner_list; /* likewise */
     struct scope scope;
     struct secret vtpm_secret; /* until tccp-disk has it */
 

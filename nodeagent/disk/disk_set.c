@@ -151,7 +151,8 @@ static void disk_store_keys(struct attached_disk *disk, const struct disk_state 
                              .disk = disk->id,
                              .writer = state->writer,
                              .sequence = state->sequence,
-                             .request = bytes_view(&set->request)};
+                             .request = bytes_view(&set->request),
+                             .owner_list = bytes_view(&set->owner_list)};
 
     for (unsigned i = 0; i < set->wanted.count; i++) {
         const struct second_disk_order *order = &set->wanted.at[i];
@@ -165,6 +166,16 @@ static void disk_store_keys(struct attached_disk *disk, const struct disk_state 
     if (set->folder && set->service->labels && (!disk_is_data(disk) || keys.name[0])) {
         disk->keys_generation = set->order_generation;
         disk_labels_store_keys(set->service->labels, set->folder, &keys);
+    }
+}
+
+void disk_set_keep_owner_list(struct disk_set *set, struct view list)
+{
+    struct bytes copy = {0};
+
+    if (bytes_copy(list, &copy) == STATUS_OK) {
+        bytes_free(&set->owner_list);
+        set->owner_list = copy;
     }
 }
 
@@ -192,6 +203,7 @@ enum status disk_set_order(struct disk_set *set, const struct launch_order *orde
     set->scope = (struct scope){identity.scope.perimeter_id, order->guest->epoch};
     bytes_free(&set->request);
     TRY(signed_message_pack(&order->guest->request.message, &set->request));
+    disk_set_keep_owner_list(set, bytes_view(&order->guest->owner_list));
     TRY(vm_box_key(key, BOX_DISK_KEY, &set->record->vm, &set->box_key));
     set->is_shared = ordered->storage[0] != '\0';
     set->folder = disk_storage_folder(set->service, ordered->storage);
@@ -558,5 +570,6 @@ void disk_set_free(struct disk_set *set)
     secret_free(&set->box_key);
     secret_free(&set->vtpm_secret);
     bytes_free(&set->request);
+    bytes_free(&set->owner_list);
     free(set);
 }

@@ -62,6 +62,8 @@ void disk_set_free(struct disk_set *set);
 /* Accepts an order with a persistent disk; only the first one counts. key is K_VM. */
 WARN_UNUSED enum status disk_set_order(struct disk_set *set, const struct launch_order *order,
                                        struct view key, struct refusal *refusal);
+/* The file `keys` gets the VM's owner list when it is written next. */
+void disk_set_keep_owner_list(struct disk_set *set, struct view list);
 /* The same for an order with an ephemeral disk. */
 WARN_UNUSED enum status disk_set_order_ephemeral(struct disk_set *set,
                                                  const struct launch_order *order, struct view key);

@@ -9,7 +9,7 @@
 
 #include "nodeagent/host/disk_folder.h"
 
-enum { LABEL_SIZE_MAX = 16 * 1024 }; /* bytes */
+enum { LABEL_SIZE_MAX = 28 * 1024 }; /* bytes */
 
 struct stored_label {
     struct digest disk;

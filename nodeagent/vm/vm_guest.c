@@ -168,12 +168,24 @@ void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command)
 
 /* --- the console --- */
 
-static void console_keys_drop(struct entry_guest *guest)
+static void owners_take(struct vm_entry *entry, struct view list)
 {
-    secret_free(&guest->key);
-    for (unsigned i = 0; i < GUEST_OWNER_COUNT_MAX; i++) {
-        bytes_free(&guest->owners[i]);
+    struct entry_guest *guest = entry->guest;
+    struct refusal refusal = {0};
+    const enum status status = vm_owners_take(&guest->owners, list, &refusal);
+
+    if (status != STATUS_OK) {
+        log_vm_refusal("owners-refused", &entry->record.vm, status, &refusal);
     }
+    console_set_owners(guest->console, &guest->owners.table);
+    if (entry->disks) {
+        disk_set_keep_owner_list(entry->disks, bytes_view(&guest->owners.list));
+    }
+}
+
+void entry_set_owners(struct vm_entry *entry, const Tccp__VmCommand *command)
+{
+    owners_take(entry, protobuf_view(command->owner_list));
 }
 
 /* As soon as both it and its keys are there. */
@@ -185,12 +197,9 @@ static enum status console_key(struct vm_entry *entry)
     if (!guest->console || guest->key.size == 0) {
         return STATUS_OK;
     }
-    status = console_set_keys(
-        guest->console,
-        &(struct console_keys){entry->start_generation,
-                               secret_view(&guest->key),
-                               {bytes_view(&guest->owners[0]), bytes_view(&guest->owners[1])}});
-    console_keys_drop(guest);
+    console_set_owners(guest->console, &guest->owners.table);
+    status = console_set_key(guest->console, entry->start_generation, secret_view(&guest->key));
+    secret_free(&guest->key);
     return status;
 }
 
@@ -215,6 +224,7 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
 {
     const struct guest_setup *setup = ordered->request.guest;
     struct entry_guest *guest = entry->guest;
+    struct registrant_identity identity;
 
     guest->version = ordered->version;
     guest->policy = ordered->change.version;
@@ -223,11 +233,10 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
     guest->disk_size = setup->disk_size;
     secret_free(&guest->last_words_key);
-    console_keys_drop(guest);
+    secret_free(&guest->key);
     TRY(vm_box_key(key, BOX_LAST_WORDS, &entry->record.vm, &guest->last_words_key));
-    for (unsigned i = 0; i < setup->owner_count; i++) {
-        TRY(bytes_copy(bytes_view(&setup->owners[i].key), &guest->owners[i]));
-    }
+    TRY(uplink_identity(&entry->vms->uplink, &identity));
+    vm_owners_init(&guest->owners, &identity.scope.perimeter_id, &entry->record.vm, setup);
     TRY(secret_copy(key, &guest->key));
     return entry->is_held ? console_key(entry) : volume_make(entry, ordered, key);
 }
@@ -241,6 +250,7 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
         TRY(first_order_take(entry, order->guest, key));
         guest->is_ordered = true;
     }
+    owners_take(entry, bytes_view(&order->guest->owner_list));
     if (!entry->health) {
         const struct checked_vm vm = entry_checked_vm(entry);
 
@@ -296,7 +306,7 @@ void entry_guest_ending(struct vm_entry *entry)
     entry_tokens_close(entry);
     port_cards_free(TAKE(guest->port));
     descriptors_close(guest);
-    console_keys_drop(guest);
+    secret_free(&guest->key);
 }
 
 void entry_guest_over(struct vm_entry *entry)
@@ -337,6 +347,7 @@ void entry_guest_free(struct vm_entry *entry)
         secret_free(&entry->guest->last_words_key);
         bytes_free(&entry->guest->last_words);
         bytes_free(&entry->guest->allow_record);
+        vm_owners_free(&entry->guest->owners);
         free(TAKE(entry->guest));
     }
 }

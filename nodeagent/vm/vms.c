@@ -23,7 +23,8 @@ enum {
     MEMORY_QUEUE_MAX = 1024,
     REMOVAL_THREADS = 2,
     REMOVAL_QUEUE_MAX = 256,
-    COMMAND_SIZE_MAX = 8192 + SECOND_DISK_COUNT_MAX * DISK_ORIGIN_SIZE_MAX, /* bytes */
+    COMMAND_SIZE_MAX =
+        8192 + SECOND_DISK_COUNT_MAX * DISK_ORIGIN_SIZE_MAX + OWNER_LIST_SIZE_MAX, /* bytes */
     ENDED_LOGS_MAX = 64, /* of VMs that have ended, the last ones */
 };
 
@@ -200,6 +201,9 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
         break;
     case TCCP__VM_ACTION__VM_ACTION_ALLOW:
         guest_do(vms, vm, command, entry_allow);
+        break;
+    case TCCP__VM_ACTION__VM_ACTION_OWNERS:
+        guest_do(vms, vm, command, entry_set_owners);
         break;
     case TCCP__VM_ACTION__VM_ACTION_EXPECT:
         storage_watch_expect(vms->config.storage, &(struct known_file){*vm, command->generation});

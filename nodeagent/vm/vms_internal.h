@@ -29,6 +29,7 @@
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
 #include "nodeagent/qemu/screen_dump.h"
+#include "nodeagent/vm/vm_owners.h"
 #include "nodeagent/vm/vms.h"
 
 struct vms {
@@ -78,9 +79,9 @@ struct entry_guest {
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;
     struct secret last_words_key;
+    struct vm_owners owners;
     /* From its order until its console is open. */
     struct secret key; /* K_VM */
-    struct bytes owners[GUEST_OWNER_COUNT_MAX];
 
     /* On its way up; closed when QEMU has them. */
     int volume_fd;
@@ -260,6 +261,7 @@ struct guest_machine entry_machine(const struct vm_entry *entry,
 WARN_UNUSED enum status entry_guest_started(struct vm_entry *entry, int console_fd, int notes_fd);
 /* VM_ACTION_ALLOW. */
 void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command);
+void entry_set_owners(struct vm_entry *entry, const Tccp__VmCommand *command);
 /* A box of these bytes of its log; empty where there are none, or no key. */
 struct bytes entry_last_words(const struct vm_entry *entry, struct view words);
 /* It is being taken down; nothing is left of it but its log; not even that. */

@@ -81,6 +81,10 @@ void vms_tell_guest(struct vm_entry *entry)
     message.vm = protobuf_data(digest_view(&entry->record.vm));
     message.generation = entry->record.generation;
     message.allow_number = guest->allow_number;
+    message.owner_number = guest->owners.table.number;
+    if (guest->owners.is_ahead) {
+        message.owner_list = protobuf_data(bytes_view(&guest->owners.list));
+    }
     message.allow_record = protobuf_data(bytes_view(&guest->allow_record));
     message.reboot_number = notes->reboot_done;
     message.panicked_at_s = notes->panicked_at_s;
@@ -91,7 +95,7 @@ void vms_tell_guest(struct vm_entry *entry)
         disk_set_add_status(entry->disks, &message, &statuses);
     }
     uplink_send_message(&entry->vms->uplink, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, &message.base,
-                        UPLINK_REPORT_SIZE_MAX);
+                        UPLINK_REPORT_SIZE_MAX + message.owner_list.len);
 }
 
 static enum status send_launched(struct vm_entry *entry)

@@ -5,6 +5,7 @@
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/reconcile/disk/blank_disks.h"
 
 /* --- which disk is meant --- */
@@ -194,6 +195,30 @@ enum status admin_launch_disks(const struct admin_call *call, const struct image
     return STATUS_OK;
 }
 
+/* The deed names only the caller, and the disk's list gives the VM's owners their roles. */
+static enum status listed_deed_check(const struct admin_session *session, const struct vm *vm,
+                                     struct command *command, struct refusal *refusal)
+{
+    const struct owner_table of_vm = disk_owner_table(&vm->disk);
+    struct owner_list owners;
+    struct disk_deed deed;
+
+    if (command->vm.owner_list.size == 0) {
+        return refuse(refusal, REFUSAL_VERSION,
+                      "the VM's owners have changed, which this tccpctl does not know");
+    }
+    TRY(deed_check(session, &session->key_id, &(struct digest){{0}}, command->vm.deed,
+                   &command->vm.disk_id, &command->vm.disk_name, refusal));
+    TRY(disk_deed_parse(command->vm.deed, &deed));
+    owners = owner_list_of_deed(&command->vm.disk_id, &deed);
+    TRY(owner_list_verify(command->vm.owner_list, &owners,
+                          &registry_perimeter(admin_registry(session->admin))->id, &owners,
+                          refusal));
+    return owner_table_same_roles(&owners.table, &of_vm) && owners.table.number == 1
+               ? STATUS_OK
+               : refuse(refusal, REFUSAL_OWNERS_OUTDATED, "the disk's owners are not the VM's");
+}
+
 void admin_vm_disk_add(struct admin_call *call)
 {
     const Tccp__VmDiskAdd *request = call->request->vm_disk_add;
@@ -207,9 +232,15 @@ void admin_vm_disk_add(struct admin_call *call)
         return;
     }
     command.vm.deed = protobuf_view(request->deed);
-    status = deed_check(call->session, &vm->customer, &vm->guest.traits.second_key, command.vm.deed,
-                        &command.vm.disk_id, &command.vm.disk_name, &refusal);
-    if (status == STATUS_OK) {
+    command.vm.owner_list = protobuf_view(request->owner_list);
+    status =
+        vm->disk.owners.table.size > 0
+            ? listed_deed_check(call->session, vm, &command, &refusal)
+            : deed_check(call->session, &vm->customer, &vm->guest.traits.second_key,
+                         command.vm.deed, &command.vm.disk_id, &command.vm.disk_name, &refusal);
+    if (status == STATUS_OK && vm->disk.owners.table.size == 0 && request->owner_list.len > 0) {
+        admin_refuse_with(call, REFUSAL_OWNERS_OUTDATED, "the VM has no owner list");
+    } else if (status == STATUS_OK) {
         admin_change_vm(call, vm, &command);
     } else {
         admin_refuse_or_fail(call, status, &refusal);

@@ -9,6 +9,7 @@
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/reconcile/inventory/disk_listings.h"
@@ -304,9 +305,11 @@ static enum status discard_check_right(const struct admin_session *session,
     if (!disk && digest_is_zero(&copy->customer)) {
         return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "its owners are not known");
     }
-    return ownership_check_deletion(registry, &session->key_id,
-                                    disk ? &disk->customer : &copy->customer,
-                                    disk ? &disk->second_key : &copy->second_key, ret_refusal);
+    return ownership_check_deletion(
+        registry, &session->key_id,
+        disk ? disk_owner_table(disk)
+             : owner_table_initial(&copy->disk, &copy->customer, &copy->second_key),
+        ret_refusal);
 }
 
 /* NULL: the call was answered. */

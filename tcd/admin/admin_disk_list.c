@@ -5,8 +5,10 @@
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/index.h"
+#include "tcd/core/tenant/owner_lists.h"
 
-enum { DISKS_REPLY_COUNT_MAX = 256 }; /* in one answer: each has 10 KiB at most */
+enum { DISKS_REPLY_COUNT_MAX = 256 };       /* in one answer: each has 11 KiB at most */
+enum { DISKS_REPLY_NAMED_COUNT_MAX = 128 }; /* These may have an owner list too. */
 
 /* Leaves the cursor behind the disk that was shown last. False: there is none. */
 static bool list_go_on(const struct registry *registry, struct view after, size_t *cursor)
@@ -29,12 +31,15 @@ static void add_disks(const struct admin_call *call, size_t cursor, struct disk_
             !admin_word_means(word, disk->name.text, &disk->id)) {
             continue;
         }
-        if (reply->n_disks == DISKS_REPLY_COUNT_MAX) {
+        if (reply->n_disks == (*word ? DISKS_REPLY_NAMED_COUNT_MAX : DISKS_REPLY_COUNT_MAX)) {
             reply->has_more = true;
             return;
         }
         item = admin_disk_describe(&survey, disk, &items[reply->n_disks++]);
-        if (*word && session->caller == CALLER_CUSTOMER) {
+        if (*word && session->caller == CALLER_CUSTOMER &&
+            disk_is_owned_by(disk, &session->key_id)) {
+            item->owner_list = protobuf_data(bytes_view(&disk->owners.list));
+            item->owner_number_floor = owner_number_floor(admin_registry(session->admin), disk);
             item->deed = protobuf_data(bytes_view(&disk->deed));
             item->origin = protobuf_data(bytes_view(&disk->origin));
         }

@@ -5,6 +5,7 @@
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/vm/guest_control.h"
@@ -245,7 +246,8 @@ void admin_disk_count(struct disk_survey *survey, const struct vm *vm, Tccp__Sta
 bool admin_may_see_disk(const struct admin_session *session, const struct disk *disk)
 {
     return (!disk_is_deleted(disk) || disk->is_to_erase) &&
-           (session->caller != CALLER_CUSTOMER || disk_is_owned_by(disk, &session->key_id));
+           (session->caller != CALLER_CUSTOMER ||
+            disk_role_of(disk, &session->key_id) != OWNER_NONE);
 }
 
 void admin_second_disks_count(struct disk_survey *survey, Tccp__StatusReply *reply)
@@ -338,7 +340,10 @@ static void data_disk_describe(const struct registry *registry, const struct dis
 
     item->customer = protobuf_data(digest_view(&disk->customer));
     item->customer_name = protobuf_string(customer ? customer->name.text : "");
-    item->second_key = message_optional_digest(&disk->second_key);
+    if (disk_is_owned_by(disk, &disk->second_key)) {
+        item->second_key = protobuf_data(digest_view(&disk->second_key));
+    }
+    item->owner_table = protobuf_data(bytes_view(&disk->owners.table));
     item->detail = protobuf_string(disk->detail);
     item->has_origin = disk->origin.size > 0;
     item->removed = disk_is_deleted(disk);

@@ -81,6 +81,8 @@ enum admin_when {
     /* An operator who could accept a disk, or restore one, could turn it back. */                 \
     X(VM_DISK_ACCEPT, CUSTOMER, AT_ONCE, admin_vm_disk_accept)                                     \
     X(VM_POLICY_SET, CUSTOMER, AT_ONCE, admin_vm_policy_set)                                       \
+    X(OWNERS_SET, CUSTOMER, CONFIRMED, admin_owners_set)                                           \
+    X(KEY_REPLACE, CUSTOMER, CONFIRMED, admin_key_replace)                                         \
     X(VM_RESIZE, CUSTOMER, AT_ONCE, admin_vm_resize)                                               \
     X(VM_DISK_RESIZE, CUSTOMER, AT_ONCE, admin_vm_disk_resize)                                     \
     X(VM_DISK_ADD, CUSTOMER, AT_ONCE, admin_vm_disk_add)                                           \

@@ -11,6 +11,7 @@
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/index.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
@@ -79,8 +80,15 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->boot_condition = protobuf_string(condition.boot ?: "");
     admin_disk_fill(survey, vm, item);
     admin_health_fill(vm, item);
-    item->second_key = message_optional_digest(&guest->traits.second_key);
-    if (call->request->vms_list->whole && session->caller == CALLER_CUSTOMER) {
+    if (vm_is_owned_by(vm, &guest->traits.second_key)) {
+        item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
+    }
+    item->owner_table = protobuf_data(bytes_view(&vm->disk.owners.table));
+    item->owners_condition = protobuf_string(condition.owners);
+    if (call->request->vms_list->whole && session->caller == CALLER_CUSTOMER &&
+        vm_is_owned_by(vm, &session->key_id)) {
+        item->owner_list = protobuf_data(bytes_view(&vm->disk.owners.list));
+        item->owner_number_floor = owner_number_floor(admin_registry(session->admin), &vm->disk);
         item->request = protobuf_data(bytes_view(&vm->request));
         item->policy_change = protobuf_data(bytes_view(&vm->policy_change));
         item->last_words = protobuf_data(condition.last_words);
@@ -157,6 +165,21 @@ static void fill_actions(Tccp__VmStatus *item, const struct vm *vm, struct actio
     }
     item->actions = room->pointers;
     item->n_actions = vm->action_count;
+}
+
+/* `names` has room for all owners. */
+static void fill_owner_names(const struct registry *registry, Tccp__VmStatus *item,
+                             const struct vm *vm, char **names)
+{
+    const struct owner_table table = disk_owner_table(&vm->disk);
+
+    for (unsigned i = 0; i < table.count; i++) {
+        const struct user *user = registry_user_by_key(registry, &table.owners[i].key_id);
+
+        names[i] = protobuf_string(user && user->role == USER_CUSTOMER ? user->name.text : "");
+    }
+    item->owner_names = names;
+    item->n_owner_names = table.count;
 }
 
 /* In one answer: far below what a message may be long. */
@@ -242,7 +265,7 @@ static bool list_go_on(const struct registry *registry, struct view after, size_
 static size_t size_of(const Tccp__VmStatus *item)
 {
     enum {
-        REST_SIZE_MAX = 640,
+        REST_SIZE_MAX = 720,
         CARD_SIZE_MAX = 160,
         ACTION_SIZE_MAX = 160,
         DISK_NAME_SIZE_MAX = 96,
@@ -254,12 +277,14 @@ static size_t size_of(const Tccp__VmStatus *item)
                   strlen(item->boot_condition) + item->request.len + item->policy_change.len +
                   item->cpu.len + item->launch_policy.len + item->last_words.len +
                   strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
-                  item->n_actions * ACTION_SIZE_MAX;
+                  item->n_actions * ACTION_SIZE_MAX + item->owner_table.len + item->owner_list.len +
+                  item->n_owner_names * DISK_NAME_SIZE_MAX;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
 
-        size += DISK_PART_SIZE_MAX + disk->n_snapshots * SNAPSHOT_PART_SIZE_MAX;
+        size +=
+            DISK_PART_SIZE_MAX + disk->owner_table.len + disk->n_snapshots * SNAPSHOT_PART_SIZE_MAX;
     }
     return size;
 }
@@ -269,6 +294,7 @@ struct vm_parts {
     struct admin_list cards, second_disks;
     struct disk_item disks[VMS_REPLY_DISK_COUNT_MAX];
     struct action_items actions[VMS_REPLY_NAMED_COUNT_MAX];
+    char *owner_names[VMS_REPLY_NAMED_COUNT_MAX][OWNER_COUNT_MAX];
     struct bytes policies[VMS_REPLY_NAMED_COUNT_MAX];
     size_t card_count, second_count, disk_count;
 };
@@ -358,11 +384,17 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
             return;
         }
         fill_vm(call->session, item, vm);
+        item->launch_key = message_optional_digest(&vm->launch_key);
+        /* Released clients compare this field with the key that has signed the request. */
+        if (!call->request->vms_list->knows_launch_keys) {
+            item->customer = protobuf_data(digest_view(vm_launch_key(vm)));
+        }
         if (call->request->vms_list->with_mobility && call->session->caller != CALLER_CUSTOMER) {
             item->mobility = mobility_of(registry, vm, &tried_count);
         }
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);
+            fill_owner_names(registry, item, vm, parts->owner_names[reply->n_vms]);
             item->restart_pending =
                 fencing_is_restarting(call->session->admin->reconciler->fencing, vm);
         }

@@ -8,6 +8,18 @@
 
 _Static_assert((int)POLICY_CHANGE_SIZE_MAX <= CORE_POLICY_CHANGE_SIZE_MAX, "the state keeps one");
 
+static bool is_signed_by(const struct digest *key_id, const struct vm *vm,
+                         const struct launch_request *request, const struct policy_change *change)
+{
+    struct digest signer;
+
+    if (vm->disk.owners.table.size == 0 || !request->guest) {
+        return change->by_second_owner != digest_equal(key_id, &vm->customer);
+    }
+    signer = sha256(policy_change_signer(change, request->guest));
+    return digest_equal(&signer, key_id);
+}
+
 static enum status change_verify(const struct admin_session *session, const struct vm *vm,
                                  const struct policy_change *change, struct refusal *ret_refusal)
 {
@@ -20,14 +32,14 @@ static enum status change_verify(const struct admin_session *session, const stru
     if (vm->state == VM_DELETED) {
         return refuse(ret_refusal, REFUSAL_TOMBSTONE, "the VM is deleted");
     }
+    TRY(launch_request_parse(bytes_view(&vm->request), &request, ret_refusal));
     /* Otherwise the audit log would name the wrong owner. */
-    if (change->by_second_owner == digest_equal(&session->key_id, &vm->customer)) {
+    if (!is_signed_by(&session->key_id, vm, &request, change)) {
         return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "the policy change is another owner's");
     }
-    TRY(launch_request_parse(bytes_view(&vm->request), &request, ret_refusal));
-    TRY(policy_change_authenticate(change, &request,
-                                   &registry_perimeter(admin_registry(session->admin))->id, &vm->id,
-                                   ret_refusal));
+    TRY(policy_change_verify(change, &request, bytes_view(&vm->disk.owners.list),
+                             &registry_perimeter(admin_registry(session->admin))->id, &vm->id,
+                             ret_refusal));
     TRY(policy_change_parse(bytes_view(&vm->policy_change), &previous, ret_refusal));
     return vm->policy_number == 0 ? policy_change_check_ticket(change, &vm->policy, ret_refusal)
                                   : policy_change_check_successor(change, &previous, ret_refusal);

@@ -6,6 +6,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "tcd/core/cause.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/suspension.h"
@@ -57,7 +58,7 @@ const struct node *admin_place(const struct admin_session *session, const char *
 
 bool admin_may_see(const struct admin_session *session, const struct vm *vm)
 {
-    return session->caller != CALLER_CUSTOMER || vm_is_owned_by(vm, &session->key_id);
+    return session->caller != CALLER_CUSTOMER || vm_role_of(vm, &session->key_id) != OWNER_NONE;
 }
 
 enum status admin_find_customer(const struct registry *registry, const char *name,
@@ -101,22 +102,37 @@ bool admin_has_guests(struct admin_call *call, const char *what)
 
 /* --- one VM --- */
 
+/* The state checks the role again for every command. */
+static enum owner_role role_needed(Tccp__AdminRequest__KindCase kind)
+{
+    return kind == TCCP__ADMIN_REQUEST__KIND_VM_START ||
+                   kind == TCCP__ADMIN_REQUEST__KIND_VM_STOP ||
+                   kind == TCCP__ADMIN_REQUEST__KIND_VM_REBOOT ||
+                   kind == TCCP__ADMIN_REQUEST__KIND_VM_SUSPEND
+               ? OWNER_POWER
+               : OWNER_ADMIN;
+}
+
 const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name)
 {
     const struct admin_session *session = call->session;
+    struct refusal refusal = refusal_make(REFUSAL_NOT_FOUND, "no such VM");
     const struct vm *vm = NULL;
     struct digest id;
 
     if (digest_of_view(protobuf_view(name), &id) == STATUS_OK) {
         vm = registry_vm(admin_registry(session->admin), &id);
     }
-    if (vm && !admin_may_see(session, vm)) {
+    if (vm && session->caller == CALLER_CUSTOMER &&
+        (!admin_may_see(session, vm) ||
+         vm_check_role(vm, &session->key_id, role_needed(call->request->kind_case), &refusal) !=
+             STATUS_OK)) {
         vm = NULL;
     }
     if (!vm && !consensus_leads(session->admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER); /* the leader may know of it already */
     } else if (!vm) {
-        admin_refuse_with(call, REFUSAL_NOT_FOUND, "no such VM");
+        admin_refuse(call, &refusal);
     }
     return vm;
 }
@@ -289,8 +305,8 @@ void admin_vm_delete(struct admin_call *call)
     /* Until the level has risen the state does not check this, so the leader does. */
     if (consensus_leads(admin->consensus) &&
         registry_level(admin_registry(admin)) < LEVEL_OWNER_RIGHTS &&
-        ownership_check_deletion(admin_registry(admin), &call->session->key_id, &known->customer,
-                                 &known->guest.traits.second_key, &refusal) != STATUS_OK) {
+        ownership_check_deletion(admin_registry(admin), &call->session->key_id,
+                                 disk_owner_table(&known->disk), &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
     }

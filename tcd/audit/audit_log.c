@@ -75,6 +75,7 @@ void audit_log_close(struct audit_log *log)
         audit_store_free(log->store);
     }
     audit_budget_free(&log->budget);
+    audit_budget_free(&log->anchored_removals);
     audit_budget_free(&log->reserve_budget);
     *log = (struct audit_log){0};
 }

@@ -28,8 +28,9 @@ struct audit_log {
     struct audit_store *store;
     struct audit_repair *repair;
     struct audit_budget budget;
-    struct audit_budget reserve_budget; /* What was admitted while the disks were nearly full. */
-    struct audit_writeback *writeback;  /* The one that is running, if any. */
+    struct audit_budget anchored_removals; /* a count, and not bytes; see admin_owners.c */
+    struct audit_budget reserve_budget;    /* What was admitted while the disks were nearly full. */
+    struct audit_writeback *writeback;     /* The one that is running, if any. */
     size_t size_since_writeback;
     bool skips_tick; /* While writebacks follow each other, the loop need not write. */
 };

@@ -1,5 +1,7 @@
 #include "tcd/audit/audit_search.h"
 
+#include "lib/protocol/vm/owner_table.h"
+
 #include <sys/param.h>
 
 enum { PAGE_STEP_MAX = 2048 };
@@ -63,9 +65,14 @@ static bool is_visible_purge(const struct audit_search *search, const struct aud
 {
     const struct digest first = audit_entry_digest(entry, "customer");
     const struct digest second = audit_entry_digest(entry, "second-key");
+    uint8_t room[OWNER_TABLE_SIZE_MAX];
+    struct owner_table owners;
 
-    return audit_entry_is_purge(entry) && (!search->owner || digest_equal(search->owner, &first) ||
-                                           digest_equal(search->owner, &second));
+    if (!owner_table_of_hex(audit_entry_text(entry, "owners"), room, &owners)) {
+        owners = owner_table_initial(&entry->vm, &first, &second);
+    }
+    return audit_entry_is_purge(entry) &&
+           (!search->owner || owner_table_find(&owners, search->owner).role != OWNER_NONE);
 }
 
 enum status audit_search_purge_at(const struct audit_search *search, uint64_t index,

@@ -39,6 +39,8 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/cluster/nodes.c %D%/cluster/nodes.h \
 	%D%/operations.c %D%/operations.h \
 	%D%/tenant/ownership.c %D%/tenant/ownership.h \
+	%D%/tenant/owner_lists.c %D%/tenant/owner_lists.h \
+	%D%/tenant/key_replacement.c %D%/tenant/key_replacement.h \
 	%D%/vm/pending.c %D%/vm/pending.h \
 	%D%/vm/placement.c %D%/vm/placement.h \
 	%D%/tenant/quotas.c %D%/tenant/quotas.h \

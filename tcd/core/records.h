@@ -5,6 +5,7 @@
 #ifndef TCCP_CORE_RECORDS_H
 #define TCCP_CORE_RECORDS_H
 
+#include "lib/protocol/vm/owner_table.h"
 #include "tcd/core/codec/command.h"
 
 /* The epoch to which the state was handed over, and what its first command needs. */
@@ -245,6 +246,12 @@ struct vm_snapshots {
     } deleted[DISK_SNAPSHOT_COUNT_MAX];
 };
 
+/* See owner_lists.h. Both are empty until the owners change, and the list is freed at a deletion.
+ */
+struct disk_owners {
+    struct bytes list, table;
+};
+
 /*
  * A boot disk or a data disk (disks.h). The two kinds differ in their lifetime. A boot disk is part
  * of its VM: it is stored in the VM's record, and has the VM's id, owners and generation. A data
@@ -256,9 +263,10 @@ struct disk {
     struct vm *vm; /* NULL: it is detached */
     struct digest id;
     bool is_data;
-    struct digest customer;            /* key id; with `name`, which follows, the key of a table */
-    struct core_name name;             /* empty for a boot disk */
-    struct digest second_key;          /* key id; zero: none */
+    struct digest customer;   /* key id; with `name`, which follows, the key of a table */
+    struct core_name name;    /* empty for a boot disk */
+    struct digest second_key; /* key id; zero: none */
+    struct disk_owners owners;
     uint32_t slot;                     /* in its VM; 0 for a boot disk or a detached one */
     uint64_t size;                     /* bytes; 0: not known, of an ephemeral disk */
     char storage[NAME_LENGTH_MAX + 1]; /* the shared directory's name; "": it is local */
@@ -290,6 +298,7 @@ struct disk {
     enum disk_hosts hosts;
     uint64_t destination; /* the node to which it is moving while it is detached; 0: none */
 };
+/* Is this key one of its administrators? */
 bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id);
 bool disk_is_local(const struct disk *disk);
 /* A boot disk is deleted with its VM, and a data disk when it is removed. */
@@ -425,8 +434,9 @@ struct vm {
     struct core_name name;
     struct digest customer; /* key id */
     struct digest image;
-    struct bytes request; /* as received; the ticket in it is sealed */
-    uint64_t epoch;       /* of that request; 0: the current one */
+    struct digest launch_key; /* zero unless the customer's key was replaced; see vm_launch_key() */
+    struct bytes request;     /* as received; the ticket in it is sealed */
+    uint64_t epoch;           /* of that request; 0: the current one */
     struct launch_policy policy;
     struct bytes policy_change;        /* an owner's latest, as received; see policy_changes.h */
     uint64_t policy_number;            /* of that change; 0: the VM is as it was launched */
@@ -473,7 +483,7 @@ struct vm {
     struct vm_action *actions; /* the last one of each kind, the oldest first */
 };
 
-/* Is this the key of its customer, or its second key? */
+/* Is this key one of its administrators? */
 bool vm_is_owned_by(const struct vm *vm, const struct digest *key_id);
 /* Was it launched with a GuestSetup, as every VM is from format 2 on? One that was not has no NICs,
  * console, power button, persistent disk or health checks, and its `guest` is all zeroes. */

@@ -26,6 +26,8 @@
 #include "tcd/core/operations.h"
 #include "tcd/core/rests.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/key_replacement.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
@@ -307,6 +309,8 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_POLICY_CHANGED] = vm_change_policy,
+    [COMMAND_OWNERS_CHANGED] = owners_change,
+    [COMMAND_KEY_REPLACED] = key_replace,
     [COMMAND_COPY_DESTROYED] = vm_copy_destroyed,
     [COMMAND_TOMBSTONES_PURGED] = tombstones_purge,
     [COMMAND_MIGRATION_AUTHORIZED] = migration_authorize,

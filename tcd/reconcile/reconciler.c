@@ -185,6 +185,7 @@ static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
         carry_out(reconciler, &pending[i]);
     }
     is_busy |= guest_control_reconcile(reconciler->guests, vm);
+    is_busy |= guest_control_reconcile_owners(reconciler->guests, &vm->disk);
     health_due_ms = health_checks_reconcile(reconciler->health, vm);
     is_busy |= vm_search_reconcile(reconciler->search, vm);
     found_labels_reconcile(reconciler->labels, vm);
@@ -232,7 +233,8 @@ static uint64_t visit_scheduled(void *argument, const struct digest *id)
     } else {
         disk_cleanup_reconcile(reconciler->cleanup, disk);
         transfer_jobs_reconcile(reconciler->transfers, disk);
-        if (disk->is_data && disk_search_reconcile(reconciler->disk_search, disk)) {
+        if (disk->is_data && (disk_search_reconcile(reconciler->disk_search, disk) ||
+                              guest_control_reconcile_owners(reconciler->guests, disk))) {
             return reconciler->context->now_ms;
         }
     }

@@ -169,9 +169,10 @@ void activity_restored(struct activity *activity, const struct registry *registr
     activity->known_index = registry_audit(registry)->size;
 }
 
-static bool is_visible(const struct cluster_event *event, const struct event_query *query)
+static bool is_visible(const struct registry *registry, const struct cluster_event *event,
+                       const struct event_query *query)
 {
-    return !query->customer || event_is_owned_by(event, query->customer);
+    return !query->customer || event_is_owned_by(registry, event, query->customer);
 }
 
 /* A recovery may reuse indexes, so the era is compared first. */
@@ -180,7 +181,8 @@ static bool is_unread(const struct cluster_event *event, const struct event_curs
     return event->era != from->era ? event->era > from->era : event->index >= from->index;
 }
 
-static uint64_t query_start(const struct activity *activity, const struct event_query *query)
+static uint64_t query_start(const struct activity *activity, const struct registry *registry,
+                            const struct event_query *query)
 {
     uint64_t number = activity->end;
     unsigned found = 0;
@@ -188,7 +190,7 @@ static uint64_t query_start(const struct activity *activity, const struct event_
     while (number > activity->first &&
            (query->from ? is_unread(event_at(activity, number - 1), query->from)
                         : found < query->tail)) {
-        found += is_visible(event_at(activity, --number), query);
+        found += is_visible(registry, event_at(activity, --number), query);
     }
     return number;
 }
@@ -204,10 +206,11 @@ void activity_events(const struct activity *activity, const struct registry *reg
         .next = end,
         .has_gap = from && (from->era != end.era || from->index < activity->known_index),
     };
-    for (uint64_t number = query_start(activity, query); number < activity->end; number++) {
+    for (uint64_t number = query_start(activity, registry, query); number < activity->end;
+         number++) {
         const struct cluster_event *event = event_at(activity, number);
 
-        if (!is_visible(event, query)) {
+        if (!is_visible(registry, event, query)) {
             continue;
         }
         if (ret_page->count == EVENT_PAGE_COUNT_MAX) {

@@ -1,7 +1,9 @@
 #include "tcd/state/event.h"
 
 #include "lib/base/text.h"
+#include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/tenant/owner_lists.h"
 
 #include <string.h>
 
@@ -49,6 +51,8 @@ static const struct {
     [COMMAND_VM_REBOOTED] = {"rebooted", NORMAL},
     [COMMAND_VM_ALLOWED] = {"firewall changed", NORMAL},
     [COMMAND_POLICY_CHANGED] = {"policy changed", NORMAL},
+    [COMMAND_OWNERS_CHANGED] = {"owners changed", NORMAL},
+    [COMMAND_KEY_REPLACED] = {"has a new key", NORMAL},
     [COMMAND_VM_RESIZED] = {"resized", NORMAL},
     [COMMAND_VM_SUSPEND_REQUESTED] = {"suspending", NORMAL},
     [COMMAND_VM_SUSPEND_FAILED] = {"the suspension failed", WARNING},
@@ -224,6 +228,14 @@ static struct core_name user_name(const struct registry *registry, const struct 
     return user ? user->name : name_of(view_string(hex_short(digest_view(key_id)).text));
 }
 
+static void owners_set(struct cluster_event *event, const struct disk *disk)
+{
+    if (disk->owners.table.size == 0) {
+        event->owners[0] = disk->customer;
+        event->owners[1] = disk->second_key;
+    }
+}
+
 static void subject_set_vm(struct cluster_event *event, const struct registry *registry,
                            const struct vm *vm)
 {
@@ -232,8 +244,7 @@ static void subject_set_vm(struct cluster_event *event, const struct registry *r
     event->subject_type = "vm";
     event->subject = vm->name;
     event->subject_id = vm->id;
-    event->owners[0] = vm->customer;
-    event->owners[1] = vm->guest.traits.second_key;
+    owners_set(event, &vm->disk);
     if (node) {
         event->node = node->name;
     }
@@ -244,8 +255,7 @@ static void subject_set_disk(struct cluster_event *event, const struct disk *dis
     event->subject_type = "disk";
     event->subject = disk->name;
     event->subject_id = disk->id;
-    event->owners[0] = disk->customer;
-    event->owners[1] = disk->second_key;
+    owners_set(event, disk);
 }
 
 static void subject_set_other(struct cluster_event *event, const struct registry *registry,
@@ -321,8 +331,14 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
     }
 }
 
-bool event_is_owned_by(const struct cluster_event *event, const struct digest *key_id)
+bool event_is_owned_by(const struct registry *registry, const struct cluster_event *event,
+                       const struct digest *key_id)
 {
+    const struct disk *disk = registry_disk(registry, &event->subject_id);
+
+    if (disk) {
+        return disk_role_of(disk, key_id) != OWNER_NONE;
+    }
     return !digest_is_zero(key_id) &&
            (digest_equal(&event->owners[0], key_id) || digest_equal(&event->owners[1], key_id));
 }

@@ -22,7 +22,7 @@ struct cluster_event {
     const char *subject_type;
     struct core_name subject, actor, node;
     struct digest subject_id;
-    struct digest owners[2]; /* key ids, or zeroes */
+    struct digest owners[2]; /* key ids; zeroes if the subject has an owner list */
     char text[EVENT_TEXT_SIZE];
 };
 
@@ -38,6 +38,8 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
                       enum command_kind kind, enum refusal_code verdict,
                       struct cluster_event *ret_event);
 
-bool event_is_owned_by(const struct cluster_event *event, const struct digest *key_id);
+/* The subject's present owners count for as long as the state has its record. */
+bool event_is_owned_by(const struct registry *registry, const struct cluster_event *event,
+                       const struct digest *key_id);
 
 #endif

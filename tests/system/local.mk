@@ -17,7 +17,7 @@ TESTS += %D%/openstack/openstack.bats
 # Customers against operators and each other.
 TESTS += %D%/audit/audit.bats %D%/audit/audit_storage.bats
 LONG_TESTS += %D%/audit/audit_faults.bats %D%/audit/audit_upgrade.bats
-TESTS += %D%/client/owners.bats %D%/client/certificates.bats
+TESTS += %D%/client/owners.bats %D%/client/certificates.bats %D%/client/teams.bats
 TESTS += %D%/vms/vm_policy.bats
 LONG_TESTS += %D%/vms/vm_policy_life.bats %D%/vms/vm_policy_faults.bats
 # An endorsement that expires, and the procedures of docs/operate/emergencies.md.

@@ -430,12 +430,12 @@ static enum exit_code description_store(const struct client_context *client,
     OWN(bytes) struct bytes owners = {0};
     uint8_t nonce[AEAD_NONCE_SIZE];
 
-    if (vm->request.guest->owner_count > 1) {
+    if (vm->request.guest->owner_count > 1 || vm->owners.bytes.size > 0) {
         entropy_fill(nonce, sizeof nonce);
-        CLIENT_TRY(
-            client_check(client, "record the VM's owners",
-                         backup_owners_seal(&vm->request, &of_launch, secret_view(&work->key),
-                                            &work->image, nonce, &owners)));
+        CLIENT_TRY(client_check(client, "record the VM's owners",
+                                backup_owners_seal(&vm->request, vm->owners.bytes, &of_launch,
+                                                   secret_view(&work->key), &work->image, nonce,
+                                                   &owners)));
     }
     description.image = work->image;
     description.settings = sha256(settings);

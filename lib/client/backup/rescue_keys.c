@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_folder.h"
+#include "lib/client/vm/owner_memory.h"
 
 #include <stdlib.h>
 
@@ -12,6 +13,7 @@ enum { ROTATION_COUNT_MAX = 4096 }; /* in the life of one VM */
 void rescued_disk_free(struct rescued_disk *disk)
 {
     bytes_free(&disk->file);
+    bytes_free(&disk->remembered_owners);
     launch_record_free(&disk->record);
     owned_vm_free(&disk->vm);
 }
@@ -152,14 +154,12 @@ static enum exit_code request_open(const struct client_context *client,
     struct owned_vm *vm = &disk->vm;
     const struct scope *scope = &disk->keys.scope;
     struct refusal refusal;
-    enum status status =
-        owner ? guest_setup_open(vm->request.guest, scope, &vm->id, owner, &vm->secret, &refusal)
-              : STATUS_OK;
+    enum status status;
 
-    if (status == STATUS_OK) {
-        status =
-            launch_request_authenticate(&vm->request, scope, &vm->id, vm->secret.nonce, &refusal);
-    }
+    vm->owner = owner;
+    status = owner ? owned_vm_open_secret(vm, scope, disk->keys.owner_list, &refusal)
+                   : launch_request_authenticate(&vm->request, scope, &vm->id, vm->secret.nonce,
+                                                 &refusal);
     return status == STATUS_OK ? EXIT_DONE : rescued_disk_report_changed(client, disk);
 }
 
@@ -185,7 +185,8 @@ static enum exit_code unlock_by_image(const struct client_context *client,
         return disk_refuse(
             client, disk,
             refusal_make(REFUSAL_NOT_AUTHORIZED, "your identity did not launch its VM"),
-            "use the --identity that did, or the VM's second key with --launched-by, or an --image "
+            "use the --identity that did, or another administrator's with --launched-by, or an "
+            "--image "
             "that holds vm.key and the VM's NAME.launch");
     }
     CLIENT_TRY(vm_key_load(client, disk->request->image, disk->request->image_key, &image_key));
@@ -202,6 +203,25 @@ static bool is_owner(const struct guest_setup *setup, unsigned index, struct vie
     return index < setup->owner_count && view_equal(bytes_view(&setup->owners[index].key), key);
 }
 
+/* The node writes the VM's list when it opens and closes the disk, so this machine may know a later
+ * one. */
+static bool is_listed(const struct client_context *client, struct rescued_disk *disk,
+                      struct view key)
+{
+    const struct digest key_id = sha256(key);
+    struct owner_list stored = {.bytes = {0}}, remembered;
+
+    (void)!owner_list_parse(disk->keys.owner_list, &stored);
+    if (owner_memory_load(client, &disk->keys.vm, &disk->remembered_owners, &remembered, NULL) ==
+            STATUS_OK &&
+        remembered.table.number > stored.table.number &&
+        owner_list_key(&remembered, &key_id).size > 0) {
+        stored = remembered;
+        disk->keys.owner_list = remembered.bytes;
+    }
+    return owner_list_key(&stored, &key_id).size > 0;
+}
+
 enum exit_code rescued_disk_unlock(const struct client_context *client, struct rescued_disk *disk)
 {
     const struct private_key *identity = disk->request->identity;
@@ -209,6 +229,7 @@ enum exit_code rescued_disk_unlock(const struct client_context *client, struct r
     struct launch_request *request = &disk->vm.request;
     const struct view own = private_key_spki(identity);
     struct refusal refusal;
+    bool is_admin;
 
     CLIENT_TRY(keys_load(client, disk));
     if (launch_request_parse(disk->keys.request, request, &refusal) != STATUS_OK ||
@@ -218,9 +239,10 @@ enum exit_code rescued_disk_unlock(const struct client_context *client, struct r
     disk->vm.id = disk->keys.vm;
     disk->vm.name = request->name;
     disk->vm.scope = disk->keys.scope;
+    is_admin = is_listed(client, disk, own);
     if (is_owner(request->guest, 0, own) ||
         (first && is_owner(request->guest, 0, public_key_spki(first)) &&
-         is_owner(request->guest, 1, own))) {
+         (is_owner(request->guest, 1, own) || is_admin))) {
         return request_open(client, identity, disk);
     }
     return unlock_by_image(client, disk);

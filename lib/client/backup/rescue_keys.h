@@ -19,6 +19,7 @@ struct rescued_disk {
     const char *directory;
     struct disk_keys keys; /* points into `file` or `record` */
     struct bytes file;
+    struct bytes remembered_owners;
     struct launch_record record;
     struct owned_vm vm; /* has only its id, name, request and secret */
 };

@@ -2,6 +2,7 @@
 
 #include "lib/client/disk/disk_key.h"
 #include "lib/client/disk/disk_move.h"
+#include "lib/client/disk/owner_change.h"
 
 #include <stdio.h>
 
@@ -98,6 +99,23 @@ static bool is_attached(const Tccp__VmStatus *vm, const void *id)
     return false;
 }
 
+/* A disk gets its VM's owners once either has a list. Before that, it keeps those of its deed. */
+static enum exit_code owners_follow(const struct attach_job *job)
+{
+    const struct owner_table *of_disk = &job->key.owners.table;
+    const struct owner_draft draft = owner_draft_of_vm(&job->vm);
+
+    if (of_disk->count == 0 || (of_disk->number == 0 && draft.shown.number == 0) ||
+        owner_table_same_roles(of_disk, &draft.table)) {
+        return EXIT_DONE;
+    }
+    client_warn(session_context(job->session), "disk-owners-changed",
+                "the disk %s gets the owners of %s; its former administrators still know its key",
+                job->key.name, job->vm.name);
+    return owners_change_disk(&(struct owner_job){.session = job->session},
+                              digest_view(&job->key.id), &draft);
+}
+
 /* `box` is the field of the goal's request that gets the sealed key. */
 static enum exit_code job_finish(struct attach_job *job, const struct vm_goal *goal,
                                  ProtobufCBinaryData *box)
@@ -119,6 +137,7 @@ static enum exit_code job_finish(struct attach_job *job, const struct vm_goal *g
     CLIENT_TRY(
         vm_wait_for_rest(job->session, goal->what, job->vm.status, &attachment->vm_has_ended));
     CLIENT_TRY(vm_goal_reach(job->session, job->target, goal, &attachment->change));
+    CLIENT_TRY(owners_follow(job));
     return attachment->vm_has_ended
                ? EXIT_DONE
                : vm_target_await(job->session, job->target, &attachment->change, wait);
@@ -140,6 +159,7 @@ enum exit_code client_disk_add(struct client_session *session, const struct vm_t
         client_check(client, "create the disk's key", disk_key_make(&job.vm, name, &job.key)));
     (void)snprintf(attachment->name, sizeof attachment->name, "%s", name);
     add.deed = protobuf_data(bytes_view(&job.key.deed));
+    add.owner_list = protobuf_data(bytes_view(&job.key.owner_list));
     add.size = attachment->size = size;
     return job_finish(&job, &goal, &add.key_box);
 }
@@ -168,8 +188,10 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     CLIENT_TRY(client_check_either(client, goal.what, status, &refusal));
     if (!digest_is_zero(&job.key.stranger)) {
         client_warn(client, "disk-key-shared",
-                    "the key %s, which is not an owner of %s, also has access to the disk's key",
-                    hex_short(digest_view(&job.key.stranger)).text, job.vm.name);
+                    "the key %s, which is not an owner of %s, also has access to the disk's key; "
+                    "`tccpctl vm owner remove %s %s` takes its rights to the disk away",
+                    hex_short(digest_view(&job.key.stranger)).text, job.vm.name,
+                    scoped_name_of(client, job.vm.name).text, hex_digest(&job.key.stranger).text);
     }
     if (disk->can_move) {
         CLIENT_TRY(vm_wait_for_rest(session, goal.what, job.vm.status, &attachment->vm_has_ended));

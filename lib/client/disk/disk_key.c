@@ -2,6 +2,8 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/client/vm/owner_draft.h"
+#include "lib/client/vm/owner_memory.h"
 #include "lib/crypto/entropy.h"
 
 #include <stdio.h>
@@ -11,6 +13,19 @@ void disk_key_free(struct disk_key *key)
     secret_free(&key->key);
     bytes_free(&key->deed);
     bytes_free(&key->origin);
+    bytes_free(&key->owner_list);
+}
+
+static enum status owner_list_copy(const struct owned_vm *vm, struct disk_key *key)
+{
+    const struct owner_list initial =
+        owner_list_initial(&key->id, private_key_spki(vm->owner), (struct view){0});
+    const struct owner_draft of_vm = owner_draft_of_vm(vm);
+    struct owner_draft draft =
+        owner_draft_begin(&initial, (struct view){0}, 0, secret_view(&key->key));
+
+    owner_draft_copy(&draft, &of_vm);
+    return owner_draft_sign(&draft, &vm->scope.perimeter_id, vm->owner, &key->owner_list);
 }
 
 enum status disk_key_make(const struct owned_vm *vm, const char *name, struct disk_key *key)
@@ -18,10 +33,11 @@ enum status disk_key_make(const struct owned_vm *vm, const char *name, struct di
     const struct private_key *maker = vm->owner;
     const struct guest_setup *setup = vm->request.guest;
     OWN(public_key) struct public_key *other = NULL;
+    const bool is_listed = vm->status && vm->status->owner_table.len > 0;
     struct disk_deed_entropy entropy;
     enum status status;
 
-    for (unsigned i = 0; !other && i < setup->owner_count; i++) {
+    for (unsigned i = 0; !is_listed && !other && i < setup->owner_count; i++) {
         if (!view_equal(bytes_view(&setup->owners[i].key), private_key_spki(maker))) {
             TRY(public_key_parse(bytes_view(&setup->owners[i].key), &other));
         }
@@ -33,7 +49,7 @@ enum status disk_key_make(const struct owned_vm *vm, const char *name, struct di
     status = disk_deed_make(&(struct disk_deed_content){name, secret_view(&key->key), maker, other},
                             &vm->scope, &entropy, &key->deed, &key->id);
     secret_wipe(&entropy, sizeof entropy);
-    return status;
+    return status == STATUS_OK && is_listed ? owner_list_copy(vm, key) : status;
 }
 
 enum status disk_key_set_origin(struct disk_key *key, const struct disk_origin *origin)
@@ -44,34 +60,18 @@ enum status disk_key_set_origin(struct disk_key *key, const struct disk_origin *
     return disk_origin_seal(origin, secret_view(&key->key), &key->id, nonce, &key->origin);
 }
 
-static bool owns(const struct owned_vm *vm, struct view key)
+enum status disk_key_unlock(const struct client_session *session, const Tccp__LastingDisk *disk,
+                            struct disk_key *key, struct refusal *refusal)
 {
-    const struct guest_setup *setup = vm->request.guest;
-
-    for (unsigned i = 0; i < setup->owner_count; i++) {
-        if (view_equal(bytes_view(&setup->owners[i].key), key)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool names(const struct disk_deed *deed, struct view key)
-{
-    for (unsigned i = 0; i < deed->owner_count; i++) {
-        if (view_equal(deed->owners[i].key, key)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
-                          struct disk_key *key, struct refusal *refusal)
-{
+    const struct cluster_trust *trust = session_trust(session);
+    const struct private_key *identity = session_identity(session)->key;
     const struct scope scope =
-        disk_deed_scope(protobuf_view(disk->deed), protobuf_view(disk->id), &vm->scope);
+        disk_deed_scope(protobuf_view(disk->deed), protobuf_view(disk->id),
+                        &(struct scope){trust->root.id, trust->endorsement.epoch});
+    const struct digest caller = session_caller(session);
+    struct owner_list initial;
     struct disk_deed deed;
+    enum status status;
 
     if (disk->deed.len == 0) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of the disk %s may do this",
@@ -82,25 +82,52 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
         !view_equal(protobuf_view(disk->id), digest_view(&key->id))) {
         return refuse(refusal, REFUSAL_PROOF, "the disk was created under another name or id");
     }
-    if (!owns(vm, deed.owners[0].key)) {
-        const struct digest maker = sha256(deed.owners[0].key);
-
-        return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
-                      "the disk %s was added by the key %s, which is not an owner of %s", deed.name,
-                      hex_short(digest_view(&maker)).text, vm->name);
-    }
-    /* Anybody can launch a VM with the caller as its second key, and knows that K_VM. */
-    if (!names(&deed, bytes_view(&vm->request.guest->owners[0].key))) {
-        return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
-                      "%s was launched by a key that is not an owner of the disk %s", vm->name,
-                      deed.name);
-    }
-    if (deed.owner_count > 1 && !owns(vm, deed.owners[1].key)) {
-        key->stranger = sha256(deed.owners[1].key);
-    }
+    initial = owner_list_of_deed(&key->id, &deed);
+    TRY(owner_list_verify(protobuf_view(disk->owner_list), &initial, &scope.perimeter_id,
+                          &key->owners, refusal));
+    status = owner_memory_check(session_context(session), &key->owners, refusal);
+    key->has_other_owners = status != STATUS_OK;
+    TRY(key->accepts_other_owners ? STATUS_OK : status);
     memcpy(key->name, deed.name, sizeof key->name);
     TRY(bytes_copy(protobuf_view(disk->origin), &key->origin));
-    return disk_deed_open(&deed, &scope, vm->owner, &key->key, refusal);
+    return disk->owner_list.len == 0 || owner_list_key(&initial, &caller).size > 0
+               ? disk_deed_open(&deed, &scope, identity, &key->key, refusal)
+               : owner_list_open(&key->owners, &scope.perimeter_id, identity, &key->key, refusal);
+}
+
+static bool is_admin(const struct owner_table *table, const struct digest *key_id)
+{
+    return owner_table_find(table, key_id).role == OWNER_ADMIN;
+}
+
+enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
+                          struct disk_key *key, struct refusal *refusal)
+{
+    const struct owner_table *of_vm = &vm->owners.table, *of_disk = &key->owners.table;
+
+    TRY(disk_key_unlock(vm->session, disk, key, refusal));
+    /* Whoever made either may have left since. Both have then been made in one account. */
+    if (of_vm->number > 0 || of_disk->number > 0) {
+        return view_equal(protobuf_view(disk->customer), protobuf_view(vm->status->customer))
+                   ? STATUS_OK
+                   : refuse(refusal, REFUSAL_NOT_AUTHORIZED,
+                            "the disk %s and %s have different first owners", key->name, vm->name);
+    }
+    if (!is_admin(of_vm, &of_disk->first)) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
+                      "the disk %s was added by the key %s, which is not an owner of %s", key->name,
+                      hex_short(digest_view(&of_disk->first)).text, vm->name);
+    }
+    /* Anybody can launch a VM with the caller as its second key, and knows that K_VM. */
+    if (!is_admin(of_disk, &of_vm->first)) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
+                      "%s was launched by a key that is not an owner of the disk %s", vm->name,
+                      key->name);
+    }
+    if (of_disk->count > 1 && !is_admin(of_vm, &of_disk->owners[1].key_id)) {
+        key->stranger = of_disk->owners[1].key_id;
+    }
+    return STATUS_OK;
 }
 
 enum status disk_key_box(const struct disk_key *key, const struct owned_vm *vm,

@@ -11,9 +11,12 @@ struct disk_key {
     struct digest id;
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
     struct secret key;
-    struct bytes deed;      /* of one that was made here */
-    struct bytes origin;    /* its box; empty: the disk began empty */
-    struct digest stranger; /* the key id of an owner who does not own the VM; zeroes: none */
+    struct bytes deed;        /* of one that was made here */
+    struct bytes origin;      /* its box; empty: the disk began empty */
+    struct digest stranger;   /* the key id of an owner who does not own the VM; zeroes: none */
+    struct bytes owner_list;  /* of one that was made here, if its VM has a list */
+    struct owner_list owners; /* of one that was listed; it points into the listing */
+    bool accepts_other_owners, has_other_owners; /* as in struct owned_vm */
 };
 void disk_key_free(struct disk_key *key);
 DEFINE_OWN_VALUE(disk_key, disk_key_free)
@@ -24,9 +27,12 @@ WARN_UNUSED enum status disk_key_make(const struct owned_vm *vm, const char *nam
                                       struct disk_key *key);
 /* Of one that was just made. */
 WARN_UNUSED enum status disk_key_set_origin(struct disk_key *key, const struct disk_origin *origin);
-/* Of a disk as it was listed, if one of the VM's owners has made it, and the VM's customer owns it:
- * the guest is to write under no key that somebody else has chosen, and no stranger's VM is to get
- * the key. *key as above. */
+/* Of a disk as it was listed, for one of its administrators. *key as above. */
+WARN_UNUSED enum status disk_key_unlock(const struct client_session *session,
+                                        const Tccp__LastingDisk *disk, struct disk_key *key,
+                                        struct refusal *refusal);
+/* The same, if the disk belongs with this VM: the guest is to write under no key that somebody else
+ * has chosen, and no stranger's VM is to get the key. *key as above. */
 WARN_UNUSED enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
                                       struct disk_key *key, struct refusal *refusal);
 /* For the VM's node. */

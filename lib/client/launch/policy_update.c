@@ -14,7 +14,19 @@ static const char what[] = "change the VM";
 
 bool owned_vm_is_shared(const struct owned_vm *vm)
 {
-    return !view_equal(bytes_view(&vm->request.guest->owners[0].key), private_key_spki(vm->owner));
+    const struct digest caller = sha256(private_key_spki(vm->owner));
+
+    return !digest_equal(&caller, &vm->owners.table.first);
+}
+
+/* A change has to name its signer, unless the launch request has that key in the same position. */
+static struct view signer_to_name(const struct owned_vm *vm)
+{
+    const struct view caller = private_key_spki(vm->owner);
+
+    return view_equal(caller, bytes_view(&vm->request.guest->owners[owned_vm_is_shared(vm)].key))
+               ? (struct view){0}
+               : caller;
 }
 
 void policy_update_free(struct policy_update *update)
@@ -27,9 +39,9 @@ static bool has_new_user_data(const struct policy_update *update)
     return !view_equal(update->boot.user_data, update->former_boot.data.user_data);
 }
 
-static bool needs_boot_data(const struct policy_update *update)
+static bool needs_boot_data(const struct owned_vm *vm, const struct policy_update *update)
 {
-    return update->former_boot.is_changed ||
+    return signer_to_name(vm).size > 0 || update->former_boot.is_changed ||
            !vm_boot_equal(&update->boot, &update->former_boot.data);
 }
 
@@ -63,7 +75,7 @@ static enum exit_code settings_check(const struct client_context *client, const 
         STATUS_OK) {
         return client_refuse_with(client, what, &refusal,
                                   refusal.code == REFUSAL_NOT_AUTHORIZED
-                                      ? "ask the owner who launched it"
+                                      ? "ask its first owner"
                                       : refusal_hint(refusal.code));
     }
     if (lacking) {
@@ -95,7 +107,7 @@ enum exit_code policy_update_check(struct client_session *session, const struct 
 {
     const struct client_context *client = session_context(session);
 
-    if (needs_boot_data(update)) {
+    if (needs_boot_data(vm, update)) {
         CLIENT_TRY(session_require_level(session, what, BOOT_CHANGE_LEVEL,
                                          "new SSH keys and user data need",
                                          "ask the operator to upgrade the coordinator"));
@@ -137,7 +149,8 @@ static enum status change_sign(const struct owned_vm *vm, const struct policy_up
                                .from = &vm->settings,
                                .to = &update->settings,
                                .number = update->number + 1,
-                               .by_second_owner = owned_vm_is_shared(vm)};
+                               .by_second_owner = owned_vm_is_shared(vm),
+                               .signer = signer_to_name(vm)};
     OWN(bytes) struct bytes box = {0};
 
     if (has_boot_data) {
@@ -180,7 +193,8 @@ enum exit_code policy_update_send(struct client_session *session, const struct o
                                   const struct policy_update *update, struct policy_change *change)
 {
     const struct client_context *client = session_context(session);
-    const bool is_needed = needs_boot_data(update), is_wanted = would_reinstall_keys(vm, update);
+    const bool is_needed = needs_boot_data(vm, update),
+               is_wanted = would_reinstall_keys(vm, update);
     enum exit_code exit_code;
 
     CLIENT_TRY(settings_check(client, vm, update));
@@ -234,7 +248,8 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
     CLIENT_TRY(owned_vm_require_policy(client, vm));
     update->settings = vm->settings;
     update->number = max_u64(vm->change.version.number, vm->status->forgotten_policy_number);
-    update->is_forgotten = vm->status->forgotten_policy_number > 0;
+    update->number = max_u64(update->number, vm->owners.table.policy_number);
+    update->is_forgotten = vm->status->forgotten_policy_number > 0 || vm->is_change_void;
     if (policy_memory_load(session, &vm->id, &known, &refusal) != STATUS_OK) {
         return client_refuse(client, what, &refusal);
     }
@@ -246,6 +261,14 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
             "start from the earlier settings",
             "neither the coordinator nor this machine has policy change %" PRIu64 " of %s",
             vm->status->forgotten_policy_number, vm->name);
+    }
+    if (vm->is_change_void && known.version.number <= vm->change.version.number &&
+        !update->accepts_lost_change) {
+        return client_fail(
+            client, EXIT_UNTRUSTED,
+            "pass --yes to start from its settings, and check those that the command prints",
+            "the present owners of %s have not signed its policy change %" PRIu64, vm->name,
+            vm->change.version.number);
     }
     if (policy_version_check(&vm->change.version, &known.version, NULL) == STATUS_OK) {
         return boot_begin(client, vm, &vm->change, update);

@@ -32,7 +32,7 @@ struct policy_update {
 void policy_update_free(struct policy_update *update);
 DEFINE_OWN_VALUE(policy_update, policy_update_free)
 
-/* Whether the caller is the VM's second owner. */
+/* Whether the caller is not the VM's first owner. */
 bool owned_vm_is_shared(const struct owned_vm *vm);
 /* Fails if the member that answered is too old to report the policy. */
 enum exit_code owned_vm_require_policy(const struct client_context *client,

@@ -1,6 +1,7 @@
 #include "lib/client/store/image_users.h"
 
 #include "lib/client/disk/disk_find.h"
+#include "lib/client/disk/disk_key.h"
 #include "lib/protocol/disk/disk_origin.h"
 #include "lib/protocol/disk/second_disk.h"
 
@@ -56,17 +57,11 @@ static enum exit_code vm_add(struct client_session *session, const struct digest
 static enum status origin_open(const struct client_session *session, const Tccp__LastingDisk *disk,
                                struct disk_origin *ret_origin, struct refusal *ret_refusal)
 {
-    const struct cluster_trust *trust = session_trust(session);
-    const struct scope current = {trust->root.id, trust->endorsement.epoch};
-    const struct scope scope =
-        disk_deed_scope(protobuf_view(disk->deed), protobuf_view(disk->id), &current);
-    OWN(secret) struct secret key = {0};
-    struct disk_deed deed;
-    struct digest id;
+    OWN(disk_key) struct disk_key key = {0};
 
-    TRY(disk_deed_check(protobuf_view(disk->deed), &scope, &deed, &id, ret_refusal));
-    TRY(disk_deed_open(&deed, &scope, session_identity(session)->key, &key, ret_refusal));
-    return disk_origin_open(protobuf_view(disk->origin), secret_view(&key), &id, ret_origin);
+    TRY(disk_key_unlock(session, disk, &key, ret_refusal));
+    return disk_origin_open(protobuf_view(disk->origin), secret_view(&key.key), &key.id,
+                            ret_origin);
 }
 
 static enum exit_code disk_add(struct client_session *session, const struct digest *id,
@@ -90,13 +85,16 @@ static enum exit_code disk_add(struct client_session *session, const struct dige
 static enum exit_code disks_add(struct client_session *session, struct image_users *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const struct digest caller = session_caller(session);
     struct digest id;
 
     CLIENT_TRY(disks_ask(session, "", &response));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = response->disks->disks[i];
+        const struct owner_table owners = listed_disk_owners(disk);
 
         if (disk->has_origin && !disk->removed &&
+            owner_table_find(&owners, &caller).role == OWNER_ADMIN &&
             digest_of_view(protobuf_view(disk->id), &id) == STATUS_OK) {
             CLIENT_TRY(disk_add(session, &id, users));
         }

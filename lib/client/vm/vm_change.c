@@ -126,6 +126,8 @@ enum exit_code vm_policy_verify(struct client_session *session, const struct dig
     OWN(policy_change) struct policy_change known = {0};
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(admin_response) Tccp__AdminResponse *listing = NULL;
+    const Tccp__VmStatus *listed;
     struct launch_verdict verdict;
     struct refusal refusal;
 
@@ -133,6 +135,11 @@ enum exit_code vm_policy_verify(struct client_session *session, const struct dig
         return client_refuse(session_context(session), "start the VM", &refusal);
     }
     if (known.version.number == 0) {
+        return EXIT_DONE;
+    }
+    /* A former administrator who may still start the VM is not shown its policy any more. */
+    CLIENT_TRY(vm_look_up(session, hex_digest(vm).text, true, &listing, &listed));
+    if (listed->owner_table.len > 0 && listed->request.len == 0) {
         return EXIT_DONE;
     }
     CLIENT_TRY(vm_owner_open(session, hex_digest(vm).text, &owned));

@@ -12,6 +12,7 @@ static enum exit_code vms_ask_after(struct client_session *session, Tccp__VmsLis
                                     ProtobufCBinaryData after, Tccp__AdminResponse **ret_response)
 {
     list.after = after;
+    list.knows_launch_keys = true;
     return session_ask(session, SESSION_READ, "list the VMs", ADMIN_REQUEST(vms_list, &list),
                        ret_response);
 }
@@ -171,6 +172,20 @@ static enum exit_code report_not_found(const struct client_context *client,
     return EXIT_NOT_FOUND;
 }
 
+struct owner_table listed_owners(ProtobufCBinaryData table, ProtobufCBinaryData first,
+                                 ProtobufCBinaryData second)
+{
+    struct digest keys[2] = {{{0}}, {{0}}};
+    struct owner_table parsed;
+
+    if (owner_table_parse(protobuf_view(table), &parsed) == STATUS_OK) {
+        return parsed;
+    }
+    (void)!digest_of_view(protobuf_view(first), &keys[0]);
+    (void)!digest_of_view(protobuf_view(second), &keys[1]);
+    return owner_table_initial(&(struct digest){{0}}, &keys[0], &keys[1]);
+}
+
 bool vm_is_anothers(const struct client_session *session, const Tccp__VmStatus *vm)
 {
     const struct digest caller = session_caller(session);
@@ -185,11 +200,10 @@ static void note_second_owner(const struct client_session *session, const Tccp__
     const struct listed_owner owner = vm_listed_owner(vm);
 
     if (vm_is_anothers(session, vm)) {
-        client_note(
-            session_context(session),
-            "%s belongs to %s, and you hold its second key: commands find it by name only with "
-            "--owner %s",
-            vm->name, listed_owner_text(owner).text, hex_short(owner.key_id).text);
+        client_note(session_context(session),
+                    "%s belongs to %s, who shares it with you: commands find it by name only with "
+                    "--owner %s",
+                    vm->name, listed_owner_text(owner).text, hex_short(owner.key_id).text);
     }
 }
 

@@ -10,6 +10,7 @@
 #include "lib/client/vm/name_scope.h"
 #include "lib/client/vm/vm_state.h"
 #include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/owner_table.h"
 
 #include <string.h>
 
@@ -67,5 +68,17 @@ struct vm_subject {
 /* Reports a VM without an id. */
 enum exit_code vm_subject_of(const struct client_context *client, const char *what,
                              const Tccp__VmStatus *vm, struct vm_subject *ret_subject);
+
+/* The owners as the coordinator reports them: those of the table, or else these two key ids. */
+struct owner_table listed_owners(ProtobufCBinaryData table, ProtobufCBinaryData first,
+                                 ProtobufCBinaryData second);
+static inline struct owner_table listed_vm_owners(const Tccp__VmStatus *vm)
+{
+    return listed_owners(vm->owner_table, vm->customer, vm->second_key);
+}
+static inline struct owner_table listed_disk_owners(const Tccp__LastingDisk *disk)
+{
+    return listed_owners(disk->owner_table, disk->customer, disk->second_key);
+}
 
 #endif

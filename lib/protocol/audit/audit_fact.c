@@ -17,12 +17,14 @@ static const struct source {
     {"node-cordoned", FACT_NODE_CORDONED, "", "node", ""},
     {"user-removed", FACT_USER_REMOVED, "key", "", ""},
     {"user-added", FACT_USER_ADDED, "key", "role", ""},
+    {"owners-changed", FACT_OWNERS, "subject", "", "owner-number"},
     {"health-judged", FACT_VM_HELD, "vm", "property", ""},
     {"health-resumed", FACT_VM_RELEASED, "vm", "", ""},
     {"restart-authorized", FACT_VM_RELEASED, "vm", "", ""},
     {"vm-allowed", FACT_FIREWALL, "vm", "", "allow-number"},
     {"policy-changed", FACT_POLICY, "vm", "", "policy-number"},
     {"vm-deleted", FACT_VM_DELETED, "vm", "", ""},
+    {"key-replaced", FACT_MANUAL, "key", "", ""},
     {"network-added", FACT_MANUAL, "", "network", ""},
     {"network-removed", FACT_MANUAL, "", "network", ""},
     {"quota-set", FACT_MANUAL, "customer", "", ""},
@@ -44,7 +46,7 @@ static bool fact_fill(const struct audit_entry *entry, const struct source *sour
         .kind = source->kind,
         .id = audit_entry_digest(entry, source->id),
         .number = audit_entry_number(entry, source->number),
-        .allow = audit_entry_text(entry, "allow"),
+        .allow = audit_entry_text(entry, source->kind == FACT_OWNERS ? "owners" : "allow"),
     };
     if (name.size >= sizeof fact->name || fact->allow.size > FIREWALL_TEXT_LENGTH_MAX) {
         return false;
@@ -107,6 +109,7 @@ struct digest audit_fact_topic(const struct audit_fact *fact)
         return sha256_two(view_string("hold"), id);
     case FACT_MANIFEST:
     case FACT_FIREWALL:
+    case FACT_OWNERS:
     case FACT_POLICY:
     case FACT_VM_DELETED:
     case FACT_NODE_CORDONED:

@@ -17,6 +17,7 @@ enum fact_kind {
     FACT_NODE_REVOKED,  /* name, and from command level 8 on the id of its EK. */
     FACT_USER_REMOVED,  /* id: the key's. */
     FACT_USER_ADDED,    /* id: the key's; name: the role. */
+    FACT_OWNERS,        /* id: a VM's or a disk's; number; allow: the table in hexadecimal. */
     FACT_VM_HELD,       /* id; name: the health property. */
     FACT_FIREWALL,      /* id; allow, unless the rules are unknown; number, unless that is. */
     FACT_POLICY,        /* id; number. */

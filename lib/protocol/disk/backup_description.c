@@ -6,7 +6,11 @@
 
 #include <string.h>
 
-enum { FORMAT = 1, OWNERS_SIZE_MAX = SHA256_SIZE + sizeof(uint64_t) + REQUEST_SIZE_MAX };
+enum {
+    FORMAT = 1,
+    OWNERS_SIZE_MAX =
+        SHA256_SIZE + sizeof(uint64_t) + REQUEST_SIZE_MAX + sizeof(uint16_t) + OWNER_LIST_SIZE_MAX
+};
 
 enum status backup_description_build(const struct backup_description *description,
                                      struct bytes *ret_document)
@@ -59,9 +63,10 @@ enum status backup_description_parse(struct view document,
     return STATUS_OK;
 }
 
-enum status backup_owners_seal(const struct launch_request *request, const struct scope *scope,
-                               struct view image_key, const struct digest *image,
-                               const uint8_t nonce[AEAD_NONCE_SIZE], struct bytes *ret_box)
+enum status backup_owners_seal(const struct launch_request *request, struct view owner_list,
+                               const struct scope *scope, struct view image_key,
+                               const struct digest *image, const uint8_t nonce[AEAD_NONCE_SIZE],
+                               struct bytes *ret_box)
 {
     OWN(writer) struct writer writer = writer_new(OWNERS_SIZE_MAX);
     OWN(bytes) struct bytes packed = {0}, plaintext = {0};
@@ -70,56 +75,69 @@ enum status backup_owners_seal(const struct launch_request *request, const struc
     TRY(signed_message_pack(&request->message, &packed));
     writer_view(&writer, digest_view(&scope->perimeter_id));
     writer_u64(&writer, scope->epoch);
+    if (owner_list.size > 0) {
+        writer_sized16(&writer, owner_list);
+    }
     writer_view(&writer, bytes_view(&packed));
     TRY(writer_take(&writer, &plaintext));
-    TRY(vm_box_key(image_key, BOX_BACKUP_OWNERS, image, &key));
+    TRY(vm_box_key(image_key, owner_list.size > 0 ? BOX_BACKUP_OWNER_LIST : BOX_BACKUP_OWNERS,
+                   image, &key));
     return vm_box_seal(secret_view(&key), nonce, bytes_view(&plaintext), ret_box);
 }
 
-/* Succeeds only for a request with two owners that the first of them has signed. */
-static enum status request_open(const struct backup_description *description, struct view image_key,
-                                struct launch_request *request)
+/* Succeeds only for a request that its first owner has signed, and a list that follows from it. */
+static enum status owners_open(const struct backup_description *description, struct view image_key,
+                               struct launch_request *request, struct owner_table *ret_owners)
 {
     OWN(public_key) struct public_key *first = NULL;
     OWN(bytes) struct bytes plaintext = {0};
+    const bool has_list = vm_box_open(image_key, BOX_BACKUP_OWNER_LIST, &description->image,
+                                      description->owners, &plaintext) == STATUS_OK;
+    struct view list = {0};
+    struct owner_list owners;
     struct refusal refusal;
     struct reader reader;
     struct scope scope;
 
-    TRY(vm_box_open(image_key, BOX_BACKUP_OWNERS, &description->image, description->owners,
-                    &plaintext));
+    if (!has_list) {
+        TRY(vm_box_open(image_key, BOX_BACKUP_OWNERS, &description->image, description->owners,
+                        &plaintext));
+    }
     reader = reader_of(bytes_view(&plaintext));
     reader_copy(&reader, scope.perimeter_id.bytes, SHA256_SIZE);
     scope.epoch = reader_u64(&reader);
+    if (has_list) {
+        list = reader_sized16(&reader, OWNER_LIST_SIZE_MAX);
+    }
     TRY(launch_request_parse(reader_rest(&reader), request, &refusal));
-    if (!request->guest || request->guest->owner_count != 2) {
+    if (!request->guest) {
         return STATUS_UNTRUSTED;
     }
+    owners = owner_list_of_launch(&description->vm, request->guest);
+    TRY(owner_list_verify(list, &owners, &scope.perimeter_id, &owners, &refusal));
+    *ret_owners = owners.table;
     TRY(public_key_parse(bytes_view(&request->guest->owners[0].key), &first));
     return document_signature_check(SIGNED_LAUNCH_REQUEST, &scope,
                                     bytes_view(&request->message.document),
                                     bytes_view(&request->message.signature), first, &refusal);
 }
 
-static bool has_owners(const struct guest_setup *setup, struct view first, struct view second)
-{
-    return view_equal(bytes_view(&setup->owners[0].key), first) &&
-           view_equal(bytes_view(&setup->owners[1].key), second);
-}
-
 enum backup_reader backup_reader_of(const struct backup_description *description,
                                     struct view image_key, struct view reader,
                                     char ret_name[REQUEST_NAME_LENGTH_MAX + 1])
 {
+    const struct digest reader_id = sha256(reader), signer_id = sha256(description->signer);
     OWN(launch_request) struct launch_request request = {0};
+    struct owner_table owners;
 
-    if (request_open(description, image_key, &request) != STATUS_OK) {
+    if (owners_open(description, image_key, &request, &owners) != STATUS_OK ||
+        digest_equal(&reader_id, &signer_id) ||
+        owner_table_find(&owners, &reader_id).role != OWNER_ADMIN ||
+        owner_table_find(&owners, &signer_id).role != OWNER_ADMIN) {
         return BACKUP_READER_STRANGER;
     }
     memcpy(ret_name, request.name, sizeof request.name);
-    if (has_owners(request.guest, reader, description->signer)) {
-        return BACKUP_READER_FIRST_OWNER;
-    }
-    return has_owners(request.guest, description->signer, reader) ? BACKUP_READER_SECOND_OWNER
-                                                                  : BACKUP_READER_STRANGER;
+    return view_equal(bytes_view(&request.guest->owners[0].key), reader)
+               ? BACKUP_READER_FIRST_OWNER
+               : BACKUP_READER_SECOND_OWNER;
 }

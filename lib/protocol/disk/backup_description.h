@@ -6,12 +6,15 @@
  *     signer | owners | count (u8) | names of the data disks left out
  *
  * The names, the signer and `owners` each follow their size (u16). `owners` is a box (vm_box.h)
- * under the backup's key, and holds: perimeter id | epoch (u64) | the VM's launch request.
+ * under the backup's key, and holds: perimeter id | epoch (u64) | the VM's launch request. If the
+ * VM has an owner list, the box is of another kind, and the list (behind its size) precedes the
+ * request.
  */
 #ifndef TCCP_PROTOCOL_BACKUP_DESCRIPTION_H
 #define TCCP_PROTOCOL_BACKUP_DESCRIPTION_H
 
 #include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/owner_list.h"
 
 enum backup_flag {
     BACKUP_IS_RESCUE = 1, /* The time is that of the rescue, and the VM may have had more disks. */
@@ -41,14 +44,14 @@ WARN_UNUSED enum status backup_description_parse(struct view document,
 
 /* `scope` is that of the request's signature. The nonce must be fresh. */
 WARN_UNUSED enum status backup_owners_seal(const struct launch_request *request,
-                                           const struct scope *scope, struct view image_key,
-                                           const struct digest *image,
+                                           struct view owner_list, const struct scope *scope,
+                                           struct view image_key, const struct digest *image,
                                            const uint8_t nonce[AEAD_NONCE_SIZE],
                                            struct bytes *ret_box);
 
 enum backup_reader {
     BACKUP_READER_STRANGER,
-    BACKUP_READER_FIRST_OWNER,  /* The reader's own signature makes the signer an owner. */
+    BACKUP_READER_FIRST_OWNER,  /* The signer's right goes back to the reader's own signature. */
     BACKUP_READER_SECOND_OWNER, /* The signer has named the reader, which anybody can do. */
 };
 /* How the key `reader` is related to the description's signer. For an owner, ret_name is the name

@@ -3,10 +3,11 @@
  * left (docs/internals/disk-protocol.md, "Rescue"). It holds only wrapped keys. Pure.
  *
  *     format (u8) = 1 | perimeter | epoch (u64) | vm | disk | writer (u64) | sequence (u64) |
- *     request | name | key box | origin | SHA-256 of all that
+ *     request | name | key box | origin | [owner list] | SHA-256 of all that
  *
- * The four fields from `request` on follow their sizes (u16). The digest only detects damage. The
- * request is authenticated by its signature, and the other three fields by K_VM.
+ * The format is 2 if there is an owner list, which is the VM's. The fields from `request` on follow
+ * their sizes (u16). The digest only detects damage. The request and the list are authenticated by
+ * their signatures, and the other three fields by K_VM.
  */
 #ifndef TCCP_PROTOCOL_DISK_KEYS_H
 #define TCCP_PROTOCOL_DISK_KEYS_H
@@ -15,13 +16,16 @@
 
 #define DISK_KEYS_FILE "keys"
 
-enum { DISK_KEYS_SIZE_MAX = REQUEST_SIZE_MAX + DISK_ORIGIN_SIZE_MAX + 512 }; /* bytes */
+enum {
+    DISK_KEYS_SIZE_MAX = REQUEST_SIZE_MAX + OWNER_LIST_SIZE_MAX + DISK_ORIGIN_SIZE_MAX + 512
+}; /* bytes */
 
 struct disk_keys {
     struct scope scope;        /* in which the request was signed */
     struct digest vm, disk;    /* equal for a boot disk */
     uint64_t writer, sequence; /* how far the disk had been written; not authenticated */
     struct view request;       /* the VM's signed launch request */
+    struct view owner_list;    /* may be empty */
 
     /* These are empty for a boot disk. */
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];

@@ -133,6 +133,11 @@ struct scope disk_deed_scope(struct view bytes, struct view id, const struct sco
     return *current;
 }
 
+struct owner_list owner_list_of_deed(const struct digest *id, const struct disk_deed *deed)
+{
+    return owner_list_initial(id, deed->owners[0].key, deed->owners[1].key);
+}
+
 enum status disk_deed_open(const struct disk_deed *deed, const struct scope *scope,
                            const struct private_key *owner, struct secret *ret_key,
                            struct refusal *refusal)

@@ -18,6 +18,7 @@
 
 #include "lib/protocol/types/second_disk_name.h"
 #include "lib/protocol/vm/guest_setup.h"
+#include "lib/protocol/vm/owner_list.h"
 #include "lib/protocol/wire/signed_message.h"
 
 enum {
@@ -66,6 +67,8 @@ WARN_UNUSED enum status disk_deed_check(struct view bytes, const struct scope *s
 /* The scope in which the deed has this id, which is a hash over the epoch. It is `current` unless
  * the disk is from before a rotation. The deed still has to be checked. */
 struct scope disk_deed_scope(struct view bytes, struct view id, const struct scope *current);
+/* Its owners before any list. */
+struct owner_list owner_list_of_deed(const struct digest *id, const struct disk_deed *deed);
 /* Of a deed that was checked. Refusals: NOT_AUTHORIZED (the key is no owner's), TICKET. */
 WARN_UNUSED enum status disk_deed_open(const struct disk_deed *deed, const struct scope *scope,
                                        const struct private_key *owner, struct secret *ret_key,

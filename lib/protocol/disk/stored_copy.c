@@ -25,11 +25,25 @@ static bool names_set(struct stored_copy *copy, const char *vm, const char *disk
     return true;
 }
 
+/* A description has room for the first two. */
+static void administrators_set(struct stored_copy *copy, const struct owner_table *table)
+{
+    struct digest *const places[] = {&copy->customer, &copy->second_key};
+    size_t count = 0;
+
+    for (unsigned i = 0; i < table->count && count < ARRAY_SIZE(places); i++) {
+        if (table->owners[i].role == OWNER_ADMIN) {
+            *places[count++] = table->owners[i].key_id;
+        }
+    }
+}
+
 void stored_copy_parse_keys(struct stored_copy *copy, struct view file)
 {
     OWN(launch_request) struct launch_request request = {0};
     struct refusal refusal;
     struct disk_keys keys;
+    struct owner_list owners;
 
     if (disk_keys_parse(file, &keys) != STATUS_OK || !digest_equal(&keys.disk, &copy->disk) ||
         launch_request_parse(keys.request, &request, &refusal) != STATUS_OK || !request.guest ||
@@ -40,10 +54,10 @@ void stored_copy_parse_keys(struct stored_copy *copy, struct view file)
     copy->image = request.image;
     copy->writer = keys.writer;
     copy->sequence = keys.sequence;
-    copy->customer = sha256(bytes_view(&request.guest->owners[0].key));
-    if (request.guest->owner_count > 1) {
-        copy->second_key = sha256(bytes_view(&request.guest->owners[1].key));
+    if (owner_list_parse(keys.owner_list, &owners) != STATUS_OK) {
+        owners = owner_list_of_launch(&keys.vm, request.guest);
     }
+    administrators_set(copy, &owners.table);
 }
 
 bool stored_copy_is_later(const struct stored_copy *copy, const struct stored_copy *other)

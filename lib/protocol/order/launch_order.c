@@ -125,6 +125,7 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.guest_version = guest_version_to_field(order->version);
     guest->message.epoch = order->epoch;
     guest->message.policy_change = protobuf_data(order->policy_change);
+    guest->message.owner_list = protobuf_data(order->owner_list);
     guest->message.vtpm_secret = protobuf_data(order->vtpm_secret);
     guest->message.vcpu_count = order->vcpu_count;
     guest->message.memory_size = order->memory_size;
@@ -178,6 +179,7 @@ void launch_order_free(struct launch_order *order)
     if (order->guest) {
         launch_request_free(&order->guest->request);
         policy_change_free(&order->guest->change);
+        bytes_free(&order->guest->owner_list);
         bytes_free(&order->guest->vtpm_secret);
         free(TAKE(order->guest));
     }
@@ -243,6 +245,7 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
         return refuse(refusal, REFUSAL_ORDER, "the NICs are not those of the request");
     }
     TRY(policy_change_parse(protobuf_view(message->policy_change), &guest->change, refusal));
+    TRY(bytes_copy(protobuf_view(message->owner_list), &guest->owner_list));
     TRY(read_cards(message, guest, refusal));
     if ((message->disk != NULL) != setup->disk_lasts) {
         return refuse(refusal, REFUSAL_ORDER, "the disk is not that of the request");
@@ -369,8 +372,9 @@ enum status launch_order_open(const struct launch_order *order, const struct sco
 
         TRY(launch_request_authenticate(&order->guest->request, &of_launch, &order->header.vm,
                                         secret.nonce, refusal));
-        TRY(policy_change_authenticate(&order->guest->change, &order->guest->request,
-                                       &scope->perimeter_id, &order->header.vm, refusal));
+        TRY(policy_change_verify(&order->guest->change, &order->guest->request,
+                                 bytes_view(&order->guest->owner_list), &scope->perimeter_id,
+                                 &order->header.vm, refusal));
     }
     TRY(launch_policy_parse(secret.body, ret_policy, refusal));
     if (order->guest && order->guest->change.version.number > 0) {

@@ -53,6 +53,7 @@ struct guest_order {
     uint64_t epoch;                         /* of the request; 0: the order's */
     struct view vtpm_secret;                /* of vtpm_secret_seal(); empty: it has no vTPM */
     struct view policy_change;              /* an owner's latest, signed; empty: there is none */
+    struct view owner_list;                 /* empty: there is none */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
@@ -69,6 +70,7 @@ struct ordered_guest {
     struct second_disk_orders second_disks; /* only then; their boxes say whose they are */
     struct bytes vtpm_secret;               /* for vtpm_secret_open() */
     struct policy_change change;            /* believed together with the request */
+    struct bytes owner_list;                /* likewise */
 };
 
 struct order_content {

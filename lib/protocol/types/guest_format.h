@@ -40,6 +40,7 @@ enum guest_feature {
     FEATURE_SPREAD = GUEST_VERSION_INTEGRITY,  /* nodes can parse a policy that names a group */
     /* Nodes that know this format apply new SSH keys and user data, to VMs from format 2 on. */
     FEATURE_BOOT_CHANGE = GUEST_VERSION_INTEGRITY,
+    FEATURE_OWNER_LIST = GUEST_VERSION_INTEGRITY,   /* Likewise, they verify owner lists. */
     FEATURE_CLOCK = GUEST_VERSION_INTEGRITY,        /* a script that sets the clock after a pause */
     FEATURE_TOKEN_ISSUER = GUEST_VERSION_INTEGRITY, /* nodes can parse a policy that names one */
 };

@@ -189,6 +189,7 @@ void policy_change_free(struct policy_change *change)
     bytes_free(&change->bytes);
     bytes_free(&change->basis);
     bytes_free(&change->boot_data);
+    bytes_free(&change->signer);
 }
 
 static struct view first_owners_latest(const struct policy_change *change)
@@ -232,6 +233,7 @@ enum status policy_change_make(const struct policy_step *step, const struct sign
     message.boot_data = protobuf_data(step->boot_data);
     message.user_data_number = step->user_data_number;
     message.by_second_owner = step->by_second_owner;
+    message.signer = protobuf_data(step->signer);
     if (step->by_second_owner) {
         message.basis = protobuf_data(first_owners_latest(step->previous));
     }
@@ -283,6 +285,7 @@ enum status policy_change_parse(struct view bytes, struct policy_change *ret_cha
         !message_digest(message->vm, &change.vm) ||
         !message_digest(message->launch_policy, &change.launch_policy) ||
         (message->basis.len > 0 && !message->by_second_owner) ||
+        message->signer.len > (message->boot_data.len > 0 ? SPKI_SIZE_MAX : 0) ||
         message->user_data_number > (message->boot_data.len > 0 ? message->number : 0)) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy change");
     }
@@ -297,6 +300,7 @@ enum status policy_change_parse(struct view bytes, struct policy_change *ret_cha
     TRY(bytes_copy(protobuf_view(message->boot_data), &change.boot_data));
     change.by_second_owner = message->by_second_owner;
     TRY(bytes_copy(protobuf_view(message->basis), &change.basis));
+    TRY(bytes_copy(protobuf_view(message->signer), &change.signer));
     TRY(bytes_copy(bytes, &change.bytes));
     *ret_change = TAKE(change);
     return STATUS_OK;
@@ -304,40 +308,48 @@ enum status policy_change_parse(struct view bytes, struct policy_change *ret_cha
 
 /* --- checks --- */
 
-static enum status check_signature(const struct policy_change *change,
-                                   const struct guest_setup *setup, const struct scope *scope,
-                                   const struct digest *vm, struct refusal *refusal)
+struct view policy_change_signer(const struct policy_change *change,
+                                 const struct guest_setup *setup)
 {
-    const unsigned owner = change->by_second_owner ? 1 : 0;
+    const unsigned index = change->by_second_owner ? 1 : 0;
+
+    return change->signer.size > 0 || index >= setup->owner_count
+               ? bytes_view(&change->signer)
+               : bytes_view(&setup->owners[index].key);
+}
+
+static enum status check_signature(const struct policy_change *change,
+                                   const struct guest_setup *setup, const struct owner_list *owners,
+                                   const struct scope *scope, struct refusal *refusal)
+{
+    const struct view signer = policy_change_signer(change, setup);
+    const struct digest signer_id = sha256(signer);
     OWN(public_key) struct public_key *key = NULL;
     OWN(bytes) struct bytes document = {0};
 
-    if (!digest_equal(&change->vm, vm)) {
+    if (!digest_equal(&change->vm, &owners->table.subject)) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the policy change is another VM's");
     }
-    if (!setup || owner >= setup->owner_count) {
+    if ((change->signer.size > 0 && owners->table.number == 0) ||
+        public_key_parse(signer, &key) != STATUS_OK) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the policy change is not by an owner");
     }
-    TRY(public_key_parse(bytes_view(&setup->owners[owner].key), &key));
+    if (!change->by_second_owner && !view_equal(signer, bytes_view(&setup->owners[0].key)) &&
+        !owner_list_has_had_first(owners, &signer_id)) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
+                      "the policy change is not by the first owner");
+    }
     return signed_message_check(SIGNED_POLICY_CHANGE, bytes_view(&change->bytes), scope, key,
                                 &document, refusal);
 }
 
-enum status policy_change_authenticate(const struct policy_change *change,
-                                       const struct launch_request *request,
-                                       const struct digest *perimeter_id, const struct digest *vm,
-                                       struct refusal *refusal)
+static enum status check_basis(const struct policy_change *change,
+                               const struct launch_request *request,
+                               const struct owner_list *owners, const struct scope *scope,
+                               struct refusal *refusal)
 {
-    const struct scope scope = {.perimeter_id = *perimeter_id};
     OWN(policy_change) struct policy_change basis = {0};
 
-    if (change->version.number == 0) {
-        return STATUS_OK;
-    }
-    TRY(check_signature(change, request->guest, &scope, vm, refusal));
-    if (!change->by_second_owner) {
-        return STATUS_OK;
-    }
     /* The tokens of the launch are sealed, so policy_change_check_ticket() compares those. */
     if (change->basis.size == 0) {
         return check_same_name(request->name, change->settings.name, refusal);
@@ -347,8 +359,58 @@ enum status policy_change_authenticate(const struct policy_change *change,
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
                       "the policy change does not follow one by the first owner");
     }
-    TRY(check_signature(&basis, request->guest, &scope, vm, refusal));
+    TRY(check_signature(&basis, request->guest, owners, scope, refusal));
     return vm_settings_check_step(&basis.settings, &change->settings, true, refusal);
+}
+
+/* A change stays valid after its signer is removed, but only the one that the remover has seen. */
+static enum status check_authority(const struct policy_change *change,
+                                   const struct guest_setup *setup, const struct owner_table *table,
+                                   struct refusal *refusal)
+{
+    const struct digest signer = sha256(policy_change_signer(change, setup));
+
+    TRY(policy_version_check(
+        &change->version, &(struct policy_version){table->policy_number, table->policy}, refusal));
+    if (change->version.number == table->policy_number ||
+        (owner_table_find(table, &signer).role == OWNER_ADMIN &&
+         (change->by_second_owner || digest_equal(&signer, &table->first)))) {
+        return STATUS_OK;
+    }
+    return refuse(refusal, REFUSAL_POLICY_OUTDATED,
+                  "policy number %" PRIu64 " is signed by a key that has lost that right",
+                  change->version.number);
+}
+
+enum status policy_change_authenticate(const struct policy_change *change,
+                                       const struct launch_request *request,
+                                       const struct owner_list *owners,
+                                       const struct digest *perimeter_id, struct refusal *refusal)
+{
+    const struct scope scope = {.perimeter_id = *perimeter_id};
+
+    if (change->version.number > 0) {
+        TRY(check_signature(change, request->guest, owners, &scope, refusal));
+    }
+    if (change->by_second_owner) {
+        TRY(check_basis(change, request, owners, &scope, refusal));
+    }
+    return check_authority(change, request->guest, &owners->table, refusal);
+}
+
+enum status policy_change_verify(const struct policy_change *change,
+                                 const struct launch_request *request, struct view list,
+                                 const struct digest *perimeter_id, const struct digest *vm,
+                                 struct refusal *refusal)
+{
+    struct owner_list owners;
+
+    if (!request->guest) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the policy change is not by an owner");
+    }
+    owners = owner_list_of_launch(vm, request->guest);
+    TRY(owner_list_verify(list, &owners, perimeter_id, &owners, refusal));
+    return policy_change_authenticate(change, request, &owners, perimeter_id, refusal);
 }
 
 static enum status check_launch_policy(const struct policy_change *change,

@@ -2,7 +2,8 @@
  * An owner's signed change of a VM's policy, networks, name and boot data (ADR 169). Invariants:
  *
  * - A change replaces all settings, so only the latest one matters.
- * - It counts only for the VM that it names, and only if one of that VM's owners has signed it.
+ * - It counts only for the VM that it names, and only if its signer administers that VM, or if the
+ *   VM's owner list vouches for it. Every owner but the first counts as a second owner here.
  * - The name and the tokens are always those that the first owner has signed.
  * - It neither adds nor removes the need for the host profile.
  */
@@ -10,6 +11,7 @@
 #define TCCP_PROTOCOL_POLICY_CHANGE_H
 
 #include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/owner_list.h"
 
 /* A second owner's change holds boot data twice. It fits into an order beside the largest request.
  */
@@ -56,7 +58,8 @@ struct policy_change {
     uint64_t user_data_number;   /* likewise for the user data */
     struct bytes boot_data;      /* a box; empty: that of the launch */
     bool by_second_owner;
-    struct bytes basis; /* With by_second_owner, the first owner's latest change, if any. */
+    struct bytes basis;  /* With by_second_owner, the first owner's latest change, if any. */
+    struct bytes signer; /* empty: the launch's first or second key */
 };
 void policy_change_free(struct policy_change *change);
 DEFINE_OWN_VALUE(policy_change, policy_change_free)
@@ -76,6 +79,7 @@ struct policy_step {
     bool by_second_owner;
     struct view boot_data; /* These two are as in struct policy_change. */
     uint64_t user_data_number;
+    struct view signer; /* Likewise. It needs boot data, which keeps the change from older nodes. */
 };
 /* STATUS_MALFORMED where policy_change_parse() would refuse the result; STATUS_TOO_LARGE. */
 WARN_UNUSED enum status policy_change_make(const struct policy_step *step,
@@ -86,12 +90,24 @@ WARN_UNUSED enum status policy_change_make(const struct policy_step *step,
  * TOO_LARGE. */
 WARN_UNUSED enum status policy_change_parse(struct view bytes, struct policy_change *ret_change,
                                             struct refusal *refusal);
-/* The request must be known to be that VM's. Refusals: BAD_SIGNATURE, NOT_AUTHORIZED, MALFORMED. */
+/* The key that the change claims to be signed by, or an empty view. */
+struct view policy_change_signer(const struct policy_change *change,
+                                 const struct guest_setup *setup);
+/*
+ * The request and the owners must be known to be that VM's. Refusals: BAD_SIGNATURE,
+ * NOT_AUTHORIZED, MALFORMED, and POLICY_OUTDATED for a genuine change that the owner list has left
+ * behind.
+ */
 WARN_UNUSED enum status policy_change_authenticate(const struct policy_change *change,
                                                    const struct launch_request *request,
+                                                   const struct owner_list *owners,
                                                    const struct digest *perimeter_id,
-                                                   const struct digest *vm,
                                                    struct refusal *refusal);
+/* The same, after it has verified the bytes of the VM's owner list, which may be empty. */
+WARN_UNUSED enum status policy_change_verify(const struct policy_change *change,
+                                             const struct launch_request *request, struct view list,
+                                             const struct digest *perimeter_id,
+                                             const struct digest *vm, struct refusal *refusal);
 /* Does the change fit the policy in the VM's ticket? Refusals: POLICY_CHANGE, NOT_AUTHORIZED. */
 WARN_UNUSED enum status policy_change_check_ticket(const struct policy_change *change,
                                                    const struct launch_policy *sealed,

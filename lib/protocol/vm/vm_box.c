@@ -15,6 +15,7 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
         [BOX_HEALTH] = "tccp-box-health",
         [BOX_DISK_ORIGIN] = "tccp-box-disk-origin",
         [BOX_BACKUP_OWNERS] = "tccp-box-backup-owners",
+        [BOX_BACKUP_OWNER_LIST] = "tccp-box-backup-owner-list",
     };
 
     return vm_subkey(key, tags[kind], vm, ret_box_key);

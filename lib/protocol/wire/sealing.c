@@ -11,6 +11,8 @@ static const char *sealing_tag(enum sealing sealing)
         return "tccp-order";
     case SEALING_OWNER:
         return "tccp-owner";
+    case SEALING_LISTED:
+        return "tccp-listed-owner";
     case SEALING_DISK:
         return "tccp-disk-owner";
     case SEALING_VOLUME:

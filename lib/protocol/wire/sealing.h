@@ -13,6 +13,8 @@ enum sealing {
     SEALING_SEED,   /* "tccp-seed": member to a joining member's tk_kem */
     SEALING_ORDER,  /* "tccp-order": coordinator to a node's tk_kem; aad: the order's header */
     SEALING_OWNER,  /* "tccp-owner": customer to the key of a VM's owner; aad: the VM's id */
+    SEALING_LISTED, /* "tccp-listed-owner": to an administrator in an owner list; aad: its subject
+                     */
     SEALING_DISK,   /* "tccp-disk-owner": to the key of a second disk's owner; aad: the disk's id */
     SEALING_VOLUME, /* "tccp-volume": coordinator to a closed node's tk_kem */
     SEALING_VTPM,   /* "tccp-vtpm": coordinator to a node's tk_kem; aad: the VM's id */

@@ -21,6 +21,8 @@
     X(BACKUP_DESCRIPTION, "tccp-backup-description", "backup description") /* cust_sign */         \
     X(LAUNCH_REQUEST, "tccp-launch-request", "launch request")             /* cust_sign */         \
     X(POLICY_CHANGE, "tccp-policy-change", "policy change")                /* an owner */          \
+    X(OWNER_LIST, "tccp-owner-list", "owner list")                         /* an administrator */  \
+    X(KEY_REPLACEMENT, "tccp-key-replacement", "consent of the new key")   /* the new key */       \
     X(DISK_DEED, "tccp-disk-deed", "key grant of a disk")                  /* its maker */         \
     X(LAUNCH_ORDER, "tccp-launch-order", "launch order")                   /* tc_sign */           \
     X(RUN_GRANT, "tccp-run-grant", "run grant")                            /* tc_sign */           \
@@ -44,8 +46,8 @@ enum signed_kind {
 const char *signed_kind_name(enum signed_kind kind);
 
 enum {
-    /* Only an order with a CPU or with changed boot data may need more than 56 KiB. */
-    SIGNED_DOCUMENT_BYTES_MAX = 114 * 1024,
+    /* Only an order with a CPU, changed boot data or an owner list may need more than 56 KiB. */
+    SIGNED_DOCUMENT_BYTES_MAX = 126 * 1024,
     SIGNED_MESSAGE_SIZE_MAX = SIGNED_DOCUMENT_BYTES_MAX + SIGNATURE_SIZE_MAX + 16,
 };
 

@@ -4,8 +4,10 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/policy_changes.h"
@@ -314,6 +316,33 @@ static void vm_recall(struct registry *registry, struct vm *vm, const struct aud
     digest_touch_vm(registry, vm);
 }
 
+/* --- owners --- */
+
+static enum fact_fate owners_fate(const struct registry *registry, const struct audit_fact *fact)
+{
+    const struct disk *disk = registry_disk(registry, &fact->id);
+    uint8_t room[OWNER_TABLE_SIZE_MAX];
+    struct owner_table table;
+
+    if (!disk || !fact->is_trusted || (!disk->is_data && !vm_has_setup(disk->vm)) ||
+        !owner_table_of_hex(fact->allow, room, &table) ||
+        !digest_equal(&table.subject, &disk->id)) {
+        return FATE_MANUAL;
+    }
+    return disk_is_deleted(disk) ? FATE_OUTDATED
+                                 : fate_by_order(table.number, disk_owner_table(disk).number);
+}
+
+static void table_recall(struct registry *registry, const struct audit_fact *fact)
+{
+    uint8_t room[OWNER_TABLE_SIZE_MAX];
+    struct owner_table table;
+
+    ASSERT(owner_table_of_hex(fact->allow, room, &table));
+    entry_begin(registry, command_kind_name(COMMAND_OWNERS_CHANGED));
+    owners_recall(registry, disk_find(registry, &fact->id), &table);
+}
+
 /* --- all facts --- */
 
 static bool is_about_user(const struct audit_fact *fact)
@@ -338,6 +367,9 @@ enum fact_fate lost_history_fate(const struct registry *registry, const struct a
     if (fact->kind == FACT_MANIFEST) {
         return manifest_fate(&registry->perimeter, fact);
     }
+    if (fact->kind == FACT_OWNERS) {
+        return owners_fate(registry, fact);
+    }
     if (is_about_user(fact)) {
         return user_fate(registry_user_by_key(registry, &fact->id), fact);
     }
@@ -355,6 +387,8 @@ static void facts_recall(struct registry *registry, const struct fact_list *fact
         }
         if (fact->kind == FACT_MANIFEST) {
             manifest_recall(registry, fact);
+        } else if (fact->kind == FACT_OWNERS) {
+            table_recall(registry, fact);
         } else if (is_about_user(fact)) {
             user_recall(registry, table_find(&registry->users_by_key, &fact->id), fact);
         } else if (is_about_node(fact)) {

@@ -6,6 +6,7 @@
  * - A record holds the position of the last decision about it, and only a later fact changes it.
  *   Whatever is decided after the recovery is later than every lost fact.
  * - A fact never adds a user, admits a node, ends a hold or erases anything.
+ * - A fact changes the owners only if it is trusted, and only to what an administrator has signed.
  * - A fact that is not trusted never outdates a removal, a revocation or a hold.
  * - A fact opens a port only if it is trusted, and the owner has not reviewed the recovery yet.
  */

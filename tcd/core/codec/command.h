@@ -77,6 +77,8 @@
     X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
     X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(POLICY_CHANGED, "policy-changed", RESTS_GENERATION, BY_CUSTOMER)                             \
+    X(OWNERS_CHANGED, "owners-changed", 0, BY_CUSTOMER)                                            \
+    X(KEY_REPLACED, "key-replaced", 0, BY_CUSTOMER)                                                \
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
     X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
@@ -337,6 +339,7 @@ struct new_disk {
     uint64_t size; /* bytes */
     struct view deed, key_box;
     struct view origin; /* empty: it begins empty */
+    struct view owner_list;
 };
 
 struct disk_attachment {
@@ -379,6 +382,7 @@ struct disk_label {
     bool needs_closed_hosts;
     struct view allow; /* A boot disk has its VM's firewall, if that has changed. */
     uint64_t allow_number;
+    struct view owner_list;
 };
 
 /* What is known of a disk's newest files (disk_location.h). Without a label it is only the id. */
@@ -589,6 +593,14 @@ struct command {
             bool stays_stopped;
         } launch_authorized;
         struct new_policy policy_changed;
+        struct {
+            struct view list;
+            uint64_t replaces;
+            bool is_anchored;
+        } owners_changed;
+        struct {
+            struct digest new_key;
+        } key_replaced;
         /* All the others that concern one VM or one disk; each uses what it needs. The vm stands
          * first here and in launch_authorized. */
         struct {
@@ -622,6 +634,7 @@ struct command {
             struct second_disk_states seconds; /* beside `disk`: DISKS_OPENED, VM_STOPPED */
             struct core_name disk_name;        /* DISK_ADDED */
             struct view deed;                  /* DISK_ADDED */
+            struct view owner_list;            /* DISK_ADDED */
             bool keeps_files;                  /* VM_DELETED, DISK_REMOVED */
             struct view key_box;               /* DISK_ADDED, DISK_ATTACHED */
             unsigned disk_count; /* SNAPSHOTS_REQUESTED, with `snapshot`: beside the first */

@@ -4,7 +4,19 @@
 #include "proto/command.pb-c.h"
 #include "tcd/core/codec/level.h"
 
-enum { ACTOR_FIELD = 4, KIND_FIELD_MIN = 10 };
+enum { ACTOR_FIELD = 4, KIND_FIELD_MIN = 10, ANCHORED_FIELD = 3 };
+
+static bool has_field(struct view message, uint32_t wanted)
+{
+    struct reader reader = reader_of(message);
+    struct view content;
+    uint32_t field;
+
+    do {
+        field = envelope_next_field(&reader, &content);
+    } while (field != 0 && field != wanted);
+    return field != 0;
+}
 
 /* Only the heads of the outermost fields are looked at: the command is unpacked when it is applied.
  */
@@ -27,6 +39,9 @@ bool command_takes_trust(struct view command)
                    field == TCCP__LOG__COMMAND__KIND_RECOVERED ||
                    (field == TCCP__LOG__COMMAND__KIND_FACTS_RECALLED && has_actor) ||
                    field == TCCP__LOG__COMMAND__KIND_USER_REMOVED ||
+                   (field == TCCP__LOG__COMMAND__KIND_OWNERS_CHANGED &&
+                    has_field(content, ANCHORED_FIELD)) ||
+                   field == TCCP__LOG__COMMAND__KIND_KEY_REPLACED ||
                    field == TCCP__LOG__COMMAND__KIND_HANDED_OVER ||
                    field == TCCP__LOG__COMMAND__KIND_NODE_REVOKED ||
                    (field == TCCP__LOG__COMMAND__KIND_NODE_QUARANTINED && has_actor);

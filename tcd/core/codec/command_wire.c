@@ -9,6 +9,7 @@
 #include "tcd/core/codec/level.h"
 #include "tcd/core/codec/schema.h"
 #include "tcd/core/net/networks.h"
+#include "tcd/core/tenant/owner_lists.h"
 
 #include <stdlib.h>
 
@@ -134,7 +135,14 @@ static enum status body_finish(struct command *command)
         return malformed_unless(!launch_policy_contradiction(&command->policy_changed.policy));
     case COMMAND_DISK_ADDED:
         return malformed_unless(second_disk_name_is_valid(command->vm.disk_name.text) &&
-                                !digest_is_zero(&command->vm.disk_id));
+                                !digest_is_zero(&command->vm.disk_id) &&
+                                owner_list_fits(command->vm.owner_list, &command->vm.disk_id));
+    case COMMAND_DISK_FOUND:
+        return malformed_unless(
+            owner_list_fits(command->disk_found.owner_list, &command->disk_found.id));
+    case COMMAND_OWNERS_CHANGED:
+        return owner_table_of_list(command->owners_changed.list,
+                                   &(struct owner_table){.number = 0});
     case COMMAND_NETWORK_ADDED:
         return malformed_unless(network_settings_check(&command->network_added, NULL) == STATUS_OK);
     }

@@ -50,6 +50,7 @@ enum {
     LEVEL_SEAL_COUNTER = 8,   /* closed members retire old copies of the seed */
     LEVEL_MIGRATION_KEY = 8,  /* which agents can key a migration with K_VM */
     LEVEL_BOOT_CHANGES = 8,   /* owners change SSH keys and user data */
+    LEVEL_OWNER_LISTS = 8,    /* owners change, and customers replace their keys */
     LEVEL_TOKEN_ISSUER = 8,   /* an owner can choose the issuer of a VM's tokens */
     LEVEL_SPREAD = 8,         /* VMs of a group are kept on different nodes */
     LEVEL_LATEST = 8,         /* that this version knows */

@@ -15,6 +15,7 @@
 #include "tcd/core/health/health.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
@@ -366,7 +367,9 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
         !guest_traits_options_are_valid(&vm->guest.traits) ||
         !ownership_actions_are_consistent(vm) || !health_is_consistent(vm) ||
-        !vm_policy_change_is_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
+        !vm_policy_change_is_consistent(vm) || !owners_are_consistent(&vm->disk) ||
+        (vm->disk.owners.table.size > 0 && !vm_has_setup(vm)) ||
+        vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
         !leftovers_are_consistent(registry, &vm->disk, peer.node) ||
         (message->snapshots && !snapshots_are_consistent(registry, &vm->disk)) ||
@@ -393,7 +396,7 @@ static enum status restore_second_disk(struct registry *registry,
     TRY(layout_read(second_disk_record_layout(), &message->base, disk));
     disk->is_data = true;
     disk->vm = digest_is_zero(&disk->vm_id) ? NULL : table_find(&registry->vms, &disk->vm_id);
-    if (!second_disk_is_consistent(registry, disk) ||
+    if (!second_disk_is_consistent(registry, disk) || !owners_are_consistent(disk) ||
         !disk_is_consistent(registry, disk, disk->vm ? disk->vm->owner.node : 0) ||
         !leftovers_are_consistent(registry, disk, disk->vm ? disk->vm->peer.node : 0) ||
         (message->snapshots && !snapshots_are_consistent(registry, disk))) {

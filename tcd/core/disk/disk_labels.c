@@ -43,6 +43,7 @@ void disk_label_of(const struct disk *disk, struct disk_label *ret_label)
                                      .generation = disk_generation(disk),
                                      .size = disk->size,
                                      .state = disk->state};
+    ret_label->owner_list = bytes_view(&disk->owners.list);
     memcpy(ret_label->storage, disk->storage, sizeof ret_label->storage);
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
         const struct vm_snapshot *item = &disk->snapshots.items[i];

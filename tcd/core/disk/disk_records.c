@@ -11,6 +11,7 @@
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
 
@@ -56,8 +57,7 @@ bool disk_is_local(const struct disk *disk)
 
 bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id)
 {
-    return !digest_is_zero(key_id) &&
-           (digest_equal(&disk->customer, key_id) || digest_equal(&disk->second_key, key_id));
+    return disk_role_of(disk, key_id) == OWNER_ADMIN;
 }
 
 uint64_t disk_generation(const struct disk *disk)

@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/state.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/owner_lists.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -160,6 +161,7 @@ void second_disk_free(struct disk *disk)
     bytes_free(&disk->deed);
     bytes_free(&disk->origin);
     bytes_free(&disk->key_box);
+    disk_owners_free(&disk->owners);
     free(disk->snapshots.items);
     free(disk);
 }

@@ -10,6 +10,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/index.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/vms.h"
 
@@ -151,6 +152,7 @@ static struct disk *make(struct registry *registry, struct vm *vm, const struct 
         .node = vm->disk.node,
         .deed = state_copy(wanted->deed),
         .origin = state_copy(wanted->origin),
+        .owners = disk_owners_of(wanted->owner_list),
     };
     memcpy(disk->storage, vm->disk.storage, sizeof disk->storage);
     second_disk_insert(registry, disk);
@@ -162,6 +164,7 @@ static void audit_making(struct registry *registry, const struct disk *disk)
 {
     audit_digest(registry, "customer", &disk->customer);
     audit_number(registry, "disk-size", disk->size);
+    owners_audit(registry, disk);
 }
 
 static enum refusal_code check_new(struct registry *registry, const struct vm *vm,
@@ -170,6 +173,14 @@ static enum refusal_code check_new(struct registry *registry, const struct vm *v
     const char *name = disk->name.text;
     struct refusal refusal;
 
+    /* Without a list, the disk would have the owners of the VM's launch. */
+    if ((disk->owner_list.size > 0) != (vm->disk.owners.table.size > 0)) {
+        return state_refuse(registry, REFUSAL_STALE_VERSION, "the VM's owners have changed");
+    }
+    if (account_check_owner_list(registry, &(struct disk){.customer = vm->customer},
+                                 disk->owner_list.size, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
+    }
     TRY_VERDICT(disk_check_size(registry, disk->size));
     if (registry_second_disk_by_name(registry, &vm->customer, name) ||
         second_disks_have_name(vm, name)) {
@@ -189,6 +200,7 @@ enum refusal_code second_disk_add(struct registry *registry, const struct comman
                                     .name = command->vm.disk_name,
                                     .size = command->vm.disk_size,
                                     .deed = command->vm.deed,
+                                    .owner_list = command->vm.owner_list,
                                     .key_box = command->vm.key_box};
     struct vm *vm = vm_of_command(registry, command);
     const struct disk *disk;
@@ -262,8 +274,8 @@ static enum refusal_code check_right(struct registry *registry, const struct dis
                    ? disk_check_owner(registry, disk, command)
                    : REFUSAL_NONE;
     }
-    return ownership_check_deletion(registry, &command->actor, &disk->customer, &disk->second_key,
-                                    &refusal) == STATUS_OK
+    return ownership_check_deletion(registry, &command->actor, disk_owner_table(disk), &refusal) ==
+                   STATUS_OK
                ? REFUSAL_NONE
                : state_refuse_as(registry, &refusal);
 }
@@ -510,6 +522,7 @@ struct disk *second_disk_reappear(struct registry *registry, const struct disk_l
         .second_key = label->second_key,
         .deed = state_copy(label->deed),
         .origin = state_copy(label->origin),
+        .owners = disk_owners_of(label->owner_list),
         .size = label->size,
         .changed_at_s = registry->time_s,
         .shares_name =
@@ -547,6 +560,7 @@ enum refusal_code second_disk_remove(struct registry *registry, const struct com
     disk_uncount(registry, disk);
     bytes_free(&disk->deed);
     bytes_free(&disk->origin);
+    bytes_free(&disk->owners.list);
     snapshots_forget(disk);
     disk_count(registry, disk);
     disk->is_to_erase = true;

@@ -2,6 +2,7 @@
 
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/state.h"
+#include "tcd/core/tenant/owner_lists.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,8 @@ static struct account share_of(const struct vm *vm)
 {
     struct account share = {
         .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_footprint(&vm->disk)},
-        .request_excess_size = excess_of(vm->request.size + vm->policy_change.size),
+        .request_excess_size = excess_of(vm->request.size + vm->policy_change.size) +
+                               excess_of(vm->disk.owners.list.size),
         .last_words_size = vm->guest.last_words.size,
     };
 
@@ -52,11 +54,9 @@ static void account_close_if_empty(struct registry *registry, const struct accou
     }
 }
 
-void account_add(struct registry *registry, const struct vm *vm)
+static void name_take(struct registry *registry, const struct digest *key_id, const struct vm *vm)
 {
-    const struct name_use wanted = {.key = {vm->customer, vm->name}};
-    const struct account share = share_of(vm);
-    struct account *account = account_open(registry, &vm->customer);
+    const struct name_use wanted = {.key = {*key_id, vm->name}};
     struct name_use *name = table_find(&registry->vm_names, &wanted.key);
 
     if (!name) {
@@ -65,6 +65,30 @@ void account_add(struct registry *registry, const struct vm *vm)
         table_insert(&registry->vm_names, name);
     }
     name->count++;
+}
+
+static void name_release(struct registry *registry, const struct digest *key_id,
+                         const struct vm *vm)
+{
+    const struct owned_name key = {*key_id, vm->name};
+    struct name_use *name = table_find(&registry->vm_names, &key);
+
+    ASSERT(name);
+    if (--name->count == 0) {
+        free(table_remove(&registry->vm_names, &key));
+    }
+}
+
+void account_add(struct registry *registry, const struct vm *vm)
+{
+    const struct account share = share_of(vm);
+    struct account *account = account_open(registry, &vm->customer);
+
+    name_take(registry, &vm->customer, vm);
+    /* Otherwise a replaced key could launch a VM whose tokens have the same subject. */
+    if (!digest_is_zero(&vm->launch_key)) {
+        name_take(registry, &vm->launch_key, vm);
+    }
     for (unsigned bound = 0; bound < BOUND_COUNT; bound++) {
         account->used[bound] += share.used[bound];
     }
@@ -77,12 +101,10 @@ void account_add(struct registry *registry, const struct vm *vm)
 
 void account_remove(struct registry *registry, const struct vm *vm)
 {
-    const struct name_use wanted = {.key = {vm->customer, vm->name}};
     const struct account share = share_of(vm);
     struct account *account = table_find(&registry->accounts, &vm->customer);
-    struct name_use *name = table_find(&registry->vm_names, &wanted.key);
 
-    ASSERT(account && name);
+    ASSERT(account);
     for (unsigned bound = 0; bound < BOUND_COUNT; bound++) {
         account->used[bound] -= share.used[bound];
     }
@@ -92,8 +114,9 @@ void account_remove(struct registry *registry, const struct vm *vm)
     registry->last_words_size -= share.last_words_size;
     registry->disk_snapshot_count -= vm->disk.snapshots.count;
     account_close_if_empty(registry, account);
-    if (--name->count == 0) {
-        free(table_remove(&registry->vm_names, &wanted.key));
+    name_release(registry, &vm->customer, vm);
+    if (!digest_is_zero(&vm->launch_key)) {
+        name_release(registry, &vm->launch_key, vm);
     }
 }
 
@@ -106,6 +129,8 @@ void account_add_disk(struct registry *registry, struct disk *disk)
     struct account *account = account_open(registry, &disk->customer);
 
     account->second_disk_count++;
+    account->request_excess_size += excess_of(disk->owners.list.size);
+    registry->request_excess_size += excess_of(disk->owners.list.size);
     account->used[BOUND_DISK] += disk_footprint(disk);
     registry->disk_snapshot_count += disk->snapshots.count;
     if (second_disk_reserves_name(disk)) {
@@ -119,6 +144,8 @@ void account_remove_disk(struct registry *registry, const struct disk *disk)
 
     ASSERT(account);
     account->second_disk_count--;
+    account->request_excess_size -= excess_of(disk->owners.list.size);
+    registry->request_excess_size -= excess_of(disk->owners.list.size);
     account->used[BOUND_DISK] -= disk_footprint(disk);
     registry->disk_snapshot_count -= disk->snapshots.count;
     account_close_if_empty(registry, account);
@@ -215,13 +242,24 @@ enum status account_check_launch(const struct registry *registry, const struct c
 enum status account_check_change(const struct registry *registry, const struct vm *vm,
                                  const struct new_policy *change, struct refusal *ret_refusal)
 {
-    const uint64_t before = share_of(vm).request_excess_size;
+    const uint64_t before = excess_of(vm->request.size + vm->policy_change.size);
     const uint64_t after = excess_of(vm->request.size + change->signed_change.size);
 
     if (strcmp(change->name.text, vm->name.text) != 0) {
         TRY(check_name(registry, &(struct owned_name){vm->customer, change->name}, ret_refusal));
+        TRY(check_name(registry, &(struct owned_name){*vm_launch_key(vm), change->name},
+                       ret_refusal));
     }
     return check_excess(registry, &vm->customer, after > before ? after - before : 0, ret_refusal);
+}
+
+enum status account_check_owner_list(const struct registry *registry, const struct disk *disk,
+                                     size_t size, struct refusal *ret_refusal)
+{
+    const uint64_t before = excess_of(disk->owners.list.size), after = excess_of(size);
+
+    return check_excess(registry, &disk->customer, after > before ? after - before : 0,
+                        ret_refusal);
 }
 
 bool account_has_room_for_last_words(const struct registry *registry, const struct vm *vm,

@@ -64,6 +64,10 @@ WARN_UNUSED enum status account_check_launch(const struct registry *registry,
 WARN_UNUSED enum status account_check_change(const struct registry *registry, const struct vm *vm,
                                              const struct new_policy *change,
                                              struct refusal *ret_refusal);
+/* The same for an owner list of this size. */
+WARN_UNUSED enum status account_check_owner_list(const struct registry *registry,
+                                                 const struct disk *disk, size_t size,
+                                                 struct refusal *ret_refusal);
 bool account_has_room_for_last_words(const struct registry *registry, const struct vm *vm,
                                      size_t size);
 

@@ -13,12 +13,15 @@ static const struct user *user_in_role(const struct registry *registry, const st
 }
 
 enum status ownership_check_deletion(const struct registry *registry, const struct digest *actor,
-                                     const struct digest *customer, const struct digest *second_key,
-                                     struct refusal *ret_refusal)
+                                     struct owner_table owners, struct refusal *ret_refusal)
 {
-    const struct user *owner = user_in_role(registry, customer, USER_CUSTOMER)
-                                   ?: user_in_role(registry, second_key, USER_CUSTOMER);
+    const struct user *owner = NULL;
 
+    for (unsigned i = 0; !owner && i < owners.count; i++) {
+        if (owners.owners[i].role == OWNER_ADMIN) {
+            owner = user_in_role(registry, &owners.owners[i].key_id, USER_CUSTOMER);
+        }
+    }
     if (!owner || !user_in_role(registry, actor, USER_OPERATOR)) {
         return STATUS_OK;
     }

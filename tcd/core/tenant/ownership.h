@@ -2,7 +2,7 @@
  * What a VM's owners are guaranteed against operators.
  *
  * Invariants, from LEVEL_OWNER_RIGHTS on:
- * - An operator deletes a VM or a data disk only if none of its owners' keys belongs to a customer.
+ * - An operator deletes a VM or a data disk only if none of its administrators is a customer.
  * - A VM's record says who last started, stopped, rebooted, migrated and deleted it, and when.
  * - The record of a VM that somebody other than its first owner deleted is kept for
  *   DELETION_NOTICE_S, so that the first owner can find out what became of it.
@@ -15,14 +15,13 @@
 enum { DELETION_NOTICE_S = 30 * 24 * 3600 };
 
 /*
- * Refuses with NOT_AUTHORIZED if `actor` is an operator and one of the two owners (key ids;
- * `second_key` may be zero) is still a customer. Other actors pass: their rights are checked with
+ * Refuses with NOT_AUTHORIZED if `actor` is an operator and one of the administrators
+ * is still a customer. Other actors pass: their rights are checked with
  * every command. It does not depend on the level, so a leader can apply it during an upgrade.
  */
 WARN_UNUSED enum status ownership_check_deletion(const struct registry *registry,
                                                  const struct digest *actor,
-                                                 const struct digest *customer,
-                                                 const struct digest *second_key,
+                                                 struct owner_table owners,
                                                  struct refusal *ret_refusal);
 
 /* --- internal to the core --- */

@@ -16,6 +16,7 @@
 #include "tcd/core/index.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/cpus.h"
@@ -438,6 +439,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     vm->lost_with_node = false;
     bytes_free(&vm->request);
     bytes_free(&vm->policy_change);
+    bytes_free(&vm->disk.owners.list);
     cpu_reference_clear(registry, &vm->cpu);
     health_forget(vm);
     if (vm->guest.cards_held_until_s <= registry->time_s) {
@@ -550,6 +552,7 @@ static void purge_note(struct registry *registry, const struct vm *vm)
     if (!digest_is_zero(&vm->guest.traits.second_key)) {
         audit_digest(registry, "second-key", &vm->guest.traits.second_key);
     }
+    owners_audit(registry, &vm->disk);
     audit_number(registry, "releases", vm->release_count);
     audit_number(registry, "previous-purge", registry->audit_last_purge);
     registry->audit_last_purge = vm->last_entry;

@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/placement.h"
@@ -129,8 +130,15 @@ struct vm *vm_of_command(const struct registry *registry, const struct command *
 
 bool vm_is_owned_by(const struct vm *vm, const struct digest *key_id)
 {
-    return digest_equal(&vm->customer, key_id) ||
-           (digest_equal(&vm->guest.traits.second_key, key_id) && !digest_is_zero(key_id));
+    return vm_role_of(vm, key_id) == OWNER_ADMIN;
+}
+
+static enum owner_role role_needed(enum command_kind kind)
+{
+    return kind == COMMAND_RESTART_AUTHORIZED || kind == COMMAND_VM_STOP_REQUESTED ||
+                   kind == COMMAND_VM_REBOOT_REQUESTED || kind == COMMAND_VM_SUSPEND_REQUESTED
+               ? OWNER_POWER
+               : OWNER_ADMIN;
 }
 
 enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
@@ -143,12 +151,13 @@ enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
         return REFUSAL_NONE;
     }
     user = table_find(&registry->users_by_key, &command->actor);
-    if (user->role == USER_CUSTOMER && !vm_is_owned_by(vm, &command->actor)) {
-        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "the VM belongs to another customer");
+    if (user->role == USER_CUSTOMER &&
+        vm_check_role(vm, &command->actor, role_needed(command->kind), &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
     }
     if (command->kind == COMMAND_VM_DELETED && registry_level(registry) >= LEVEL_OWNER_RIGHTS &&
-        ownership_check_deletion(registry, &command->actor, &vm->customer,
-                                 &vm->guest.traits.second_key, &refusal) != STATUS_OK) {
+        ownership_check_deletion(registry, &command->actor, disk_owner_table(&vm->disk),
+                                 &refusal) != STATUS_OK) {
         return state_refuse_as(registry, &refusal);
     }
     return REFUSAL_NONE;
@@ -408,6 +417,7 @@ void vm_free(struct vm *vm)
 {
     bytes_free(&vm->request);
     bytes_free(&vm->policy_change);
+    disk_owners_free(&vm->disk.owners);
     bytes_free(&vm->guest.last_words);
     free(vm->guest.cards);
     free(vm->guest.allow);

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 enum {
-    COMMAND_MESSAGE_SIZE_MAX =
-        DISK_SLOT_COUNT * (1024 + DISK_ORIGIN_SIZE_MAX) + FIREWALL_TEXT_LENGTH_MAX, /* bytes */
+    COMMAND_MESSAGE_SIZE_MAX = DISK_SLOT_COUNT * (1024 + DISK_ORIGIN_SIZE_MAX) +
+                               FIREWALL_TEXT_LENGTH_MAX + OWNER_LIST_SIZE_MAX, /* bytes */
 };
 
 void *context_allocate(struct reconcile_context *context, size_t size)

@@ -46,6 +46,16 @@ static enum status label_send(struct reconcile_context *context, const struct di
     return context_send_command(context, &disk->id, node, &message);
 }
 
+void disk_commands_send_label(struct reconcile_context *context, const struct disk *disk,
+                              const struct node *node)
+{
+    const enum status status = disk->is_opening ? STATUS_OK : label_send(context, disk, node);
+
+    if (status != STATUS_OK) {
+        log_vm_failure("label-not-sent", &disk->id, status, NULL);
+    }
+}
+
 void disk_commands_send_labels(struct reconcile_context *context, const struct vm *vm,
                                const struct node *node)
 {
@@ -55,12 +65,7 @@ void disk_commands_send_labels(struct reconcile_context *context, const struct v
     }
     /* The boot disk's label names the data disks, so theirs are stored first. */
     for (unsigned i = 1; i <= vm->disk_count; i++) {
-        const struct disk *disk = vm->disks[i % vm->disk_count];
-        const enum status status = disk->is_opening ? STATUS_OK : label_send(context, disk, node);
-
-        if (status != STATUS_OK) {
-            log_vm_failure("label-not-sent", &vm->id, status, NULL);
-        }
+        disk_commands_send_label(context, vm->disks[i % vm->disk_count], node);
     }
 }
 

@@ -15,6 +15,9 @@ enum status disk_commands_send_all(struct reconcile_context *context, const stru
 /* Sends freshly signed labels for them. node may be NULL. */
 void disk_commands_send_labels(struct reconcile_context *context, const struct vm *vm,
                                const struct node *node);
+/* The same for one disk, which may be detached. */
+void disk_commands_send_label(struct reconcile_context *context, const struct disk *disk,
+                              const struct node *node);
 /* Sends an action about the snapshots of an attached disk. store is NULL except for an export to
  * the image store. */
 void disk_commands_send(struct reconcile_context *context, const struct disk *disk,

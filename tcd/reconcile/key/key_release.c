@@ -170,6 +170,11 @@ static enum status make_order(const struct release *release, const struct vm *vm
     }
     TRY(node_policy_build(ticket->policy, &policy));
     content.policy = bytes_view(&policy);
+    /* An older node lets the launch's owners open a console, but the leader relays only the list's.
+     */
+    if (guest_format_has(node->host.guest_version, FEATURE_OWNER_LIST)) {
+        guest.owner_list = bytes_view(&vm->disk.owners.list);
+    }
     if (vm->guest.traits.vtpm) {
         TRY(vtpm_release(keys, vm, node, &vtpm_secret));
         guest.vtpm_secret = bytes_view(&vtpm_secret);
@@ -209,8 +214,8 @@ static enum status change_verify(const struct release *release, const struct vm 
     }
     of_launch.epoch = vm->epoch ?: of_launch.epoch;
     TRY(policy_change_parse(bytes_view(&vm->policy_change), change, ret_refusal));
-    TRY(policy_change_authenticate(change, &release->request, &of_launch.perimeter_id, &vm->id,
-                                   ret_refusal));
+    TRY(policy_change_verify(change, &release->request, bytes_view(&vm->disk.owners.list),
+                             &of_launch.perimeter_id, &vm->id, ret_refusal));
     /* The request names the owners, so it has to be by the customer who sealed this ticket. */
     if (!view_equal(bytes_view(&release->request.guest->owners[0].key),
                     (struct view){ticket->cust_sign, ticket->cust_sign_size})) {

@@ -1,6 +1,7 @@
 #include "tcd/reconcile/token/token_rules.h"
 
 #include "tcd/core/health/health.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/placement.h"
 
 /* A verdict counts for two periods, since one check may be late. A check may take this long. */
@@ -60,7 +61,7 @@ enum token_decision token_decide(const struct registry *registry, const struct v
 struct token_claims token_claims_of(const struct registry *registry, const struct vm *vm)
 {
     struct token_claims claims = {
-        .customer = vm->customer,
+        .customer = *vm_launch_key(vm),
         .name = vm->name.text,
         .issuer_prefix = vm->policy.token_issuer,
         .vm = vm->id,

@@ -9,10 +9,15 @@
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/disk/disk_commands.h"
 #include "tcd/reconcile/vm/firewall_records.h"
+#include "tcd/reconcile/vm/owner_records.h"
 
 #include <stdlib.h>
 
-enum { GUEST_STATUS_SIZE_MAX = 8192, REPEAT_MS = 2000, PROPOSE_AGAIN_MS = 200 };
+enum {
+    GUEST_STATUS_SIZE_MAX = 8192 + OWNER_LIST_SIZE_MAX,
+    REPEAT_MS = 2000,
+    PROPOSE_AGAIN_MS = 200
+};
 
 enum { GUEST_PROBLEM_LENGTH_MAX = 200 };
 
@@ -50,6 +55,7 @@ struct guest_control {
     struct reconcile_context *context;
     struct record_map *records;
     struct firewall_records firewalls;
+    struct owner_records owners;
 };
 
 struct guest_control *guest_control_new(struct reconcile_context *context)
@@ -60,18 +66,26 @@ struct guest_control *guest_control_new(struct reconcile_context *context)
     guests->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct guest_record), record_finalize);
     firewall_records_init(&guests->firewalls, context);
+    owner_records_init(&guests->owners, context);
     return guests;
 }
 
 void guest_control_clear(struct guest_control *guests)
 {
     firewall_records_clear(&guests->firewalls);
+    owner_records_clear(&guests->owners);
 }
 
 void guest_control_receive_labels(struct guest_control *guests, const struct node *node,
                                   const Tccp__VmInventory *inventory)
 {
     firewall_records_receive(&guests->firewalls, node, inventory);
+    owner_records_receive(&guests->owners, inventory);
+}
+
+bool guest_control_reconcile_owners(struct guest_control *guests, const struct disk *disk)
+{
+    return owner_records_reconcile(&guests->owners, disk);
 }
 
 /* Of its present run; NULL where its node has said nothing of that. */
@@ -134,6 +148,7 @@ struct guest_condition guest_control_condition(const struct guest_control *guest
 
     return (struct guest_condition){
         .is_allow_pending = is_allow_pending(vm, record),
+        .owners = owner_records_condition(&guests->owners, vm),
         .panicked_at_s = record ? record->panicked_at_s : 0,
         .problem = record && !vm_has_ended(vm) ? record->problem : "",
         .boot = record && vm->state == VM_RUNNING ? record->boot : NULL,
@@ -371,6 +386,7 @@ void guest_control_receive(struct guest_control *guests, const struct node *node
     if (vm) {
         record_update(vm, status, record);
         firewall_records_compare(&guests->firewalls, vm, node, status);
+        owner_records_compare(&guests->owners, vm, status);
         /* An order brings the rules without their signed record. */
         if (status->allow_record.len == 0 && record->recorded_generation != vm->generation &&
             status->allow_number == vm->guest.allow_number && !vm_disk_lasts(vm) &&

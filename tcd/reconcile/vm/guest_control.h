@@ -16,6 +16,7 @@ struct guest_condition {
     uint64_t panicked_at_s; /* since its last start; 0: it did not */
     const char *problem;    /* with its NICs; "": none */
     const char *boot;       /* VmStatus.boot_condition; NULL: none */
+    const char *owners;     /* VmStatus.owners_condition */
     struct view last_words; /* sealed under K_VM */
 };
 
@@ -26,11 +27,13 @@ struct disk_in_guest {
 
 struct guest_control *guest_control_new(struct reconcile_context *context);
 void guest_control_clear(struct guest_control *guests);
-/* Restores the firewalls that a recovery has lost (firewall_records.h). */
+/* Restores the firewalls and owner lists that a recovery has lost. */
 void guest_control_receive_labels(struct guest_control *guests, const struct node *node,
                                   const Tccp__VmInventory *inventory);
 /* Sends any outstanding reboot, firewall or disk change. Returns true while there is one. */
 bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm);
+/* The same for the owner list of a VM, given as its boot disk, or of a data disk. */
+bool guest_control_reconcile_owners(struct guest_control *guests, const struct disk *disk);
 /* These carry out PENDING_STOP and PENDING_SUSPEND. */
 void guest_control_stop(struct guest_control *guests, const struct vm *vm, const struct node *node);
 void guest_control_suspend(struct guest_control *guests, const struct vm *vm,

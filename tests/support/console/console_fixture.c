@@ -54,12 +54,12 @@ void site_reopen(struct site *site)
 
 void site_give_keys(struct site *site, uint64_t start_generation)
 {
-    const struct console_keys keys = {
-        start_generation,
-        VIEW_OF_ARRAY(site->vm->key),
-        {public_key_spki(site->vm->cust_public), public_key_spki(site->vm->peer_public)}};
+    const struct digest first = public_key_id(site->vm->cust_public),
+                        second = public_key_id(site->vm->peer_public);
+    const struct owner_table owners = owner_table_initial(&site->vm->vm, &first, &second);
 
-    assert_ok(console_set_keys(site->console, &keys));
+    console_set_owners(site->console, &owners);
+    assert_ok(console_set_key(site->console, start_generation, VIEW_OF_ARRAY(site->vm->key)));
 }
 
 void site_open(struct site *site, struct vm_fixture *vm, uv_loop_t *loop)

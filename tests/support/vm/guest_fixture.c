@@ -2,6 +2,7 @@
 
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/tenant/owner_lists.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -276,6 +277,31 @@ void fixture_upgrade(struct fixture *fixture, unsigned node)
     command.host_reported = fixture_node(fixture, node)->host;
     command.host_reported.guest_version = GUEST_VERSION_LATEST;
     fixture_must(fixture, command);
+}
+
+struct command fixture_owners_change(const struct disk *disk, const enum owner_role roles[3])
+{
+    static uint8_t list[OWNER_LIST_SIZE_MAX];
+    struct owner_table table = {.subject = disk->id, .number = disk_owner_table(disk).number + 1};
+    OWN(writer) struct writer writer = writer_new(sizeof list);
+    OWN(bytes) struct bytes document = {0};
+
+    for (unsigned i = 0; i < 3; i++) {
+        const struct digest key_id = fixture_key_id(FIXTURE_ALICE + i);
+
+        ASSERT(owner_table_set(&table, &key_id, roles[i]));
+    }
+    ASSERT(owner_table_build(&table, &document) == STATUS_OK);
+    writer_u8(&writer, 1);
+    writer_sized16(&writer, bytes_view(&document));
+    /* The signature is empty, and so are each administrator's key and envelope. */
+    for (unsigned i = 0; i < 1 + 2 * owner_table_admin_count(&table); i++) {
+        writer_u16(&writer, 0);
+    }
+    memcpy(list, writer.data, writer.size);
+    return (struct command){.kind = COMMAND_OWNERS_CHANGED,
+                            .actor = fixture_key_id(FIXTURE_ALICE),
+                            .owners_changed = {{list, writer.size}, table.number - 1, false}};
 }
 
 struct command fixture_policy_change(const struct vm *vm)

@@ -57,6 +57,9 @@ void fixture_upgrade(struct fixture *fixture, unsigned node);
 /* The first owner's next policy change, with all settings as they are. */
 struct command fixture_policy_change(const struct vm *vm);
 
+/* Alice's next list of this VM or disk, with these roles for alice, bob and carol. It has no real
+ * signature, and is valid until the next call. */
+struct command fixture_owners_change(const struct disk *disk, const enum owner_role roles[3]);
 /* The command is accepted. */
 void fixture_must(struct fixture *fixture, struct command command);
 /* The verdict's name. */

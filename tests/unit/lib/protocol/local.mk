@@ -6,6 +6,7 @@ UNIT_PROTOCOL_VM = \
 	%D%/test_evidence_transfer \
 	%D%/test_guest_setup \
 	%D%/test_health \
+	%D%/test_owner_list \
 	%D%/test_image_manifest \
 	%D%/test_inputs \
 	%D%/test_launch_order \
@@ -36,5 +37,7 @@ tests_unit_lib_protocol_test_run_grant_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_vm_keys_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_boot_data_LDADD = $(LINK_PROTOCOL) $(ARCHIVE_LIBS) $(LINK_TEST)
 tests_unit_lib_protocol_test_guest_setup_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_owner_list_SOURCES = %D%/test_owner_list.c nodeagent/vm/vm_owners.c
+tests_unit_lib_protocol_test_owner_list_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_second_disk_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_vtpm_keys_LDADD = $(LINK_PROTOCOL) $(LINK_PERIMETERTEST)

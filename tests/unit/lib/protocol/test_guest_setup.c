@@ -348,8 +348,8 @@ static enum backup_reader customer_as_reader(const struct vm_fixture *vm,
 
     assert_ok(request_make(vm, setup, launcher, &bytes));
     assert_ok(launch_request_parse(bytes_view(&bytes), &request, &refusal));
-    assert_ok(
-        backup_owners_seal(&request, &vm->scope, VIEW_OF_ARRAY(vm->key), &vm->image, nonce, &box));
+    assert_ok(backup_owners_seal(&request, (struct view){0}, &vm->scope, VIEW_OF_ARRAY(vm->key),
+                                 &vm->image, nonce, &box));
     description.owners = bytes_view(&box);
     return backup_reader_of(&description, VIEW_OF_ARRAY(vm->key), public_key_spki(vm->cust_public),
                             description.name);

@@ -27,6 +27,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_nodes \
 	tests/unit/tcd/core/test_operations \
 	tests/unit/tcd/core/test_ownership \
+	tests/unit/tcd/core/test_owner_lists \
 	tests/unit/tcd/core/test_quotas \
 	tests/unit/tcd/core/test_references \
 	tests/unit/tcd/core/test_registry \
@@ -60,6 +61,7 @@ tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TE
 tests_unit_tcd_core_test_networks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_nodes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_operations_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_owner_lists_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_ownership_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_quotas_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_references_LDADD = $(LINK_CORE_TEST)

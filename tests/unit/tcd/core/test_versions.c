@@ -51,6 +51,8 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_MEMORY_FOUND] = "registration generation",
     [COMMAND_VM_ALLOWED] = "generation",
     [COMMAND_POLICY_CHANGED] = "generation",
+    [COMMAND_OWNERS_CHANGED] = "",
+    [COMMAND_KEY_REPLACED] = "",
     [COMMAND_VM_RESIZED] = "generation",
     [COMMAND_VM_LOCATED] = "generation",
     [COMMAND_NODE_REGISTERED] = "manifest epoch policy",
@@ -512,6 +514,18 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         must(fixture, fixture_guest_launch(fixture, 1, 0));
         must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1));
         command = fixture_policy_change(fixture_vm(fixture, 1));
+        break;
+    case COMMAND_OWNERS_CHANGED:
+        fixture_add_guests(fixture);
+        must(fixture, fixture_guest_launch(fixture, 1, 0));
+        command =
+            fixture_owners_change(&fixture_vm(fixture, 1)->disk,
+                                  (const enum owner_role[]){OWNER_ADMIN, OWNER_POWER, OWNER_NONE});
+        break;
+    case COMMAND_KEY_REPLACED:
+        fixture_add_guests(fixture);
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+        command.key_replaced.new_key = fixture_key_id(FIXTURE_BOB);
         break;
     case COMMAND_VM_RESIZED:
         fixture_add_guests(fixture);

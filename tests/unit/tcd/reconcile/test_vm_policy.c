@@ -398,8 +398,8 @@ TEST(a_vm_with_one_owner_accepts_no_change_by_a_second)
     sign(&world.keys->by_peer);
     assert_ok(launch_request_parse(bytes_view(&vm()->request), &request, NULL));
     request.guest->owner_count = 1;
-    status = policy_change_authenticate(&world.change, &request, &world.step.perimeter_id,
-                                        &world.step.vm, &refusal);
+    status = policy_change_verify(&world.change, &request, (struct view){0},
+                                  &world.step.perimeter_id, &world.step.vm, &refusal);
     request.guest->owner_count = 2;
     assert_refused(status, refusal, REFUSAL_NOT_AUTHORIZED);
 }

@@ -1,0 +1,76 @@
+#include "cli/tenant/user_replace_key.h"
+
+#include "cli/vm/vm_owners.h"
+
+#include "lib/protocol/wire/signed_message.h"
+
+static const char what[] = "replace your key";
+
+static enum exit_code replacement_ask(const struct cli *cli, struct client_session *session,
+                                      const struct private_key *key, bool only_checks)
+{
+    const struct scope scope = {.perimeter_id = session_anchor(session)->perimeter_id};
+    const struct digest old_key = session_caller(session);
+    const struct signer signer = signer_of_key(key);
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__KeyReplace request = TCCP__KEY_REPLACE__INIT;
+    OWN(bytes) struct bytes signature = {0};
+    enum exit_code exit_code;
+
+    CLI_TRY(cli_check(cli, "sign with the new key",
+                      document_signature_make(SIGNED_KEY_REPLACEMENT, &scope, digest_view(&old_key),
+                                              &signer, &signature)));
+    request.key = protobuf_data(private_key_spki(key));
+    request.signature = protobuf_data(bytes_view(&signature));
+    request.only_checks = only_checks;
+    session_restart_timeout(session);
+    exit_code = session_try(session, only_checks ? SESSION_READ : SESSION_CHANGE, what,
+                            ADMIN_REQUEST(key_replace, &request), &response);
+    switch ((int)session_refusal(session)) {
+    case REFUSAL_NONE:
+        return exit_code;
+    case REFUSAL_NOT_FOUND:
+        return report_refusal_with(cli, what, session_refusal_said(session),
+                                   "ask an operator to admit it under any free name: `tccpctl user "
+                                   "add NAME --role customer --public-key FILE.pub`");
+    case REFUSAL_ALREADY_EXISTS:
+        return report_refusal_with(cli, what, session_refusal_said(session),
+                                   "create a fresh key with `tccpctl user new`");
+    case REFUSAL_WRONG_STATE:
+        return report_refusal_with(cli, what, session_refusal_said(session), "repeat the command");
+    default:
+        return report_refusal(cli, what, session_refusal_said(session));
+    }
+}
+
+enum exit_code user_replace_key(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(owner_report) struct owner_report report = {.cli = cli};
+    OWN(private_key) struct private_key *key = NULL;
+    const char *path = argument_at(cli, 0);
+    enum exit_code exit_code;
+    struct digest old_key;
+    struct owner_job job;
+
+    CLI_TRY(user_key_load(CLI_SETTINGS(cli), path, &key));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(replacement_ask(cli, session, key, true));
+    old_key = session_caller(session);
+    job = owner_report_job(&report, session);
+    exit_code = owners_sweep(&job, &old_key, private_key_spki(key))
+                    ?: replacement_ask(cli, session, key, false);
+    if (exit_code != EXIT_DONE) {
+        client_alert(&cli->client, "replacement-unfinished",
+                     "keep both keys, and repeat the command with the old one; if that is refused "
+                     "as nobody's key, the replacement is complete");
+        return exit_code;
+    }
+    note(cli,
+         "Your account now belongs to %s. Use it with --identity, or put it into your "
+         "settings, and run `tccpctl user enroll` with it if you have not done so.",
+         path);
+    note(cli, "Keep the old public key: images and backups that it has signed need --signed-by.");
+    owner_report_warn(&report);
+    return owner_report_show(&report);
+}

@@ -1,0 +1,45 @@
+/*
+ * Changes who owns VMs and data disks. Each has a list of its own, so a change takes several
+ * requests.
+ *
+ * Invariant: a VM's attached disks get its owners before the VM does. So the caller can finish an
+ * interrupted change by repeating it, even one that removes the caller.
+ */
+#ifndef TCCP_CLIENT_OWNER_CHANGE_H
+#define TCCP_CLIENT_OWNER_CHANGE_H
+
+#include "lib/client/vm/owner_draft.h"
+
+/* What a change has done to one VM or data disk. */
+struct owner_outcome {
+    bool is_disk;
+    const char *name;
+    struct view id;
+    bool has_lost_admin; /* Somebody who knows its key is no administrator any more. */
+};
+
+struct owner_job {
+    struct client_session *session;
+    bool accepts_other_owners; /* as in struct owned_vm */
+    void (*on_changed)(void *argument, const struct owner_outcome *outcome); /* may be NULL */
+    void *argument;
+};
+
+/* Gives the draft's owners to the VM and its attached disks, and waits for the VM's node. */
+enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_vm *vm,
+                                const struct owner_draft *draft);
+/* Gives the draft's owners to one data disk. */
+enum exit_code owners_change_disk(const struct owner_job *job, struct view id,
+                                  const struct owner_draft *draft);
+
+/*
+ * Removes a key from every VM and disk that the caller administers. With `successor`, a public key,
+ * that takes its place. A failure with one of them is reported, and the others are still changed.
+ */
+enum exit_code owners_sweep(const struct owner_job *job, const struct digest *key_id,
+                            struct view successor);
+
+/* Hands in every list that this machine remembers and the coordinator lacks. */
+enum exit_code owners_restore(const struct owner_job *job);
+
+#endif

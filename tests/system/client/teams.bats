@@ -1,0 +1,280 @@
+#!/usr/bin/env bats
+# A team shares a VM: its owners change while it runs, and its first owner replaces her key.
+# The tests build on each other: one VM lives through all of them. Each user has a state directory of their own.
+# network: its own
+# shellcheck disable=SC2154,SC2034 # The support files set and read the variables.
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/vms/vm_policy.bash
+    . "$TOP_SRCDIR/tests/system/vms/vm_policy.bash"
+    # shellcheck source=tests/system/recovery/cluster_backup.bash
+    . "$TOP_SRCDIR/tests/system/recovery/cluster_backup.bash"
+    perimeter_lease=20s
+    perimeter_accelerator=tcg
+    perimeter_exports=yes
+    first_uid=891000
+}
+
+setup_file() {
+    local name
+
+    load_support
+    [ "$(id -u)" = 0 ] || return 0
+    policy_perimeter_make
+    for name in bob ci eve; do
+        perimeter_tool user new $name --no-passphrase --out $name.key
+        perimeter_ctl user add $name --role customer --public-key $name.key.pub
+        as $name user enroll --wait
+    done
+    # This guest writes an X to its console, and halts.
+    rm -r image
+    echo '0: baf803b058eefaf4' | xxd -r - idle.raw
+    customer image seal idle.raw --out image --vcpu 1 --memory 32M --no-kernel-profile
+    customer vm launch image --name web --node n1 --network lan --may-migrate --after 1s --wait
+    customer vm disk add web data 1M --wait
+}
+
+teardown_file() {
+    load_support
+    [ ! -f "$perimeter_place" ] || perimeter_finish
+}
+
+setup() {
+    load_support
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    cd "$perimeter" || return
+}
+
+# as USER ARGUMENT...
+as() {
+    local addresses
+
+    mapfile -t addresses < <(perimeter_addresses)
+    mkdir -p "home-$1"
+    env -i HOME="$perimeter/home-$1" PATH="$PATH" ASAN_OPTIONS="${ASAN_OPTIONS:-}" UBSAN_OPTIONS="${UBSAN_OPTIONS:-}" \
+        "$TOP_BUILDDIR/cli/tccpctl" "${@:2}" "${addresses[@]}" --perimeter "$(cat id)" --identity "$1.key"
+}
+
+# The same for what carol has launched.
+shared() {
+    as "$@" --owner carol
+}
+
+# owners_are USER VM TEXT
+owners_are() {
+    shown_is "$(shared "$1" vm owner list "$2" -o json | jq -r '[.[] | "\(.user)=\(.role)"] | join(" ")')" "$3"
+}
+
+disks_of() {
+    as "$1" vm disk list -o json | jq -r '[.[].disk // empty] | sort | join(" ")'
+}
+
+# Whether a disk's label on a node holds the list that carol's machine has of it.
+is_labeled() {
+    local list
+
+    list=$(xxd -p ".local/state/tccp/owners/$1" | tr -d '\n')
+    [[ $(find . -path "*/$1/label" -exec xxd -p {} + | tr -d '\n') == *"$list"* ]]
+}
+
+loses_coordinator() {
+    wipe tc1
+    perimeter_start tc1
+    is_ordered tc1 saved
+    restores tc1
+}
+
+@test "owners are added while the VM runs, and an administrator can use it and its disks" {
+    local qemu
+
+    qemu=$(perimeter_qemus n1)
+    run -4 shared bob vm get web
+    customer vm owner add web bob.key.pub --role admin
+    customer vm owner add web ci.key.pub --role power
+    customer vm owner add web eve.key.pub --role Viewer
+    shows '.changed == false' vm owner add web ci.key.pub --role power
+    owners_are bob web "carol=admin bob=admin ci=power eve=viewer"
+    fails_with "--owner" as bob vm get web
+    shared bob vm proof get web
+    shared bob vm screenshot web screen.png
+    shared bob vm disk add web logs 1M --wait
+    [ "$(disks_of carol) $(disks_of eve)" = "data logs data logs" ]
+    [ "$(perimeter_qemus n1)" = "$qemu" ]
+}
+
+@test "power starts and stops, a viewer only looks, and neither gets a key or changes anything" {
+    local user
+
+    for user in ci eve; do
+        shared $user vm get web
+        as $user audit verify "$(vm_id web)"
+        as $user events | grep "owners changed"
+        run -5 shared $user vm log web
+        run -5 shared $user vm policy show web
+        run -5 shared $user vm allow web tcp/80
+        run -5 shared $user vm migrate web
+        run -5 shared $user vm snapshot create web mine
+        run -5 shared $user vm owner add web $user.key.pub --role admin
+    done
+    fails_with "needs the role power on web, and yours is viewer" shared eve vm stop web --force --yes
+    shared ci vm stop web --force --yes --wait
+    run -5 shared ci vm delete web --yes
+    run -5 shared ci vm disk detach web data
+    run -5 shared eve vm start web
+    shared ci vm start web --wait
+    run -5 perimeter_ctl vm owner add web eve.key.pub --role admin
+}
+
+@test "mistakes are named, and the last administrator stays" {
+    run -64 customer vm owner add web bob.key.pub
+    run -64 customer vm owner add web bob.key.pub --role root
+    run -64 customer vm owner remove web
+    fails_with "private key" customer vm owner add web bob.key --role admin
+    run -4 customer vm owner remove web nobody
+    customer vm launch image --name solo --node n1 --ephemeral --after 1s --wait
+    fails_with "without an administrator" customer vm owner remove solo carol
+    perimeter_tool user new stranger --no-passphrase --out stranger.key
+    run -0 customer vm owner add solo stranger.key.pub --role viewer
+    [[ $output == *"an operator has to admit it"* ]]
+    customer vm owner remove solo stranger.key.pub
+}
+
+@test "an added administrator changes the policy, and exports a backup that the first owner accepts" {
+    vm_halt web
+    run -5 shared bob vm policy set web --name mine
+    shared bob vm policy set web --may-revert
+    shared bob vm export web by-bob --complete --wait
+    customer image unseal by-bob --out plain --format raw
+    [ -f plain/data-data.raw ]
+    shared bob vm start web --wait
+    shared bob vm migrate web --wait
+    shared bob vm log web
+}
+
+@test "an added administrator rescues the disks from a node's files" {
+    local directory
+
+    vm_halt web
+    directory=$(find shared -type d -name "$(vm_id web)")
+    cp -r image public
+    rm public/vm.key public/*.launch
+    cp bob.key elsewhere.key
+    cp bob.key.crt elsewhere.key.crt
+    run -5 as elsewhere vm rescue "$directory" --image public --out refused
+    as elsewhere vm rescue "$directory" --image public --launched-by carol.key.pub --out rescued
+    customer vm start web --wait
+}
+
+@test "a removal ends the open console, covers detached disks, and says what the former administrator keeps" {
+    local follower
+
+    customer vm owner add solo bob.key.pub --role admin
+    vm_halt web
+    shared bob vm disk detach web logs --wait
+    customer vm start web --wait
+    perimeter_ctl cluster backup saved
+    shared bob vm log web --follow >follow.log 3>&- &
+    follower=$!
+    eventually 30 tc1 -- grep -q X follow.log
+
+    run -0 customer vm owner remove --all bob.key.pub
+    [[ $output == *"the disk logs"* && $output == *"still knows the keys"*"vm copy"* ]]
+    run ! wait $follower
+    run -4 shared bob vm get web
+    run -4 shared bob vm disk remove logs --yes
+    [ -z "$(disks_of bob)$(as bob events -o json | jq -r '.[].subject')" ]
+    perimeter_ctl audit export --out latest.audit
+}
+
+@test "the policy that a former administrator has signed stays valid" {
+    vm_halt web
+    customer vm start web --wait
+    shows '.may_revert and .signed_by == "second-owner"' vm policy show web
+    shows '.policy_number == 1' vm proof get web
+}
+
+@test "a recovery from an older backup does not bring the removed key back" {
+    local logs
+
+    logs=$(customer vm disk list -o json | jq -r '.[] | select(.disk == "logs") | .disk_id')
+    eventually 30 n2 -- is_labeled "$(vm_id web)"
+    eventually 30 n2 -- is_labeled "$logs"
+    eventually 30 n1 -- shows '.owners_condition == null' vm get solo
+    loses_coordinator
+    eventually 90 tc1 n2 -- owners_are eve web "carol=admin ci=power eve=viewer"
+    eventually 90 tc1 n1 -- owners_are carol solo "carol=admin"
+    eventually 30 tc1 n2 -- eval '[ -z "$(disks_of bob)" ]'
+    run -4 shared bob vm get web
+}
+
+@test "without a node's copy, the audit log takes the rights away, and an administrator's machine has the list" {
+    eventually 60 tc1 n1 -- vm_is solo running
+    vm_halt solo
+    loses_coordinator
+    eventually 60 tc1 -- shared bob vm get solo
+    fails_with "vm owner restore" customer vm policy show solo
+    perimeter_ctl audit import latest.audit
+    run -4 shared bob vm get solo
+    shows '.changed' vm owner restore
+    customer vm policy show solo
+    shows '.changed == false' vm owner restore
+}
+
+@test "a file states the owners, and every administrator can apply it" {
+    printf 'name = "app"\r\nimage = "image"\r\ndisk = {"cache=1M"}\r\n' >app.vm
+    echo 'owner = {"bob.key.pub=admin", "ci.key.pub=power"}' >>app.vm
+    customer cluster acknowledge
+    eventually 60 tc1 n1 n2 -- customer vm apply app.vm
+    owners_are bob app "carol=admin bob=admin ci=power"
+    fails_with "--owner" as bob vm apply app.vm
+    [ "$(shared bob vm apply app.vm -o json | jq .changed)" = false ]
+    sed -i 's/ci.key.pub=power/eve.key.pub=viewer/' app.vm
+    shared bob vm apply app.vm
+    owners_are eve app "carol=admin bob=admin eve=viewer"
+    sed -i 's/"bob.key.pub=admin", //' app.vm
+    fails_with "your own role" shared bob vm apply app.vm
+    sed -i 's/=viewer/=boss/' app.vm
+    run -64 customer vm apply app.vm
+}
+
+@test "a customer replaces her key, and keeps her VMs' names, addresses, quota and token subjects" {
+    local before role qemus
+
+    eventually 60 tc1 n2 -- vm_is web running
+    vm_halt web
+    customer vm policy set web --tokens startup-integrity
+    eventually 60 tc1 n2 -- customer vm start web --if-needed --wait
+    perimeter_ctl quota set carol --vms 9
+    before=$(customer vm get web -o json | jq -c '[.vm, .addresses, .state]')
+    role=$(customer token role web --audience a -o json)
+    qemus=$(perimeter_qemus n2)
+    perimeter_tool user new next --no-passphrase --out next.key
+    fails_with "user add" customer user replace-key next.key
+    owners_are carol solo "carol=admin"
+    perimeter_ctl user add next --role customer --public-key next.key.pub
+    customer user replace-key next.key
+
+    run -5 customer vm list
+    as next user enroll --wait
+    [ "$(as next vm get web -o json | jq -c '[.vm, .addresses, .state]')" = "$before" ]
+    [ "$(as next token role web --audience a -o json)" = "$role" ]
+    [ "$(perimeter_qemus n2)" = "$qemus" ]
+    as next quota list | grep -E 'carol.* 9\b'
+    owners_are bob app "carol=admin bob=admin eve=viewer"
+    as next vm proof get web
+    as next vm log web
+}
+
+@test "the new key is the first owner, and the old one cannot take a VM's name again" {
+    perimeter_ctl user add thief --role customer --public-key carol.key.pub
+    run -4 customer vm get web
+    rm image/web.launch
+    fails_with "has a VM named web" customer vm launch image --name web --ephemeral
+    as next vm launch image --name fresh --node n2 --signed-by carol.key.pub --wait
+    as next vm disk attach fresh logs --wait
+    as next vm stop web --force --yes --wait
+    as next vm policy set web --name shop
+    as next vm start shop --wait
+    [ "$(as next vm proof get shop -o json | jq .policy_number)" = 3 ]
+}
