@@ -211,6 +211,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/disk/live_snapshot.c \
 	%D%/disk/saved_memory.c %D%/disk/saved_memory.h \
+	%D%/disk/scratch_disk.c %D%/disk/scratch_disk.h \
 	%D%/health/health_checker.c %D%/health/health_checker.h \
 	%D%/health/host_threads.c %D%/health/host_threads.h \
 	%D%/health/kernel_probe.c %D%/health/kernel_probe.h \
@@ -250,6 +251,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
 	%D%/vm/vm_queries.c \
+	%D%/vm/vm_rescue.c %D%/vm/vm_rescue.h \
 	%D%/vm/vm_tokens.c \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \

@@ -165,7 +165,8 @@ enum exit_code apply_step_prove(const struct cli *cli, struct client_session *se
         CLI_TRY(launch_record_load(&cli->client, path, &record));
     }
     if (!digest_equal(&record.vm, &survey->vm.id)) {
-        return client_proof_get(session, hex_digest(&survey->vm.id).text, true, demand, &proof);
+        return client_proof_get(session, hex_digest(&survey->vm.id).text, true, demand,
+                                (struct digest){{0}}, &proof);
     }
     CLI_TRY(recorded_vm_load(&cli->client, path, survey->file->source.key_file, &recorded));
     return client_proof_save(session, &recorded, true, demand, &proof);

@@ -17,6 +17,7 @@
 #include "lib/client/vm/migration_text.h"
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/client/vm/vm_owner.h"
+#include "lib/protocol/vm/rescue_boot.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdio.h>
@@ -40,6 +41,7 @@ static const struct column columns[] = {
     {"NEXT", "next", COLUMN_ALONE},
     {"RECOVERY", "recovery", COLUMN_ALONE},
     {"RESTORE", "restore", COLUMN_ALONE},
+    {"RESCUE IMAGE", "rescue_image", COLUMN_ALONE},
     {"NODE", "node", COLUMN_WIDE},
     {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
     {"OWNER", "customer_name", COLUMN_WIDE},
@@ -108,6 +110,7 @@ static const struct answer_rule vm_rules[] = {
     {"launch_key", .show = SHOW_IF_SET},
     {"launch_policy", .show = SHOW_NEVER},
     {"forgotten_policy_number", .show = SHOW_IF_SET},
+    {"rescue_image", .show = SHOW_OR_NULL},
     {"unreviewed_since_s", .show = SHOW_IF_SET},
     {"firewall_partial", .show = SHOW_IF_SET},
     {"deletion_forgotten", .show = SHOW_IF_SET},
@@ -205,6 +208,14 @@ static struct value *review_request(uint64_t since_s)
         time_show(since_s <= TIME_TEXT_MAX_S ? since_s : 0).text);
 }
 
+/* A list has no column for the rescue image, and no other remark may hide it. */
+static void rescue_remark_add(struct value *object)
+{
+    const char *detail = value_string_at(object, "detail");
+
+    value_set(object, "detail", value_format("rescue boot%s%s", *detail ? "; " : "", detail));
+}
+
 static struct value *vm_shown(const struct cli *cli, const struct answer_plan *plan,
                               const Tccp__VmStatus *vm)
 {
@@ -235,6 +246,9 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
                   value_format("%s%s%s", vm->detail, *vm->detail ? "; " : "", loss_of(vm)));
     } else if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
+    }
+    if (vm->rescue_image.len > 0) {
+        rescue_remark_add(object);
     }
     if (*vm->health && (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
         value_set_string(object, "health", health_verdict_show(vm, now_s()).text);
@@ -400,6 +414,7 @@ OPTIONS(vm_proof_options) = {
     {"needs-host-profile", 0, NULL, "exit with status 3 unless the proof shows the host profile"},
     {"allow-ordinary-hosts", 0, NULL,
      "accept a proof without it, even if the context sets needs-host-profile"},
+    {"rescue", 0, "DIR", "expect the proof of a rescue boot from the sealed image in DIR"},
     OPTIONS_END,
 };
 OPTIONS(vm_migrate_options) = {
@@ -408,6 +423,12 @@ OPTIONS(vm_migrate_options) = {
 };
 OPTIONS(vm_start_options) = {
     {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},
+    {"rescue", 0, "DIR", "boot the sealed image in DIR once, with the VM's disks attached"},
+    {"key-file", 0, "FILE", "the key of the rescue image (default: DIR/vm.key)"},
+    {"location", 0, "URL",
+     "the directory or HTTP(S) URL where nodes find the rescue image (default: the image store, or "
+     "else file://DIR)"},
+    {"signed-by", 0, "FILE", "the public key that signed the rescue image (default: your own key)"},
     IF_NEEDED_OPTION,
     OPTIONS_END,
 };
@@ -467,6 +488,7 @@ const struct cli_command vm_commands[] = {
      "fetches and verifies the proof for the VM's current node. It also accepts a VM's name, "
      "but then saves nothing.\n"
      "`vm proof verify` works offline, and exits with status 3 if the verification fails.\n"
+     "The proof of a rescue boot fails too, unless --rescue names the image that was booted.\n"
      "Examples:\n"
      "  tccpctl vm proof get web/web.launch --wait\n"
      "  tccpctl vm proof verify web/web.proof",
@@ -561,7 +583,15 @@ const struct cli_command vm_commands[] = {
      "The VM's owners can always start it. Operators can too, but they can start a lost VM "
      "only if its policy has may-restart.\n"
      "With --wait, the command waits until the VM runs. It exits with status 3 if the disk is "
-     "refused as older, newer or changed.",
+     "refused as older, newer or changed.\n"
+     "With --rescue, an owner boots another image to repair the VM. That guest gets the VM's "
+     "disks, "
+     "addresses, SSH keys and host key, but not its user data, tokens or vTPM. The VM's boot disk "
+     "is /dev/disk/by-id/virtio-" RESCUE_BOOT_DISK_SERIAL ". The image must boot with the BIOS, "
+     "and what the guest writes to it is discarded. The rescue lasts until the VM stops, and "
+     "cannot be migrated or suspended. --wait also verifies its proof.\n"
+     "Example:\n"
+     "  tccpctl vm start web --rescue rescue-image --wait",
      vm_start_options, vm_start},
     {"vm", "delete", "NAME|ID", 1, 1, "delete a stopped or lost VM and its boot disk",
      "Where possible, the files of the boot disk and its snapshots are kept for up to 7 days, for "

@@ -10,9 +10,11 @@
 #include "lib/client/base/size_text.h"
 #include "lib/client/base/wire.h"
 #include "lib/client/disk/snapshot.h"
+#include "lib/client/launch/rescue_start.h"
 #include "lib/client/vm/vm_change.h"
 #include "lib/client/vm/vm_plan.h"
 #include "lib/client/vm/vm_tpm.h"
+#include "lib/protocol/vm/rescue_boot.h"
 
 #include <stdio.h>
 
@@ -110,6 +112,33 @@ static enum exit_code start_show(const struct cli *cli, const struct vm_result *
                : unchanged_show(cli, "%s has already been started", result->vm->name);
 }
 
+static enum exit_code rescue_run(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(vm_result) struct vm_result result = {0};
+    const struct vm_target target = vm_target_of(cli);
+    const struct rescue_start request = {
+        .directory = option_value(cli, "rescue"),
+        .key_file = option_value(cli, "key-file"),
+        .location = option_value(cli, "location"),
+        .signed_by = option_value(cli, "signed-by"),
+        .node = option_value(cli, "node"),
+    };
+
+    if (target.if_needed) {
+        return report_usage(cli, "--rescue and --if-needed exclude each other");
+    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(client_vm_start_rescue(session, &target, &request, &result));
+    CLI_TRY(done_show(cli, result.response->done));
+    note(cli,
+         "%s boots the rescue image, in which its own boot disk is "
+         "/dev/disk/by-id/virtio-" RESCUE_BOOT_DISK_SERIAL
+         ". After the repair, run `tccpctl vm stop %s` and `tccpctl vm start %s`",
+         result.vm->name, vm_argument(cli).text, vm_argument(cli).text);
+    return EXIT_DONE;
+}
+
 enum exit_code vm_start(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -117,6 +146,13 @@ enum exit_code vm_start(struct cli *cli)
     const struct vm_target target = vm_target_of(cli);
     const struct start_options options = {.node = option_value(cli, "node")};
 
+    if (option_is_set(cli, "rescue")) {
+        return rescue_run(cli);
+    }
+    if (option_is_set(cli, "key-file") || option_is_set(cli, "location") ||
+        option_is_set(cli, "signed-by")) {
+        return report_usage(cli, "--key-file, --location and --signed-by need --rescue");
+    }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_vm_start(session, &target, &options, &result));
     CLI_TRY(start_show(cli, &result));

@@ -7,6 +7,7 @@
 #include "cli/vm/vm_commands.h"
 
 #include "lib/client/base/files.h"
+#include "lib/client/image/image_folder.h"
 
 #include <string.h>
 
@@ -17,6 +18,7 @@ static const struct column columns[] = {
     {"GENERATION", "generation", 0},
     {"POLICY NUMBER", "policy_number", COLUMN_ALONE},
     {"IMAGE", "image", 0},
+    {"RESCUE IMAGE", "rescue_image", COLUMN_ALONE},
     {"PERSISTENT", "disk_lasts", 0},
     {"HOST PROFILE", "host_profile", 0},
     {"DEVELOPMENT", "development", 0},
@@ -39,6 +41,11 @@ static struct value *proof_value(const struct verified_proof *proof)
     value_set_number(object, "generation", report->fields.generation);
     value_set_number(object, "policy_number", report->fields.policy.number);
     value_set_hex(object, "image", digest_view(&report->fields.image));
+    if (digest_is_zero(&report->fields.rescue_image)) {
+        value_set(object, "rescue_image", value_null());
+    } else {
+        value_set_hex(object, "rescue_image", digest_view(&report->fields.rescue_image));
+    }
     value_set_bool(object, "disk_lasts", proof->has_persistent_disk);
     value_set_bool(object, "host_profile", report->closed_hosts);
     value_set_bool(object, "development", report->development);
@@ -69,6 +76,18 @@ enum profile_demand profile_demand_of(struct spec_text given)
                : PROFILE_OPTIONAL;
 }
 
+/* Zeroes without --rescue. */
+static enum exit_code rescue_image_read(const struct cli *cli, struct digest *ret_image)
+{
+    OWN(image_folder) struct image_folder image = {.path = ""};
+
+    if (option_is_set(cli, "rescue")) {
+        CLI_TRY(image_folder_load(&cli->client, option_value(cli, "rescue"), &image));
+    }
+    *ret_image = image.image;
+    return EXIT_DONE;
+}
+
 static enum exit_code proof_get(const struct cli *cli, const char *word)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -76,15 +95,17 @@ static enum exit_code proof_get(const struct cli *cli, const char *word)
     const bool waits = option_is_set(cli, "wait");
     const enum profile_demand demand = profile_demand_of(spec_text_of_options(cli));
     struct verified_proof proof;
-    struct digest id;
+    struct digest id, rescue_image;
 
+    CLI_TRY(rescue_image_read(cli, &rescue_image));
     /* A whole id is longer than any name. */
     if (hex_decode(word, id.bytes, sizeof id.bytes) == STATUS_OK ||
         (!proof_path_is_valid(word) && typed_is_valid(TYPED_NAME, word, NULL))) {
         CLI_TRY(cli_session_open(cli, false, &session));
-        CLI_TRY(client_proof_get(session, word, waits, demand, &proof));
+        CLI_TRY(client_proof_get(session, word, waits, demand, rescue_image, &proof));
     } else {
         CLI_TRY(recorded_vm_load(&cli->client, word, option_value(cli, "key-file"), &vm));
+        vm.record.rescue_image = rescue_image;
         CLI_TRY(cli_session_open(cli, false, &session));
         CLI_TRY(client_proof_save(session, &vm, waits, demand, &proof));
     }
@@ -103,6 +124,7 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
     CLI_TRY(file_load(&cli->client, path, LAUNCH_PROOF_SIZE_MAX, &bytes));
     CLI_TRY(recorded_vm_load(&cli->client, file, option_value(cli, "key-file"), &vm));
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
+    CLI_TRY(rescue_image_read(cli, &vm.record.rescue_image));
     CLI_TRY(client_proof_verify(&cli->client, &perimeter_id, &vm, bytes_view(&bytes),
                                 profile_demand_of(spec_text_of_options(cli)), &proof));
     value_add(list, proof_value(&proof));

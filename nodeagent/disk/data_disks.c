@@ -7,6 +7,7 @@
  */
 #include "lib/base/protobuf.h"
 #include "nodeagent/disk/disk_internal.h"
+#include "nodeagent/disk/scratch_disk.h"
 
 #include <string.h>
 
@@ -465,8 +466,12 @@ static void on_listed(void *argument, const struct disk_answer *answer)
     struct disk_set *set = argument;
 
     for (unsigned i = 0; answer->status == STATUS_OK && i < answer->seconds->count; i++) {
-        struct attached_disk *disk = disk_set_append(set, &answer->seconds->ids[i]);
+        struct attached_disk *disk;
 
+        if (scratch_disk_has_id(&answer->seconds->ids[i])) {
+            continue;
+        }
+        disk = disk_set_append(set, &answer->seconds->ids[i]);
         disk->phase = DISK_FOUND;
         ASSERT(disk_client_open_second(set->boot.store, &disk->id, &disk->store) == STATUS_OK);
         set->survey_count++;

@@ -191,7 +191,7 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     TRY(order_check(order, ret_refusal));
     TRY(order->disk_folder ? disk_get(order, set, ret_refusal)
                            : image_overlay_check(&overlay, ret_refusal));
-    if (manifest->kernel.size > 0) {
+    if (manifest->kernel.size > 0 && !order->skips_kernel) {
         TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
         TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));
     }

@@ -39,6 +39,7 @@ struct image_order {
     uint64_t start_generation; /* in the name of a shared overlay */
     struct view overlay_key;   /* text; not for one that exists */
     bool has_ephemeral_store;  /* The disk engine gets new files without names in `folder`. */
+    bool skips_kernel;         /* The VM boots another image. */
     const char *disk_folder;   /* of a disk that lasts; NULL: it is ephemeral */
     enum disk_opening disk_opening;
     uint64_t move_generation; /* of the migration that will fill the new files; 0: none */

@@ -110,10 +110,10 @@ static struct qmp_arguments *device_of(const struct guest_machine *machine, unsi
 }
 
 void drive_script_plug_first(struct qmp_script *script, const struct guest_machine *machine,
-                             bool has_store, bool has_second_disks)
+                             unsigned slot, bool has_store, bool has_second_disks)
 {
     const struct guest_board board = guest_machine_board(machine);
-    struct qmp_arguments *arguments = device_of(machine, 0, has_store);
+    struct qmp_arguments *arguments = device_of(machine, slot, has_store);
 
     qmp_arguments_string(arguments, "id", "disk");
     qmp_arguments_string(arguments, "addr", board.disk_address);

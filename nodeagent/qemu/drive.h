@@ -5,8 +5,11 @@
 #ifndef TCCP_NODEAGENT_DRIVE_H
 #define TCCP_NODEAGENT_DRIVE_H
 
+#include "lib/protocol/types/disk_state.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "nodeagent/qmp/qmp_script.h"
+
+enum { DRIVE_SLOT_RESCUE = DISK_SLOT_COUNT }; /* names the nodes of a rescue image */
 
 /* Of the node that a slot's device has; BLOCK_IO_ERROR names it. */
 struct drive_name {
@@ -25,9 +28,10 @@ void drive_add_discard(struct qmp_arguments *node, const struct guest_machine *m
 /* Removes the slot's nodes, its base's too, as far as they are there and no device has them. */
 void drive_script_close(struct qmp_script *script, unsigned slot);
 
-/* Resets a machine of guest version 2. has_second_disks: they were plugged before it. */
+/* Resets a machine of guest version 2. has_second_disks: they were plugged before it. The guest
+ * boots from `slot`, which is 0 or DRIVE_SLOT_RESCUE. */
 void drive_script_plug_first(struct qmp_script *script, const struct guest_machine *machine,
-                             bool has_store, bool has_second_disks);
+                             unsigned slot, bool has_store, bool has_second_disks);
 void drive_script_plug_second(struct qmp_script *script, const struct guest_machine *machine,
                               unsigned slot, const char *serial);
 

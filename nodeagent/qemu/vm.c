@@ -2,6 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/refusal.h"
+#include "lib/protocol/vm/rescue_boot.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/qemu/drive.h"
 
@@ -17,7 +18,7 @@ enum {
     FD_SET_IMAGE_BASE,
     FD_SET_IMAGE_OVERLAY,
     FD_SET_KEY_ORIGIN, /* to these two a second disk's slot is added */
-    FD_SET_IMAGE_ORIGIN = FD_SET_KEY_ORIGIN + DISK_SLOT_COUNT,
+    FD_SET_IMAGE_ORIGIN = FD_SET_KEY_ORIGIN + DRIVE_SLOT_RESCUE + 1,
     SLOT_KEY_BASE = 0,
     SLOT_KEY_OVERLAY,
     SLOT_IMAGE_BASE,
@@ -37,7 +38,7 @@ struct vm_handle {
     vm_on_done on_done;
     void *done_argument;
     struct question *questions; /* that wait for an answer */
-    bool tracks_memory, has_second_disks, was_found_paused;
+    bool tracks_memory, has_second_disks, has_rescue_disk, was_found_paused;
     bool may_have_keys; /* Keys may be on loan to QEMU, from this agent or an earlier one. */
     struct timer *abandon_timer;
     uint64_t abandon_until_ms;
@@ -491,7 +492,11 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
         script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
                          "key-overlay", drive_base_name(0).text, machine);
     }
-    drive_script_plug_first(script, machine, has_store, vm->has_second_disks);
+    if (vm->has_rescue_disk) {
+        drive_script_plug_second(script, machine, 0, RESCUE_BOOT_DISK_SERIAL);
+    }
+    drive_script_plug_first(script, machine, vm->has_rescue_disk ? DRIVE_SLOT_RESCUE : 0, has_store,
+                            vm->has_second_disks);
     script_remove_keys(script, keys);
     vm_run_script(vm, TAKE(script), on_done, argument);
 }
@@ -538,6 +543,13 @@ void vm_open_second_disk(struct vm_handle *vm, const struct guest_machine *machi
     }
     drive_script_open(script, machine, slot, fd, origin_key.size > 0);
     disk_script_run(vm, TAKE(script), on_done, argument);
+}
+
+void vm_open_rescue_disk(struct vm_handle *vm, const struct guest_machine *machine, int fd,
+                         int image_fd, struct view image_key, vm_on_done on_done, void *argument)
+{
+    vm->has_rescue_disk = true;
+    vm_open_second_disk(vm, machine, DRIVE_SLOT_RESCUE, fd, image_fd, image_key, on_done, argument);
 }
 
 void vm_close_second_disk(struct vm_handle *vm, unsigned slot)

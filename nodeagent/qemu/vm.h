@@ -77,6 +77,10 @@ void vm_open_second_disk(struct vm_handle *vm, const struct guest_machine *machi
                          void *argument);
 void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
                          const char *name, vm_on_done on_done, void *argument);
+/* The first step for a rescue image. vm_plug_disk() then makes the guest boot from it, and plugs
+ * the VM's boot disk like a data disk. */
+void vm_open_rescue_disk(struct vm_handle *vm, const struct guest_machine *machine, int fd,
+                         int image_fd, struct view image_key, vm_on_done on_done, void *argument);
 /* Takes back the first step. Harmless where there was none, or the second too. */
 void vm_close_second_disk(struct vm_handle *vm, unsigned slot);
 

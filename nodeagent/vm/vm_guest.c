@@ -80,6 +80,12 @@ static enum status volume_make(struct vm_entry *entry, const struct ordered_gues
     TRY(boot_data_open(key, &content.vm, policy_change_boot_data(change, setup), &plaintext,
                        &content.data));
     content.launch_keys = at_launch.ssh_keys;
+    /* The VM's user data could format its disks, or be the reason why it does not boot. */
+    if (entry_runs_rescue(entry)) {
+        content.data.user_data = (struct view){0};
+        content.networks_number = content.user_data_number = 0;
+        content.is_changed = false;
+    }
     guest->volume_fd = memfd_create("boot-data", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     return guest->volume_fd >= 0 ? volume_write(guest->volume_fd, &content) : STATUS_IO;
 }
@@ -241,17 +247,25 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     return entry->is_held ? console_key(entry) : volume_make(entry, ordered, key);
 }
 
+struct digest entry_rescue_digest(const struct launch_order *order)
+{
+    const struct rescue_boot *rescue = launch_order_rescue(order);
+
+    return rescue ? sha256(bytes_view(&rescue->bytes)) : (struct digest){{0}};
+}
+
 enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_order *order,
                                 struct view key, struct refusal *refusal)
 {
     struct entry_guest *guest = guest_of(entry);
 
     if (!guest->is_ordered) {
+        guest->rescue = entry_rescue_digest(order);
         TRY(first_order_take(entry, order->guest, key));
         guest->is_ordered = true;
     }
     owners_take(entry, bytes_view(&order->guest->owner_list));
-    if (!entry->health) {
+    if (!entry->health && !entry_runs_rescue(entry)) {
         const struct checked_vm vm = entry_checked_vm(entry);
 
         entry->health = health_checker_new(entry->vms->health, &vm, order, key);
@@ -284,8 +298,10 @@ enum status entry_guest_started(struct vm_entry *entry, int console_fd, int note
         guest->notes = notes;
         if (guest->is_ordered) {
             guest->notes->policy = guest->policy;
+            guest->notes->rescue = guest->rescue;
         } else {
             guest->policy = guest->notes->policy;
+            guest->rescue = guest->notes->rescue;
         }
         status = console_open(entry->vms->consoles, &entry->record.vm, console_fd,
                               guest->notes->console, &guest->console);

@@ -7,6 +7,7 @@
 #include "nodeagent/host/host_memory.h"
 #include "nodeagent/migration/migration.h"
 #include "nodeagent/vm/vm_cpu.h"
+#include "nodeagent/vm/vm_rescue.h"
 #include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -59,6 +60,7 @@ void entry_free(struct vm_entry *entry)
     image_set_close(&entry->images);
     migrator_free(TAKE(entry->migrator));
     monitor_drop(entry);
+    entry_rescue_close(entry);
     entry_guest_free(entry);
     disk_set_free(entry->disks);
     bytes_free(&entry->grant);
@@ -146,6 +148,9 @@ static void entry_take_down(struct vm_entry *entry)
     }
     disk_set_cancel(entry->disks);
     monitor_drop(entry);
+    if (!entry->fetch) {
+        entry_rescue_close(entry);
+    }
     entry_guest_ending(entry);
     bytes_free(&entry->grant);
     if (entry->is_held && !entry->is_destroyed) {
@@ -362,6 +367,7 @@ static void on_attached(void *argument, enum status status, const char *error)
     struct vm_entry *entry = argument;
 
     image_set_close(&entry->images);
+    entry_rescue_close(entry);
     /* QEMU has them as ciphers, or gets them no more. */
     if (!entry->keeps_keys && !entry->needs_keys) {
         keys_drop(entry);
@@ -408,7 +414,7 @@ void entry_try_attach(struct vm_entry *entry)
     }
     if (!entry->qemu.handle) {
         monitor_open(entry, QMP_FRESH);
-    } else if (disk_set_plug(entry->disks) && entry->qemu.is_ready) {
+    } else if (disk_set_plug(entry->disks) && entry->qemu.is_ready && entry_rescue_open(entry)) {
         vm_plug_disk(entry->qemu.handle, &machine, entry->images.disk, entry->images.overlay, &keys,
                      on_attached, entry);
     }
@@ -571,7 +577,8 @@ void entry_try_start(struct vm_entry *entry)
 {
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
     const struct entry_guest *guest = entry->guest;
-    int fds[LAUNCHER_FDS_MAX] = {entry->images.kernel, entry->images.initrd};
+    const struct image_set *boot = entry_boot_images(entry);
+    int fds[LAUNCHER_FDS_MAX] = {boot->kernel, boot->initrd};
     unsigned count = machine.has_kernel ? 2 : 0;
     OWN(bytes) struct bytes cpu_flags = {0};
     struct launcher_request request = {
@@ -598,22 +605,32 @@ void entry_try_start(struct vm_entry *entry)
     launcher_client_request(entry->vms->launcher, &request, fds, on_started, entry);
 }
 
+bool entry_fetch_done(struct vm_entry *entry)
+{
+    entry->calls--;
+    entry->fetch = NULL;
+    if (entry->vms->uplink.is_closing) {
+        return false;
+    }
+    if (entry->record.state == RECORD_ENDING) {
+        entry_take_down(entry);
+        return false;
+    }
+    return true;
+}
+
 static void done_fetch(void *argument, struct image_result *result)
 {
     struct vm_entry *entry = argument;
 
-    entry->calls--;
-    entry->fetch = NULL;
     entry->images = result->set;
     if (entry->disks) {
         disk_set_boot_job_done(entry->disks);
     }
-    if (entry->vms->uplink.is_closing) {
+    if (!entry_fetch_done(entry)) {
         return;
     }
-    if (entry->record.state == RECORD_ENDING) {
-        entry_take_down(entry);
-    } else if (result->status != STATUS_OK) {
+    if (result->status != STATUS_OK) {
         const bool is_disk = result->status == STATUS_REFUSED &&
                              (result->refusal.code == REFUSAL_DISK_MISSING ||
                               result->refusal.code == REFUSAL_STORAGE_UNAVAILABLE);
@@ -624,7 +641,7 @@ static void done_fetch(void *argument, struct image_result *result)
     }
 }
 
-static enum status fetch_start(struct vm_entry *entry)
+enum status entry_fetch(struct vm_entry *entry)
 {
     struct image_order order = {
         .manifest = &entry->manifest,
@@ -638,6 +655,7 @@ static enum status fetch_start(struct vm_entry *entry)
             entry->overlay_mode == OVERLAY_PRIVATE ? NULL : entry->vms->config.shared_folder,
         .start_generation = entry->start_generation,
         .overlay_key = secret_view(&entry->overlay_key),
+        .skips_kernel = entry->rescue != NULL,
     };
 
     if (entry->disks) {
@@ -678,7 +696,7 @@ void entry_begin(struct vm_entry *entry)
         entry_end(entry, RECORD_FAILED, "%s", why);
         return;
     }
-    status = fetch_start(entry);
+    status = entry->rescue ? entry_rescue_fetch(entry) : entry_fetch(entry);
     if (status != STATUS_OK) {
         entry_fail(entry, "too many VMs are being started", status, NULL);
     }

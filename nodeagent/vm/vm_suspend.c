@@ -499,7 +499,8 @@ void entry_suspend_ordered(struct vm_entry *entry, const struct launch_order *or
     struct suspender *suspender = entry->suspender;
     const struct disk_order *disk;
 
-    if (!entry->disks || !order->guest || order->guest->disk.memory_size == 0) {
+    if (!entry->disks || !order->guest || order->guest->disk.memory_size == 0 ||
+        launch_order_rescue(order)) {
         return;
     }
     disk = &order->guest->disk;

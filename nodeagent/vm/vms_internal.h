@@ -63,7 +63,8 @@ struct guest_notes {
     uint64_t reboot_begun, reboot_done; /* numbers of the coordinator */
     uint64_t panicked_at_s;
     uint64_t panic_words_size;
-    struct policy_version policy;            /* under which it was started */
+    struct policy_version policy; /* under which it was started */
+    struct digest rescue; /* SHA-256 of the rescue boot with which it was started, or zeroes */
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
@@ -75,6 +76,7 @@ struct entry_guest {
     bool is_ordered;
     uint32_t options; /* a set of enum machine_option */
     struct policy_version policy;
+    struct digest rescue; /* as in its notes */
     unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;
@@ -144,6 +146,7 @@ struct vm_entry {
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     enum overlay_mode overlay_mode; /* OVERLAY_PRIVATE where it has `disks` instead */
     struct image_set images;
+    struct entry_rescue *rescue; /* NULL unless it is about to boot a rescue image */
 
     /* At the launcher. */
     bool is_held; /* it holds a QEMU for this VM */
@@ -175,10 +178,15 @@ struct vm_entry {
     bool is_adopted; /* it ran under an earlier registration: the coordinator waits for RESUMED */
 };
 
+static inline bool entry_runs_rescue(const struct vm_entry *entry)
+{
+    return entry->guest && !digest_is_zero(&entry->guest->rescue);
+}
+
 /* Other nodes reach what it writes, or its disk can go along. */
 static inline bool entry_can_move(const struct vm_entry *entry)
 {
-    return entry->disks || entry->overlay_mode != OVERLAY_PRIVATE;
+    return (entry->disks || entry->overlay_mode != OVERLAY_PRIVATE) && !entry_runs_rescue(entry);
 }
 
 static inline struct checked_vm entry_checked_vm(const struct vm_entry *entry)
@@ -214,6 +222,10 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
 
 /* From an order: keys, manifest and location are set. */
 void entry_begin(struct vm_entry *entry);
+/* Fetches its image and the files of its disks, as entry->fetch. */
+WARN_UNUSED enum status entry_fetch(struct vm_entry *entry);
+/* Called when entry->fetch is over. Returns false if the start does not continue. */
+bool entry_fetch_done(struct vm_entry *entry);
 /* Has QEMU started, if its image, its cards and the files of its disks are there. */
 void entry_try_start(struct vm_entry *entry);
 /* QEMU, which waits for a migration, has its time at the launcher anew. */
@@ -250,6 +262,8 @@ void entry_free(struct vm_entry *entry);
 
 /* --- vm_guest.c; what takes no order does nothing for a VM of guest version 1 --- */
 
+/* What guest_notes.rescue is for a VM that this order has started. */
+struct digest entry_rescue_digest(const struct launch_order *order);
 /* What the order says of it; its cards are made, or looked after from now on. */
 WARN_UNUSED enum status entry_guest_ordered(struct vm_entry *entry,
                                             const struct launch_order *order, struct view key,

@@ -7,6 +7,7 @@
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "nodeagent/vm/vm_cpu.h"
+#include "nodeagent/vm/vm_rescue.h"
 #include "nodeagent/vm/vm_suspend.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -27,21 +28,36 @@ static bool has_other_policy(const struct vm_entry *entry, const struct launch_o
     return entry->guest && !digest_equal(&entry->guest->policy.digest, &ordered.digest);
 }
 
+/* A recovery has forgotten how this copy was started, or the leader lies. A rescue image must never
+ * be proved as the VM's own system, nor the other way round. */
+static bool has_other_boot(const struct vm_entry *entry, const struct launch_order *order)
+{
+    const struct digest ordered = entry_rescue_digest(order);
+
+    return entry->guest && !digest_equal(&entry->guest->rescue, &ordered);
+}
+
 /* What `Launched` will say. Its measurement is true: nothing else than the manifest's blobs is
- * started under this VM's id, which binds the manifest. */
+ * started under this VM's id, which binds the manifest. The exception is a rescue image, and the
+ * proof names that. */
 static void note_order(struct vm_entry *entry, const struct launch_order *order,
                        const struct vm_secret *secret, const struct launch_policy *policy,
                        const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;
+    const struct rescue_boot *rescue = launch_order_rescue(order);
+    const struct image_manifest *booted = rescue ? &rescue->manifest : &order->manifest;
     struct guest_machine machine = launch_order_machine(order);
     struct proof_fields fields = {.vm = header->vm,
                                   .generation = header->generation,
                                   .image = header->image,
                                   .policy = policy_version_of(order)};
 
+    if (rescue) {
+        fields.rescue_image = rescue->image;
+    }
     machine.has_token_port =
-        policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
+        !rescue && policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
     entry->tokens.is_enabled = machine.has_token_port;
     memcpy(fields.nonce, secret->nonce.data, sizeof fields.nonce);
     memcpy(fields.pseudonym, header->pseudonym, sizeof fields.pseudonym);
@@ -50,9 +66,9 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
         .vm = header->vm,
         .generation = header->generation,
         .registration = header->registration,
-        .measurement = {.disk = order->manifest.disk.digest,
-                        .kernel = order->manifest.kernel.digest,
-                        .initrd = order->manifest.initrd.digest,
+        .measurement = {.disk = booted->disk.digest,
+                        .kernel = booted->kernel.digest,
+                        .initrd = booted->initrd.digest,
                         .configuration = guest_machine_configuration(
                             &machine, &order->manifest, &identity->scope.perimeter_id)},
         .proof = launch_proof_mac(secret->key, &identity->scope, &fields),
@@ -161,6 +177,11 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
         entry_fail(entry, "its disk", status, &refusal);
         return;
     }
+    status = entry_rescue_ordered(entry, order, secret->key, &refusal);
+    if (status != STATUS_OK) {
+        entry_fail(entry, "rescue image", status, &refusal);
+        return;
+    }
     entry->overlay_mode = overlay_mode_of(entry, header, policy);
     entry->needs_keys = header->purpose == ORDER_MIGRATE;
     entry_suspend_ordered(entry, order, policy);
@@ -223,6 +244,13 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     vms_tell_running(entry);
 }
 
+static void end_for_order(struct vm_entry *entry, const struct launch_order *order, const char *why)
+{
+    entry->record.registration = order->header.registration;
+    entry->record.generation = order->header.generation;
+    entry_end(entry, RECORD_ENDED, "%s", why);
+}
+
 /* With the key: for a VM that is to be started, or that is here. */
 static void open_order(struct vms *vms, struct vm_entry *entry, const struct launch_order *order,
                        const struct registrant_identity *identity, bool begins)
@@ -244,11 +272,13 @@ static void open_order(struct vms *vms, struct vm_entry *entry, const struct lau
     } else if (begins) {
         begin(vms, entry, order, &secret, &policy, identity);
     } else if (has_other_policy(entry, order)) {
-        entry->record.registration = order->header.registration;
-        entry->record.generation = order->header.generation;
-        entry_end(entry, RECORD_ENDED,
-                  "it ran under another policy change than the coordinator has: see `tccpctl vm "
-                  "policy set --help`");
+        end_for_order(
+            entry, order,
+            "it ran under another policy change than the coordinator has: see `tccpctl vm "
+            "policy set --help`");
+    } else if (has_other_boot(entry, order)) {
+        end_for_order(entry, order,
+                      "the coordinator has forgotten that a rescue boot began or ended");
     } else {
         take_order_again(entry, order, &secret, &policy, identity);
     }

@@ -7,6 +7,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/health/health.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/health/health_checks.h"
 
@@ -239,6 +240,9 @@ static struct refusal refusal_to_look(const struct vm *vm)
 {
     const char *state = suspension_is_saved(vm) ? "suspended to disk" : vm_state_name(vm->state);
 
+    if (vm_runs_rescue(vm) && !vm_has_ended(vm)) {
+        return refusal_make(REFUSAL_WRONG_STATE, "it runs a rescue image, which is not checked");
+    }
     return refusal_make(REFUSAL_WRONG_STATE,
                         "the VM is %s: only a running VM can be checked; `tccpctl vm health` shows "
                         "the last verdicts",

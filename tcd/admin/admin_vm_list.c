@@ -13,6 +13,7 @@
 #include "tcd/core/index.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/nodes/node_server.h"
@@ -69,7 +70,11 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
         fill_card(cards[item->n_cards], &guest->cards[item->n_cards]);
     }
     item->suspension = protobuf_string(suspension_word(vm));
-    item->may_suspend = vm->policy.may_suspend && suspension_is_supported(vm);
+    item->may_suspend =
+        vm->policy.may_suspend && suspension_is_supported(vm) && !vm_runs_rescue(vm);
+    if (!vm_has_ended(vm)) {
+        item->rescue_image = message_optional_digest(&vm->rescue_image);
+    }
     vm_options_to_status(guest_traits_options(&guest->traits), item);
     item->allow = guest->allow;
     item->allow_pending = condition.is_allow_pending;
@@ -278,7 +283,7 @@ static size_t size_of(const Tccp__VmStatus *item)
                   item->cpu.len + item->launch_policy.len + item->last_words.len +
                   strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
                   item->n_actions * ACTION_SIZE_MAX + item->owner_table.len + item->owner_list.len +
-                  item->n_owner_names * DISK_NAME_SIZE_MAX;
+                  item->n_owner_names * DISK_NAME_SIZE_MAX + item->rescue_image.len;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
@@ -347,7 +352,7 @@ static Tccp__Mobility mobility_of(const struct registry *registry, const struct 
     if (vm_has_ended(vm) || !source) {
         return TCCP__MOBILITY__MOBILITY_UNKNOWN;
     }
-    if (!vm->policy.may_migrate) {
+    if (!vm->policy.may_migrate || vm_runs_rescue(vm)) {
         return TCCP__MOBILITY__MOBILITY_FORBIDDEN;
     }
     /* Any node will do, whereas placement_pick() would look at all nodes for each VM. */

@@ -5,10 +5,12 @@
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/guest_machine.h"
+#include "lib/protocol/vm/rescue_boot.h"
 #include "tcd/core/cause.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
@@ -445,7 +447,9 @@ void admin_vm_migrate(struct admin_call *call)
         return;
     }
     /* Where the VM must not move, that is said rather than that there is no place for it. */
-    if (!vm->policy.may_migrate) {
+    if (vm_runs_rescue(vm) && !vm_has_ended(vm)) {
+        refusal = refusal_make(REFUSAL_NO_PLACEMENT, PHRASE_RESCUE_STAYS);
+    } else if (!vm->policy.may_migrate) {
         refusal = refusal_make(REFUSAL_NO_PLACEMENT, PHRASE_MIGRATION_FORBIDDEN);
     } else {
         demand = placement_demand_of(vm, registry_node(registry, vm->owner.node));
@@ -459,6 +463,20 @@ void admin_vm_migrate(struct admin_call *call)
         admin_refuse(call, &refusal);
         free(transfer);
     }
+}
+
+_Static_assert((int)RESCUE_BOOT_SIZE_MAX <= CORE_RESCUE_BOOT_SIZE_MAX, "the state keeps one");
+
+static enum status rescue_read(const Tccp__VmStart *request, struct command *command,
+                               struct refusal *ret_refusal)
+{
+    OWN(rescue_boot) struct rescue_boot rescue = {.location = ""};
+
+    command->vm.rescue = protobuf_view(request->rescue);
+    TRY(rescue_boot_parse(command->vm.rescue, &rescue, ret_refusal));
+    command->vm.rescue_image = rescue.image;
+    command->vm.start_generation = rescue.start_generation;
+    return STATUS_OK;
 }
 
 static void start_tried(void *argument, enum status status)
@@ -487,8 +505,10 @@ static void start_tried(void *argument, enum status status)
                          "resume` with --accept-replay; `tccpctl vm stop` discards the memory");
     } else if (blank_disks_check_vm(call->session->admin->reconciler->listings,
                                     admin_registry(call->session->admin), vm,
-                                    &refusal) == STATUS_OK) {
+                                    &refusal) == STATUS_OK &&
+               rescue_read(call->request->vm_start, &command, &refusal) == STATUS_OK) {
         demand = placement_demand_of(vm, NULL);
+        demand.boots_rescue = command.vm.rescue.size > 0;
         destination =
             admin_place(call->session, call->request->vm_start->node, &demand, 0, &refusal);
         destination = place_or_repeat(call, vm, destination);
@@ -510,6 +530,10 @@ void admin_vm_start(struct admin_call *call)
 
     if (registry_level(admin_registry(admin)) < 2 && consensus_leads(admin->consensus)) {
         admin_refuse_with(call, REFUSAL_LEVEL, "starting a VM again needs command level 2");
+        return;
+    }
+    if (call->request->vm_start->rescue.len > 0 &&
+        !admin_has_level(call, LEVEL_RESCUE_BOOTS, "rescue boots")) {
         return;
     }
     transfer = transfer_begin(call, call->request->vm_start->vm, ORDER_LAUNCH, &vm);

@@ -477,6 +477,8 @@ struct vm {
     struct disk *disks[DISK_SLOT_COUNT];
     struct vm_health health;
     struct vm_suspension suspension;
+    struct bytes rescue; /* an owner's request for this run; see rescue_run.h */
+    struct digest rescue_image;
     struct vm_recall recall;
     struct cpu_reference cpu; /* of the guest that runs, or that ran last */
     unsigned action_count;

@@ -126,6 +126,7 @@ enum status launch_record_prove(const struct launch_record *record,
         .cust_sign = bytes_view(&record->cust_sign),
         .image_manifest = bytes_view(&record->image_manifest),
         .generation_seen = record->generation,
+        .rescue_image = record->rescue_image,
     };
 
     TRY(proof_bundle_check(record, perimeter_id, &bundle, ret_refusal));

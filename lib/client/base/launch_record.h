@@ -27,6 +27,8 @@ struct launch_record {
     struct bytes later_bundle;
     uint64_t later_at_s;
     uint64_t generation; /* highest that was proved; 0: none */
+    /* This is never stored. A caller sets it to expect the proof of a rescue boot. */
+    struct digest rescue_image;
 };
 void launch_record_free(struct launch_record *record);
 DEFINE_OWN_VALUE(launch_record, launch_record_free)

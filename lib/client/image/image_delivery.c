@@ -4,6 +4,7 @@
 #include "lib/client/image/image_profile.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 static const char what[] = "upload the image";
@@ -13,6 +14,26 @@ void image_delivery_location(const struct store_client *store, const struct dige
 {
     (void)snprintf(ret_location, IMAGE_LOCATION_SIZE, "%s/%s", store->config.url,
                    image_store_image_path(&store->customer, image).text);
+}
+
+enum exit_code image_delivery_resolve(const struct client_context *client, const char *given,
+                                      char ret_location[IMAGE_LOCATION_SIZE])
+{
+    int length;
+
+    if (given[0] != '/' && !strstr(given, "://")) {
+        return client_fail_usage(client, "--location takes a URL or an absolute path, not %s",
+                                 given);
+    }
+    length = snprintf(ret_location, IMAGE_LOCATION_SIZE, "%s%s", given[0] == '/' ? "file://" : "",
+                      given);
+    return length < IMAGE_LOCATION_SIZE &&
+                   protocol_text_good(ret_location, REQUEST_LOCATION_LENGTH_MAX)
+               ? EXIT_DONE
+               : client_fail_usage(client,
+                                   "the location of the image is longer than %d characters, or "
+                                   "not ASCII",
+                                   REQUEST_LOCATION_LENGTH_MAX);
 }
 
 /* --- uploading --- */

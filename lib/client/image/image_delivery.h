@@ -16,6 +16,10 @@ enum { IMAGE_LOCATION_SIZE = REQUEST_LOCATION_LENGTH_MAX + 1 };
 void image_delivery_location(const struct store_client *store, const struct digest *image,
                              char ret_location[IMAGE_LOCATION_SIZE]);
 
+/* The location for a URL or an absolute path that the caller has named. */
+enum exit_code image_delivery_resolve(const struct client_context *client, const char *given,
+                                      char ret_location[IMAGE_LOCATION_SIZE]);
+
 /* Uploads what the store lacks, except data disks that `spec` does not name. `spec` may be NULL.
  * *ret_sent_size: the bytes of the blobs that were missing. */
 enum exit_code image_delivery_upload(struct store_client *store, const struct image_folder *image,

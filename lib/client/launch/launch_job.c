@@ -2,6 +2,7 @@
 
 #include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
+#include "lib/client/image/image_delivery.h"
 #include "lib/client/launch/launch_repeat.h"
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/protocol/disk/backup_settings.h"
@@ -116,29 +117,6 @@ static enum exit_code tokens_check(const struct launch_job *launch)
     return EXIT_DONE;
 }
 
-static enum exit_code location_resolve(struct launch_job *launch)
-{
-    const char *given = launch->request->location;
-    int length;
-
-    if (!given) {
-        return EXIT_DONE;
-    }
-    if (given[0] != '/' && !strstr(given, "://")) {
-        return client_fail_usage(launch->client,
-                                 "--location takes a URL or an absolute path, not %s", given);
-    }
-    length = snprintf(launch->location, sizeof launch->location, "%s%s",
-                      given[0] == '/' ? "file://" : "", given);
-    return length < (int)sizeof launch->location &&
-                   protocol_text_good(launch->location, REQUEST_LOCATION_LENGTH_MAX)
-               ? EXIT_DONE
-               : client_fail_usage(launch->client,
-                                   "the location of the image is longer than %d characters, or "
-                                   "not ASCII",
-                                   REQUEST_LOCATION_LENGTH_MAX);
-}
-
 static enum exit_code boot_disk_resolve(struct launch_job *launch)
 {
     const uint64_t image_size = launch->source->disk_size;
@@ -199,7 +177,10 @@ enum exit_code launch_job_resolve(struct launch_job *launch)
     }
     CLIENT_TRY(host_facts_resolve(launch));
     CLIENT_TRY(tokens_check(launch));
-    CLIENT_TRY(location_resolve(launch));
+    if (launch->request->location) {
+        CLIENT_TRY(
+            image_delivery_resolve(launch->client, launch->request->location, launch->location));
+    }
     if (launch->request->is_repeat) {
         return EXIT_DONE;
     }

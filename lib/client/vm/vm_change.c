@@ -168,7 +168,7 @@ static enum exit_code start_await_stop(struct client_session *session,
 static bool is_started(const Tccp__VmStatus *vm, UNUSED const void *argument)
 {
     return vm && !vm_has_ended(vm) && !vm_is_in(vm, WIRE_VM_PAUSED) && !vm->stop_pending &&
-           !vm_is_being_saved(vm);
+           !vm_is_being_saved(vm) && vm->rescue_image.len == 0;
 }
 
 /* A recovery may have forgotten a migration whose source had not yet erased its copy. */
@@ -197,6 +197,14 @@ static enum exit_code newer_files_warn(struct client_session *session, const Tcc
     return EXIT_DONE;
 }
 
+enum exit_code vm_start_prepare(struct client_session *session, const struct vm_target *target,
+                                const struct vm_result *result)
+{
+    CLIENT_TRY(vm_policy_verify(session, &result->subject.vm, false));
+    CLIENT_TRY(newer_files_warn(session, result->vm));
+    return start_await_stop(session, target, result);
+}
+
 static enum exit_code start_listed(struct client_session *session, const struct vm_target *target,
                                    const struct start_options *options, struct vm_result *result)
 {
@@ -210,9 +218,7 @@ static enum exit_code start_listed(struct client_session *session, const struct 
     start.accept_replay = options->accepts_replay;
     CLIENT_TRY(vm_subject_of(client, "start the VM", vm, &result->subject));
     if (!target->if_needed || !is_started(vm, NULL)) {
-        CLIENT_TRY(vm_policy_verify(session, &result->subject.vm, false));
-        CLIENT_TRY(newer_files_warn(session, vm));
-        CLIENT_TRY(start_await_stop(session, target, result));
+        CLIENT_TRY(vm_start_prepare(session, target, result));
         CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     }
     if (result->response && *vm->suspension) {

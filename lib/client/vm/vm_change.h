@@ -25,6 +25,11 @@ enum exit_code client_vm_suspend(struct client_session *session, const struct vm
 enum exit_code vm_policy_verify(struct client_session *session, const struct digest *vm,
                                 bool is_running);
 
+/* The checks before any start, and the wait for a stop that is in progress. The result has its VM
+ * and its subject. */
+enum exit_code vm_start_prepare(struct client_session *session, const struct vm_target *target,
+                                const struct vm_result *result);
+
 struct start_options {
     const char *node;    /* NULL: the coordinator chooses */
     bool accepts_replay; /* of memory that was saved before a recovery */

@@ -175,6 +175,13 @@ struct phrase vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
         return asked == ASKED(DELETE) ? phrase_of("with --if-needed, this is not an error")
                                       : no_hint;
     }
+    if (vm->rescue_image.len > 0 && !vm->stop_pending &&
+        (asked == ASKED(START) || asked == ASKED(MIGRATE) || asked == ASKED(SUSPEND) ||
+         asked == ASKED(ATTEST))) {
+        return phrase_of("`tccpctl vm stop %s` ends the rescue boot, and `tccpctl vm start %s` "
+                         "then boots its own disk",
+                         word, word);
+    }
     if (refusal->code == REFUSAL_WRONG_STATE) {
         return hint_of_state(vm, word, asked);
     }

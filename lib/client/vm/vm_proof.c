@@ -13,7 +13,8 @@ static void warn(const struct client_context *client, const struct launch_record
                  const struct launch_verdict *verdict)
 {
     /* The first generation is the launch: nothing ran before it. */
-    if (verdict->report.fields.generation > 1 && launch_record_disk_lasts(record)) {
+    if (verdict->report.fields.generation > 1 && launch_record_disk_lasts(record) &&
+        digest_is_zero(&record->rescue_image)) {
         client_note(
             client,
             "the proof names the image that %s was launched from, not what it has written to its "
@@ -279,10 +280,11 @@ enum exit_code owned_vm_prove(struct client_session *session, const struct owned
 }
 
 enum exit_code client_proof_get(struct client_session *session, const char *word, bool waits,
-                                enum profile_demand demand, struct verified_proof *ret_proof)
+                                enum profile_demand demand, struct digest rescue_image,
+                                struct verified_proof *ret_proof)
 {
     OWN(owned_vm) struct owned_vm owned = {0};
-    OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(launch_record) struct launch_record record = {.rescue_image = rescue_image};
 
     ret_proof->path[0] = '\0';
     CLIENT_TRY(vm_owner_open(session, word, &owned));

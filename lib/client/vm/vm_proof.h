@@ -4,6 +4,7 @@
  * Invariants:
  * - A proof is saved only after it was verified against the pinned perimeter.
  * - A fresh proof must name the latest policy change that the caller knows of.
+ * - The proof of a rescue boot is accepted only by a caller that names the rescue image.
  * - Once a launch record has seen a generation, it accepts no proof of an older one.
  */
 #ifndef TCCP_CLIENT_VM_PROOF_H
@@ -39,9 +40,11 @@ enum exit_code recorded_vm_load(const struct client_context *client, const char 
 /* Fetches, verifies and saves the proof. */
 enum exit_code client_proof_save(struct client_session *session, struct recorded_vm *vm, bool waits,
                                  enum profile_demand demand, struct verified_proof *ret_proof);
-/* The same for an owner who has no files. It saves nothing. */
+/* The same for an owner who has no files. It saves nothing. `rescue_image` is as in a launch
+ * record. */
 enum exit_code client_proof_get(struct client_session *session, const char *word, bool waits,
-                                enum profile_demand demand, struct verified_proof *ret_proof);
+                                enum profile_demand demand, struct digest rescue_image,
+                                struct verified_proof *ret_proof);
 /* Verifies a saved proof offline. */
 enum exit_code client_proof_verify(const struct client_context *client,
                                    const struct digest *perimeter_id, const struct recorded_vm *vm,
@@ -58,8 +61,8 @@ enum exit_code proof_accept(struct client_session *session, const char *record_p
 enum exit_code proof_ask(struct client_session *session, const struct launch_record *record,
                          bool wait, struct bytes *ret_proof);
 
-/* Fetches and verifies the proof of its current run. *record: zeroes, and to be freed in either
- * case. */
+/* Fetches and verifies the proof of its current run. *record starts with at most a rescue image,
+ * and is to be freed in either case. */
 enum exit_code owned_vm_prove(struct client_session *session, const struct owned_vm *owned,
                               bool wait, struct launch_record *record,
                               struct launch_verdict *ret_verdict);

@@ -126,6 +126,7 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.epoch = order->epoch;
     guest->message.policy_change = protobuf_data(order->policy_change);
     guest->message.owner_list = protobuf_data(order->owner_list);
+    guest->message.rescue = protobuf_data(order->rescue);
     guest->message.vtpm_secret = protobuf_data(order->vtpm_secret);
     guest->message.vcpu_count = order->vcpu_count;
     guest->message.memory_size = order->memory_size;
@@ -180,6 +181,7 @@ void launch_order_free(struct launch_order *order)
         launch_request_free(&order->guest->request);
         policy_change_free(&order->guest->change);
         bytes_free(&order->guest->owner_list);
+        rescue_boot_free(&order->guest->rescue);
         bytes_free(&order->guest->vtpm_secret);
         free(TAKE(order->guest));
     }
@@ -195,6 +197,11 @@ struct guest_machine launch_order_machine(const struct launch_order *order)
 
     machine.options = guest ? guest->options : 0;
     return machine;
+}
+
+const struct rescue_boot *launch_order_rescue(const struct launch_order *order)
+{
+    return order->guest && order->guest->rescue.bytes.size > 0 ? &order->guest->rescue : NULL;
 }
 
 static enum status read_cards(const Tccp__GuestOrder *message, struct ordered_guest *guest,
@@ -226,6 +233,10 @@ static enum status read_options(const struct vm_machine *requested, struct order
 {
     const uint32_t vtpm = guest->vtpm_secret.size > 0 ? MACHINE_VTPM : 0;
 
+    /* A rescue boot has none, so that what the vTPM protects stays with the VM's own system. */
+    if (guest->rescue.bytes.size > 0) {
+        return vtpm ? refuse(refusal, REFUSAL_ORDER, "a rescue boot has no vTPM") : STATUS_OK;
+    }
     guest->options = vm_machine_is_signed(requested) ? requested->options : vtpm;
     if ((guest->options & MACHINE_VTPM) != vtpm ||
         (guest->options & ~guest_format_options(guest->version))) {
@@ -269,6 +280,7 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
         }
         TRY(bytes_copy(protobuf_view(message->vtpm_secret), &guest->vtpm_secret));
     }
+    TRY(rescue_boot_parse(protobuf_view(message->rescue), &guest->rescue, refusal));
     TRY(read_options(&setup->machine, guest, refusal));
     guest->allow_number = message->allow_number;
     guest->epoch = message->epoch;
@@ -283,6 +295,22 @@ static enum status read_size(const Tccp__GuestOrder *message, struct image_manif
         message->memory_size ? message->memory_size : manifest->memory_size);
 
     return field ? refuse(refusal, REFUSAL_MALFORMED, "launch order: %s", field) : STATUS_OK;
+}
+
+static enum status adapt_to_rescue(struct launch_order *order, struct refusal *refusal)
+{
+    const struct rescue_boot *rescue = launch_order_rescue(order);
+
+    if (!rescue) {
+        return STATUS_OK;
+    }
+    if (!order->guest->request.guest->disk_lasts || order->guest->disk.must_resume ||
+        order->header.purpose == ORDER_MIGRATE) {
+        return refuse(refusal, REFUSAL_ORDER,
+                      "only a start from a persistent disk can be a rescue");
+    }
+    rescue_boot_adapt(rescue, &order->manifest);
+    return STATUS_OK;
 }
 
 static enum status read_document(struct view document, struct launch_order *order,
@@ -311,7 +339,8 @@ static enum status read_document(struct view document, struct launch_order *orde
     }
     TRY(read_size(message->guest, &order->manifest, refusal));
     order->guest = calloc(1, sizeof *order->guest);
-    return order->guest ? read_guest(message->guest, order->guest, refusal) : STATUS_NO_MEMORY;
+    TRY(order->guest ? read_guest(message->guest, order->guest, refusal) : STATUS_NO_MEMORY);
+    return adapt_to_rescue(order, refusal);
 }
 
 enum status launch_order_check(struct view bytes, const struct order_expectation *expectation,
@@ -375,6 +404,12 @@ enum status launch_order_open(const struct launch_order *order, const struct sco
         TRY(policy_change_verify(&order->guest->change, &order->guest->request,
                                  bytes_view(&order->guest->owner_list), &scope->perimeter_id,
                                  &order->header.vm, refusal));
+    }
+    if (launch_order_rescue(order)) {
+        OWN(secret) struct secret passphrase = {0};
+
+        TRY(rescue_boot_open(&order->guest->rescue, secret.key, &order->header.vm,
+                             order->header.start_generation, &passphrase, refusal));
     }
     TRY(launch_policy_parse(secret.body, ret_policy, refusal));
     if (order->guest && order->guest->change.version.number > 0) {

@@ -14,6 +14,7 @@
 #include "lib/protocol/disk/second_disk_order.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/policy_change.h"
+#include "lib/protocol/vm/rescue_boot.h"
 
 enum {
     ORDER_ID_SIZE = 16,
@@ -54,6 +55,7 @@ struct guest_order {
     struct view vtpm_secret;                /* of vtpm_secret_seal(); empty: it has no vTPM */
     struct view policy_change;              /* an owner's latest, signed; empty: there is none */
     struct view owner_list;                 /* empty: there is none */
+    struct view rescue; /* of rescue_boot_make(); empty: it boots its own disk */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
@@ -71,6 +73,7 @@ struct ordered_guest {
     struct bytes vtpm_secret;               /* for vtpm_secret_open() */
     struct policy_change change;            /* believed together with the request */
     struct bytes owner_list;                /* likewise */
+    struct rescue_boot rescue;              /* likewise */
 };
 
 struct order_content {
@@ -106,6 +109,8 @@ void launch_order_free(struct launch_order *order);
 DEFINE_OWN_VALUE(launch_order, launch_order_free)
 /* It points into the order, and lacks the token port, which depends on the sealed policy. */
 struct guest_machine launch_order_machine(const struct launch_order *order);
+/* NULL unless the order is for a rescue boot. Its manifest then describes that machine. */
+const struct rescue_boot *launch_order_rescue(const struct launch_order *order);
 
 /* Who we are. */
 struct order_expectation {
@@ -129,7 +134,7 @@ WARN_UNUSED enum status launch_order_check(struct view bytes,
  * 0 for none; an order of a lower one is refused (GENERATION). ORDER when it does not open. The
  * policy's bytes are the secret's body. The customer's request, where the order has one, is
  * authenticated (launch_request_authenticate()). So is an owner's change, whose policy then
- * replaces the sealed one.
+ * replaces the sealed one, and a rescue boot (NOT_AUTHORIZED).
  */
 WARN_UNUSED enum status launch_order_open(const struct launch_order *order,
                                           const struct scope *scope, uint64_t generation_seen,

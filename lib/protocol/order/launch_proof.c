@@ -1,6 +1,7 @@
 #include "lib/protocol/order/launch_proof.h"
 
 #include "lib/base/message.h"
+#include "lib/base/text.h"
 #include "lib/crypto/kdf.h"
 
 #include "proto/vm.pb-c.h"
@@ -27,6 +28,10 @@ struct digest launch_proof_mac(struct view key, const struct scope *scope,
     if (fields->policy.number > 0) {
         canonical_number(&input, fields->policy.number);
         canonical_digest(&input, &fields->policy.digest);
+    }
+    if (!digest_is_zero(&fields->rescue_image)) {
+        canonical_field(&input, view_string("rescue"));
+        canonical_digest(&input, &fields->rescue_image);
     }
     input_hash = canonical_hash(&input);
     prk = hkdf_extract((struct view){0}, key);
@@ -62,6 +67,7 @@ enum status launch_report_make(const struct launch_report *report, const struct 
         message.policy_number = report->fields.policy.number;
         message.policy_change = protobuf_data(digest_view(&report->fields.policy.digest));
     }
+    message.rescue_image = message_optional_digest(&report->fields.rescue_image);
     TRY(protobuf_pack(&message.base, LAUNCH_REPORT_SIZE_MAX, &document));
     return signed_message_make(SIGNED_LAUNCH_REPORT, scope, bytes_view(&document), tc_sign,
                                ret_report);
@@ -81,6 +87,7 @@ static enum status report_parse(struct view document, struct launch_report *repo
         !message_digest(message->image, &fields->image) ||
         !message_digest(message->measurement, &report->measurement) ||
         !message_digest(message->proof, &report->proof) ||
+        !message_read_optional_digest(message->rescue_image, &fields->rescue_image) ||
         !message_digest(message->root, &report->root)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch report");
     }
@@ -175,6 +182,10 @@ static enum status check_node(const Tccp__LaunchProof *message,
         return refuse(refusal, REFUSAL_PROOF, "the coordinator's report is about another proof");
     }
     TRY(startup_measurement_parse(protobuf_view(message->measurement), ret_measurement, refusal));
+    /* The MAC names the manifest of a rescue image, and the leader has compared its blobs. */
+    if (!digest_is_zero(&report->fields.rescue_image)) {
+        return STATUS_OK;
+    }
     TRY(image_manifest_parse(expectation->image_manifest, &manifest, refusal));
     if (!digest_equal(&ret_measurement->disk, &manifest.disk.digest) ||
         !digest_equal(&ret_measurement->kernel, &manifest.kernel.digest) ||
@@ -182,6 +193,21 @@ static enum status check_node(const Tccp__LaunchProof *message,
         return refuse(refusal, REFUSAL_PROOF, "the node runs another image");
     }
     return STATUS_OK;
+}
+
+static enum status check_rescue(const struct digest *proved, const struct digest *expected,
+                                struct refusal *refusal)
+{
+    if (digest_equal(proved, expected)) {
+        return STATUS_OK;
+    }
+    if (digest_is_zero(proved)) {
+        return refuse(refusal, REFUSAL_PROOF, "it is not that of a rescue boot");
+    }
+    return refuse(refusal, REFUSAL_PROOF,
+                  "the VM has booted the rescue image %s; `tccpctl vm proof` accepts that only if "
+                  "--rescue names this image",
+                  hex_short(digest_view(proved)).text);
 }
 
 enum status launch_proof_check(struct view bytes,
@@ -213,6 +239,7 @@ enum status launch_proof_check(struct view bytes,
                                 &inclusion, &verdict.report.root)) {
         return refuse(refusal, REFUSAL_PROOF, "its decision is not in the audit log");
     }
+    TRY(check_rescue(&verdict.report.fields.rescue_image, &expectation->rescue_image, refusal));
     *ret_verdict = verdict;
     return STATUS_OK;
 }

@@ -25,6 +25,7 @@ struct proof_fields {
     uint64_t generation;
     struct digest image; /* H(manifest) */
     struct policy_version policy;
+    struct digest rescue_image; /* H(manifest) of the image that it has booted instead, or zeroes */
 };
 
 /* The node's MAC: HMAC-SHA256 under HKDF(K_VM, "tccp-launch-proof-key"). key: K_VM. */
@@ -64,6 +65,7 @@ struct launch_proof_expectation {
     struct view cust_sign;            /* SubjectPublicKeyInfo */
     struct view image_manifest;       /* the exact bytes that were signed */
     uint64_t generation_seen;         /* highest proved before; 0: none */
+    struct digest rescue_image;       /* that it is meant to run; zeroes: its own system */
 };
 
 /* What was proved. */
@@ -76,7 +78,7 @@ struct launch_verdict {
  * Refusals: MALFORMED, BAD_SIGNATURE (of the report); PROOF, saying which of these does not hold:
  * the nonce, the VM's id (from cust_sign, n_U and the manifest), the manifest, the node's MAC, the
  * digests of MAC and measurement in the report, the measurement against the manifest, the leaf's
- * inclusion in the log; GENERATION (older than one proved before).
+ * inclusion in the log, the rescue image or its absence; GENERATION (older than one proved before).
  */
 WARN_UNUSED enum status launch_proof_check(struct view bytes,
                                            const struct launch_proof_expectation *expectation,

@@ -11,7 +11,8 @@ struct disk_address guest_machine_disk_address(const struct guest_machine *machi
 {
     struct disk_address address;
 
-    ASSERT(slot > 0 && slot < DISK_SLOT_COUNT);
+    /* The boot disk has such an address only in a rescue boot, which always has the first board. */
+    ASSERT(slot < DISK_SLOT_COUNT && (slot > 0 || guest_platform_plugs_disks(&machine->platform)));
     if (guest_platform_plugs_disks(&machine->platform)) {
         (void)snprintf(address.text, sizeof address.text, "%#x", DISK_ADDRESS_BASE + slot);
     } else {

@@ -14,6 +14,7 @@
 #include "tcd/core/operations.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
@@ -281,6 +282,7 @@ static enum vm_state vm_find(struct registry *registry, struct vm *vm,
     if (command->vm.start_generation > vm->start_generation &&
         era_of(command->vm.start_generation) < registry->perimeter.era) {
         vm->start_generation = command->vm.start_generation;
+        rescue_run_forget(vm);
     }
     vm_hardware_adopt(registry, vm, &command->vm.hardware, known_generation(vm));
     disk_locate(registry, vm);

@@ -612,7 +612,9 @@ struct command {
             char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* STOPPED, MIGRATION, ..._FAILED */
             struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
             uint64_t lifetime_ms;
-            uint64_t node, start_generation; /* VM_LOCATED */
+            uint64_t node, start_generation; /* VM_LOCATED; the second also with `rescue` */
+            struct view rescue;              /* RESTART_AUTHORIZED */
+            struct digest rescue_image;      /* likewise */
             struct vm_hardware hardware;     /* VM_LOCATED */
             uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
             uint64_t reboot_number;          /* VM_REBOOTED */

@@ -53,6 +53,7 @@ enum {
     LEVEL_OWNER_LISTS = 8,    /* owners change, and customers replace their keys */
     LEVEL_TOKEN_ISSUER = 8,   /* an owner can choose the issuer of a VM's tokens */
     LEVEL_SPREAD = 8,         /* VMs of a group are kept on different nodes */
+    LEVEL_RESCUE_BOOTS = 8,   /* owners boot rescue images */
     LEVEL_LATEST = 8,         /* that this version knows */
 };
 

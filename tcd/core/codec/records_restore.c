@@ -21,6 +21,7 @@
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/policy_changes.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
@@ -327,6 +328,7 @@ static bool vm_is_consistent(const struct registry *registry, const struct vm *v
            (!vm->last_migration_done || vm->last_migration != 0) &&
            (!vm->peer_complete || peer->node != 0) && (vm->request.size == 0) == deleted &&
            (!vm->lost_with_node || vm->state == VM_LOST) && suspension_is_consistent(vm) &&
+           rescue_run_is_consistent(vm) &&
            (vm->missed_generation == 0 || vm->state == VM_LOST || vm->state == VM_STOPPED);
 }
 

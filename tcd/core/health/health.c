@@ -4,6 +4,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -48,7 +49,7 @@ bool health_holds(const struct vm *vm)
 bool health_is_measurable(const struct vm *vm)
 {
     return (vm->state == VM_RUNNING || vm->state == VM_MIGRATING || vm->state == VM_RESUMING) &&
-           !health_holds(vm);
+           !health_holds(vm) && !vm_runs_rescue(vm);
 }
 
 bool health_has_grace(const struct vm *vm, uint64_t now_s)

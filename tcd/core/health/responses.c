@@ -7,6 +7,7 @@
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdio.h>
@@ -34,7 +35,7 @@ static bool is_ready_to_leave(const struct registry *registry, const struct vm *
     const struct node *former = registry_node(registry, vm->peer.node);
 
     return vm->state == VM_RUNNING && vm->granted_generation == vm->generation &&
-           !(former && former->registration.live);
+           !vm_runs_rescue(vm) && !(former && former->registration.live);
 }
 
 static enum response seek_refuge(const struct registry *registry, const struct vm *vm,

@@ -174,6 +174,7 @@ static enum objection guest_objection(const struct host_resources *host,
         (demand->has_policy_change &&
          !guest_format_has(host->guest_version, FEATURE_POLICY_CHANGE)) ||
         (demand->has_boot_change && !guest_format_has(host->guest_version, FEATURE_BOOT_CHANGE)) ||
+        (demand->boots_rescue && !guest_format_has(host->guest_version, FEATURE_RESCUE)) ||
         (demand->has_discards && !guest_format_has(host->guest_version, FEATURE_DISCARD))) {
         return OBJECTION_RELEASE;
     }

@@ -30,6 +30,7 @@ struct placement_demand {
     bool has_second_disks;
     bool is_of_earlier_epoch;
     bool has_policy_change, has_boot_change;
+    bool boots_rescue;
     bool has_discards; /* A VM of a later format may have used one of its disks. */
     bool is_of_backup; /* its image names second disks, or one that it has began as such a one */
 };

@@ -1,5 +1,6 @@
 /* The commands of a VM's life, from its launch to its tombstone. What all commands about VMs share
  * is in vms.c. */
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/vms.h"
 
 #include "tcd/core/audit.h"
@@ -154,6 +155,8 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     struct placement_demand demand = placement_demand_of(vm, NULL);
     struct refusal refusal;
 
+    TRY_VERDICT(rescue_run_check_start(registry, vm, command));
+    demand.boots_rescue = command->vm.rescue.size > 0;
     if (vm->forgotten_policy_number != 0) {
         return state_refuse(registry, REFUSAL_POLICY_OUTDATED,
                             "the coordinator's recovery has forgotten it");
@@ -223,6 +226,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     ownership_note_action(registry, vm, ACTION_START);
     disk_restart(registry, vm);
     suspension_start(vm);
+    rescue_run_start(vm, command);
     if (!suspension_is_saved(vm) || vm->health.response != HEALTH_IGNORE) {
         health_begin_anew(vm);
     }
@@ -231,6 +235,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     if (suspension_is_saved(vm)) {
         audit_number(registry, "saved-generation", suspension_generation(vm));
     }
+    rescue_run_audit(registry, vm);
     if (vm->detail[0]) {
         audit_text(registry, "detail", vm->detail);
     }
@@ -277,6 +282,7 @@ enum refusal_code vm_launched(struct registry *registry, const struct command *c
     vm_note(registry, vm, VM_RUNNING);
     audit_digest(registry, "measurement", &vm->measurement);
     audit_digest(registry, "proof", &vm->proof);
+    rescue_run_audit(registry, vm);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }
@@ -308,10 +314,10 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
 
 /* To a VM of these states the loss of its node is the end of a run. One that was only being started
  * would be started again and again; but one that has a run behind it on its disk is to outlast a
- * second power cut, too. */
+ * second power cut, too. After a rescue boot, its disks may be half repaired. */
 static bool goes_with_node(const struct registry *registry, const struct vm *vm)
 {
-    return registry_level(registry) >= 2 && !vm->stop_requested &&
+    return registry_level(registry) >= 2 && !vm->stop_requested && !vm_runs_rescue(vm) &&
            (vm->state != VM_LAUNCHING || (vm_disk_lasts(vm) && !digest_is_zero(&vm->measurement)));
 }
 

@@ -12,6 +12,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
@@ -187,6 +188,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
                             "even revoked ones, and the VM's --after time have run out");
     }
     TRY_VERDICT(suspension_check_command(registry, vm, kind));
+    TRY_VERDICT(rescue_run_check_command(registry, vm, kind));
     if (kind == COMMAND_VM_STOP_REQUESTED && suspension_is_saved(vm) &&
         !recovery_doubts(registry, vm)) {
         return REFUSAL_NONE;
@@ -357,6 +359,9 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
     suspension_follow_state(vm);
     disk_follow_state(vm);
     count_owner(registry, vm, ADDED);
+    if (state == VM_STOPPED || state == VM_DELETED) {
+        rescue_run_forget(vm);
+    }
     if (state != VM_LOST && state != VM_STOPPED) {
         vm->missed_generation = 0;
     }
@@ -418,6 +423,7 @@ void vm_free(struct vm *vm)
     bytes_free(&vm->request);
     bytes_free(&vm->policy_change);
     disk_owners_free(&vm->disk.owners);
+    bytes_free(&vm->rescue);
     bytes_free(&vm->guest.last_words);
     free(vm->guest.cards);
     free(vm->guest.allow);

@@ -10,6 +10,7 @@
 #include "tcd/core/net/networks.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/keys/former_seeds.h"
 #include "tcd/reconcile/base/record_map.h"
@@ -71,6 +72,7 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
                                 .version = vm->guest_version,
                                 .epoch = vm->epoch,
                                 .policy_change = bytes_view(&vm->policy_change),
+                                .rescue = bytes_view(&vm->rescue),
                                 .card_count = vm->guest.card_count,
                                 .allow = vm->guest.allow,
                                 .allow_number = vm->guest.allow_number,
@@ -170,12 +172,11 @@ static enum status make_order(const struct release *release, const struct vm *vm
     }
     TRY(node_policy_build(ticket->policy, &policy));
     content.policy = bytes_view(&policy);
-    /* An older node lets the launch's owners open a console, but the leader relays only the list's.
-     */
+    /* An older node knows only the launch's owners, so there the leader's relay enforces it. */
     if (guest_format_has(node->host.guest_version, FEATURE_OWNER_LIST)) {
         guest.owner_list = bytes_view(&vm->disk.owners.list);
     }
-    if (vm->guest.traits.vtpm) {
+    if (vm->guest.traits.vtpm && !vm_runs_rescue(vm)) {
         TRY(vtpm_release(keys, vm, node, &vtpm_secret));
         guest.vtpm_secret = bytes_view(&vtpm_secret);
     }
@@ -262,6 +263,11 @@ static enum status send_order(const struct release *release, const struct ticket
 
     if (!node || !node->registration.live) {
         return STATUS_CONFLICT;
+    }
+    /* Placement has chosen a node that can, but its agent may have been downgraded since. */
+    if (vm_runs_rescue(vm) && !guest_format_has(node->host.guest_version, FEATURE_RESCUE)) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT, "node %s cannot run a rescue image",
+                      node->name.text);
     }
     TRY(change_verify(release, vm, ticket, &change, ret_refusal));
     TRY(check_owners_policy(release, node, ticket, &change, ret_refusal));

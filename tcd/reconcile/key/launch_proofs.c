@@ -5,6 +5,7 @@
 #include "lib/perimeter/closed_members.h"
 #include "lib/protocol/order/launched.h"
 #include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/rescue_boot.h"
 #include "tcd/reconcile/base/record_map.h"
 
 #include <stdlib.h>
@@ -79,7 +80,8 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
         .fields = {.vm = vm->id,
                    .generation = vm->generation,
                    .image = vm->image,
-                   .policy = order->policy},
+                   .policy = order->policy,
+                   .rescue_image = vm->rescue_image},
         .measurement = commit->measurement,
         .proof = mac_digest,
         .development = registry_perimeter(registry)->development,
@@ -111,11 +113,26 @@ static void launch_committed(void *argument, enum status status, const struct ou
     commit_free(commit);
 }
 
+static enum status expect_blobs(const struct vm *vm, struct launched_expectation *expectation,
+                                struct refusal *ret_refusal)
+{
+    OWN(launch_request) struct launch_request request = {0};
+    OWN(rescue_boot) struct rescue_boot rescue = {.location = ""};
+    const struct image_manifest *booted =
+        vm->rescue.size > 0 ? &rescue.manifest : &request.manifest;
+
+    TRY(launch_request_parse(bytes_view(&vm->request), &request, ret_refusal));
+    TRY(rescue_boot_parse(bytes_view(&vm->rescue), &rescue, ret_refusal));
+    expectation->disk = booted->disk.digest;
+    expectation->kernel = booted->kernel.digest;
+    expectation->initrd = booted->initrd.digest;
+    return STATUS_OK;
+}
+
 static enum status handle_launched(struct launch_proofs *proofs, const struct node *node,
                                    struct view message, struct digest *ret_vm,
                                    struct refusal *ret_refusal)
 {
-    OWN(launch_request) struct launch_request request = {0};
     OWN(public_key) struct public_key *tk_sign = NULL;
     struct launched_expectation expectation = {
         .scope = *authority_scope(proofs->context->keyring->authority)};
@@ -135,7 +152,7 @@ static enum status handle_launched(struct launch_proofs *proofs, const struct no
     if (digest_is_zero(&key_release_last(proofs->keys, vm)->digest)) {
         return STATUS_OK;
     }
-    TRY(launch_request_parse(bytes_view(&vm->request), &request, ret_refusal));
+    TRY(expect_blobs(vm, &expectation, ret_refusal));
     TRY(public_key_parse((struct view){node->registration.tk_sign, node->registration.tk_sign_size},
                          &tk_sign));
     expectation.tk_sign = tk_sign;
@@ -143,9 +160,6 @@ static enum status handle_launched(struct launch_proofs *proofs, const struct no
     expectation.vm = vm->id;
     expectation.generation = vm->generation;
     expectation.registration = node->registration.id;
-    expectation.disk = request.manifest.disk.digest;
-    expectation.kernel = request.manifest.kernel.digest;
-    expectation.initrd = request.manifest.initrd.digest;
     record = record_map_find(proofs->records, ret_vm);
     if (record && record->has_proof && digest_equal(&record->launched.order, &expectation.order)) {
         return STATUS_OK; /* said again, on another connection */

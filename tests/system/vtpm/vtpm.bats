@@ -53,6 +53,11 @@ counts_during() {
     kill -CONT "$swtpm"
 }
 
+# runs_after NAME GENERATION
+runs_after() {
+    [ "$(perimeter_json ".generation > $2 and .state == \"running\"" vm get "$1")" = true ]
+}
+
 has_counted() {
     eventually 60 n1 n2 -- in_guest safe 'test -s /run/counted'
     in_guest safe "cat /run/counted; grep -qx $1 /run/counted"
@@ -138,6 +143,55 @@ has_counted() {
     cmp challenge safe.answer
     tpm2_checkquote -u safe.ak.pub -m safe.quote -s safe.signature -f safe.pcrs -q c0ffee
     run -1 tpm2_checkquote -u safe.ak.pub -m safe.quote -s safe.signature -f safe.pcrs -q decade
+}
+
+@test "a rescue image repairs the disks without vTPM or tokens, and the next start boots the VM's own system" {
+    local demo=$TOP_BUILDDIR/guest/demo image generation
+
+    # A rescue boot gets no user data, so this image opens its shell by itself.
+    sed 's|/setup &$|& nc -ll -p 23 -e /bin/sh \&|' "$TOP_SRCDIR/guest/init" | install -m 755 /dev/stdin init
+    echo init | cpio --create --format=newc --quiet | gzip | cat "$demo/initrd" - >rescue-initrd
+    customer image seal "$demo/disk.raw" --kernel "$demo/kernel" --initrd rescue-initrd --out rescue \
+        --append "$(cat "$demo/cmdline") tccp.quiet"
+    image=$(sha256sum <rescue/manifest | cut -c -64)
+    customer vm launch image --name broken --node n2 --vtpm --tokens startup-integrity --network lan --allow tcp/23 \
+        --may-migrate --user-data "$TOP_SRCDIR/tests/guest/tpm-shell" --wait
+    run ! customer vm start broken --rescue rescue
+    [[ $output == *"stop it first"* ]]
+    customer vm stop broken --force --wait
+    customer vm disk add broken logs 8M
+
+    customer vm start broken --rescue rescue --wait
+    guest_await broken
+    [ "$(customer vm get broken -o json | jq -r .rescue_image)" = "$image" ]
+    customer vm list | grep '^broken .*rescue boot'
+    customer audit list broken -o wide | grep "restart-authorized .*rescue-image=$image"
+    run -3 customer vm proof get broken
+    [[ $output == *"has booted the rescue image"* ]]
+    [ "$(customer vm proof get broken --rescue rescue -o json | jq -r .rescue_image)" = "$image" ]
+    run ! customer vm migrate broken
+    [[ $output == *"ends the rescue boot"* ]]
+    in_guest broken 'grep -q "encrypted disk" /data/greeting
+        test ! -e /sys/class/tpm/tpm0 -a ! -e /sys/bus/pci/devices/0000:00:03.0 -a ! -s /cidata/user-data
+        mkdir /own
+        mount -t ext4 /dev/disk/by-id/virtio-_boot /own
+        echo repaired >/own/greeting
+        umount /own
+        echo repaired | dd of=/dev/disk/by-id/virtio-logs conv=fsync'
+    # A new agent has to recognize the rescue boot and its extra disk.
+    generation=$(perimeter_json .generation vm get broken)
+    kill -KILL "$(helper_of n2 nodeagent)"
+    eventually 60 n2 -- runs_after broken "$generation"
+    customer vm proof get broken --rescue rescue --wait
+    customer vm stop broken --force --wait
+
+    customer vm start broken --wait
+    guest_await broken
+    customer vm proof get broken
+    in_guest broken 'grep -q repaired /data/greeting
+        head -c 8 /dev/disk/by-id/virtio-logs | grep -q repaired
+        test -e /sys/class/tpm/tpm0 -a -e /sys/bus/pci/devices/0000:00:03.0'
+    customer vm stop broken --force --wait
 }
 
 @test "a LUKS volume unlocks by PCR values, and not when one of them differs" {

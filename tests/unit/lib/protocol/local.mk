@@ -11,6 +11,7 @@ UNIT_PROTOCOL_VM = \
 	%D%/test_inputs \
 	%D%/test_launch_order \
 	%D%/test_launch_proof \
+	%D%/test_rescue_boot \
 	%D%/test_launch_request \
 	%D%/test_migration \
 	%D%/test_migration_hello \
@@ -30,6 +31,7 @@ tests_unit_lib_protocol_test_inputs_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_problems_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_launch_order_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_launch_proof_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_rescue_boot_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_launch_request_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_migration_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_migration_hello_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)

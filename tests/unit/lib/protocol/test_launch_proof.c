@@ -311,6 +311,32 @@ TEST(a_proof_of_an_older_generation_is_refused)
     assert_ok(launch_proof_check(bytes_view(&proof), &expectation, &verdict, &refusal));
 }
 
+TEST(the_proof_of_a_rescue_boot_passes_only_for_a_caller_who_expects_that_image)
+{
+    struct vm_fixture *vm = *state;
+    struct ingredients parts = ingredients_of(vm), ordinary = ingredients_of(vm);
+    struct launch_proof_expectation expectation = proof_expectation_of(vm);
+    OWN(bytes) struct bytes proof = {0};
+    OWN(bytes) struct bytes ordinary_proof = proof_of(&ordinary);
+    struct launch_verdict verdict;
+    struct refusal refusal;
+
+    parts.fields.rescue_image = sha256(view_string("rescue manifest"));
+    parts.measurement.disk = sha256(view_string("rescue disk"));
+    proof = proof_of(&parts);
+    /* The MACs differ, so the leader cannot leave the image out of its report. */
+    assert_false(digest_equal(&parts.report.proof, &ordinary.report.proof));
+    assert_proof(vm, &parts, REFUSAL_PROOF);
+    expectation.rescue_image = vm_other_digest(&parts.fields.rescue_image);
+    assert_refused(launch_proof_check(bytes_view(&proof), &expectation, &verdict, &refusal),
+                   refusal, REFUSAL_PROOF);
+    expectation.rescue_image = parts.fields.rescue_image;
+    assert_refused(
+        launch_proof_check(bytes_view(&ordinary_proof), &expectation, &verdict, &refusal), refusal,
+        REFUSAL_PROOF);
+    assert_ok(launch_proof_check(bytes_view(&proof), &expectation, &verdict, &refusal));
+}
+
 TEST(a_proof_that_is_too_long_is_refused_unread)
 {
     static const uint8_t bytes[LAUNCH_PROOF_SIZE_MAX + 1];
