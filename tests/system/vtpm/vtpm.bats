@@ -152,7 +152,7 @@ has_counted() {
     sed 's|/setup &$|& nc -ll -p 23 -e /bin/sh \&|' "$TOP_SRCDIR/guest/init" | install -m 755 /dev/stdin init
     echo init | cpio --create --format=newc --quiet | gzip | cat "$demo/initrd" - >rescue-initrd
     customer image seal "$demo/disk.raw" --kernel "$demo/kernel" --initrd rescue-initrd --out rescue \
-        --append "$(cat "$demo/cmdline") tccp.quiet"
+        --append "$(cat "$demo/cmdline") tccp.quiet" --memory 160M --vcpu 1
     image=$(sha256sum <rescue/manifest | cut -c -64)
     customer vm launch image --name broken --node n2 --vtpm --tokens startup-integrity --network lan --allow tcp/23 \
         --may-migrate --user-data "$TOP_SRCDIR/tests/guest/tpm-shell" --wait
