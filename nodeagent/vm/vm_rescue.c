@@ -29,6 +29,7 @@ enum status entry_rescue_ordered(struct vm_entry *entry, const struct launch_ord
     }
     *rescue = (struct entry_rescue){.manifest = boot->manifest, .images = IMAGE_SET_NONE};
     memcpy(rescue->location, boot->location, sizeof rescue->location);
+    /* The order was verified for its start generation. Only that generation may also begin it. */
     return rescue_boot_open(boot, key, &order->header.vm, order->header.generation,
                             &rescue->passphrase, ret_refusal);
 }

@@ -10,7 +10,7 @@
  *   the start incomplete does not boot it a second time.
  * - What the guest writes to the rescue image is authenticated, and ends with the VM's run.
  *
- * All functions but the first do nothing for any other start.
+ * entry->rescue is NULL for any other start, which only entry_rescue_fetch() does not accept.
  */
 #ifndef TCCP_NODEAGENT_VM_RESCUE_H
 #define TCCP_NODEAGENT_VM_RESCUE_H

@@ -60,8 +60,11 @@ enum refusal_code rescue_run_check_command(struct registry *registry, const stru
         return REFUSAL_NONE;
     }
     /* A drain gives up on a VM at this code, whereas it would wait for another state. */
-    if (kind == COMMAND_MIGRATION_AUTHORIZED || kind == COMMAND_VM_SUSPEND_REQUESTED) {
+    if (kind == COMMAND_MIGRATION_AUTHORIZED) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, PHRASE_RESCUE_STAYS);
+    }
+    if (kind == COMMAND_VM_SUSPEND_REQUESTED) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, PHRASE_RESCUE_STAYS);
     }
     if (kind == COMMAND_VM_REBOOT_REQUESTED && !vm_is_owned_by(vm, &registry->command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,

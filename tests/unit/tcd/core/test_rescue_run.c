@@ -155,7 +155,7 @@ TEST(a_rescue_boot_is_neither_migrated_suspended_nor_checked)
     rescue_bring_up();
     fixture_restore(&fixture);
     assert_verdict(fixture_migration(&fixture, WEB, OTHER_NODE), "no-placement");
-    assert_verdict_as(FIXTURE_ALICE, about_web(COMMAND_VM_SUSPEND_REQUESTED), "no-placement");
+    assert_verdict_as(FIXTURE_ALICE, about_web(COMMAND_VM_SUSPEND_REQUESTED), "wrong-state");
     assert_false(health_is_measurable(web()));
     end_with(STOP_ENDED);
     fixture_must(&fixture, start_of(WEB, NODE));
@@ -188,12 +188,10 @@ TEST(a_lost_rescue_boot_is_not_restarted_and_the_next_start_is_an_ordinary_one)
 
 TEST(a_recovery_keeps_a_rescue_boot_only_for_the_copy_of_that_start)
 {
+    rescue_bring_up();
     for (unsigned later = 0; later <= 1; later++) {
         struct command located;
 
-        if (later == 0) {
-            rescue_bring_up();
-        }
         fixture_must(&fixture, fixture_recovery(&fixture));
         located = about_web(COMMAND_VM_LOCATED);
         located.vm.node = web()->owner.node;
