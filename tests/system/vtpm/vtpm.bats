@@ -160,6 +160,10 @@ has_counted() {
     [[ $output == *"stop it first"* ]]
     customer vm stop broken --force --wait
     customer vm disk add broken logs 8M
+    touch rescue/vm.key.closed
+    run ! customer vm start broken --rescue rescue
+    [[ $output == *"reserved for closed hosts"* ]]
+    rm rescue/vm.key.closed
 
     customer vm start broken --rescue rescue --wait
     guest_await broken
