@@ -84,7 +84,18 @@ class Cloud:
         return json.loads(output or "null")
 
     def customer(self, command: str) -> Any:
-        return self.run("carol", command)
+        try:
+            return self.run("carol", command)
+        except Refused as refusal:
+            # This follows the hint. The caller then repeats its step.
+            if refusal.code == "owners-outdated":
+                self.run("carol", "vm owner restore")
+            raise
+
+    def colleague(self, command: str) -> Any:
+        if not (self.directory / "dave.key.crt").exists():
+            self.run("dave", "user enroll")
+        return self.run("dave", command)
 
     def operator(self, command: str) -> Any:
         return self.run("operator", command)

@@ -73,6 +73,20 @@ class Driver:
         self.owner.start(vm)
         compare(vm, self.cloud.guest(self.ids[vm]), self.model.contents(vm))
         self.owner.unchecked -= self.model.disks_of(vm).keys()
+        self.check_role(vm)
+
+    def check_role(self, vm: str) -> None:
+        role = self.model.roles.get(vm, "none")
+        owners = {owner["user"]: owner["role"] for owner in self.cloud.customer(f"vm owner list {self.ids[vm]}")}
+        compare(f"the owner list of {vm}", owners.get("dave", "none"), role)
+        try:
+            self.cloud.colleague(f"vm policy show {self.ids[vm]}")
+            answer = "admin"
+        except Refused as refusal:
+            if refusal.code not in ("not-authorized", "not-found"):
+                raise
+            answer = "none" if refusal.code == "not-found" else "power"
+        compare(f"the colleague's role on {vm}", answer, role)
 
     def settle(self, vm: str) -> str:
         """Leaves the VM either running or stopped, with the right disks. Returns its id."""
@@ -132,6 +146,26 @@ class Driver:
         self.on_stop(vm)
         change = "--unset may-suspend" if self.owner.status(vm)["may_suspend"] else "--may-suspend"
         self.cloud.customer(f"vm policy set {self.ids[vm]} {change}")
+
+    def on_share(self, vm: str, role: str) -> None:
+        change = "remove {} dave.key.pub" if role == "none" else "add {} dave.key.pub --role " + role
+        self.cloud.customer("vm owner " + change.format(self.settle(vm)))
+
+    def on_label(self, vm: str, label: str) -> None:
+        self.cloud.customer(f"vm label {self.settle(vm)} step={label}")
+        compare(f"the labels of {vm}", self.owner.status(vm)["labels"], {"step": label})
+
+    def on_repair(self, vm: str) -> None:
+        """Boots the same guest as a rescue image, whose own disk takes the name of the boot disk."""
+        self.on_start(vm)
+        self.owner.power_off(self.ids[vm])
+        self.cloud.customer(f"vm start {self.ids[vm]} --rescue image {WAIT}")
+        try:
+            found = self.cloud.guest(self.ids[vm])
+        finally:
+            self.owner.power_off(self.ids[vm])
+        found["boot"] = found.pop("_boot", ())
+        compare(f"the rescue boot of {vm}", found, self.model.contents(vm))
 
     def on_export(self, vm: str, export: str) -> None:
         self.cloud.customer(f"vm export {self.settle(vm)} {export} --complete {WAIT}")

@@ -60,6 +60,9 @@ class Generator:
             "attach": (6, ((vm, name) for vm, name in product(with_room, detached)
                            if detached[name].serial not in model.contents(vm))),
             "policy": (2, product(vms)),
+            "share": (4, product(vms, ("admin", "power", "none"))),
+            "label": (1, product(vms, self.new_name("l"))),
+            "repair": (1, product(vms)),
             "export": (2, product(vms, self.new_name("e"))),
             "import": (2, product(model.exports, new_vm)),
             "delete": (2, product(vms)),

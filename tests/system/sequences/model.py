@@ -24,6 +24,7 @@ class Model:
     def __init__(self) -> None:
         self.disks: dict[str, Disk] = {}  # A boot disk has the name of its VM.
         self.exports: dict[str, dict[str, Blocks]] = {}
+        self.roles: dict[str, str] = {}  # The colleague's role on each VM. No failure or recovery changes it.
 
     def apply(self, step: Step) -> None:
         getattr(self, "on_" + step[0], lambda *_: None)(*step[1:])
@@ -69,6 +70,9 @@ class Model:
 
     def on_detach(self, disk: str) -> None:
         self.disks[disk].vm = None
+
+    def on_share(self, vm: str, role: str) -> None:
+        self.roles[vm] = role
 
     def on_export(self, vm: str, export: str) -> None:
         self.exports[export] = self.contents(vm)

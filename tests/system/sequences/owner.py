@@ -61,6 +61,7 @@ class Owner:
         backup = self.rescue(name)
         if disk.serial == "boot":
             self.restore_backup(backup, name, backup)
+            self.model.roles.pop(name, None)
         else:
             self.restore_backup(backup, backup, backup)
             self.ids[name] = self.ids[f"{backup}.{disk.serial}"]
