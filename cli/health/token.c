@@ -6,6 +6,7 @@
 
 #include "lib/client/base/files.h"
 #include "lib/client/session/trust.h"
+#include "lib/client/vm/name_scope.h"
 #include "lib/client/vm/vm_owner.h"
 #include "lib/crypto/jwt.h"
 #include "lib/protocol/token/token_claims.h"
@@ -279,12 +280,18 @@ static enum exit_code token_discovery_run(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
     if (!vm.settings.policy.token_issuer[0]) {
-        char hint[256];
+        const struct scoped_name name = scoped_name_of(&cli->client, argument_at(cli, 0));
+        const char *tokens =
+            vm.settings.policy.health.token_needs ? "" : " --tokens runtime-integrity";
+        const struct phrase hint =
+            guest_format_has(vm.status->guest_version, FEATURE_TOKEN_ISSUER)
+                ? phrase_of("while it is stopped, its first owner runs `tccpctl vm policy set %s%s "
+                            "--token-issuer URL`",
+                            name.text, tokens)
+                : phrase_of("its format is too old for one: `tccpctl vm copy` makes a new VM, and "
+                            "takes --token-issuer");
 
-        (void)snprintf(hint, sizeof hint,
-                       "while it is stopped, run `tccpctl vm policy set %s --token-issuer URL`",
-                       argument_at(cli, 0));
-        return report(cli, EXIT_FAILED, hint, "%s has no https issuer", vm.name);
+        return report(cli, EXIT_FAILED, hint.text, "%s has no https issuer", vm.name);
     }
     issuer = issuer_of(&vm);
     return discovery_print(cli, &issuer);

@@ -212,6 +212,11 @@ static enum exit_code vm_policy_set(struct cli *cli)
     CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
     CLI_TRY(policy_update_begin(session, &vm, &update));
     CLI_TRY(options_apply(cli, &vm, &files, &update));
+    if (update.is_lost && update.boot.ssh_keys.size > 0 && !option_is_set(cli, "ssh-key")) {
+        return report(cli, EXIT_FAILED, "give the whole list with --ssh-key, or pass --no-ssh-key",
+                      "the lost change may have removed SSH keys of %s, which would then return",
+                      vm.name);
+    }
     if (!update.is_forgotten && vm_settings_equal(&vm.settings, wanted) &&
         vm_boot_equal(&update.former_boot.data, &update.boot)) {
         return unchanged_show(cli, "%s has these settings already", vm.name);

@@ -200,6 +200,14 @@ enum exit_code policy_update_send(struct client_session *session, const struct o
     CLIENT_TRY(settings_check(client, vm, update));
     exit_code = change_try(session, vm, update, is_needed || is_wanted, change);
     if (is_wanted && !is_needed && is_refused_as_too_new(session)) {
+        /* The coordinator can cause this refusal, so it must not be enough to bring a key back. */
+        if (update->boot.ssh_keys.size > 0 && !update->may_rerun_user_data) {
+            return client_fail(client, EXIT_FAILED,
+                               "ask the operator to upgrade, or pass --yes and then delete the "
+                               "keys that must not log in",
+                               "the coordinator or the node runs an earlier release, so new "
+                               "networks would install all SSH keys of the launch again");
+        }
         exit_code = change_try(session, vm, update, false, change);
         if (session_refusal(session) == REFUSAL_NONE && exit_code == EXIT_DONE) {
             client_alert(client, "ssh-keys-return",
@@ -253,8 +261,8 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
     if (policy_memory_load(session, &vm->id, &known, &refusal) != STATUS_OK) {
         return client_refuse(client, what, &refusal);
     }
-    if (vm->status->forgotten_policy_number > known.version.number &&
-        !update->accepts_lost_change) {
+    update->is_lost = vm->status->forgotten_policy_number > known.version.number;
+    if (update->is_lost && !update->accepts_lost_change) {
         return client_fail(
             client, EXIT_FAILED,
             "repeat the command on the machine that made that change, or pass --yes to "

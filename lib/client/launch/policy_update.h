@@ -13,7 +13,8 @@
 #include "lib/client/vm/vm_owner.h"
 
 struct policy_update {
-    bool may_rerun_user_data; /* New networks and new user data make cloud-init do that. */
+    bool may_rerun_user_data; /* New networks and new user data make cloud-init do that, and on an
+                                 older node install all SSH keys again. */
     bool accepts_lost_change; /* Starts from earlier settings if nobody has the latest. */
 
     /* The caller edits these two after policy_update_begin(). The host name cannot change. */
@@ -21,6 +22,7 @@ struct policy_update {
     struct boot_data boot;
     uint64_t number;   /* the highest so far */
     bool is_forgotten; /* The coordinator needs a new change, even if no setting differs. */
+    bool is_lost;      /* Nobody has that change, which may have removed some of these SSH keys. */
 
     struct {
         struct bytes plaintext;

@@ -46,8 +46,8 @@ enum signed_kind {
 const char *signed_kind_name(enum signed_kind kind);
 
 enum {
-    /* Only an order with a CPU, changed boot data or an owner list may need more than 56 KiB. */
-    SIGNED_DOCUMENT_BYTES_MAX = 126 * 1024,
+    /* Only an order with what is new since release 0.3 may need more than 56 KiB. */
+    SIGNED_DOCUMENT_BYTES_MAX = 132 * 1024,
     SIGNED_MESSAGE_SIZE_MAX = SIGNED_DOCUMENT_BYTES_MAX + SIGNATURE_SIZE_MAX + 16,
 };
 

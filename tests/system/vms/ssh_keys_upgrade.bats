@@ -37,13 +37,15 @@ setup() {
     local warning="installs all SSH keys of the launch again"
 
     fails_with "command level 8" customer vm policy set web --no-ssh-key
-    run -0 customer vm policy set web --network dmz
+    fails_with "pass --yes" customer vm policy set web --network dmz
+    run -0 customer vm policy set web --network dmz --yes
     [[ $output == *"$warning"* ]]
     process_end tc1
     perimeter_start tc1
     eventually 30 tc1 -- shows '.level >= 8' status
     fails_with "upgrade the node" customer vm policy set web --no-ssh-key
-    run -0 customer vm policy set web --network lan
+    fails_with "pass --yes" customer vm policy set web --network lan
+    run -0 customer vm policy set web --network lan --yes
     [[ $output == *"$warning"* ]]
     process_end n1
     node_start n1

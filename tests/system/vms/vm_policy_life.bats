@@ -27,7 +27,8 @@ setup_file() {
     programs=$release/build
     policy_perimeter_make
     customer vm launch image --name web --node n1 --network lan --wait
-    customer vm launch image --name db --node n1 --wait
+    ssh-keygen -q -t ed25519 -N '' -C old -f old
+    customer vm launch image --name db --node n1 --ssh-key old.pub --wait
     customer vm launch image --name job --node n1 --ephemeral --wait
     vm_halt web
     vm_halt db
@@ -121,6 +122,7 @@ node_upgrade() {
 @test "the owner signs a forgotten change again" {
     mv .local/state/tccp/policies elsewhere
     fails_with "the machine that made that change" customer vm policy set db
+    fails_with "may have removed SSH keys" customer vm policy set db --yes
     mv elsewhere .local/state/tccp/policies
     shows '.policy_number == 2 and .may_migrate and .networks == ["dmz"] and .ssh_key_names == ["new"]' vm policy set db
     customer vm start db --wait
