@@ -199,6 +199,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/copy_files.c %D%/disk/copy_files.h \
 	%D%/disk/copy_service.c %D%/disk/copy_service.h \
 	%D%/disk/data_disks.c \
+	%D%/disk/disk_unplug.c \
 	%D%/disk/disk_exports.c %D%/disk/disk_exports.h \
 	%D%/disk/disk_internal.h \
 	%D%/disk/disk_labels.c %D%/disk/disk_labels.h \

@@ -256,6 +256,7 @@ static enum tone condition_tone(const char *condition)
     case WIRE_DISK_OTHER:
         return TONE_WARN;
     case WIRE_DISK_ATTACHING:
+    case WIRE_DISK_DETACHING:
     case WIRE_DISK_GROWING:
     case WIRE_DISK_ERASING:
     case WIRE_DISK_MOVING:

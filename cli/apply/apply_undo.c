@@ -52,7 +52,7 @@ static enum exit_code changes_revert(struct client_session *session, const struc
 
         if (disk->place != APPLY_DISK_ATTACHED &&
             listed_disk_named(vm->status, disk->name, &listed)) {
-            CLI_TRY(client_disk_detach(session, target, disk->name, &detached));
+            CLI_TRY(client_disk_detach(session, target, disk->name, 0, &detached));
         }
     }
     return undo->difference.policy || undo->difference.networks || undo->difference.name

@@ -8,6 +8,7 @@
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/data_disk.h"
 #include "lib/client/disk/snapshot.h"
+#include "lib/protocol/disk/second_disk_order.h"
 
 #include <stdio.h>
 
@@ -76,15 +77,22 @@ enum exit_code vm_disk_attach(struct cli *cli)
 
 /* --- detach --- */
 
+enum { DETACH_GRACE_DEFAULT_S = 30 };
+
 enum exit_code vm_disk_detach(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
     OWN(vm_result) struct vm_result result = {0};
     const struct vm_target target = vm_target_of(cli);
     const char *name = argument_at(cli, 1);
+    uint64_t grace_s = DETACH_GRACE_DEFAULT_S;
 
+    CLI_TRY(option_duration(cli, "grace", DETACH_GRACE_MAX_MS / 1000, &grace_s));
+    if (grace_s == 0) {
+        return report_usage(cli, "--grace must be at least 1s");
+    }
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(client_disk_detach(session, &target, name, &result));
+    CLI_TRY(client_disk_detach(session, &target, name, grace_s * 1000, &result));
     if (!result.response) {
         return unchanged_show(cli, "%s has no such disk", result.vm->name);
     }

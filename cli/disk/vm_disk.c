@@ -84,6 +84,12 @@ OPTIONS(vm_disk_list_options) = {
 };
 
 OPTIONS(vm_attach_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_detach_options) = {
+    {"grace", 0, "DURATION",
+     "how long a running guest has to release the disk, up to 5m (default: 30s)"},
+    IF_NEEDED_OPTION,
+    OPTIONS_END,
+};
 OPTIONS(vm_remove_options) = {ERASE_NOW_OPTION, OPTIONS_END};
 
 const struct cli_command vm_disk_commands[] = {
@@ -113,12 +119,17 @@ const struct cli_command vm_disk_commands[] = {
      "Example:\n"
      "  tccpctl vm disk attach web2 data --wait",
      vm_attach_options, vm_disk_attach},
-    {"vm", "disk detach", "NAME|ID DISK", 2, 2, "detach a data disk from a stopped VM",
+    {"vm", "disk detach", "NAME|ID DISK", 2, 2, "detach a data disk from a VM",
      "The disk keeps its contents and its snapshots. If the VM is stopping, the command waits "
      "until it has stopped. Only owners can detach a disk.\n"
+     "A running guest is asked to release the disk, and the command waits for that. Unmount the "
+     "disk first: Linux releases even a mounted disk, and what it has not written by then is "
+     "lost. If the guest does not release it in time, the disk stays attached, and the command "
+     "exits with status 1.\n"
      "Example:\n"
-     "  tccpctl vm stop web && tccpctl vm disk detach web data",
-     vm_attach_options, vm_disk_detach},
+     "  tccpctl vm ssh debian@web -- sudo umount /data\n"
+     "  tccpctl vm disk detach web data",
+     vm_detach_options, vm_disk_detach},
     {"vm", "disk remove", "DISK", 1, 1, "delete a detached data disk",
      "DISK is the disk's name or id. Its snapshots are deleted too. Where possible, the files are "
      "kept for up to 7 days, for `vm rescue`. The command shows what will "

@@ -80,10 +80,11 @@ static void order_apply(struct attached_disk *disk, const struct second_disk_ord
     disk->slot = order->slot;
     memcpy(disk->name, order->name, sizeof disk->name);
     disk->opening = order->opening;
+    disk->closing = order->closing;
     disk->order = order->order;
 }
 
-/* The guest may have it: it stays for as long as QEMU lives. */
+/* The guest may have it, so only disk_unplug.c can take it away while QEMU lives. */
 static bool is_bound(const struct attached_disk *disk)
 {
     return disk->has_run || !disk->set->record->is_whole || disk->phase == DISK_PLUGGED;
@@ -115,7 +116,9 @@ bool data_disks_compare(struct disk_set *set)
         }
     }
     for (unsigned i = 0; i < set->wanted.count; i++) {
-        agrees &= set->wanted.at[i].opening != 0 || disk_set_find(set, &set->wanted.at[i].id);
+        const struct second_disk_order *order = &set->wanted.at[i];
+
+        agrees &= order->opening != 0 || order->closing != 0 || disk_set_find(set, &order->id);
     }
     if (!agrees) {
         set->config.on_event(set->config.argument, DISK_EVENT_FAILED,
@@ -204,7 +207,7 @@ static void drop(struct attached_disk *disk)
     for (unsigned slot = 1; may_be_open && set->config.qemu->is_ready && slot < DISK_SLOT_COUNT;
          slot++) {
         if (!has_slot(set, slot)) {
-            vm_close_second_disk(set->config.qemu->handle, slot);
+            vm_close_second_disk(set->config.qemu->handle, slot, NULL, NULL);
         }
     }
 }
@@ -413,7 +416,7 @@ static void wanted_follow(struct disk_set *set)
     for (unsigned i = 0; set->folder && i < set->wanted.count; i++) {
         const struct second_disk_order *order = &set->wanted.at[i];
 
-        if (!digest_is_zero(&order->id) && !disk_set_find(set, &order->id) &&
+        if (!digest_is_zero(&order->id) && order->closing == 0 && !disk_set_find(set, &order->id) &&
             !has_slot(set, order->slot) && disk_try_claim(set->service, &order->id)) {
             arrive(set, order);
         }

@@ -47,7 +47,14 @@ struct attached_disk {
     unsigned slot;
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
     uint64_t opening; /* names the opening of a data disk, until that is committed */
+    uint64_t closing; /* names an attempt to detach it, until the outcome is committed */
     struct disk_order order;
+
+    /* The last attempt to detach it that this agent has worked on. */
+    struct {
+        uint64_t number, deadline_ms;
+        bool has_failed;
+    } unplug;
 
     /* Needed while it is being opened. */
     struct secret key;       /* until the store has it */
@@ -99,6 +106,13 @@ struct disk_set {
     uint64_t run_generation; /* of the grant under which the stores were last told to run */
     unsigned survey_count;   /* answers that a new agent lacks to know what its stores are */
 
+    /* The disk that was last detached from each slot, so that its report can be repeated. */
+    struct detached_disk {
+        struct digest id;
+        uint64_t closing;
+        struct disk_state state;
+    } detached[DISK_SLOT_COUNT];
+
     disk_on_released on_released;
     void *released_argument;
 };
@@ -136,6 +150,8 @@ void disk_forget(struct attached_disk *disk);
 /* Writes the file `keys` of each disk, once in a generation. That needs both the launch order and
  * VM_ACTION_DISK, and at a readoption either may come first. */
 void disk_set_store_keys(struct disk_set *set);
+/* Writes the file `keys` of one disk, with this state. */
+void disk_store_keys(struct attached_disk *disk, const struct disk_state *state);
 /* Ends one of the jobs in job_count. */
 void disk_set_job_done(struct disk_set *set);
 void disk_log(const struct attached_disk *disk, enum log_level level, const char *event,
@@ -174,6 +190,13 @@ bool data_disks_compare(struct disk_set *set);
 /* Reports on a disk that comes to a running VM: the state in which it was opened, or why not. */
 void data_disk_report_attached(const struct attached_disk *disk);
 void data_disk_report_not_attached(const struct attached_disk *disk, const char *why);
+
+/* --- disk_unplug.c --- */
+
+/* Takes the next step for each disk that is being detached. The VM must be running. */
+void disk_unplug_advance(struct disk_set *set);
+/* Handles the QMP event DEVICE_DELETED. */
+void disk_unplug_on_deleted(struct disk_set *set, const struct qmp_value *data);
 
 /* --- live_snapshot.c --- */
 

@@ -54,6 +54,9 @@ void disk_set_on_event(struct disk_set *set, const char *name, const struct qmp_
     struct attached_disk *disk =
         set && strcmp(name, "BLOCK_IO_ERROR") == 0 ? disk_of_event(set, data) : NULL;
 
+    if (set && strcmp(name, "DEVICE_DELETED") == 0) {
+        disk_unplug_on_deleted(set, data);
+    }
     if (!disk || !disk->store) {
         return;
     }
@@ -244,9 +247,11 @@ void disk_set_reconcile(struct disk_set *set)
         return;
     }
     data_disks_advance(set);
+    disk_unplug_advance(set);
     for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
         /* A migration's ticket has a later generation, and waits for a disk that is committed. */
-        if (is_to_run(disk) && !disk->is_busy && disk->size < disk->order.size &&
+        if (is_to_run(disk) && !disk->is_busy && disk->closing == 0 &&
+            disk->size < disk->order.size &&
             (set->order_generation == set->record->granted_generation ||
              disk->phase == DISK_OPEN)) {
             disk->is_busy = true;

@@ -143,7 +143,7 @@ void disk_fail(struct attached_disk *disk, const struct disk_answer *answer)
     disk_emit_failure(disk, DISK_EVENT_FAILED, failure_words(answer->status, answer->refusal).text);
 }
 
-static void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
+void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
 {
     const struct disk_set *set = disk->set;
     struct disk_keys keys = {.scope = set->scope,
@@ -434,6 +434,20 @@ void disk_set_add_states(const struct disk_set *set, uint64_t generation, Tccp__
     report->n_second_disks = room->data.count;
 }
 
+static void status_append(Tccp__GuestStatus *status, struct disk_status_room *room,
+                          const struct digest *id, uint64_t size, const char *problem)
+{
+    if (status->n_second_disks < ARRAY_SIZE(room->messages)) {
+        Tccp__SecondDiskStatus *message = &room->messages[status->n_second_disks];
+
+        tccp__second_disk_status__init(message);
+        message->id = protobuf_data(digest_view(id));
+        message->size = size;
+        message->problem = protobuf_string(problem);
+        room->list[status->n_second_disks++] = message;
+    }
+}
+
 void disk_set_add_status(const struct disk_set *set, Tccp__GuestStatus *status,
                          struct disk_status_room *room)
 {
@@ -441,14 +455,15 @@ void disk_set_add_status(const struct disk_set *set, Tccp__GuestStatus *status,
     status->disk_problem = protobuf_string(set->boot.problem);
     status->second_disks = room->list;
     for (const struct attached_disk *disk = set->boot.next; disk; disk = disk->next) {
-        if (disk->phase >= DISK_STORED) {
-            Tccp__SecondDiskStatus *message = &room->messages[status->n_second_disks];
-
-            tccp__second_disk_status__init(message);
-            message->id = protobuf_data(digest_view(&disk->id));
-            message->size = disk->size;
-            message->problem = protobuf_string(disk->problem);
-            room->list[status->n_second_disks++] = message;
+        if (disk->phase >= DISK_STORED && disk->closing == 0) {
+            status_append(status, room, &disk->id, disk->size, disk->problem);
+        }
+    }
+    /* A disk without a size matches neither outcome of a detach. So the coordinator repeats its
+     * list until this agent knows which one was committed. */
+    for (unsigned i = 0; i < set->wanted.count; i++) {
+        if (set->wanted.at[i].closing != 0) {
+            status_append(status, room, &set->wanted.at[i].id, 0, "");
         }
     }
 }
@@ -478,6 +493,11 @@ const char *disk_set_migration_obstacle(const struct disk_set *set)
     }
     if (!set->is_ephemeral && !set->is_shared && !set->folder) {
         return "the source has not been told where the disk lies";
+    }
+    for (unsigned i = 0; i < set->wanted.count; i++) {
+        if (set->wanted.at[i].closing != 0) {
+            return "a disk is being detached from it";
+        }
     }
     /* Only a disk whose size QEMU has confirmed is known to be with the guest. */
     for (const struct attached_disk *disk = set->boot.next; disk; disk = disk->next) {

@@ -7,7 +7,8 @@
  * - The set only reads the VM's record. It asks for every change by an event.
  * - A store writes only after disk_set_run() under a grant, as the writer that the coordinator has
  *   committed.
- * - A data disk that the guest may have stays in the set for as long as QEMU lives.
+ * - A data disk that the guest may have stays in the set until QEMU ends, or until the guest has
+ *   released it at the coordinator's request.
  * - The owner may end the VM from inside any event, but must not free the set there. It frees the
  *   set after disk_set_close() has returned false, or when the agent's jobs have been closed.
  *

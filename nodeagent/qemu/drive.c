@@ -26,6 +26,14 @@ struct drive_name drive_base_name(unsigned slot)
     return name;
 }
 
+struct drive_name drive_device_id(unsigned slot)
+{
+    struct drive_name id;
+
+    (void)snprintf(id.text, sizeof id.text, "disk%u", slot);
+    return id;
+}
+
 /* Released programs cannot open a disk after a discard, and they may have to run older VMs. */
 static bool passes_discards(const struct guest_machine *machine)
 {
@@ -137,7 +145,7 @@ void drive_script_plug_second(struct qmp_script *script, const struct guest_mach
 {
     struct qmp_arguments *arguments = device_of(machine, slot, true);
 
-    qmp_arguments_format(arguments, "id", "disk%u", slot);
+    qmp_arguments_string(arguments, "id", drive_device_id(slot).text);
     qmp_arguments_string(arguments, "addr", guest_machine_disk_address(machine, slot).text);
     qmp_arguments_string(arguments, "serial", serial);
     qmp_script_add(script, "device_add", arguments);

@@ -18,6 +18,8 @@ struct drive_name {
 struct drive_name drive_name(unsigned slot);
 /* Of the sealed disk that it may rest on. */
 struct drive_name drive_base_name(unsigned slot);
+/* The id of a data disk's device. */
+struct drive_name drive_device_id(unsigned slot);
 
 /* fd: a socket to a store that speaks NBD, and holds a qcow2 in the clear. has_base: that node is
  * there. */

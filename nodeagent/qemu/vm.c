@@ -552,12 +552,18 @@ void vm_open_rescue_disk(struct vm_handle *vm, const struct guest_machine *machi
     vm_open_second_disk(vm, machine, DRIVE_SLOT_RESCUE, fd, image_fd, image_key, on_done, argument);
 }
 
-void vm_close_second_disk(struct vm_handle *vm, unsigned slot)
+void vm_unplug_second_disk(struct vm_handle *vm, unsigned slot)
+{
+    qmp_execute(vm->qmp, "device_del", qmp_arguments_of("id", drive_device_id(slot).text), -1,
+                VM_COMMAND_TIMEOUT_MS, NULL, NULL);
+}
+
+void vm_close_second_disk(struct vm_handle *vm, unsigned slot, vm_on_done on_done, void *argument)
 {
     struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
 
     script_close_second(script, slot);
-    disk_script_run(vm, script, NULL, NULL);
+    disk_script_run(vm, script, on_done, argument);
 }
 
 void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,

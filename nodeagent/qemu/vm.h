@@ -81,8 +81,12 @@ void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machi
  * the VM's boot disk like a data disk. */
 void vm_open_rescue_disk(struct vm_handle *vm, const struct guest_machine *machine, int fd,
                          int image_fd, struct view image_key, vm_on_done on_done, void *argument);
-/* Takes back the first step. Harmless where there was none, or the second too. */
-void vm_close_second_disk(struct vm_handle *vm, unsigned slot);
+/* Asks the guest to release the device. It may do so at any later time, or never. Asking again, or
+ * for a device that is gone, does no harm. */
+void vm_unplug_second_disk(struct vm_handle *vm, unsigned slot);
+/* Takes back the first step, and writes what QEMU has cached. It does nothing if there was no such
+ * step, or while the guest has the device. on_done may be NULL. */
+void vm_close_second_disk(struct vm_handle *vm, unsigned slot, vm_on_done on_done, void *argument);
 
 /*
  * Lets the guest run: `cont`. keys are needed (not NULL) where its images were given away or have

@@ -321,10 +321,22 @@ void admin_vm_disk_detach(struct admin_call *call)
     const struct vm *vm = second_id(call, request->disk, &command.vm.disk_id)
                               ? admin_find_vm(call, request->vm)
                               : NULL;
+    const struct disk *disk = vm ? vm_disk_by_id(vm, &command.vm.disk_id) : NULL;
 
-    if (vm) {
-        admin_change_vm(call, vm, &command);
+    if (!vm) {
+        return;
     }
+    if (request->grace_ms > DETACH_GRACE_MAX_MS) {
+        admin_refuse_with(call, REFUSAL_MALFORMED, "a guest has at most 5m to release a disk");
+        return;
+    }
+    /* In all other cases DISK_DETACHED either succeeds at once, or says to stop the VM. */
+    if (disk && vm->state == VM_RUNNING && !disk->is_opening && request->grace_ms > 0 &&
+        registry_level(admin_registry(call->session->admin)) >= LEVEL_LIVE_DETACH) {
+        command.kind = COMMAND_DETACH_REQUESTED;
+        command.vm.grace_ms = request->grace_ms;
+    }
+    admin_change_vm(call, vm, &command);
 }
 
 void admin_disk_remove(struct admin_call *call)

@@ -24,6 +24,7 @@ enum disk_condition {
     CONDITION_MOVING,
     CONDITION_GROWING,
     CONDITION_ATTACHING,
+    CONDITION_DETACHING,
     CONDITION_WAITS_FOR_DISK,
     CONDITION_WAITS_FOR_NODE,
     CONDITION_REFUSED,
@@ -151,6 +152,9 @@ static enum disk_condition condition_in_guest(const struct disk_survey *survey,
     if (disk_is_being_attached(disk)) {
         return CONDITION_ATTACHING;
     }
+    if (disk_is_being_detached(disk)) {
+        return CONDITION_DETACHING;
+    }
     return guest.size != 0 && guest.size < disk->size ? CONDITION_GROWING
                                                       : condition_of_copies(disk);
 }
@@ -209,6 +213,7 @@ static char *condition_name(enum disk_condition condition, const struct disk *di
         [CONDITION_MOVING] = "moving",
         [CONDITION_GROWING] = "growing",
         [CONDITION_ATTACHING] = "attaching",
+        [CONDITION_DETACHING] = "detaching",
         [CONDITION_WAITS_FOR_DISK] = "waits-for-disk",
         [CONDITION_WAITS_FOR_NODE] = "waits-for-node",
         [CONDITION_ERASING] = "erasing",
@@ -347,6 +352,7 @@ static void data_disk_describe(const struct registry *registry, const struct dis
     item->detail = protobuf_string(disk->detail);
     item->has_origin = disk->origin.size > 0;
     item->removed = disk_is_deleted(disk);
+    item->detaching = disk_is_being_detached(disk);
     item->can_move = !vm && disk_is_local(disk) && registry_level(registry) >= LEVEL_DISK_MOVES;
     if (vm) {
         item->vm = protobuf_data(digest_view(&vm->id));

@@ -7,6 +7,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
@@ -72,6 +73,8 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
     if (!digest_is_zero(&command->actor)) {
         TRY_VERDICT(disks_check_at_rest(registry, vm));
     }
+    /* Even an evacuation waits for this, because only the node knows which disks the guest has. */
+    TRY_VERDICT(live_detach_check_none(registry, vm));
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
     }

@@ -296,7 +296,8 @@ struct disk {
     bool shares_name;       /* it was found after a recovery, when another disk had its name */
     bool may_have_discards; /* Then only nodes with FEATURE_DISCARD can open its files. */
     enum disk_hosts hosts;
-    uint64_t destination; /* the node to which it is moving while it is detached; 0: none */
+    uint64_t destination;     /* the node to which it is moving while it is detached; 0: none */
+    uint64_t detach_grace_ms; /* not 0 while it is being detached; see live_detach.h */
 };
 /* Is this key one of its administrators? */
 bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id);
@@ -307,6 +308,8 @@ bool disk_is_deleted(const struct disk *disk);
 uint64_t disk_generation(const struct disk *disk);
 /* It was attached to a VM that ran, and is not opened yet. */
 bool disk_is_being_attached(const struct disk *disk);
+/* An owner has asked a running guest to release it, and the node has not reported the outcome. */
+bool disk_is_being_detached(const struct disk *disk);
 /* Does a data disk reserve its name among its customer's disks? One from a backup does not: its
  * guest knows it by the name that the exported disk has, too. No VM has two disks of one name. */
 bool second_disk_reserves_name(const struct disk *disk);

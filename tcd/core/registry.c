@@ -18,6 +18,7 @@
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
@@ -339,6 +340,9 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_DISK_MOVE_ENDED] = detached_move_end,
     [COMMAND_ATTACH_FAILED] = second_disk_not_attached,
     [COMMAND_DISK_DETACHED] = second_disk_detach,
+    [COMMAND_DETACH_REQUESTED] = live_detach_request,
+    [COMMAND_DISK_RELEASED] = live_detach_finish,
+    [COMMAND_DETACH_FAILED] = live_detach_fail,
     [COMMAND_DISK_REMOVED] = second_disk_remove,
     [COMMAND_SECOND_DISK_ERASED] = second_disk_erased,
     [COMMAND_DISK_INHERITED] = disk_inherit,

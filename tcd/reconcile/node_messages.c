@@ -151,6 +151,10 @@ static bool handle_event(struct reconciler *reconciler, const struct vm *vm,
     case TCCP__VM_EVENT__VM_EVENT_ATTACH_FAILED:
         disk_reports_not_attached(reconciler->context, disk, node, report, detail);
         return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_RELEASED:
+    case TCCP__VM_EVENT__VM_EVENT_DETACH_FAILED:
+        disk_reports_detach_ended(reconciler->context, disk, node, report, detail);
+        return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_COPYING:
         snapshot_jobs_progressed(reconciler->snapshots, disk, node, report);
         return true;

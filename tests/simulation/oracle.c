@@ -289,6 +289,9 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_DISK_ATTACHED:
     case COMMAND_ATTACH_FAILED:
     case COMMAND_DISK_DETACHED:
+    case COMMAND_DETACH_REQUESTED:
+    case COMMAND_DISK_RELEASED:
+    case COMMAND_DETACH_FAILED:
     case COMMAND_HEALTH_WATCHED:
     case COMMAND_HEALTH_JUDGED:
     case COMMAND_HEALTH_RESUMED:

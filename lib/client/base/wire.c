@@ -39,6 +39,7 @@ enum wire_disk_condition wire_disk_condition_of(const char *name)
         [WIRE_DISK_NODE_GONE] = "node-gone",
         [WIRE_DISK_WAITS_FOR_DISK] = "waits-for-disk",
         [WIRE_DISK_ATTACHING] = "attaching",
+        [WIRE_DISK_DETACHING] = "detaching",
         [WIRE_DISK_GROWING] = "growing",
         [WIRE_DISK_ERASING] = "erasing",
         [WIRE_DISK_MOVING] = "moving",

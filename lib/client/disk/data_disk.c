@@ -212,12 +212,48 @@ static bool is_detached(const Tccp__VmStatus *vm, const void *name)
     return vm && !listed_disk_named(vm, name, &disk);
 }
 
+struct detach_watch {
+    const struct client_context *client;
+    const char *word, *name; /* of the VM and of the disk */
+};
+
+static enum exit_code look_for_release(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    const struct detach_watch *watch = argument;
+    struct listed_disk disk;
+    const char *why;
+
+    *ret_is_over = !listed_disk_named(vm, watch->name, &disk);
+    if (*ret_is_over || (disk.status->detaching && !vm_has_ended(vm))) {
+        return EXIT_DONE;
+    }
+    why = disk.status->detaching ? "the VM is lost" : disk.status->detail;
+    return client_fail(
+        watch->client, EXIT_FAILED,
+        vm_is_in(vm, WIRE_VM_STOPPED)
+            ? "repeat the command"
+            : phrase_of("repeat the command, if necessary after `tccpctl vm stop %s --wait`",
+                        scoped_name_of(watch->client, watch->word).text)
+                  .text,
+        "%s is still attached to %s: %s", watch->name, vm->name,
+        *why ? why : "it was attached again meanwhile");
+}
+
 enum exit_code client_disk_detach(struct client_session *session, const struct vm_target *target,
-                                  const char *name, struct vm_result *result)
+                                  const char *name, uint64_t grace_ms, struct vm_result *result)
 {
     Tccp__VmDiskDetach detach = TCCP__VM_DISK_DETACH__INIT;
     const struct vm_goal goal = {"detach the disk", ADMIN_REQUEST(vm_disk_detach, &detach),
                                  &detach.vm, is_detached, name};
+    struct detach_watch watch = {session_context(session), target->word, name};
+    const struct vm_wait wait = {
+        .subject = &result->subject,
+        .until = "has released the disk",
+        .hint = "the operation continues: `tccpctl vm disk list` shows its progress",
+        .look = look_for_release,
+        .argument = &watch,
+        .takes_end = true,
+    };
     struct listed_disk disk;
     bool has_ended;
 
@@ -228,7 +264,14 @@ enum exit_code client_disk_detach(struct client_session *session, const struct v
     CLIENT_TRY(vm_disk_named(session_context(session), result->vm, name, &disk));
     detach.disk = disk.status->id;
     CLIENT_TRY(vm_wait_for_rest(session, goal.what, result->vm, &has_ended));
-    return vm_goal_reach(session, target, &goal, result);
+    /* If somebody starts the VM just now, the request is refused and need not be waited for. */
+    detach.grace_ms = has_ended ? 0 : grace_ms;
+    CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
+    if (detach.grace_ms == 0 || !result->response) {
+        return EXIT_DONE;
+    }
+    vm_wait_patiently(session);
+    return vm_wait(session, &wait);
 }
 
 enum exit_code disk_look_up_detached(struct client_session *session, const char *word,
@@ -245,8 +288,7 @@ enum exit_code disk_look_up_detached(struct client_session *session, const char 
         refusal =
             refusal_make(REFUSAL_WRONG_STATE, "%s is attached to %s", disk->name, disk->vm_name);
         (void)snprintf(hint, sizeof hint,
-                       "only its owners can detach it: they stop that VM, then run `tccpctl vm "
-                       "disk detach %s %s`",
+                       "its owners can detach it with `tccpctl vm disk detach %s %s`",
                        disk->vm_name, scoped_name_of(client, disk->name).text);
         return client_refuse_with(client, "remove the disk", &refusal, hint);
     }

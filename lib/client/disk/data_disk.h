@@ -34,8 +34,10 @@ enum exit_code client_disk_add(struct client_session *session, const struct vm_t
                                const char *name, uint64_t size, struct attach_result *attachment);
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
                                   const char *word, struct attach_result *attachment);
+/* A running guest has grace_ms to release the disk, and this always waits for the outcome. With 0,
+ * a running VM is refused. */
 enum exit_code client_disk_detach(struct client_session *session, const struct vm_target *target,
-                                  const char *name, struct vm_result *result);
+                                  const char *name, uint64_t grace_ms, struct vm_result *result);
 
 /* disk_look_up() for a deletion: it refuses a disk that is attached. */
 enum exit_code disk_look_up_detached(struct client_session *session, const char *word,

@@ -130,6 +130,8 @@ static struct phrase condition_remark(const struct listed_disk *disk,
                          next_after_node_gone(disk));
     case WIRE_DISK_ATTACHING:
         return phrase_of("%s is being attached to the guest", subject_of(disk).text);
+    case WIRE_DISK_DETACHING:
+        return phrase_of("%s is being detached from the guest", subject_of(disk).text);
     case WIRE_DISK_GROWING:
         return phrase_of("%s is growing to %s", subject_of(disk).text, size_show(disk->size).text);
     case WIRE_DISK_TAKING_SNAPSHOT:

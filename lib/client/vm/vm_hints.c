@@ -119,6 +119,13 @@ static struct phrase hint_of_state(const Tccp__VmStatus *vm, const char *word,
         !vm_is_suspended(vm)) {
         return phrase_of("it is already running; with --if-needed, this is not an error");
     }
+    /* These pass by themselves, and a stop would not help. */
+    if (asked == ASKED(DISK_DETACH) &&
+        (vm_is_in(vm, WIRE_VM_MIGRATING) || vm_is_in(vm, WIRE_VM_RESUMING) ||
+         (vm_is_in(vm, WIRE_VM_RUNNING) &&
+          wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_TAKING_SNAPSHOT))) {
+        return phrase_of("try again when `tccpctl vm get %s` shows that it has finished", word);
+    }
     switch (need) {
     case NEED_RUNNING:
         return vm_hint_to_run(vm, word);

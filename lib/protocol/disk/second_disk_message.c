@@ -17,6 +17,8 @@ Tccp__SecondDisk **second_disk_orders_to_message(const struct second_disk_orders
         message->key_box = protobuf_data(VIEW_OF_ARRAY(order->key_box));
         message->order = disk_order_to_message(&order->order, &room->orders[i]);
         message->opening = order->opening;
+        message->closing = order->closing;
+        message->closing_grace_ms = order->closing_grace_ms;
         message->origin = protobuf_data(second_disk_order_origin(order));
     }
     return room->list;
@@ -27,6 +29,7 @@ static bool order_read(const Tccp__SecondDisk *message, struct second_disk_order
     if (!message_digest(message->id, &order->id) || digest_is_zero(&order->id) ||
         !second_disk_name_is_valid(message->name) || message->slot == 0 ||
         message->slot >= DISK_SLOT_COUNT || message->origin.len > sizeof order->origin ||
+        message->closing_grace_ms > DETACH_GRACE_MAX_MS ||
         !message_copy(message->key_box, order->key_box, sizeof order->key_box) ||
         !disk_order_of_message(message->order, &order->order)) {
         return false;
@@ -34,6 +37,8 @@ static bool order_read(const Tccp__SecondDisk *message, struct second_disk_order
     memcpy(order->name, message->name, strlen(message->name) + 1);
     order->slot = message->slot;
     order->opening = message->opening;
+    order->closing = message->closing;
+    order->closing_grace_ms = message->closing_grace_ms;
     order->origin_size = message->origin.len;
     if (order->origin_size > 0) {
         memcpy(order->origin, message->origin.data, order->origin_size);

@@ -116,6 +116,9 @@
     X(DISK_MOVE_ENDED, "disk-move-ended", 0, 0)                                                    \
     X(ATTACH_FAILED, "attach-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                    \
     X(DISK_DETACHED, "disk-detached", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(DETACH_REQUESTED, "detach-requested", RESTS_GENERATION, BY_CUSTOMER)                         \
+    X(DISK_RELEASED, "disk-released", RESTS_REGISTRATION | RESTS_GENERATION, 0)                    \
+    X(DETACH_FAILED, "detach-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                    \
     X(DISK_REMOVED, "disk-removed", 0, BY_USER)                                                    \
     X(SECOND_DISK_ERASED, "second-disk-erased", RESTS_REGISTRATION, 0)                             \
     X(SNAPSHOTS_REQUESTED, "snapshots-requested", RESTS_GENERATION, BY_CUSTOMER)                   \

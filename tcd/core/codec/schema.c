@@ -7,6 +7,7 @@
 
 #include "lib/base/cpu_description.h"
 #include "lib/perimeter/era.h"
+#include "lib/protocol/disk/second_disk_order.h"
 #include "tcd/core/codec/layout_rows.h"
 #include "tcd/core/tenant/sessions.h"
 
@@ -738,6 +739,20 @@ BODY(ATTACH_FAILED, attach_failed,
 BODY(DISK_DETACHED, disk_detached,
     DIGEST(vm, vm.vm),
     DIGEST(disk_id, vm.disk_id));
+BODY(DETACH_REQUESTED, detach_requested,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    VALUE_IN(grace_ms, vm.grace_ms, 1, DETACH_GRACE_MAX_MS));
+BODY(DISK_RELEASED, disk_released,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation),
+    OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty));
+BODY(DETACH_FAILED, detach_failed,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation),
+    TEXT(detail, vm.detail));
 BODY(DISK_REMOVED, disk_removed,
     DIGEST(disk_id, vm.disk_id),
     VALUE(keep_files, vm.keeps_files));
@@ -1122,6 +1137,7 @@ LAYOUT(second_disk_record, struct disk,
     TEXT(detail, detail),
     BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX),
     VALUE(destination, destination),
+    VALUE_IN(detach_grace_ms, detach_grace_ms, 0, DETACH_GRACE_MAX_MS),
     VALUE(shares_name, shares_name),
     VALUE(may_have_discards, may_have_discards),
     VALUE_IN(hosts, hosts, 0, DISK_HOSTS_CLOSED));

@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/vms.h"
@@ -274,6 +275,9 @@ static enum refusal_code check_request(struct registry *registry, const struct d
     }
     if (disk_is_being_attached(disk)) {
         return second_disk_refuse_meanwhile(registry, disk);
+    }
+    if (disk_is_being_detached(disk)) {
+        return live_detach_check_none(registry, disk->vm);
     }
     if (disk->snapshots.restore != 0) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,

@@ -7,6 +7,7 @@
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/suspension.h"
@@ -115,6 +116,7 @@ void disk_restart(const struct registry *registry, struct vm *vm)
 {
     for (unsigned i = 0; i < vm->disk_count; i++) {
         vm->disks[i]->is_opening = true;
+        live_detach_abandon(vm->disks[i]);
         disk_decide(registry, vm->disks[i]);
     }
 }
@@ -303,6 +305,7 @@ void disk_follow_state(struct vm *vm)
         }
         if (vm->state == VM_STOPPED || vm->state == VM_DELETED) {
             vm->disks[i]->is_opening = false;
+            live_detach_abandon(vm->disks[i]);
         }
     }
     if (vm->state == VM_RUNNING || vm->state == VM_DELETED) {
@@ -437,7 +440,7 @@ enum refusal_code disks_check_at_rest(struct registry *registry, const struct vm
             return second_disk_refuse_meanwhile(registry, disk);
         }
     }
-    return REFUSAL_NONE;
+    return live_detach_check_none(registry, vm);
 }
 
 enum refusal_code disk_check_space(struct registry *registry, const struct vm *vm, uint64_t more)

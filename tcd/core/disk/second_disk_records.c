@@ -52,6 +52,9 @@ struct second_disk_order second_disk_order_of(const struct disk *disk)
                                       .slot = disk->slot,
                                       .order = disk_order_of(disk),
                                       .opening = disk->is_opening ? disk->generation : 0,
+                                      .closing =
+                                          disk_is_being_detached(disk) ? disk->generation : 0,
+                                      .closing_grace_ms = disk->detach_grace_ms,
                                       .origin_size = disk->origin.size};
 
     memcpy(order.name, disk->name.text, SECOND_DISK_NAME_LENGTH_MAX);
@@ -122,6 +125,10 @@ static bool attachment_is_consistent(const struct disk *disk)
 {
     const struct vm *vm = disk->vm;
 
+    if (disk_is_being_detached(disk) &&
+        (!vm || vm->state == VM_STOPPED || vm->state == VM_MIGRATING || disk->is_opening)) {
+        return false;
+    }
     if (!vm) {
         return digest_is_zero(&disk->vm_id) && disk->slot == 0 && disk->key_box.size == 0;
     }

@@ -393,13 +393,13 @@ static void detach(struct registry *registry, struct disk *disk, const char *det
     state_text(disk->detail, sizeof disk->detail, detail);
     disk->vm = NULL;
     disk->is_opening = false;
+    disk->detach_grace_ms = 0;
     disk->found = (struct disk_state){0};
     disk->spare = 0;
     digest_touch_second_disk(registry, disk);
 }
 
-/* As what the command is about. */
-static void detach_and_note(struct registry *registry, struct disk *disk, const char *detail)
+void second_disk_detach_and_note(struct registry *registry, struct disk *disk, const char *detail)
 {
     const struct vm *vm = disk->vm;
 
@@ -458,7 +458,7 @@ enum refusal_code second_disk_detach(struct registry *registry, const struct com
 
     TRY_VERDICT(disk_check_owners_word(registry, command));
     TRY_VERDICT(check_detach(registry, disk));
-    detach_and_note(registry, disk, "");
+    second_disk_detach_and_note(registry, disk, "");
     return REFUSAL_NONE;
 }
 
@@ -470,7 +470,7 @@ enum refusal_code second_disk_not_attached(struct registry *registry, const stru
     if (!disk || !second_disk_awaits(disk, command->vm.disk_generation)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no opening is waited for");
     }
-    detach_and_note(registry, disk, command->vm.detail);
+    second_disk_detach_and_note(registry, disk, command->vm.detail);
     audit_text(registry, "detail", command->vm.detail);
     return REFUSAL_NONE;
 }

@@ -57,6 +57,8 @@ void second_disks_outlive(struct registry *registry, struct vm *vm);
 /* Those that are being attached are detached again. */
 void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, const char *detail);
 void second_disks_purge(struct registry *registry, uint64_t horizon_s);
+/* Detaches it, and begins the audit leaf of the command. */
+void second_disk_detach_and_note(struct registry *registry, struct disk *disk, const char *detail);
 /* Detaches it, with an audit leaf of its own. */
 void second_disk_detach_as_effect(struct registry *registry, struct disk *disk, const char *detail);
 /* The label (disk_labels.h) is of a data disk that the state lacks, and has room for. */

@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/second_disk_message.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/reconcile/disk/disk_commands.h"
 
@@ -75,6 +76,21 @@ void disk_reports_not_attached(struct reconcile_context *context, const struct d
     struct command command = {.kind = COMMAND_ATTACH_FAILED};
 
     if (answers_attachment(disk, node, report)) {
+        (void)snprintf(command.vm.detail, sizeof command.vm.detail, "%s", detail);
+        disk_commands_propose(context, disk, node, &command);
+    }
+}
+
+void disk_reports_detach_ended(struct reconcile_context *context, const struct disk *disk,
+                               const struct node *node, const Tccp__VmReport *report,
+                               const char *detail)
+{
+    const bool is_released = report->event == TCCP__VM_EVENT__VM_EVENT_DISK_RELEASED;
+    struct command command = {.kind = is_released ? COMMAND_DISK_RELEASED : COMMAND_DETACH_FAILED};
+
+    if (disk->vm->owner.registration == node->registration.id &&
+        live_detach_awaits(disk, report->number)) {
+        (void)disk_state_of_message(report->disk, &command.vm.disk);
         (void)snprintf(command.vm.detail, sizeof command.vm.detail, "%s", detail);
         disk_commands_propose(context, disk, node, &command);
     }

@@ -17,6 +17,10 @@ void disk_reports_opened(struct reconcile_context *context, const struct disk *d
 void disk_reports_not_attached(struct reconcile_context *context, const struct disk *disk,
                                const struct node *node, const Tccp__VmReport *report,
                                const char *detail);
+/* Handles DISK_RELEASED and DETACH_FAILED. */
+void disk_reports_detach_ended(struct reconcile_context *context, const struct disk *disk,
+                               const struct node *node, const Tccp__VmReport *report,
+                               const char *detail);
 /* Copies what ENDED or FAILED says about the disks into the VM_STOPPED command. */
 void disk_reports_ended(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
 

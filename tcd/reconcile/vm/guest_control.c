@@ -126,7 +126,8 @@ static bool are_disks_pending(const struct vm *vm, const struct guest_record *re
     for (unsigned i = 0; i < vm->disk_count; i++) {
         const struct disk *disk = vm->disks[i];
 
-        if (disk->is_opening || disk_in_guest_of(record, disk).size < disk->size) {
+        if (disk->is_opening || disk_is_being_detached(disk) ||
+            disk_in_guest_of(record, disk).size < disk->size) {
             return true;
         }
     }
@@ -197,7 +198,8 @@ static uint64_t disks_fingerprint(const struct vm *vm)
     for (unsigned i = 0; i < vm->disk_count; i++) {
         const struct disk *disk = vm->disks[i];
 
-        sum += disk->size + 2 * disk_generation(disk) + disk->is_opening;
+        sum += disk->size + 2 * disk_generation(disk) +
+               (disk->is_opening || disk_is_being_detached(disk));
     }
     return sum;
 }
