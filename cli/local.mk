@@ -42,6 +42,7 @@ cli_libcli_a_SOURCES = \
 	%D%/common/faults.c %D%/common/faults.h \
 	%D%/common/host_dial.c %D%/common/host_dial.h \
 	%D%/common/known_hosts.c %D%/common/known_hosts.h \
+	%D%/common/label_options.c %D%/common/label_options.h \
 	%D%/common/options.c \
 	%D%/common/output.c %D%/common/output.h \
 	%D%/common/passphrase.c %D%/common/passphrase.h \
@@ -180,6 +181,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_change.c \
 	%D%/vm/vm_commands.h \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
+	%D%/vm/vm_label.c \
 	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/vm_owners.c %D%/vm/vm_owners.h \

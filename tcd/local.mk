@@ -63,6 +63,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_requests.h \
 	%D%/admin/admin_server.c %D%/admin/admin_server.h \
 	%D%/admin/admin_snapshots.c \
+	%D%/admin/admin_vm_labels.c \
 	%D%/admin/admin_vm_list.c \
 	%D%/admin/admin_vm_plan.c \
 	%D%/admin/admin_vm_policy.c \

@@ -11,6 +11,7 @@
 #include "lib/client/vm/usage_rates.h"
 #include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cluster/member_status.h"
+#include "lib/protocol/vm/vm_labels.h"
 
 #include <string.h>
 
@@ -334,6 +335,23 @@ static void vm_note(const Tccp__VmStatus *vm, struct page_note *note)
     }
 }
 
+/* The page shows them as the coordinator lists them, without verifying the signature. */
+static void labels_cell(struct writer *out, const Tccp__VmStatus *vm)
+{
+    struct signed_labels document;
+
+    if (signed_labels_parse(protobuf_view(vm->signed_labels), &document, NULL) != STATUS_OK ||
+        document.labels.count == 0) {
+        text_cell(out, "");
+        return;
+    }
+    html(out, "<td>");
+    for (unsigned i = 0; i < document.labels.count; i++) {
+        html(out, "%s<bdi>%s=%s</bdi>", i > 0 ? ", " : "", document.labels.items[i].key,
+             document.labels.items[i].value);
+    }
+}
+
 static void vm_cells(struct writer *out, const struct web_snapshot *snapshot,
                      const struct page_item *item, struct page_note *note)
 {
@@ -352,6 +370,9 @@ static void vm_cells(struct writer *out, const struct web_snapshot *snapshot,
         text_cell(out, "");
     }
     age_cell(out, snapshot, vm->changed_at_s);
+    if (!snapshot->is_staff) {
+        labels_cell(out, vm);
+    }
     if (item->tone <= TONE_WARN) {
         vm_note(vm, note);
         vm_command(note, snapshot, "get", vm);
@@ -626,7 +647,7 @@ static const struct page_list lists[] = {
      .if_empty = "No customer has a VM.",
      .overview_count = 10, .count = vms_count, .item = vm_item, .cells = vm_cells},
     {"vms", "VMs", FOR_CUSTOMERS,
-     {"Name", "State", "Address", "Owner", "Size", "Health", "Changed"},
+     {"Name", "State", "Address", "Owner", "Size", "Health", "Changed", "Labels"},
      .if_empty = "You have no VMs. Launch one with `tccpctl vm launch IMAGE --name NAME`",
      .overview_count = 10, .count = vms_count, .item = vm_item, .cells = vm_cells},
     {"usage", "Usage", FOR_CUSTOMERS, {"VM", "State", "CPU", "Disk", "Network", "Period"},

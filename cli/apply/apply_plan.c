@@ -3,11 +3,17 @@
 const char *apply_verb_name(enum apply_verb verb)
 {
     static const char *const names[] = {
-        [APPLY_LAUNCH] = "launch",         [APPLY_STOP] = "stop",
-        [APPLY_SET_OWNERS] = "set-owners", [APPLY_SET_POLICY] = "set-policy",
-        [APPLY_RESIZE] = "resize",         [APPLY_ALLOW] = "allow",
-        [APPLY_ADD_DISK] = "add-disk",     [APPLY_ATTACH_DISK] = "attach-disk",
-        [APPLY_GROW_DISK] = "grow-disk",   [APPLY_START] = "start",
+        [APPLY_LAUNCH] = "launch",
+        [APPLY_STOP] = "stop",
+        [APPLY_SET_OWNERS] = "set-owners",
+        [APPLY_SET_POLICY] = "set-policy",
+        [APPLY_RESIZE] = "resize",
+        [APPLY_ALLOW] = "allow",
+        [APPLY_LABEL] = "label",
+        [APPLY_ADD_DISK] = "add-disk",
+        [APPLY_ATTACH_DISK] = "attach-disk",
+        [APPLY_GROW_DISK] = "grow-disk",
+        [APPLY_START] = "start",
         [APPLY_FIRST_BOOT] = "first boot",
     };
 
@@ -157,6 +163,9 @@ static void changes_add(struct apply_plan *plan, const struct apply_difference *
     /* This follows the networks, because only a VM with a NIC has firewall rules. */
     if (difference->allow) {
         action_add(plan, APPLY_ALLOW, 0);
+    }
+    if (difference->labels) {
+        action_add(plan, APPLY_LABEL, 0);
     }
     for (unsigned i = 0; i < difference->disk_count; i++) {
         const struct apply_disk *disk = &difference->disks[i];

@@ -42,7 +42,7 @@ struct apply_difference {
     bool wants_stopped, is_ephemeral, plugs_disks;
     bool awaits_first_boot; /* It is, or will be, launched without a start to get its disks. */
     const char *fixed_key;  /* a key that differs and cannot change, or NULL */
-    bool name, networks, policy, boot_data, size, allow, owners;
+    bool name, networks, policy, boot_data, size, allow, owners, labels;
     unsigned disk_count;
     struct apply_disk disks[APPLY_DISK_COUNT_MAX];
 };
@@ -54,6 +54,7 @@ enum apply_verb {
     APPLY_SET_POLICY, /* also networks, name, SSH keys and user data */
     APPLY_RESIZE,
     APPLY_ALLOW,
+    APPLY_LABEL,
     APPLY_ADD_DISK,
     APPLY_ATTACH_DISK,
     APPLY_GROW_DISK,
@@ -76,7 +77,7 @@ enum apply_obstacle {
     APPLY_DISK_IS_IN_USE,
 };
 
-enum { APPLY_ACTION_COUNT_MAX = 7 + 2 * APPLY_DISK_COUNT_MAX };
+enum { APPLY_ACTION_COUNT_MAX = 8 + 2 * APPLY_DISK_COUNT_MAX };
 
 struct apply_plan {
     enum apply_obstacle obstacle; /* A plan with an obstacle has no actions. */

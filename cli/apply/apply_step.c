@@ -8,6 +8,7 @@
 #include "lib/client/disk/disk_change.h"
 #include "lib/client/launch/launch.h"
 #include "lib/client/launch/policy_update.h"
+#include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/vm_change.h"
 
 enum { OWNER_LIST_LEVEL = 8 };
@@ -98,6 +99,9 @@ enum exit_code apply_step_check(const struct cli *cli, struct client_session *se
                                      "the key `owner` needs",
                                      "ask the operator to upgrade the coordinator");
     }
+    if (action.verb == APPLY_LABEL) {
+        return owned_labels_require_level(session);
+    }
     return action.verb == APPLY_SET_POLICY ? policy_step(cli, session, survey, true) : EXIT_DONE;
 }
 
@@ -128,6 +132,8 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
                                 wanted->machine.memory_size, &result);
     case APPLY_ALLOW:
         return client_vm_allow(session, &target, &wanted->firewall, &result);
+    case APPLY_LABEL:
+        return owned_labels_set(session, &survey->vm, &survey->file->labels);
     case APPLY_ADD_DISK:
         return client_disk_add(session, &target, disk->name, disk->wanted_size, &attachment);
     case APPLY_ATTACH_DISK:

@@ -4,6 +4,7 @@
 
 #include "lib/client/base/files.h"
 #include "lib/client/disk/disk_find.h"
+#include "lib/client/vm/owned_labels.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
@@ -209,6 +210,15 @@ static enum exit_code data_disk_find(struct client_session *session,
     return EXIT_DONE;
 }
 
+/* Labels that fail their verification are replaced. */
+static bool labels_differ(const struct apply_survey *survey)
+{
+    struct vm_labels actual = {0};
+
+    return (survey->vm.status && owned_labels_verify(&survey->vm, &actual, NULL) != STATUS_OK) ||
+           !vm_labels_equal(&actual, &survey->file->labels);
+}
+
 enum exit_code apply_survey_make(const struct cli *cli, struct client_session *session,
                                  const struct vm_file *file, struct apply_survey *survey)
 {
@@ -237,6 +247,7 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
         CLI_TRY(shared_vm_refuse(cli, session, file));
     }
     CLI_TRY(apply_owners_compare(cli, session, file, &survey->vm, &difference->owners));
+    difference->labels = file->has_labels && labels_differ(survey);
     for (unsigned i = 0; i < file->disk_count; i++) {
         struct apply_disk *disk = &difference->disks[difference->disk_count++];
 

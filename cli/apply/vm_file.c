@@ -18,6 +18,7 @@ static const struct config_key own_keys[] = {
     {.name = "state", .type = CONFIG_STRING, .default_string = "running"},
     {.name = "disk", .type = CONFIG_STRINGS},
     {.name = "owner", .type = CONFIG_STRINGS},
+    {.name = "label", .type = CONFIG_STRINGS},
 };
 enum { FILE_KEY_COUNT_MAX = ARRAY_SIZE(own_keys) + OPTION_COUNT_MAX };
 
@@ -71,7 +72,7 @@ static size_t keys_make(struct config_key ret_keys[FILE_KEY_COUNT_MAX])
     for (const struct option_spec *spec = vm_launch_options; spec->name; spec++) {
         const bool is_list = key_is_list(spec->name);
 
-        if (!is_among(spec->name, run_options)) {
+        if (!is_among(spec->name, run_options) && strcmp(spec->name, "label") != 0) {
             ASSERT(count < FILE_KEY_COUNT_MAX);
             ret_keys[count++] = (struct config_key){
                 .name = spec->name,
@@ -254,6 +255,28 @@ static enum status owner_append(const struct vm_file_reader *reader, const char 
     return STATUS_OK;
 }
 
+static enum status labels_read(const struct vm_file_reader *reader)
+{
+    struct vm_labels *labels = &reader->file->labels;
+
+    reader->file->has_labels = config_has_list(reader->config, "label");
+    for (size_t i = 0; i < config_list_size(reader->config, "label"); i++) {
+        const char *text = config_list_item(reader->config, "label", i);
+        struct label_word word;
+        struct refusal refusal;
+
+        if (label_word_parse(text, LABEL_PAIR, &word, &refusal) != STATUS_OK ||
+            vm_labels_put(labels, &word.label, &refusal) != STATUS_OK) {
+            return config_error(reader->config, "label", reader->error, "%s", refusal.detail);
+        }
+        if (labels->count == i) {
+            return config_error(reader->config, "label", reader->error, "%s is given twice",
+                                word.label.key);
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum status own_keys_read(const struct vm_file_reader *reader)
 {
     const struct config_file *config = reader->config;
@@ -302,6 +325,7 @@ enum status vm_file_parse(const char *path, struct view text, struct vm_file *re
     TRY(config_file_parse(path, text, keys, key_count, &config, ret_error));
     reader.config = config;
     TRY(own_keys_read(&reader));
+    TRY(labels_read(&reader));
     for (size_t i = ARRAY_SIZE(own_keys); i < key_count; i++) {
         TRY(key_read(&reader, &keys[i]));
     }

@@ -13,6 +13,7 @@
 #include "lib/protocol/image/image_manifest.h"
 #include "lib/protocol/types/second_disk_name.h"
 #include "lib/protocol/vm/owner_table.h"
+#include "lib/protocol/vm/vm_labels.h"
 
 enum { VM_FILE_SIZE_MAX = 64 * 1024 };
 
@@ -31,6 +32,8 @@ struct vm_file {
         enum owner_role role;
         struct public_key *key; /* set by vm_file_resolve() */
     } owners[OWNER_COUNT_MAX];
+    bool has_labels; /* Without the key, the VM keeps the labels that it has. */
+    struct vm_labels labels;
     size_t option_count;
     struct given_option options[OPTION_COUNT_MAX];
     char *values[OPTION_COUNT_MAX]; /* what the options point to */

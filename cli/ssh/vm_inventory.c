@@ -4,12 +4,14 @@
  * Invariants:
  * - A VM is listed only if its signed launch request names the caller, or --owner, as first owner.
  *   Anybody can make the caller a second owner, and a playbook would send its secrets there.
- * - Only checked names, addresses and fixed words are printed. ssh runs commands from its
+ * - Only checked names, addresses, labels and fixed words are printed. ssh runs commands from its
  *   configuration, and Ansible evaluates templates in variables.
  */
+#include "cli/common/label_options.h"
 #include "cli/common/output.h"
 #include "cli/ssh/ssh_host.h"
 
+#include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/vm_state.h"
 
 #include <ctype.h>
@@ -22,6 +24,7 @@ struct listed_host {
     struct hex_digest id;
     const Tccp__VmStatus *status;
     const struct vm_settings *settings; /* signed by its owner */
+    struct vm_labels labels;            /* likewise */
     struct ssh_host ssh;
 };
 
@@ -66,6 +69,10 @@ static enum exit_code host_visit(const struct cli *cli, struct client_session *s
     if (status != STATUS_OK) {
         return report_about(cli, "open the VM", id, status, &refusal);
     }
+    CLI_TRY(owned_labels_read(&cli->client, &owned, &host.labels));
+    if (!label_filter_matches(cli, &host.labels)) {
+        return EXIT_DONE;
+    }
     host.id = hex_digest(&owned.id);
     host.settings = &owned.settings;
     (void)snprintf(host.name, sizeof host.name, "%.*s", is_host_name(owned.name) ? 63 : 16,
@@ -85,6 +92,7 @@ static enum exit_code hosts_visit(const struct cli *cli, host_visitor visit, str
     const char *login = option_value(cli, "login");
     struct name_scope scope;
 
+    CLI_TRY(label_filter_check(cli));
     if (login) {
         CLI_TRY(typed_check(cli, "--login", TYPED_NAME, login));
     }
@@ -157,13 +165,32 @@ static enum exit_code vm_ssh_config(struct cli *cli)
 /* Ansible wants names of groups that are identifiers. */
 static void group_join(struct value *groups, const char *kind, const char *word, const char *host)
 {
-    char name[NAME_LENGTH_MAX + 16];
+    char name[sizeof "label_" + sizeof(struct vm_label)];
 
     (void)snprintf(name, sizeof name, "%s_%s", kind, word);
     for (char *at = name; *at; at++) {
         *at = isalnum((unsigned char)*at) ? *at : '_';
     }
     value_set(value_child(value_child(groups, name), "hosts"), host, value_null());
+}
+
+/* Every Jinja2 template has a '{', unless it names other delimiters in a first line with '#'. */
+static struct value *plain_labels_of(const struct cli *cli, const struct listed_host *host)
+{
+    struct value *object = value_object();
+
+    for (unsigned i = 0; i < host->labels.count; i++) {
+        const struct vm_label *label = &host->labels.items[i];
+
+        if (strchr(label->value, '{') || view_begins_with(view_string(label->value), "#jinja2")) {
+            client_warn(&cli->client, "label-left-out",
+                        "tccp_labels of %s lacks %s, whose value Ansible could run as a template",
+                        host->name, label->key);
+        } else {
+            value_set_string(object, label->key, label->value);
+        }
+    }
+    return object;
 }
 
 static struct value *variables_of(const struct cli *cli, const struct listed_host *host)
@@ -189,6 +216,7 @@ static struct value *variables_of(const struct cli *cli, const struct listed_hos
     (void)snprintf(text, sizeof text, "%%(directory)s/tccp-%.16s-%%%%p-%%%%r", host->id.text);
     value_set_string(variables, "ansible_control_path", text);
     value_set_string(variables, "tccp_vm", host->id.text);
+    value_set(variables, "tccp_labels", plain_labels_of(cli, host));
     return variables;
 }
 
@@ -206,6 +234,13 @@ static void inventory_add(const struct cli *cli, const struct listed_host *host,
     for (unsigned i = 0; i < host->settings->network_count; i++) {
         group_join(groups, "network", host->settings->networks[i], host->name);
     }
+    for (unsigned i = 0; i < host->labels.count; i++) {
+        const struct vm_label *label = &host->labels.items[i];
+        char word[sizeof *label];
+
+        (void)snprintf(word, sizeof word, "%s_%s", label->key, label->value);
+        group_join(groups, "label", word, host->name);
+    }
 }
 
 static enum exit_code vm_inventory(struct cli *cli)
@@ -221,6 +256,7 @@ static const struct option_spec host_options[] = {
     {"login", 'l', "USER", "the user to log in as"},
     {"ipv4", '4', NULL, "use the VMs' IPv4 addresses"},
     {"ipv6", '6', NULL, "use the VMs' IPv6 addresses"},
+    LABEL_FILTER_OPTION,
     OPTIONS_END,
 };
 
@@ -236,8 +272,9 @@ const struct cli_command vm_inventory_commands[] = {
      host_options, vm_ssh_config},
     {"vm", "inventory", "", 0, 0, "print an inventory for Ansible",
      "The inventory is in YAML, or in JSON with -o json. It lists each of your VMs that has a "
-     "NIC, with its address and host key. The groups are tccp, state_STATE, network_NAME and "
-     "health_VERDICT. A VM with a stale verdict is in health_stale instead.\n"
+     "NIC, with its address and host key. The groups are tccp, state_STATE, network_NAME, "
+     "label_KEY_VALUE and health_VERDICT. A VM with a stale verdict is in health_stale instead. "
+     "The variable tccp_labels holds a VM's labels, except values that look like templates.\n"
      "For VMs of which you hold the second key, pass --owner.\n"
      "Example:\n"
      "  tccpctl vm inventory --login debian >inventory.yml",

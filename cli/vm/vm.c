@@ -1,5 +1,6 @@
 /* `vm`: its verbs, and the two that show VMs. */
 #include "cli/common/answer.h"
+#include "cli/common/label_options.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/common/vm_command.h"
@@ -15,8 +16,8 @@
 #include "lib/client/base/wire.h"
 #include "lib/client/vm/health_text.h"
 #include "lib/client/vm/migration_text.h"
+#include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/vm_disk_text.h"
-#include "lib/client/vm/vm_owner.h"
 #include "lib/protocol/vm/rescue_boot.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
@@ -60,6 +61,7 @@ static const struct column columns[] = {
     {"PERSISTENT", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
     {"AUTHENTICATED", "disk_authenticated", COLUMN_ALONE},
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
+    {"LABELS", "labels", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
 };
 
@@ -115,6 +117,7 @@ static const struct answer_rule vm_rules[] = {
     {"firewall_partial", .show = SHOW_IF_SET},
     {"deletion_forgotten", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
+    {"signed_labels", .show = SHOW_NEVER},
     {"restart_pending", .show = SHOW_NEVER},
     {0},
 };
@@ -256,17 +259,60 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     return object;
 }
 
+/* Not verified. Labels that cannot be read count as none. */
+static void listed_labels_read(const Tccp__VmStatus *vm, struct signed_labels *ret_document)
+{
+    if (signed_labels_parse(protobuf_view(vm->signed_labels), ret_document, NULL) != STATUS_OK) {
+        ret_document->labels.count = 0;
+    }
+}
+
+/* Only owners get the launch request, without which labels cannot be verified. */
+static enum exit_code labels_confirm(struct client_session *session, const Tccp__VmStatus *vm,
+                                     bool *ret_are_good)
+{
+    *ret_are_good = true;
+    return vm->signed_labels.len == 0 || session_is_staff(session)
+               ? EXIT_DONE
+               : owned_labels_confirm(session, vm, ret_are_good);
+}
+
 struct vm_table {
     struct output_rows rows;
     struct answer_plan plan;
     uint64_t unreviewed_since_s;
 };
 
+/* A verification costs a request, so VMs that the filter rejects anyway get none. */
+static enum exit_code row_prepare(void *argument, struct client_session *session,
+                                  Tccp__VmStatus *vm)
+{
+    const struct vm_table *table = argument;
+    struct signed_labels document;
+    bool are_good = false;
+
+    listed_labels_read(vm, &document);
+    if (label_filter_matches(table->rows.cli, &document.labels)) {
+        CLI_TRY(labels_confirm(session, vm, &are_good));
+    }
+    if (!are_good) {
+        vm->signed_labels.len = 0;
+    }
+    return EXIT_DONE;
+}
+
 static void row_add(void *argument, const struct name_scope *scope, const Tccp__VmStatus *vm)
 {
     struct vm_table *table = argument;
-    OWN(value) struct value *object = vm_shown(table->rows.cli, &table->plan, vm);
+    OWN(value) struct value *object = NULL;
+    struct signed_labels document;
 
+    listed_labels_read(vm, &document);
+    if (!label_filter_matches(table->rows.cli, &document.labels)) {
+        return;
+    }
+    object = vm_shown(table->rows.cli, &table->plan, vm);
+    value_set(object, "labels", labels_value(&document.labels));
     name_scope_mark(table->rows.cli, scope, vm->name, vm_listed_owner(vm), object);
     table->unreviewed_since_s = vm->unreviewed_since_s ?: table->unreviewed_since_s;
     output_rows_add(&table->rows, object);
@@ -277,9 +323,13 @@ enum exit_code vm_list(struct cli *cli)
     OWN(client_session) struct client_session *session = NULL;
     struct vm_table table = {.rows = output_rows_begin(cli, columns)};
     OWN(table_view) struct table_view *unprinted = table.rows.table;
+    const bool uses_labels =
+        option_is_set(cli, "label") || (cli->format != FORMAT_TABLE && cli->format != FORMAT_NAME);
     /* A failure must not leave half a list, and only a table is held back until its end. */
-    const struct vm_list_request request = {option_is_set(cli, "all"), !unprinted, row_add, &table};
+    const struct vm_list_request request = {option_is_set(cli, "all"), !unprinted, row_add, &table,
+                                            uses_labels ? row_prepare : NULL};
 
+    CLI_TRY(label_filter_check(cli));
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &table.plan);
     output_rows_narrow(&table.rows, &table.plan);
     CLI_TRY(cli_session_open(cli, false, &session));
@@ -372,6 +422,18 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
     value_set_string(object, "next", has_next ? vm->disk->next : NULL);
 }
 
+static enum exit_code labels_set(struct client_session *session, const Tccp__VmStatus *vm,
+                                 struct value *object)
+{
+    struct signed_labels document;
+    bool are_good;
+
+    CLI_TRY(labels_confirm(session, vm, &are_good));
+    listed_labels_read(vm, &document);
+    value_set(object, "labels", are_good ? labels_value(&document.labels) : value_object());
+    return EXIT_DONE;
+}
+
 enum exit_code vm_get(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -386,6 +448,7 @@ enum exit_code vm_get(struct cli *cli)
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(cli, &plan, vm);
     cpu_values_set(object, vm->cpu);
+    CLI_TRY(labels_set(session, vm, object));
     next_set(object, vm);
     if (vm->unreviewed_since_s != 0) {
         value_set(object, "recovery", review_request(vm->unreviewed_since_s));
@@ -460,7 +523,11 @@ OPTIONS(vm_resize_options) = {
     {"vcpu", 0, "NUMBER", "the number of virtual CPUs"},
     OPTIONS_END,
 };
-OPTIONS(vm_list_options) = {{"all", 'a', NULL, "include deleted VMs"}, OPTIONS_END};
+OPTIONS(vm_list_options) = {
+    {"all", 'a', NULL, "include deleted VMs"},
+    LABEL_FILTER_OPTION,
+    OPTIONS_END,
+};
 
 const struct cli_command vm_commands[] = {
     {"vm", "launch", "DIR", 1, 1, "launch a VM from a sealed image",
@@ -493,8 +560,11 @@ const struct cli_command vm_commands[] = {
      "  tccpctl vm proof get web/web.launch --wait\n"
      "  tccpctl vm proof verify web/web.proof",
      vm_proof_options, vm_proof},
-    {"vm", "list", "", 0, 0, "list the VMs", "Customers see only their own VMs.", vm_list_options,
-     vm_list},
+    {"vm", "list", "", 0, 0, "list the VMs",
+     "Customers see only their own VMs. With -o wide, the table also shows labels.\n"
+     "Example:\n"
+     "  tccpctl vm list --label env=prod --label tier",
+     vm_list_options, vm_list},
     {"vm", "get", "NAME|ID", 1, 1, "show one VM",
      "The output includes who last started, stopped, rebooted, migrated and deleted the VM, "
      "and when. No user is named if the guest, the node or the VM's policy caused the action. "

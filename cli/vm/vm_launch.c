@@ -1,5 +1,6 @@
 #include "cli/vm/vm_launch.h"
 
+#include "cli/common/label_options.h"
 #include "cli/common/output.h"
 #include "cli/image/image.h"
 #include "cli/vm/policy_options.h"
@@ -8,6 +9,7 @@
 #include "cli/vm/vm_proof.h"
 
 #include "lib/client/launch/launch.h"
+#include "lib/client/vm/owned_labels.h"
 
 #include <stdio.h>
 
@@ -64,6 +66,25 @@ static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlace
     return exit_code == EXIT_DONE && places->node_count == 0 ? EXIT_FAILED : exit_code;
 }
 
+/* Labels are signed for the VM's id, and follow its launch in a request of their own. */
+static enum exit_code launched_label(const struct cli *cli, struct client_session *session,
+                                     const struct launch_job *launch,
+                                     const struct vm_labels *labels)
+{
+    OWN(owned_vm) struct owned_vm vm = {0};
+    enum exit_code exit_code = vm_owner_open(session, hex_digest(&launch->record.vm).text, &vm);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = owned_labels_set(session, &vm, labels);
+    }
+    if (exit_code != EXIT_DONE) {
+        client_alert(&cli->client, "labels-not-set",
+                     "%s was launched without its labels: set them with `tccpctl vm label`",
+                     launch->record.name);
+    }
+    return exit_code;
+}
+
 static enum exit_code launch_run(struct cli *cli, struct client_session *session,
                                  const struct launch_source *source)
 {
@@ -75,18 +96,22 @@ static enum exit_code launch_run(struct cli *cli, struct client_session *session
     struct launch_job launch = {
         .client = &cli->client, .source = source, .request = &input.request};
     struct verified_proof proof;
+    struct vm_labels labels;
 
+    CLI_TRY(label_options_read(cli, &labels));
     CLI_TRY(launch_input_read(&given, source, &input));
     CLI_TRY(launch_job_prepare(&launch));
     if (!session) {
         CLI_TRY(cli_session_open(cli, false, &own_session));
         session = own_session;
     }
+    CLI_TRY(labels.count > 0 ? owned_labels_require_level(session) : EXIT_DONE);
     if (option_is_set(cli, "dry-run")) {
         CLI_TRY(launch_try(session, &launch, &response));
         return places_show(cli, response->launch_places);
     }
     CLI_TRY(launch_perform(session, &launch));
+    CLI_TRY(labels.count > 0 ? launched_label(cli, session, &launch, &labels) : EXIT_DONE);
     if (!option_is_set(cli, "wait")) {
         return launched_show(cli, &launch);
     }
@@ -151,7 +176,10 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
     OWN(launch_job)
     struct launch_job launch = {
         .client = &cli->client, .source = &source, .request = &input.request};
+    struct vm_labels labels;
 
+    CLI_TRY(label_options_read(cli, &labels));
+    CLI_TRY(labels.count > 0 ? owned_labels_require_level(session) : EXIT_DONE);
     (void)snprintf(source.spec.settings.name, sizeof source.spec.settings.name, "%s", copy_name);
     CLI_TRY(launch_input_read(&given, &source, &input));
     return launch_foresee(session, &launch);
@@ -160,6 +188,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
 /* These follow the options of the table's rows. */
 static const struct option_spec shared_options[] = {
     LEAVE_OUT_OPTION,
+    {"label", 0, "KEY=VALUE", "give the VM this label, which the operator can read; repeatable"},
     {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},
     VM_POLICY_OPTIONS,
     {"allow-ordinary-hosts", 0, NULL,

@@ -79,6 +79,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_health.c %D%/vm/vm_health.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
+	%D%/vm/owned_labels.c %D%/vm/owned_labels.h \
 	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
 	%D%/vm/vm_plan.c %D%/vm/vm_plan.h \
 	%D%/vm/vm_profile.c %D%/vm/vm_profile.h \

@@ -77,6 +77,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     }
     vm_options_to_status(guest_traits_options(&guest->traits), item);
     item->allow = guest->allow;
+    item->signed_labels = protobuf_data(bytes_view(&vm->labels));
     item->allow_pending = condition.is_allow_pending;
     item->reboot_pending = guest->reboot_requested;
     item->rebooted_at_s = guest->rebooted_at_s;
@@ -283,7 +284,8 @@ static size_t size_of(const Tccp__VmStatus *item)
                   item->cpu.len + item->launch_policy.len + item->last_words.len +
                   strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
                   item->n_actions * ACTION_SIZE_MAX + item->owner_table.len + item->owner_list.len +
-                  item->n_owner_names * DISK_NAME_SIZE_MAX + item->rescue_image.len;
+                  item->n_owner_names * DISK_NAME_SIZE_MAX + item->rescue_image.len +
+                  item->signed_labels.len;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];

@@ -24,6 +24,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/vm/cpus.c %D%/vm/cpus.h \
 	%D%/vm/guests.c %D%/vm/guests.h \
 	%D%/vm/plan_check.c %D%/vm/plan_check.h \
+	%D%/vm/labels.c %D%/vm/labels.h \
 	%D%/vm/policy_changes.c %D%/vm/policy_changes.h \
 	%D%/vm/rescue_run.c %D%/vm/rescue_run.h \
 	%D%/vm/spread.c %D%/vm/spread.h \

@@ -478,6 +478,8 @@ struct vm {
      */
     unsigned disk_count;
     struct disk *disks[DISK_SLOT_COUNT];
+    struct bytes labels;    /* as an owner has signed them; see labels.h */
+    uint64_t labels_number; /* of those; 0: it has never had any, or is deleted */
     struct vm_health health;
     struct vm_suspension suspension;
     struct bytes rescue; /* an owner's request for this run; see rescue_run.h */

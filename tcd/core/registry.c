@@ -34,6 +34,7 @@
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
@@ -308,6 +309,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_MEMORY_FOUND] = suspension_find,
     [COMMAND_VM_CPU_REPORTED] = vm_cpu_report,
     [COMMAND_VM_ALLOWED] = guest_allow,
+    [COMMAND_VM_LABELED] = labels_change,
     [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_POLICY_CHANGED] = vm_change_policy,
     [COMMAND_OWNERS_CHANGED] = owners_change,

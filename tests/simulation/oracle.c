@@ -272,6 +272,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_CPU_REPORTED:
     case COMMAND_VM_SUSPEND_REQUESTED:
     case COMMAND_VM_ALLOWED:
+    case COMMAND_VM_LABELED:
     case COMMAND_VM_RESIZED:
     case COMMAND_COPY_DESTROYED:
     case COMMAND_DISKS_OPENED:

@@ -1,6 +1,7 @@
 #include "lib/client/vm/owner_draft.h"
 
 #include "lib/base/arithmetic.h"
+#include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/owner_memory.h"
 #include "lib/crypto/entropy.h"
 
@@ -47,6 +48,7 @@ struct owner_draft owner_draft_of_vm(const struct owned_vm *vm)
                           vm->status->owner_number_floor, secret_view(&vm->secret.plaintext));
 
     draft.replaces_memory = vm->has_other_owners;
+    draft.table.labels = owned_labels_digest(vm);
     if (!vm->is_change_void) {
         draft.table.policy_number = vm->change.version.number;
         draft.table.policy = vm->change.version.digest;

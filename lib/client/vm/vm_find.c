@@ -74,6 +74,13 @@ struct vm_page {
     const Tccp__VmsReply *vms;
 };
 
+static bool is_listed(const struct vm_list_request *request, const struct name_scope *scope,
+                      const Tccp__VmStatus *vm)
+{
+    return (request->includes_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
+           name_scope_lists(scope, vm_listed_owner(vm));
+}
+
 static void page_visit(void *argument)
 {
     const struct vm_page *page = argument;
@@ -81,8 +88,7 @@ static void page_visit(void *argument)
     for (size_t i = 0; i < page->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = page->vms->vms[i];
 
-        if ((page->request->includes_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
-            name_scope_lists(page->scope, vm_listed_owner(vm))) {
+        if (is_listed(page->request, page->scope, vm)) {
             page->request->visit(page->request->argument, page->scope, vm);
         }
     }
@@ -95,9 +101,15 @@ enum exit_code client_vm_list(struct client_session *session, const struct vm_li
     struct name_scope scope;
 
     list.knows_owners = true;
-    CLIENT_TRY(request->is_atomic ? vms_ask_pages(session, list, &page)
-                                  : vms_ask_after(session, list, (ProtobufCBinaryData){0}, &page));
+    CLIENT_TRY(request->is_atomic || request->prepare
+                   ? vms_ask_pages(session, list, &page)
+                   : vms_ask_after(session, list, (ProtobufCBinaryData){0}, &page));
     CLIENT_TRY(name_scope_read(session, &scope));
+    for (size_t i = 0; request->prepare && i < page->vms->n_vms; i++) {
+        if (is_listed(request, &scope, page->vms->vms[i])) {
+            CLIENT_TRY(request->prepare(request->argument, session, page->vms->vms[i]));
+        }
+    }
     while (page->vms->has_more && page->vms->n_vms > 0) {
         OWN(admin_response) Tccp__AdminResponse *last = TAKE(page);
 

@@ -37,6 +37,9 @@ struct vm_list_request {
     /* The VM is valid during the call, which must not use the session. */
     void (*visit)(void *argument, const struct name_scope *scope, const Tccp__VmStatus *vm);
     void *argument;
+    /* If set, the list is atomic, and this is called for each VM before the first visit. It may use
+     * the session, and change the VM. */
+    enum exit_code (*prepare)(void *argument, struct client_session *session, Tccp__VmStatus *vm);
 };
 /* Visits the VMs within the caller's name scope. */
 enum exit_code client_vm_list(struct client_session *session,

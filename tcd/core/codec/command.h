@@ -79,6 +79,7 @@
     X(POLICY_CHANGED, "policy-changed", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(OWNERS_CHANGED, "owners-changed", 0, BY_CUSTOMER)                                            \
     X(KEY_REPLACED, "key-replaced", 0, BY_CUSTOMER)                                                \
+    X(VM_LABELED, "vm-labeled", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
     X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
@@ -626,6 +627,8 @@ struct command {
             struct view cpu;                 /* VM_CPU_REPORTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */
+            struct view labels;              /* VM_LABELED */
+            uint64_t labels_number;          /* VM_LABELED */
             uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */
             uint64_t memory_size;            /* VM_RESIZED; likewise */
             struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */

@@ -20,6 +20,7 @@
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/cpus.h"
+#include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
@@ -370,7 +371,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !guest_traits_options_are_valid(&vm->guest.traits) ||
         !ownership_actions_are_consistent(vm) || !health_is_consistent(vm) ||
         !vm_policy_change_is_consistent(vm) || !owners_are_consistent(&vm->disk) ||
-        (vm->disk.owners.table.size > 0 && !vm_has_setup(vm)) ||
+        (vm->disk.owners.table.size > 0 && !vm_has_setup(vm)) || !labels_are_consistent(vm) ||
         vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
         !leftovers_are_consistent(registry, &vm->disk, peer.node) ||

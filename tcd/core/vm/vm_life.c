@@ -22,6 +22,7 @@
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/spread.h"
@@ -448,6 +449,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     bytes_free(&vm->disk.owners.list);
     cpu_reference_clear(registry, &vm->cpu);
     health_forget(vm);
+    labels_forget(vm);
     if (vm->guest.cards_held_until_s <= registry->time_s) {
         cards_take_back(registry, &vm->guest);
     }

@@ -39,6 +39,7 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_REBOOT_REQUESTED] = IN(VM_RUNNING),
     [COMMAND_VM_REBOOTED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
     [COMMAND_VM_ALLOWED] = ~IN(VM_DELETED),
+    [COMMAND_VM_LABELED] = ~IN(VM_DELETED),
     [COMMAND_VM_RESIZED] = IN(VM_STOPPED),
     [COMMAND_POLICY_CHANGED] = IN(VM_STOPPED),
     [COMMAND_VM_SUSPEND_REQUESTED] = IN(VM_RUNNING),
@@ -428,6 +429,7 @@ void vm_free(struct vm *vm)
     disk_owners_free(&vm->disk.owners);
     bytes_free(&vm->rescue);
     bytes_free(&vm->guest.last_words);
+    bytes_free(&vm->labels);
     free(vm->guest.cards);
     free(vm->guest.allow);
     free(vm->disk.snapshots.items);

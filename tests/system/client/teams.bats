@@ -121,6 +121,8 @@ loses_coordinator() {
     shared ci vm stop web --force --yes --wait
     run -5 shared ci vm delete web --yes
     run -5 shared ci vm disk detach web data
+    run -5 shared ci vm start web --rescue image
+    run -5 shared ci vm label web tier=back
     run -5 shared eve vm start web
     shared ci vm start web --wait
     run -5 perimeter_ctl vm owner add web eve.key.pub --role admin
@@ -144,6 +146,8 @@ loses_coordinator() {
     vm_halt web
     run -5 shared bob vm policy set web --name mine
     shared bob vm policy set web --may-revert
+    shared bob vm label web tier=front
+    [ "$(as eve vm list --label tier=front -o name)" = web ]
     shared bob vm export web by-bob --complete --wait
     customer image unseal by-bob --out plain --format raw
     [ -f plain/data-data.raw ]
@@ -187,11 +191,12 @@ loses_coordinator() {
     perimeter_ctl audit export --out latest.audit
 }
 
-@test "the policy that a former administrator has signed stays valid" {
+@test "the policy and the labels that a former administrator has signed stay valid" {
     vm_halt web
     customer vm start web --wait
     shows '.may_revert and .signed_by == "second-owner"' vm policy show web
     shows '.policy_number == 1' vm proof get web
+    shows 'length == 1' vm list --label tier=front
 }
 
 @test "a recovery from an older backup does not bring the removed key back" {
