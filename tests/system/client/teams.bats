@@ -276,7 +276,7 @@ loses_coordinator() {
     run -4 customer vm get web
     rm image/web.launch
     fails_with "has a VM named web" customer vm launch image --name web --ephemeral
-    as next vm launch image --name fresh --node n2 --signed-by carol.key.pub --wait
+    as next vm launch image --name fresh --may-migrate --signed-by carol.key.pub --wait
     as next vm disk attach fresh logs --wait
     as next vm stop web --force --yes --wait
     as next vm policy set web --name shop
