@@ -6,7 +6,7 @@ static enum exit_code draft_make(const struct cli *cli, const struct vm_file *fi
                                  const struct owned_vm *vm, struct owner_draft *ret_draft)
 {
     const struct digest caller = sha256(private_key_spki(vm->owner));
-    struct owner first;
+    struct owner_entry first;
 
     *ret_draft = owner_draft_of_vm(vm);
     first = owner_table_find(&ret_draft->table, &ret_draft->table.first);

@@ -49,7 +49,7 @@ static void holding_add(struct holdings *holdings, const struct holding *holding
     struct value *object;
 
     for (unsigned i = 0; i < holding->owners.count; i++) {
-        const struct owner *owner = &holding->owners.owners[i];
+        const struct owner_entry *owner = &holding->owners.owners[i];
         const ProtobufCBinaryData key_id = protobuf_data(digest_view(&owner->key_id));
 
         if (owner->role == OWNER_ADMIN && is_same(key_id, holdings->user->key_id)) {

@@ -113,7 +113,7 @@ static enum exit_code table_show(const struct cli *cli, const Tccp__VmStatus *vm
     OWN(value) struct value *rows = value_list();
 
     for (unsigned i = 0; i < table->count; i++) {
-        const struct owner *owner = &table->owners[i];
+        const struct owner_entry *owner = &table->owners[i];
         struct value *row = value_object();
 
         value_set_hex(row, "key_id", digest_view(&owner->key_id));

@@ -310,6 +310,8 @@ static void follow(struct world *world, const struct command *command,
         oracle->located += command->vm.node != 0;
         check_generation(world, vm, outcome, true);
         break;
+    case COMMAND_OWNERS_CHANGED:
+    case COMMAND_KEY_REPLACED:
     case COMMAND_NETWORK_ADDED:
     case COMMAND_NETWORK_REMOVED:
     case COMMAND_QUOTA_SET:

@@ -28,7 +28,7 @@ struct owner_draft owner_draft_begin(const struct owner_list *base, struct view 
         draft.shown = base->table;
     }
     for (unsigned i = 0; i < base->table.count; i++) {
-        const struct owner *owner = &base->table.owners[i];
+        const struct owner_entry *owner = &base->table.owners[i];
         const enum owner_role role = owner_table_find(&draft.shown, &owner->key_id).role;
 
         if (role < owner->role) {
@@ -133,9 +133,9 @@ enum status owner_draft_sign(const struct owner_draft *draft, const struct diges
         table->first_since = table->number;
     }
     for (unsigned i = 0; i < table->count; i++) {
-        struct owner *owner = &table->owners[i];
-        const struct owner before = owner_table_find(base, &owner->key_id);
-        const struct owner shown = owner_table_find(&draft->shown, &owner->key_id);
+        struct owner_entry *owner = &table->owners[i];
+        const struct owner_entry before = owner_table_find(base, &owner->key_id);
+        const struct owner_entry shown = owner_table_find(&draft->shown, &owner->key_id);
 
         owner->since = before.role == owner->role && shown.role == owner->role
                            ? max_u64(before.since, shown.since)

@@ -123,7 +123,7 @@ static bool grants_match(const struct owner_list *list)
     bool is_match = digest_equal(&digest, &list->table.grants);
 
     for (unsigned i = 0; is_match && i < list->table.count; i++) {
-        const struct owner *owner = &list->table.owners[i];
+        const struct owner_entry *owner = &list->table.owners[i];
         const struct digest key_id = sha256(list->keys[i]);
 
         is_match = owner->role != OWNER_ADMIN || digest_equal(&key_id, &owner->key_id);
@@ -199,7 +199,7 @@ enum status owner_list_check_successor(const struct owner_list *list,
                       table->number, known->number);
     }
     for (unsigned i = 0; i < table->count; i++) {
-        const struct owner *owner = &table->owners[i];
+        const struct owner_entry *owner = &table->owners[i];
 
         if (owner->since <= known->number &&
             owner->role > owner_table_find(known, &owner->key_id).role) {

@@ -47,7 +47,7 @@ enum status owner_table_parse(struct view document, struct owner_table *ret_tabl
     reader_copy(&reader, table.grants.bytes, SHA256_SIZE);
     count = reader_u8_below(&reader, OWNER_COUNT_MAX + 1);
     while (table.count < count) {
-        struct owner owner;
+        struct owner_entry owner;
 
         reader_copy(&reader, owner.key_id.bytes, SHA256_SIZE);
         owner.role = reader_u8_below(&reader, OWNER_ADMIN + 1);
@@ -134,11 +134,11 @@ static unsigned index_of(const struct owner_table *table, const struct digest *k
     return at;
 }
 
-struct owner owner_table_find(const struct owner_table *table, const struct digest *key_id)
+struct owner_entry owner_table_find(const struct owner_table *table, const struct digest *key_id)
 {
     const unsigned at = index_of(table, key_id);
 
-    return at < table->count ? table->owners[at] : (struct owner){.role = OWNER_NONE};
+    return at < table->count ? table->owners[at] : (struct owner_entry){.role = OWNER_NONE};
 }
 
 unsigned owner_table_admin_count(const struct owner_table *table)
@@ -176,7 +176,7 @@ bool owner_table_set(struct owner_table *table, const struct digest *key_id, enu
     if (at == OWNER_COUNT_MAX) {
         return false;
     }
-    table->owners[at] = (struct owner){*key_id, role, 0};
+    table->owners[at] = (struct owner_entry){*key_id, role, 0};
     table->count += at == table->count;
     return true;
 }

@@ -22,7 +22,7 @@ const char *owner_role_name(enum owner_role role);
 /* Ignores case. Returns OWNER_NONE for an unknown name. */
 enum owner_role owner_role_of_name(const char *name);
 
-struct owner {
+struct owner_entry {
     struct digest key_id;
     enum owner_role role;
     uint64_t since; /* the number of the table from which on it has had this role */
@@ -42,7 +42,7 @@ struct owner_table {
     struct digest policy, labels;
     struct digest grants; /* of the administrators' keys and envelopes */
     unsigned count;
-    struct owner owners[OWNER_COUNT_MAX];
+    struct owner_entry owners[OWNER_COUNT_MAX];
 };
 
 /* The result points into the document. STATUS_MALFORMED. */
@@ -60,7 +60,7 @@ struct owner_table owner_table_initial(const struct digest *subject, const struc
                                        const struct digest *second);
 
 /* For a key that is no owner, the result is all zeroes. */
-struct owner owner_table_find(const struct owner_table *table, const struct digest *key_id);
+struct owner_entry owner_table_find(const struct owner_table *table, const struct digest *key_id);
 unsigned owner_table_admin_count(const struct owner_table *table);
 /* Whether both give the same keys the same roles. */
 bool owner_table_same_roles(const struct owner_table *one, const struct owner_table *other);

@@ -145,7 +145,7 @@ static void audit_difference(struct registry *registry, const struct owner_table
 
     for (unsigned i = 0; i < before->count + after->count; i++) {
         const bool is_former = i < before->count;
-        const struct owner *owner =
+        const struct owner_entry *owner =
             is_former ? &before->owners[i] : &after->owners[i - before->count];
         const enum owner_role other =
             owner_table_find(is_former ? after : before, &owner->key_id).role;
