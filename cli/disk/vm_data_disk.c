@@ -88,9 +88,6 @@ enum exit_code vm_disk_detach(struct cli *cli)
     uint64_t grace_s = DETACH_GRACE_DEFAULT_S;
 
     CLI_TRY(option_duration(cli, "grace", DETACH_GRACE_MAX_MS / 1000, &grace_s));
-    if (grace_s == 0) {
-        return report_usage(cli, "--grace must be at least 1s");
-    }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_disk_detach(session, &target, name, grace_s * 1000, &result));
     if (!result.response) {

@@ -78,6 +78,7 @@ void disk_on_timer(void *argument)
                              "its disk: tccp-disk has ended");
     } else if (!disk->is_waited_for) {
         problem_set(disk, "");
+        disk_set_reconcile(set); /* The guest may have ejected it. */
     } else {
         /* Not under a migration's hands, and not without a grant. */
         if (set->record->state == RECORD_RUNNING) {

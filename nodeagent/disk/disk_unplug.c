@@ -20,6 +20,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* A guest can eject a disk unasked. This delay keeps it from flooding the agent that way. */
+enum { REPLUG_MS = 1000 };
+
 static void outcome_send(const struct disk_set *set, const struct digest *id, uint64_t closing,
                          Tccp__VmReport *report)
 {
@@ -165,7 +168,11 @@ void disk_unplug_on_deleted(struct disk_set *set, const struct qmp_value *data)
         if (disk->has_run && strcmp(device, drive_device_id(disk->slot).text) == 0) {
             disk->phase = DISK_OPEN;
             disk->size = 0;
-            disk_set_reconcile(set);
+            if (disk->closing != 0) {
+                disk_set_reconcile(set);
+            } else {
+                timer_start(disk->timer, REPLUG_MS);
+            }
             return;
         }
     }

@@ -2,7 +2,6 @@
 
 #include "lib/base/character.h"
 #include "lib/base/message.h"
-#include "lib/base/typed.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -26,6 +25,24 @@ static bool key_is_valid(struct view key)
     return true;
 }
 
+/* character_read() also accepts bytes of Windows-1252, which JSON could not show unchanged. */
+static bool value_is_valid(struct view value)
+{
+    struct reader reader = reader_of(value);
+
+    while (reader.left > 0) {
+        const size_t left = reader.left;
+        const uint32_t character = character_read(&reader);
+        uint8_t bytes[CHARACTER_SIZE_MAX];
+
+        if (character_is_control(character) ||
+            character_to_utf8(character, bytes) != left - reader.left) {
+            return false;
+        }
+    }
+    return value.size <= LABEL_VALUE_SIZE_MAX;
+}
+
 static enum status label_read(struct view key, struct view value, struct vm_label *ret_label,
                               struct refusal *refusal)
 {
@@ -37,15 +54,14 @@ static enum status label_read(struct view key, struct view value, struct vm_labe
                       LABEL_KEY_SIZE_MAX);
     }
     memcpy(ret_label->key, key.data, key.size);
-    if (value.size > 0 && value.size <= LABEL_VALUE_SIZE_MAX) {
-        memcpy(ret_label->value, value.data, value.size);
-    }
-    if (strlen(ret_label->value) != value.size ||
-        !typed_is_valid(TYPED_LINE, ret_label->value, NULL)) {
+    if (!value_is_valid(value)) {
         return refuse(refusal, REFUSAL_MALFORMED,
                       "a label's value is a line of up to %d bytes of UTF-8, without control "
                       "characters",
                       LABEL_VALUE_SIZE_MAX);
+    }
+    if (value.size > 0) {
+        memcpy(ret_label->value, value.data, value.size);
     }
     return STATUS_OK;
 }
