@@ -217,6 +217,11 @@ FUZZ_TARGETS += fuzz/fuzz_policy_change
 fuzz_fuzz_policy_change_SOURCES = fuzz/fuzz_policy_change.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
 fuzz_fuzz_policy_change_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_policy_change_LDFLAGS = $(LINK_FLAGS_FUZZ)
+
+FUZZ_TARGETS += fuzz/fuzz_vm_labels
+fuzz_fuzz_vm_labels_SOURCES = fuzz/fuzz_vm_labels.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
+fuzz_fuzz_vm_labels_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_vm_labels_LDFLAGS = $(LINK_FLAGS_FUZZ)
 FUZZ_TARGETS += fuzz/fuzz_ticket
 fuzz_fuzz_ticket_SOURCES = fuzz/fuzz_ticket.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
 fuzz_fuzz_ticket_LDADD = $(LINK_PROTOCOL)

@@ -57,6 +57,33 @@ web() {
     vm_has web '.allow == "tcp/22" and .second_disks == ["data", "logs"]'
 }
 
+@test "labels come from a file, a launch or a command, and select VMs" {
+    local text='<b> "{{ 7 * 7 }}", ü'
+
+    web 'label = {"env=prod", "old="}'
+    applies label site/web.vm
+    tccpctl vm label web "note=$text" old- -o json | jq -e '.changed'
+    vm_has web '.generation == 2 and (.labels | keys) == ["env", "note"]'
+    [ "$(tccpctl vm list -o json | jq -r '.[] | select(.labels.env).labels.note')" = "$text" ]
+    tccpctl vm list -o wide | grep -F "env=prod, note=${text%ü}"
+    tccpctl vm launch site/image --name canary --network lan --label env=test
+    [ "$(tccpctl vm list --label env -o name | sort | xargs)" = "canary web" ]
+    [ "$(tccpctl vm list --label env=prod --label note -o name)" = web ]
+    [ "$(perimeter_ctl vm list --label env=test -o name)" = canary ]
+    run -5 perimeter_ctl vm label canary env=prod
+    run -64 tccpctl vm label canary env
+    tccpctl vm inventory --label env=prod -o json >inventory.json
+    jq -e '.tccp | (.hosts | map_values(.tccp_labels)) == {web: {env: "prod"}} and .children.label_env_prod' inventory.json
+    tccpctl vm label canary --replace -o json | jq -e '.changed and .labels == {}'
+    tccpctl vm stop canary --force --wait --yes
+    tccpctl vm delete canary --yes
+    web
+    applies "" site/web.vm
+    web 'label = {}'
+    applies label site/web.vm
+    vm_has web '.labels == {}'
+}
+
 @test "what would replace a VM or take a disk away is refused" {
     local line
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Second disks, through all programs: three members, two nodes with launchers, real QEMU. The guest writes numbered
 # records to each second disk, says each that is durable, and says which it finds on a disk that is new to it. The tests
-# of this file build on each other; all but the first three need --all.
+# of this file build on each other; all but the first four need --all.
 
 MARK=marked-on-the-second-disk
 
@@ -319,11 +319,25 @@ has_no_snapshots() {
     finds web data 0
     log_has web 'of 65536 sectors'
     refused 1 'exists already' vm disk add web data 1G
-    refused 1 'stop' vm disk detach web data
     refused 1 'attached to web' vm disk remove data --yes
     [ "$(perimeter_json '.second_disks | join(" ")' vm get web)" = data ]
     [ -d "$(files data n1)" ]
     run -1 grep -rlaF $MARK tc? n? run shared
+}
+
+@test "a running guest releases a disk while it writes, and no durable write is lost" {
+    local generation record
+
+    generation=$(perimeter_json .generation vm get web)
+    refused 64 '--grace' vm disk detach web data --grace 0s
+    customer vm disk detach web data
+    disk_has data '.name == null and .closed'
+    [ "$(perimeter_json ".state == \"running\" and .generation == $generation" vm get web)" = true ]
+    record=$(customer vm log web | sed -n 's/^data: wrote \([0-9]*\) of 65536.*/\1/p' | sort -n | tail -n 1)
+    stop web
+    customer vm disk attach web data
+    customer vm start web --wait
+    finds web data "$record"
 }
 
 @test "a backup has it, and the imported VM finds what was written on a disk of that name" {
@@ -759,6 +773,7 @@ has_no_disks() {
     customer vm disk add modern fast 8M
     customer vm start modern --wait
     finds modern fast 0
+    refused 1 'vm stop modern --wait' vm disk detach modern fast
     stop modern
     customer vm delete modern --yes
     customer vm disk remove fast --yes

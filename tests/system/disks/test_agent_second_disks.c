@@ -239,6 +239,95 @@ TEST(a_vm_ends_that_lacks_a_disk_which_the_coordinator_believes_open)
     assert_says(agent_world_expect(world, EVENT(FAILED)), not_remembered);
 }
 
+/* --- detaching. No guest runs here, but a reset makes QEMU carry out a pending eject. --- */
+
+static const Tccp__VmReport *expect_closing(struct agent_world *world, Tccp__VmEvent event,
+                                            struct second_disk_order *disk, uint64_t grace_ms)
+{
+    disk->closing_grace_ms = grace_ms;
+    agent_world_tell(world);
+    assert_is_about(agent_world_expect(world, event), disk);
+    assert_int_equal(world->taken->number, disk->closing);
+    return world->taken;
+}
+
+static void on_executed(void *argument, UNUSED const struct qmp_reply *reply)
+{
+    *(bool *)argument = true;
+}
+
+static void device_release(struct agent_world *world)
+{
+    const struct vm_entry *entry = table_find(&world->vms->table, &world->vm->vm);
+    bool is_done = false;
+
+    vm_unplug_second_disk(entry->qemu.handle, 1);
+    qmp_execute(vm_qmp(entry->qemu.handle), "system_reset", NULL, -1, NODE_PATIENCE_MS, on_executed,
+                &is_done);
+    loop_wait(&world->loop, &is_done, NODE_PATIENCE_MS);
+}
+
+TEST(a_disk_that_the_guest_releases_too_late_is_not_closed_and_comes_back)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *disk = agent_world_attach(world, "data");
+
+    agent_world_start(world);
+    agent_world_settle(world);
+    disk->closing = 5;
+    assert_says(expect_closing(world, EVENT(DETACH_FAILED), disk, 0), "did not release");
+    device_release(world);
+    (void)expect_closing(world, EVENT(DETACH_FAILED), disk, 0);
+    disk->closing = 0;
+    agent_world_settle(world);
+    /* This fails only if the guest has the device again. */
+    disk->closing = 6;
+    (void)expect_closing(world, EVENT(DETACH_FAILED), disk, 0);
+}
+
+TEST(a_disk_that_is_ejected_unasked_comes_back_without_a_command)
+{
+    struct agent_world *world = *state;
+    const struct vm_entry *entry;
+
+    (void)agent_world_attach(world, "data");
+    agent_world_start(world);
+    agent_world_settle(world);
+    device_release(world);
+    entry = table_find(&world->vms->table, &world->vm->vm);
+    /* The VM cannot migrate from the eject until the guest has the disk again. */
+    while (!disk_set_migration_obstacle(entry->disks)) {
+        (void)uv_run(&world->loop, UV_RUN_ONCE);
+    }
+    while (disk_set_migration_obstacle(entry->disks)) {
+        (void)uv_run(&world->loop, UV_RUN_ONCE);
+    }
+    world->seconds.at[0].closing = 5;
+    (void)expect_closing(world, EVENT(DETACH_FAILED), &world->seconds.at[0], 0);
+}
+
+TEST(a_released_disk_is_reported_closed_and_again_by_a_new_agent)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *disk = agent_world_attach(world, "data");
+
+    agent_world_start(world);
+    agent_world_settle(world);
+    disk->closing = 5;
+    disk->closing_grace_ms = DETACH_GRACE_MAX_MS;
+    agent_world_replace_agent(world);
+    (void)agent_world_expect(world, EVENT(RESUMED));
+    device_release(world);
+    assert_true(agent_world_expect(world, EVENT(DISK_RELEASED))->disk->closed);
+    assert_true(disk_state_of_message(world->taken->disk, &disk->order.state));
+    agent_world_replace_agent(world);
+    assert_null(expect_closing(world, EVENT(DISK_RELEASED), disk, 0)->disk);
+    disk->closing = 0;
+    disk->opening = 6;
+    open_and_commit(world, disk);
+    agent_world_settle(world);
+}
+
 TEST(q35_takes_disks_at_its_start_and_refuses_one_while_it_runs)
 {
     struct agent_world *world = *state;

@@ -140,7 +140,7 @@ class Driver:
 
     def on_detach(self, disk: str) -> None:
         self.settle(self.model.vm_of(disk))
-        self.owner.detach(disk)
+        self.owner.detach(disk, may_run=True)
 
     def on_policy(self, vm: str) -> None:
         self.on_stop(vm)

@@ -14,6 +14,7 @@
 enum { SERIAL = 0x3f8, SERIAL_STATUS = 0x3fd, HAS_INPUT = 0x01, ACCEPTS_OUTPUT = 0x20 };
 enum { PCI_ADDRESS = 0xcf8, PCI_DATA = 0xcfc, PCI_ID = 0, PCI_COMMAND = 4, PCI_BAR = 0x10 };
 enum { VIRTIO_DISK = 0x10011af4, PORTS_AND_DMA_WITHOUT_INTERRUPTS = 0x405 };
+enum { EJECT_REQUESTS = 0xae04, EJECT = 0xae08, EJECT_BUS = 0xae10 };
 enum { BOOT_SLOT = 5, CLOUD_INIT_SLOT = 6, SLOT_COUNT = 32 };
 enum {
     PORTS = 0xe000,
@@ -230,12 +231,25 @@ static void request_serve(volatile struct queue *queue)
     text_print(">\n");
 }
 
+/* This is what QEMU's ACPI code does for an operating system that agrees to an eject. */
+static void disks_release(void)
+{
+    uint32_t slots;
+
+    OUT(uint32_t, EJECT_BUS, 0);
+    IN(EJECT_REQUESTS, slots);
+    if (slots != 0) {
+        OUT(uint32_t, EJECT, slots);
+    }
+}
+
 int main(void)
 {
     volatile struct queue queue = {0};
 
     for (;;) {
         if (!(port_read(SERIAL_STATUS) & HAS_INPUT)) {
+            disks_release();
             __asm__ volatile("hlt");
         } else if (port_read(SERIAL) == '!') {
             request_serve(&queue);

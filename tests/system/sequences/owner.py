@@ -96,10 +96,11 @@ class Owner:
             self.replace(disk)
         raise NotYet(f"the disk {disk} is not listed")
 
-    def detach(self, disk: str) -> None:
+    def detach(self, disk: str, may_run: bool = False) -> None:
         listed = self.listed(disk)
         if listed["name"]:
-            self.power_off(listed["name"])
+            if not may_run:
+                self.power_off(listed["name"])
             self.run(f"vm disk detach {listed['name']} {listed['disk']} {WAIT}")
 
     def attach(self, vm: str, disk: str) -> None:

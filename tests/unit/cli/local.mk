@@ -7,6 +7,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_library_index \
 	tests/unit/cli/test_node_drain \
 	tests/unit/cli/test_node_explain \
+	tests/unit/cli/test_owned_labels \
 	tests/unit/cli/test_policy_ends \
 	tests/unit/cli/test_upgrade_review \
 	tests/unit/cli/test_policy_make \
@@ -46,6 +47,7 @@ tests_unit_cli_test_vm_snapshot_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_snapshot_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_node_drain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_node_explain_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_owned_labels_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_upgrade_review_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)

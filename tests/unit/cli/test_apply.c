@@ -36,6 +36,8 @@ TEST(a_mistake_is_refused_with_its_line)
         "ssh-key = {'~/key'}",
         "user-data = '-'",
         "disk = {'data'}",
+        "label = {'env'}",
+        "label = {'a=1', 'a=2'}",
         "disk = {'data=0'}",
         "disk = {'=1G'}",
         "disk = {'a=1G', 'a=2G'}",
@@ -76,11 +78,27 @@ TEST(every_repeatable_option_of_a_launch_is_a_list)
          spec++) {
         char line[128], expected[128];
 
-        if (strstr(spec->help, "repeatable")) {
+        /* The file's reader parses labels itself; see the next test. */
+        if (strstr(spec->help, "repeatable") && strcmp(spec->name, "label") != 0) {
             (void)snprintf(line, sizeof line, "%s = {'/a', '/b'}", spec->name);
             (void)snprintf(expected, sizeof expected, "--%s=/a--%s=/b", spec->name, spec->name);
             assert_string_equal(read_as(line), expected);
         }
+    }
+}
+
+TEST(an_empty_list_of_labels_differs_from_none)
+{
+    static const char *const lines[] = {"", "label = {}", "label = {'a=1', 'b='}"};
+
+    for (unsigned i = 0; i < ARRAY_SIZE(lines); i++) {
+        OWN(vm_file) struct vm_file file = {.name = ""};
+        char text[128], error[CONFIG_ERROR_SIZE];
+
+        (void)snprintf(text, sizeof text, "name = web\nimage = debian\n%s\n", lines[i]);
+        assert_ok(vm_file_parse("a.vm", view_string(text), &file, error));
+        assert_int_equal(file.has_labels, i > 0);
+        assert_int_equal(file.labels.count, i == 2 ? 2 : 0);
     }
 }
 
@@ -106,7 +124,7 @@ static bool is_in_table(const char *name)
     return field->key != NULL;
 }
 
-/* A new option is a key at once, but only the rows of the table are compared. */
+/* A new option is a key at once, but only the rows of the table and labels are compared. */
 TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 {
     static const char launch_only[] = " again dry-run key-file leave-out location node validity "
@@ -118,7 +136,7 @@ TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 
         (void)snprintf(word, sizeof word, " %s ", spec->name);
         if (!is_policy_option(spec->name) && !is_in_table(spec->name) &&
-            !strstr(launch_only, word)) {
+            strcmp(spec->name, "label") != 0 && !strstr(launch_only, word)) {
             fail_msg("vm apply does not compare --%s", spec->name);
         }
     }
@@ -208,6 +226,10 @@ static void model_act(struct apply_difference *vm, struct apply_action action, b
         assert_false(vm->networks);
         vm->allow = false;
         break;
+    case APPLY_LABEL:
+        assert_true(vm->labels);
+        vm->labels = false;
+        break;
     case APPLY_ADD_DISK:
     case APPLY_ATTACH_DISK:
         assert_true(is_stopped || (runs && vm->plugs_disks));
@@ -241,7 +263,7 @@ static void plan_follow(struct apply_difference vm, bool may_restart)
         assert_int_equal(rest.count, plan.count - done);
         assert_memory_equal(rest.actions, plan.actions + done, rest.count * sizeof *rest.actions);
     }
-    assert_false(vm.name || vm.networks || vm.policy || vm.size || vm.allow);
+    assert_false(vm.name || vm.networks || vm.policy || vm.size || vm.allow || vm.labels);
     assert_int_equal(vm.power == APPLY_RUNNING, !vm.wants_stopped);
     for (unsigned i = 0; i < vm.disk_count; i++) {
         assert_int_equal(vm.disks[i].place, APPLY_DISK_ATTACHED);
@@ -270,6 +292,7 @@ TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
                 .policy = bits & 32,
                 .size = bits & 64,
                 .allow = bits & 128,
+                .labels = bits % 3 == 0,
                 .disk_count = bits & 1 ? 0 : 2,
                 .disks = {disks[bits >> 9 & 3], disks[bits >> 11 & 3]},
                 .awaits_first_boot = power == APPLY_ABSENT && bits >> 13,

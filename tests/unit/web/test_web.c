@@ -1,6 +1,7 @@
 #include "web/route.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/protocol/vm/vm_labels.h"
 #include "tests/support/base/test.h"
 #include "tests/support/web/sample.h"
 
@@ -65,6 +66,23 @@ TEST(hostile_text_in_any_field_stays_text)
             assert_false(has(&pages, raw[i]));
         }
     }
+}
+
+TEST(a_label_stays_text)
+{
+    static const struct vm_labels labels = {1, {{"a", "<x>\"&"}}};
+    static const struct digest id = {{1}};
+    OWN(web_sample) struct web_sample sample = {0};
+    OWN(private_key) struct private_key *key = NULL;
+    OWN(bytes) struct bytes document = {0};
+    OWN(writer) struct writer page = {0};
+
+    assert_ok(private_key_derive_p256(view_string("keying material for an owner's key"), &key));
+    assert_ok(signed_labels_make(&id, &id, 1, &labels, key, &document));
+    web_sample_make(&sample, "web", 1, false);
+    sample.snapshot.vms->vms[0]->signed_labels = protobuf_data(bytes_view(&document));
+    render(&page, &sample, (struct page_query){"", "", ""});
+    assert_true(has(&page, "a=&#60;x&#62;&#34;&#38;"));
 }
 
 TEST(a_name_that_a_shell_would_interpret_is_in_no_command)

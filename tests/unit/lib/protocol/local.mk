@@ -18,6 +18,7 @@ UNIT_PROTOCOL_VM = \
 	%D%/test_problems \
 	%D%/test_run_grant \
 	%D%/test_second_disk \
+	%D%/test_vm_labels \
 	%D%/test_vm_keys \
 	%D%/test_vtpm_keys
 check_PROGRAMS += $(UNIT_PROTOCOL_VM)
@@ -41,5 +42,6 @@ tests_unit_lib_protocol_test_boot_data_LDADD = $(LINK_PROTOCOL) $(ARCHIVE_LIBS) 
 tests_unit_lib_protocol_test_guest_setup_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_owner_list_SOURCES = %D%/test_owner_list.c nodeagent/vm/vm_owners.c
 tests_unit_lib_protocol_test_owner_list_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_vm_labels_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_second_disk_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_vtpm_keys_LDADD = $(LINK_PROTOCOL) $(LINK_PERIMETERTEST)

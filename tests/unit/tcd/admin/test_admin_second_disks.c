@@ -176,6 +176,32 @@ TEST(a_vm_is_listed_with_its_disks_and_names_the_one_that_matters)
     assert_true(!*vm->disk->condition && vm->disk->id.len == 0);
 }
 
+static const char *detach_within(uint64_t grace_ms)
+{
+    Tccp__VmDiskDetach message = TCCP__VM_DISK_DETACH__INIT;
+
+    message.vm = protobuf_data(digest_view(&web()->id));
+    message.disk = protobuf_data(digest_view(&web()->disks[1]->id));
+    message.grace_ms = grace_ms;
+    return ask(world.vm->customer, admin_vm_disk_detach,
+               &(Tccp__AdminRequest){.vm_disk_detach = &message});
+}
+
+TEST(only_a_client_that_will_wait_begins_a_detach_from_a_running_vm)
+{
+    struct command opened = fixture_vm_command(&world.core, COMMAND_DISKS_OPENED, 1);
+    const struct disk *disk = add("data");
+
+    opened.vm.disk_id = disk->id;
+    opened.vm.disk_generation = disk->generation;
+    fixture_must(&world.core, opened);
+    fixture_upgrade(&world.core, 0);
+    assert_string_equal(detach_within(0), "wrong-state");
+    assert_string_equal(detach_within(DETACH_GRACE_MAX_MS + 1), "malformed");
+    assert_string_equal(detach_within(1000), "none");
+    assert_string_equal(LIST(FIXTURE_OPERATOR, "", false)->vms[0]->disk_condition, "detaching");
+}
+
 TEST(a_removed_disk_is_listed_and_counted_until_it_is_erased)
 {
     Tccp__DiskRemove message = TCCP__DISK_REMOVE__INIT;

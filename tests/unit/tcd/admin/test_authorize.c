@@ -93,6 +93,7 @@ TEST(an_operator_launches_nothing_and_sees_no_proof)
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_ALLOW));
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_RESIZE));
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_POLICY_SET));
+    assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_LABELS_SET));
 }
 
 TEST(only_customers_decide_about_disks)

@@ -18,6 +18,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
 	tests/unit/tcd/core/test_plan_check \
+	tests/unit/tcd/core/test_live_detach \
 	tests/unit/tcd/core/test_lost_history \
 	tests/unit/tcd/core/test_policy_changes \
 	tests/unit/tcd/core/test_rescue_run \
@@ -53,6 +54,7 @@ tests_unit_tcd_core_test_disk_moves_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_snapshots_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_plan_check_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_live_detach_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_policy_changes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rescue_run_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_spread_LDADD = $(LINK_CORE_TEST)

@@ -50,6 +50,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_SUSPEND_FAILED] = "registration generation",
     [COMMAND_VM_MEMORY_FOUND] = "registration generation",
     [COMMAND_VM_ALLOWED] = "generation",
+    [COMMAND_VM_LABELED] = "generation",
     [COMMAND_POLICY_CHANGED] = "generation",
     [COMMAND_OWNERS_CHANGED] = "",
     [COMMAND_KEY_REPLACED] = "",
@@ -100,6 +101,9 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_DISK_ATTACHED] = "generation",
     [COMMAND_ATTACH_FAILED] = "registration generation",
     [COMMAND_DISK_DETACHED] = "generation",
+    [COMMAND_DETACH_REQUESTED] = "generation",
+    [COMMAND_DISK_RELEASED] = "registration generation",
+    [COMMAND_DETACH_FAILED] = "registration generation",
     [COMMAND_DISK_REMOVED] = "",
     [COMMAND_DISK_MOVE_REQUESTED] = "generation",
     [COMMAND_DISK_MOVE_ENDED] = "",
@@ -216,6 +220,22 @@ static struct command make_of_second_disk(struct fixture *fixture, enum command_
     for (size_t i = 0; steps[i] != kind; i++) {
         must(fixture, fixture_disk_command(fixture, steps[i], 1, 0, 1));
     }
+    return fixture_disk_command(fixture, kind, 1, 0, 1);
+}
+
+static struct command make_of_live_detach(struct fixture *fixture, enum command_kind kind)
+{
+    struct command request;
+
+    must(fixture, make_of_second_disk(fixture, COMMAND_DISK_ADDED));
+    must(fixture, fixture_disk_command(fixture, COMMAND_DISKS_OPENED, 1, 0, 1));
+    fixture_upgrade(fixture, 0);
+    request = fixture_disk_command(fixture, COMMAND_DETACH_REQUESTED, 1, 0, 1);
+    request.vm.grace_ms = 1000;
+    if (kind == COMMAND_DETACH_REQUESTED) {
+        return request;
+    }
+    must(fixture, request);
     return fixture_disk_command(fixture, kind, 1, 0, 1);
 }
 
@@ -527,6 +547,14 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command.actor = fixture_key_id(FIXTURE_ALICE);
         command.key_replaced.new_key = fixture_key_id(FIXTURE_BOB);
         break;
+    case COMMAND_VM_LABELED:
+        fixture_add_guests(fixture);
+        must(fixture, fixture_guest_launch(fixture, 1, 0));
+        command = fixture_vm_command(fixture, kind, 1);
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+        command.vm.labels = view_string("labels");
+        command.vm.labels_number = 1;
+        break;
     case COMMAND_VM_RESIZED:
         fixture_add_guests(fixture);
         must(fixture, fixture_guest_launch(fixture, 1, 0));
@@ -573,6 +601,11 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_DISK_REMOVED:
     case COMMAND_SECOND_DISK_ERASED:
         command = make_of_second_disk(fixture, kind);
+        break;
+    case COMMAND_DETACH_REQUESTED:
+    case COMMAND_DISK_RELEASED:
+    case COMMAND_DETACH_FAILED:
+        command = make_of_live_detach(fixture, kind);
         break;
     case COMMAND_DISK_MOVE_REQUESTED:
     case COMMAND_DISK_MOVE_ENDED:

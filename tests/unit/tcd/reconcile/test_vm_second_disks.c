@@ -115,6 +115,29 @@ TEST(a_second_disk_is_told_until_it_is_opened_and_then_until_the_guest_has_it)
                         "");
 }
 
+TEST(a_node_is_told_of_a_detach_until_it_knows_that_its_report_was_committed)
+{
+    struct command request;
+    struct disk_state closed;
+
+    bring_up_with_data();
+    fixture_upgrade(&world.core, 0);
+    request = fixture_disk_command(&world.core, COMMAND_DETACH_REQUESTED, VM, 0, DATA);
+    request.vm.grace_ms = 1000;
+    fixture_must(&world.core, request);
+    closed = fixture_disk_state(data()->state.writer, 4, true);
+    assert_string_equal(told_after(0), "disk@0 1/0 1G;disk-1 1/0 1G;");
+    say_status_of_data(0, 1);
+    (void)report_of_data(1, EVENT(DISK_RELEASED), data()->generation, closed);
+    (void)report_of_data(0, EVENT(DISK_RELEASED), data()->generation - 1, closed);
+    assert_non_null(data()->vm);
+    assert_string_equal(report_of_data(0, EVENT(DISK_RELEASED), data()->generation, closed),
+                        "disk@0 1/0 1G;");
+    assert_true(!data()->vm && data()->state.closed && data()->state.sequence == 4);
+    say_status_of_data(0, 0);
+    assert_string_equal(told_after(LATER_MS), "");
+}
+
 TEST(one_that_is_refused_or_another_is_detached_and_its_node_is_told_until_it_has_dropped_it)
 {
     bring_up();
