@@ -8,14 +8,11 @@ static const struct vm_labels labels = {1, {{"env", "prod"}}};
 static enum status verify_signed_by(const struct private_key *signer,
                                     const struct private_key *owner, struct vm_labels *ret_labels)
 {
-    struct guest_setup setup = {.owner_count = 1};
     Tccp__VmStatus status = TCCP__VM_STATUS__INIT;
-    const struct owned_vm vm = {.id = {{1}}, .request.guest = &setup, .status = &status};
+    struct owned_vm vm = {.id = {{1}}, .status = &status};
     OWN(bytes) struct bytes document = {0};
-    OWN(bytes) struct bytes key = {0};
 
-    assert_ok(bytes_copy(private_key_spki(owner), &key));
-    setup.owners[0].key = key;
+    vm.owners = owner_list_initial(&vm.id, private_key_spki(owner), (struct view){0});
     assert_ok(signed_labels_make(&vm.scope.perimeter_id, &vm.id, 1, &labels, signer, &document));
     status.signed_labels = protobuf_data(bytes_view(&document));
     return owned_labels_verify(&vm, ret_labels, NULL);
