@@ -13,7 +13,7 @@ first_tests=(closed_node quickstart faults clock migration_faults health sequenc
     'tests/system/*.bats')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
-    closed_upgrade ssh_keys_upgrade)
+    closed_upgrade ssh_keys_upgrade teams_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #
@@ -44,7 +44,7 @@ part plain "Kills around local disks" BATS_LOG_FLAGS='--filter local' disk_fault
 part plain "Kills during migrations" migration_faults agent_faults
 part plain "Debian guests" quickstart vtpm_debian apply_playbook cloud_init ssh_keys
 part plain "Other cloud images" ordinary_images
-part plain "Upgrades and packages" test_upgrade_older upgrade ssh_keys_upgrade 'tests/packages/*'
+part plain "Upgrades and packages" test_upgrade_older upgrade ssh_keys_upgrade teams_upgrade 'tests/packages/*'
 part plain "Playbooks in a lab" 'tests/lab/*'
 part plain "Debian 13 and QEMU 10" test_debian_13 test_quickstart_qemu_10
 part plain "The demo under KVM, and with a guest that hangs" quickstart_kvm quickstart_silent

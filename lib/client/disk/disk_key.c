@@ -60,15 +60,13 @@ enum status disk_key_set_origin(struct disk_key *key, const struct disk_origin *
     return disk_origin_seal(origin, secret_view(&key->key), &key->id, nonce, &key->origin);
 }
 
-enum status disk_key_unlock(const struct client_session *session, const Tccp__LastingDisk *disk,
-                            struct disk_key *key, struct refusal *refusal)
+static enum status unlock(const struct client_context *client, const struct scope *current,
+                          const struct private_key *identity, const Tccp__LastingDisk *disk,
+                          struct disk_key *key, struct refusal *refusal)
 {
-    const struct cluster_trust *trust = session_trust(session);
-    const struct private_key *identity = session_identity(session)->key;
     const struct scope scope =
-        disk_deed_scope(protobuf_view(disk->deed), protobuf_view(disk->id),
-                        &(struct scope){trust->root.id, trust->endorsement.epoch});
-    const struct digest caller = session_caller(session);
+        disk_deed_scope(protobuf_view(disk->deed), protobuf_view(disk->id), current);
+    const struct digest caller = sha256(private_key_spki(identity));
     struct owner_list initial;
     struct disk_deed deed;
     enum status status;
@@ -85,7 +83,7 @@ enum status disk_key_unlock(const struct client_session *session, const Tccp__La
     initial = owner_list_of_deed(&key->id, &deed);
     TRY(owner_list_verify(protobuf_view(disk->owner_list), &initial, &scope.perimeter_id,
                           &key->owners, refusal));
-    status = owner_memory_check(session_context(session), &key->owners, refusal);
+    status = client ? owner_memory_check(client, &key->owners, refusal) : STATUS_OK;
     key->has_other_owners = status != STATUS_OK;
     TRY(key->accepts_other_owners ? STATUS_OK : status);
     memcpy(key->name, deed.name, sizeof key->name);
@@ -93,6 +91,16 @@ enum status disk_key_unlock(const struct client_session *session, const Tccp__La
     return disk->owner_list.len == 0 || owner_list_key(&initial, &caller).size > 0
                ? disk_deed_open(&deed, &scope, identity, &key->key, refusal)
                : owner_list_open(&key->owners, &scope.perimeter_id, identity, &key->key, refusal);
+}
+
+enum status disk_key_unlock(const struct client_session *session, const Tccp__LastingDisk *disk,
+                            struct disk_key *key, struct refusal *refusal)
+{
+    const struct cluster_trust *trust = session_trust(session);
+
+    return unlock(session_context(session),
+                  &(struct scope){trust->root.id, trust->endorsement.epoch},
+                  session_identity(session)->key, disk, key, refusal);
 }
 
 static bool is_admin(const struct owner_table *table, const struct digest *key_id)
@@ -105,7 +113,7 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
 {
     const struct owner_table *of_vm = &vm->owners.table, *of_disk = &key->owners.table;
 
-    TRY(disk_key_unlock(vm->session, disk, key, refusal));
+    TRY(unlock(vm->client, &vm->scope, vm->owner, disk, key, refusal));
     /* Whoever made either may have left since. Both have then been made in one account. */
     if (of_vm->number > 0 || of_disk->number > 0) {
         return view_equal(protobuf_view(disk->customer), protobuf_view(vm->status->customer))

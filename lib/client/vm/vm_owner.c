@@ -58,7 +58,7 @@ enum status owned_vm_unlock(const struct client_session *session, struct owned_v
     owned->scope = (struct scope){trust->root.id, trust->endorsement.epoch};
     owned->owner = session_identity(session)->key;
     owned->name = request->name;
-    owned->session = session;
+    owned->client = session_context(session);
     return owned_vm_open_secret(
         owned, &of_launch,
         owned->status ? protobuf_view(owned->status->owner_list) : (struct view){0}, refusal);

@@ -20,12 +20,12 @@ struct owned_vm {
     struct owner_list owners;  /* verified; it points into `request` and `status` */
     bool accepts_other_owners; /* Set beforehand by a caller that signs a new list. */
     bool has_other_owners;     /* Then: the list contradicts what this machine has seen. */
-    const struct client_session *session; /* NULL in a rescue */
-    struct vm_secret secret;              /* .key is K_VM */
-    struct bytes last_words;              /* opened; empty where there are none */
-    struct scope scope;                   /* the current one */
-    uint64_t epoch;                       /* of the request; 0: the current one */
-    const struct private_key *owner;      /* the caller's, as long as the session lasts */
+    const struct client_context *client; /* has the state directory; may be NULL */
+    struct vm_secret secret;             /* .key is K_VM */
+    struct bytes last_words;             /* opened; empty where there are none */
+    struct scope scope;                  /* the current one */
+    uint64_t epoch;                      /* of the request; 0: the current one */
+    const struct private_key *owner;     /* the caller's, as long as the session lasts */
     const Tccp__VmStatus *status;
     Tccp__AdminResponse *response; /* of vm_owner_open(): what `status` points into */
 };

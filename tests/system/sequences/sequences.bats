@@ -5,7 +5,7 @@
 load sequences
 
 @test "a seed gives the same sequence everywhere" {
-    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "460026911 79141" ]
+    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "953463935 77554" ]
 }
 
 @test "shared disks keep their data through kills" {

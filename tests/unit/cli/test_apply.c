@@ -226,6 +226,10 @@ static void model_act(struct apply_difference *vm, struct apply_action action, b
         assert_false(vm->networks);
         vm->allow = false;
         break;
+    case APPLY_SET_OWNERS:
+        assert_true(vm->owners);
+        vm->owners = false;
+        break;
     case APPLY_LABEL:
         assert_true(vm->labels);
         vm->labels = false;
@@ -263,7 +267,8 @@ static void plan_follow(struct apply_difference vm, bool may_restart)
         assert_int_equal(rest.count, plan.count - done);
         assert_memory_equal(rest.actions, plan.actions + done, rest.count * sizeof *rest.actions);
     }
-    assert_false(vm.name || vm.networks || vm.policy || vm.size || vm.allow || vm.labels);
+    assert_false(vm.name || vm.networks || vm.policy || vm.size || vm.allow || vm.labels ||
+                 vm.owners);
     assert_int_equal(vm.power == APPLY_RUNNING, !vm.wants_stopped);
     for (unsigned i = 0; i < vm.disk_count; i++) {
         assert_int_equal(vm.disks[i].place, APPLY_DISK_ATTACHED);
@@ -293,6 +298,7 @@ TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
                 .size = bits & 64,
                 .allow = bits & 128,
                 .labels = bits % 3 == 0,
+                .owners = bits % 5 == 0,
                 .disk_count = bits & 1 ? 0 : 2,
                 .disks = {disks[bits >> 9 & 3], disks[bits >> 11 & 3]},
                 .awaits_first_boot = power == APPLY_ABSENT && bits >> 13,

@@ -32,6 +32,7 @@ static const struct owned_vm *vm_of(const struct vm_fixture *fixture,
 
         room->setup.owners[i].key = (struct bytes){key.data, key.len};
     }
+    room->owned.owners = owner_list_of_launch(&fixture->vm, &room->setup);
     return &room->owned;
 }
 

@@ -86,6 +86,26 @@ TEST(another_key_gets_nothing_even_with_k_vm)
     assert_false(owner.client.is_proven);
 }
 
+TEST(a_key_that_is_no_administrator_any_more_loses_its_console)
+{
+    const struct digest former = public_key_id(site.vm->cust_public),
+                        other = public_key_id(site.vm->peer_public);
+    struct owner_table table = owner_table_initial(&site.vm->vm, &former, &other);
+
+    attach();
+    console_set_owners(site.console, &table);
+    reader_exchange(&owner);
+    assert_false(owner.is_closed);
+    assert_true(owner_table_set(&table, &former, OWNER_POWER));
+    console_set_owners(site.console, &table);
+    guest_say(&site, "secret\n");
+    assert_closed(CONSOLE_AGAIN);
+    reader_free(&owner);
+    owner = (struct reader_end){.client = {.line_count = CONSOLE_ALL_LINES}};
+    attach();
+    assert_closed(CONSOLE_REFUSED);
+}
+
 TEST(an_owners_key_without_k_vm_gets_nothing)
 {
     guest_say(&site, "secret\n");
