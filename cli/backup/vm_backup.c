@@ -149,6 +149,7 @@ static enum exit_code vm_copy(struct cli *cli)
          "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can continue "
          "from it, if you repeat the VM's options",
          out, name);
+    note(cli, "%s gets neither the other owners nor the labels of %s", name, argument_at(cli, 0));
     session_restart_timeout(command.session);
     return vm_launch_backup(cli, command.session, out, name);
 }
@@ -171,6 +172,11 @@ static enum exit_code rescue_and_show(const struct cli *cli, const struct rescue
 
     CLI_TRY(request->session ? backup_rescue_from_nodes(request, &result)
                              : backup_rescue(&cli->client, request, &result));
+    if (result.lacks_boot_disk) {
+        client_warn(&cli->client, "no-boot-disk",
+                    "the VM's own boot disk was not among the files, so the backup has its image's "
+                    "disk instead");
+    }
     object = result_value(&result);
     value_set_string(object, "boot_disk", result.lacks_boot_disk ? "from-image" : "rescued");
     return output_object(cli, object, columns);

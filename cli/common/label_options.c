@@ -1,5 +1,7 @@
 #include "cli/common/label_options.h"
 
+#include <string.h>
+
 enum exit_code label_filter_check(const struct cli *cli)
 {
     struct label_word word;
@@ -9,6 +11,11 @@ enum exit_code label_filter_check(const struct cli *cli)
     for (size_t i = 0; (text = option_value_at(cli, "label", i)); i++) {
         if (label_word_parse(text, LABEL_KEY, &word, &refusal) != STATUS_OK) {
             return report_usage(cli, "--label: %s", refusal.detail);
+        }
+        if (strchr(text, ',') && strchr(strchr(text, ','), '=')) {
+            client_warn(&cli->client, "label-has-comma",
+                        "the comma counts as part of one value: to filter by several labels, "
+                        "repeat --label");
         }
     }
     return EXIT_DONE;

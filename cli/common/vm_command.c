@@ -28,11 +28,11 @@ enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
 }
 
 void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
-                     struct listed_owner owner, struct value *row)
+                     struct listed_owner owner, struct value *row, const char *key)
 {
     if (cli->format == FORMAT_TABLE && scope->reach == REACH_ALL_IDS &&
         !name_scope_prefers(scope, owner)) {
-        value_set(row, "name",
+        value_set(row, key,
                   value_format("%s (of %s)", name,
                                *owner.name ? owner.name : hex_short(owner.key_id).text));
     }

@@ -28,9 +28,9 @@ static inline struct scoped_name vm_argument(const struct cli *cli)
  * `changed: false`. */
 PRINTF_LIKE(2, 3) enum exit_code unchanged_show(const struct cli *cli, const char *format, ...);
 
-/* In a customer's table, adds the first owner to the "name" of a row that is somebody else's. */
+/* In a customer's table, adds the first owner to the name in a row that is somebody else's. */
 void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
-                     struct listed_owner owner, struct value *row);
+                     struct listed_owner owner, struct value *row, const char *key);
 
 /* The names of its data disks. The caller frees the list. */
 struct value *second_disks_value(const Tccp__VmStatus *vm);

@@ -119,7 +119,7 @@ static void row_add(void *argument, const struct name_scope *scope, const Tccp__
     const struct listed_disk disk = listed_disk_alone(status);
     struct value *row = disk_value(&disk);
 
-    name_scope_mark(table->cli, scope, status->name, disk_listed_owner(status), row);
+    name_scope_mark(table->cli, scope, status->name, disk_listed_owner(status), row, "disk");
     value_add(table->rows, row);
 }
 

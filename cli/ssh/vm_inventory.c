@@ -90,6 +90,7 @@ static enum exit_code hosts_visit(const struct cli *cli, host_visitor visit, str
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *login = option_value(cli, "login");
+    size_t own_count = 0, other_count = 0;
     struct name_scope scope;
 
     CLI_TRY(label_filter_check(cli));
@@ -106,10 +107,20 @@ static enum exit_code hosts_visit(const struct cli *cli, host_visitor visit, str
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
-        if (vm->vm.len == SHA256_SIZE && vm->n_cards > 0 && !vm_is_in(vm, WIRE_VM_DELETED) &&
-            name_scope_prefers(&scope, vm_listed_owner(vm))) {
-            CLI_TRY(host_visit(cli, session, vm, visit, result));
+        if (vm->vm.len != SHA256_SIZE || vm->n_cards == 0 || vm_is_in(vm, WIRE_VM_DELETED)) {
+            continue;
         }
+        if (name_scope_prefers(&scope, vm_listed_owner(vm))) {
+            own_count++;
+            CLI_TRY(host_visit(cli, session, vm, visit, result));
+        } else {
+            other_count++;
+        }
+    }
+    if (own_count == 0 && other_count > 0) {
+        client_warn(&cli->client, "no-hosts",
+                    "no VM is listed, because those that you can see belong to other keys: name "
+                    "their first owner with --owner, as `tccpctl vm list` shows it");
     }
     return EXIT_DONE;
 }
@@ -266,7 +277,7 @@ const struct cli_command vm_inventory_commands[] = {
      "your VMs that has a NIC. Save it, and include it in the first line of ~/.ssh/config. It "
      "contains no secret, and an entry stays valid until its VM is deleted, is renamed or "
      "changes networks.\n"
-     "For VMs of which you hold the second key, pass --owner.\n"
+     "For VMs that another customer shares with you, pass --owner.\n"
      "Example:\n"
      "  tccpctl vm ssh-config >~/.ssh/tccp.conf",
      host_options, vm_ssh_config},
@@ -275,7 +286,7 @@ const struct cli_command vm_inventory_commands[] = {
      "NIC, with its address and host key. The groups are tccp, state_STATE, network_NAME, "
      "label_KEY_VALUE and health_VERDICT. A VM with a stale verdict is in health_stale instead. "
      "The variable tccp_labels holds a VM's labels, except values that look like templates.\n"
-     "For VMs of which you hold the second key, pass --owner.\n"
+     "For VMs that another customer shares with you, pass --owner.\n"
      "Example:\n"
      "  tccpctl vm inventory --login debian >inventory.yml",
      host_options, vm_inventory},

@@ -2,6 +2,7 @@
 
 #include "cli/vm/vm_owners.h"
 
+#include "lib/client/vm/disk_copies.h"
 #include "lib/protocol/wire/signed_message.h"
 
 static const char what[] = "replace your key";
@@ -36,11 +37,37 @@ static enum exit_code replacement_ask(const struct cli *cli, struct client_sessi
     case REFUSAL_ALREADY_EXISTS:
         return report_refusal_with(cli, what, session_refusal_said(session),
                                    "create a fresh key with `tccpctl user new`");
+    case REFUSAL_NOT_AUTHORIZED:
+        return report_refusal_with(cli, what, session_refusal_said(session),
+                                   "run this with the customer's present key; if you have run it "
+                                   "before, the new key has the account already");
     case REFUSAL_WRONG_STATE:
         return report_refusal_with(cli, what, session_refusal_said(session), "repeat the command");
     default:
         return report_refusal(cli, what, session_refusal_said(session));
     }
+}
+
+/* Only disks that exist have an owner list, so nothing gives the new key those that do not. */
+static enum exit_code leftovers_confirm(const struct cli *cli, struct client_session *session)
+{
+    OWN(disk_copies) struct disk_copies copies = {0};
+    size_t count = 0;
+
+    session_restart_timeout(session);
+    CLI_TRY(disk_copies_list(session, &copies));
+    for (size_t i = 0; i < copies.count; i++) {
+        const struct known_copy *copy = &copies.items[i];
+
+        if (strcmp(copy->status, "current") != 0 && strcmp(copy->status, "stale") != 0) {
+            client_alert(&cli->client, "copy-stays-with-old-key", "the new key cannot rescue %s",
+                         known_copy_title(copy).text);
+            count++;
+        }
+    }
+    return count == 0 ? EXIT_DONE
+                      : confirm(cli, "If you need these, first run `tccpctl vm rescue "
+                                     "--from-nodes`. Replace the key now");
 }
 
 enum exit_code user_replace_key(struct cli *cli)
@@ -56,6 +83,8 @@ enum exit_code user_replace_key(struct cli *cli)
     CLI_TRY(user_key_load(CLI_SETTINGS(cli), path, &key));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(replacement_ask(cli, session, key, true));
+    CLI_TRY(leftovers_confirm(cli, session));
+    session_restart_timeout(session);
     old_key = session_caller(session);
     job = owner_report_job(&report, session);
     exit_code = owners_sweep(&job, &old_key, private_key_spki(key))
@@ -70,7 +99,8 @@ enum exit_code user_replace_key(struct cli *cli)
          "Your account now belongs to %s. Use it with --identity, or put it into your "
          "settings, and run `tccpctl user enroll` with it if you have not done so.",
          path);
-    note(cli, "Keep the old public key: images and backups that it has signed need --signed-by.");
+    note(cli, "Keep the old public key: images and backups that it has signed need --signed-by. "
+              "Colleagues need the new one for --owner.");
     owner_report_warn(&report);
     return owner_report_show(&report);
 }

@@ -178,9 +178,11 @@ static enum status spread_set(struct launch_policy *policy, const char *text,
     struct typed_fault fault;
 
     if (!typed_is_valid(TYPED_NAME, text, &fault)) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "takes a group's name, or none: %s",
+                      fault.text);
     }
-    (void)snprintf(policy->spread, sizeof policy->spread, "%s", text);
+    (void)snprintf(policy->spread, sizeof policy->spread, "%s",
+                   strcmp(text, "none") == 0 ? "" : text);
     return STATUS_OK;
 }
 

@@ -313,7 +313,7 @@ static void row_add(void *argument, const struct name_scope *scope, const Tccp__
     }
     object = vm_shown(table->rows.cli, &table->plan, vm);
     value_set(object, "labels", labels_value(&document.labels));
-    name_scope_mark(table->rows.cli, scope, vm->name, vm_listed_owner(vm), object);
+    name_scope_mark(table->rows.cli, scope, vm->name, vm_listed_owner(vm), object, "name");
     table->unreviewed_since_s = vm->unreviewed_since_s ?: table->unreviewed_since_s;
     output_rows_add(&table->rows, object);
 }

@@ -9,6 +9,7 @@
 
 #include <inttypes.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 enum { KEY_ID_LENGTH_MIN = 16 };
 
@@ -156,6 +157,14 @@ static enum exit_code vm_owner_list(struct cli *cli)
 
 /* --- add and remove --- */
 
+/* A directory may well be named after the user. */
+static bool is_file(const char *word)
+{
+    struct stat file;
+
+    return stat(word, &file) == 0 && !S_ISDIR(file.st_mode);
+}
+
 static enum exit_code vm_open(const struct cli *cli, struct client_session **ret_session,
                               struct owned_vm *vm)
 {
@@ -219,6 +228,12 @@ static enum exit_code vm_owner_add(struct cli *cli)
     if (role == OWNER_NONE) {
         return report_usage(cli, "give --role admin, --role power or --role viewer");
     }
+    if (!is_file(argument_at(cli, 1))) {
+        return report(cli, EXIT_NOT_FOUND,
+                      "give the VM and then a file such as bob.key.pub, which its holder got from "
+                      "`tccpctl user new`",
+                      "the second argument is not a file");
+    }
     CLI_TRY(public_key_load(&cli->client, argument_at(cli, 1), &key));
     CLI_TRY(vm_open(cli, &session, &vm));
     draft = owner_draft_of_vm(&vm);
@@ -248,7 +263,7 @@ static enum exit_code key_id_read(const struct cli *cli, const char *word,
     if (hex_decode(word, ret_key_id->bytes, SHA256_SIZE) == STATUS_OK) {
         return EXIT_DONE;
     }
-    if (!file_exists(word) && !strchr(word, '.') && !strchr(word, '/')) {
+    if (!is_file(word) && !strchr(word, '.') && !strchr(word, '/')) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl vm owner list NAME` shows whole key ids",
                       "%s is neither a public key file nor a whole key id%s", word,
                       option_is_set(cli, "all") ? "" : ", and names no owner of this VM");
@@ -264,7 +279,7 @@ static enum exit_code owner_find(const struct cli *cli, const Tccp__VmStatus *vm
 {
     const struct owner_table table = listed_vm_owners(vm);
 
-    for (unsigned i = 0; !file_exists(word) && i < table.count; i++) {
+    for (unsigned i = 0; !is_file(word) && i < table.count; i++) {
         *ret_key_id = table.owners[i].key_id;
         if (is_key_id(word) ? strncasecmp(hex_digest(ret_key_id).text, word, strlen(word)) == 0
                             : strcmp(user_name_at(vm, i) ?: "", word) == 0 && *word) {
@@ -291,6 +306,30 @@ static enum exit_code remove_everywhere(const struct cli *cli)
     exit_code = owners_sweep(&job, &key_id, (struct view){0});
     owner_report_warn(&report);
     return exit_code ?: owner_report_show(&report);
+}
+
+static enum exit_code detached_disks_warn(const struct cli *cli, struct client_session *session,
+                                          const struct digest *key_id)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const struct digest caller = session_caller(session);
+
+    session_restart_timeout(session);
+    CLI_TRY(disks_ask(session, "", &response));
+    for (size_t i = 0; i < response->disks->n_disks; i++) {
+        const Tccp__LastingDisk *disk = response->disks->disks[i];
+        const struct owner_table owners = listed_disk_owners(disk);
+
+        if (!disk->removed && disk->vm.len == 0 &&
+            owner_table_find(&owners, &caller).role == OWNER_ADMIN &&
+            owner_table_find(&owners, key_id).role != OWNER_NONE) {
+            client_alert(&cli->client, "owns-detached-disk",
+                         "the key still owns the detached disk %s: `tccpctl vm owner remove --all "
+                         "%s` removes it everywhere",
+                         disk->name, hex_digest(key_id).text);
+        }
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code vm_owner_remove(struct cli *cli)
@@ -321,6 +360,7 @@ static enum exit_code vm_owner_remove(struct cli *cli)
                     vm.name, digest_equal(&key_id, &caller) ? "your" : "its first owner's");
     }
     (void)owner_table_set(&draft.table, &key_id, OWNER_NONE);
+    CLI_TRY(detached_disks_warn(cli, session, &key_id));
     return change_run(cli, session, &vm, &draft);
 }
 

@@ -186,8 +186,7 @@ static enum exit_code unlock_by_image(const struct client_context *client,
             client, disk,
             refusal_make(REFUSAL_NOT_AUTHORIZED, "your identity did not launch its VM"),
             "use the --identity that did, or another administrator's with --launched-by, or an "
-            "--image "
-            "that holds vm.key and the VM's NAME.launch");
+            "--image that holds vm.key and the VM's NAME.launch");
     }
     CLIENT_TRY(vm_key_load(client, disk->request->image, disk->request->image_key, &image_key));
     if (secret_derive(secret_view(&image_key), disk) != STATUS_OK) {

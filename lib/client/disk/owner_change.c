@@ -160,9 +160,10 @@ enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_
 
 /* --- everything that the caller administers --- */
 
-/* Returns whether the caller can edit these owners, and says so if somebody else has to. */
+/* Returns whether the caller can edit these owners. If somebody else has to, it says so, and a
+ * removal fails, so that no script takes it for complete. */
 static bool is_to_edit(const struct owner_job *job, const struct owner_edit *edit,
-                       struct owner_table owners, const char *name)
+                       struct owner_table owners, const char *name, enum exit_code *result)
 {
     const struct digest caller = session_caller(job->session);
 
@@ -178,6 +179,10 @@ static bool is_to_edit(const struct owner_job *job, const struct owner_edit *edi
                  name, hex_short(digest_view(edit->key_id)).text,
                  edit->successor.size > 0 ? "add` with your new key, and `tccpctl vm owner remove"
                                           : "remove");
+    if (edit->successor.size == 0 && *result == EXIT_DONE) {
+        *result = client_fail(session_context(job->session), EXIT_DENIED, "",
+                              "the key cannot be removed everywhere");
+    }
     return false;
 }
 
@@ -235,7 +240,7 @@ enum exit_code owners_sweep(const struct owner_job *job, const struct digest *ke
         const Tccp__LastingDisk *disk = disks->disks->disks[i];
 
         if (!disk->removed && is_to_edit(job, &edit, listed_disk_owners(disk),
-                                         phrase_of("the disk %s", disk->name).text)) {
+                                         phrase_of("the disk %s", disk->name).text, &result)) {
             result =
                 failure_weigh(job, &edit, disk->customer, disk_sweep(job, disk, &edit)) ?: result;
         }
@@ -244,7 +249,7 @@ enum exit_code owners_sweep(const struct owner_job *job, const struct digest *ke
         const Tccp__VmStatus *vm = vms->vms->vms[i];
 
         if (!vm_is_in(vm, WIRE_VM_DELETED) && guest_format_has(vm->guest_version, FEATURE_SETUP) &&
-            is_to_edit(job, &edit, listed_vm_owners(vm), vm->name)) {
+            is_to_edit(job, &edit, listed_vm_owners(vm), vm->name, &result)) {
             result = failure_weigh(job, &edit, vm->customer, vm_sweep(job, vm, &edit)) ?: result;
         }
     }

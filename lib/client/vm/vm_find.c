@@ -211,7 +211,7 @@ static void note_second_owner(const struct client_session *session, const Tccp__
 {
     const struct listed_owner owner = vm_listed_owner(vm);
 
-    if (vm_is_anothers(session, vm)) {
+    if (vm_is_anothers(session, vm) && !session_context(session)->owner) {
         client_note(session_context(session),
                     "%s belongs to %s, who shares it with you: commands find it by name only with "
                     "--owner %s",

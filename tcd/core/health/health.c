@@ -381,7 +381,8 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
     const uint64_t grace_s = command->vm.grace_ms / 1000;
 
     if (!vm_is_owned_by(vm, &command->actor)) {
-        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only an owner lets it go on");
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
+                            "only its administrator lets it go on");
     }
     /* During a grace period, this command gives it another end. */
     if (!is_suspended && !health_has_grace(vm, registry->time_s)) {

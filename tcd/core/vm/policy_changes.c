@@ -31,7 +31,8 @@ static enum status check_rights(const struct vm *vm, const struct command *comma
                       number);
     }
     if (!vm_is_owned_by(vm, &command->actor)) {
-        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "only an owner changes a VM's policy");
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,
+                      "only an administrator changes a VM's policy");
     }
     if (!digest_equal(&command->actor, &vm->customer) &&
         (strcmp(change->name.text, vm->name.text) != 0 ||

@@ -21,7 +21,8 @@ enum refusal_code rescue_run_check_start(struct registry *registry, const struct
         return REFUSAL_NONE;
     }
     if (!vm_is_owned_by(vm, &command->actor)) {
-        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only an owner boots a rescue image");
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
+                            "only the VM's administrator boots a rescue image");
     }
     if (!vm_disk_lasts(vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it has no persistent disk to repair");
@@ -68,7 +69,7 @@ enum refusal_code rescue_run_check_command(struct registry *registry, const stru
     }
     if (kind == COMMAND_VM_REBOOT_REQUESTED && !vm_is_owned_by(vm, &registry->command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
-                            "it runs a rescue image, which only an owner reboots");
+                            "it runs a rescue image, which only the VM's administrator reboots");
     }
     return REFUSAL_NONE;
 }

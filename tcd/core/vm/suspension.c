@@ -101,8 +101,9 @@ static enum refusal_code check_request(struct registry *registry, const struct v
                                               : "it has no persistent disk to hold its memory");
     }
     if (!vm->policy.may_suspend && !vm_is_owned_by(vm, &command->actor)) {
-        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
-                            "its policy lacks may-suspend, so only an owner can suspend it");
+        return state_refuse(
+            registry, REFUSAL_NOT_AUTHORIZED,
+            "its policy lacks may-suspend, so only its administrator can suspend it");
     }
     if (vm->stop_requested || vm->guest.reboot_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is being %s",

@@ -164,7 +164,7 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     }
     if (health_holds(vm) && !vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
-                            "it is held for its health: only an owner starts it");
+                            "it is held for its health: only its administrator starts it");
     }
     if (vm_was_cut_off(vm) && !vm->policy.may_restart &&
         (registry_level(registry) < 2 || !vm_is_owned_by(vm, &command->actor))) {

@@ -177,6 +177,7 @@ exits() {
     diff <(grep -v '^host ' expected) <(grep -v '^host ' settings)
     [ "$(field dave 'map(.host) | join(" ")' vm ssh-config --owner carol.key.pub)" = web.tccp ]
     exits 5 as operator vm ssh-config
+    [[ $(as dave vm ssh-config --owner 0123456789abcdef 2>&1) == *"no VM is listed"* ]]
 
     as dave vm inventory >inventory.yml
     as dave vm inventory -o json >inventory.json

@@ -100,6 +100,7 @@ loses_coordinator() {
     shared bob vm screenshot web screen.png
     shared bob vm disk add web logs 1M --wait
     [ "$(disks_of carol) $(disks_of eve)" = "data logs data logs" ]
+    [[ $(as eve vm disk list) =~ logs\ \(of\ carol\)\ +web ]]
     [ "$(perimeter_qemus n1)" = "$qemu" ]
 }
 
@@ -125,6 +126,7 @@ loses_coordinator() {
     run -5 shared ci vm label web tier=back
     run -5 shared eve vm start web
     shared ci vm start web --wait
+    run -5 as ci vm owner remove --all eve.key.pub
     run -5 perimeter_ctl vm owner add web eve.key.pub --role admin
 }
 
@@ -140,6 +142,7 @@ loses_coordinator() {
     run -0 customer vm owner add solo stranger.key.pub --role viewer
     [[ $output == *"an operator has to admit it"* ]]
     customer vm owner remove solo stranger.key.pub
+    fails_with "not a file" customer vm owner add solo bob --role admin
 }
 
 @test "an added administrator changes the policy, and exports a backup that the first owner accepts" {
@@ -177,6 +180,10 @@ loses_coordinator() {
     vm_halt web
     shared bob vm disk detach web logs --wait
     customer vm start web --wait
+    mkdir bob
+    run -0 customer vm owner remove solo bob
+    [[ $output == *"still owns the detached disk logs"* ]]
+    customer vm owner add solo bob.key.pub --role admin
     perimeter_ctl cluster backup saved
     shared bob vm log web --follow >follow.log 3>&- &
     follower=$!
@@ -258,7 +265,12 @@ loses_coordinator() {
     fails_with "user add" customer user replace-key next.key
     owners_are carol solo "carol=admin"
     perimeter_ctl user add next --role customer --public-key next.key.pub
-    customer user replace-key next.key
+    customer vm launch image --name gone --node n2 --wait
+    vm_halt gone
+    customer vm delete gone --yes --wait
+    fails_with "the new key cannot rescue the deleted copy" customer user replace-key next.key </dev/null
+    customer user replace-key next.key --yes
+    fails_with "has the account already" customer user replace-key next.key
 
     run -5 customer vm list
     as next user enroll --wait

@@ -223,4 +223,6 @@ dave() {
     eventually 60 tc1 n2 -- customer vm start left --if-needed --wait
     runs_on left n2
     shows '.spread == "pair"' vm policy show left
+    vm_halt left
+    shows '.spread == null' vm policy set left --spread none
 }
