@@ -51,18 +51,19 @@ LINK_PREDICT = lib/predict/libpredict.a $(LINK_ATTEST)
 LINK_POLICY = lib/policy/libpolicy.a $(LINK_ATTEST)
 LINK_PERIMETER = lib/perimeter/libperimeter.a $(LINK_ATTEST)
 LINK_APPLIANCE = lib/appliance/libappliance.a $(LINK_PERIMETER)
-LINK_PROTOCOL = lib/protocol/libprotocol.a lib/health/libhealth.a $(LINK_APPLIANCE)
+LINK_PROTOCOL = lib/protocol/libprotocol.a lib/owners/libowners.a lib/health/libhealth.a $(LINK_APPLIANCE)
 LINK_TPM = lib/tpm/libtpm.a $(LINK_ATTEST) $(TSS2_LIBS)
 LINK_NET = lib/transport/libtransport.a $(LINK_CRYPTO) $(SSL_LIBS) $(LIBUV_LIBS)
 LINK_DAEMON = lib/daemon/libdaemon.a $(LINK_BASE) $(CONFUSE_LIBS) $(LIBUV_LIBS)
 LINK_ATTESTER = lib/attester/libattester.a lib/tpm/libtpm.a lib/transport/libtransport.a lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(TSS2_LIBS) $(SSL_LIBS) $(CONFUSE_LIBS) $(LIBUV_LIBS)
 # Of the protocols, the core calls only the parser of owner tables.
-LINK_CORE = tcd/core/libcore.a lib/protocol/libprotocol.a $(LINK_HEALTH) $(LINK_PROTO)
+LINK_CORE = tcd/core/libcore.a lib/protocol/libprotocol.a lib/owners/libowners.a $(LINK_HEALTH) $(LINK_PROTO)
 
 include proto/local.mk
 include lib/base/local.mk
 include lib/health/local.mk
 include lib/crypto/local.mk
+include lib/owners/local.mk
 include lib/attest/local.mk
 include lib/predict/local.mk
 include lib/policy/local.mk

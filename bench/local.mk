@@ -92,7 +92,7 @@ bench_probed_tcd_LDADD = $(tcd_tcd_LDADD)
 
 # bench/image_store: see its head
 check_PROGRAMS += bench/store_get
-bench_store_get_LDADD = lib/protocol/libprotocol.a $(LINK_PROTO) $(LINK_OBJECTS)
+bench_store_get_LDADD = lib/protocol/libprotocol.a lib/owners/libowners.a $(LINK_PROTO) $(LINK_OBJECTS)
 
 # bench/vtpm: see its head
 check_PROGRAMS += bench/vtpm

@@ -25,7 +25,7 @@ nodeagent_launcher_liblauncher_a_SOURCES = \
 	%D%/qemu/launcher_config.c %D%/qemu/launcher_notice.c %D%/qemu/launcher_request.c \
 	%D%/rpc/rpc.c %D%/rpc/rpc.h
 # Most of it needs no more than this; the program itself adds what verifies grants and reads its configuration.
-LINK_LAUNCHER = nodeagent/launcher/liblauncher.a lib/protocol/libprotocol.a $(LINK_BASE)
+LINK_LAUNCHER = nodeagent/launcher/liblauncher.a lib/protocol/libprotocol.a lib/owners/libowners.a $(LINK_BASE)
 LINK_LAUNCHER_PROGRAM = nodeagent/launcher/liblauncher.a $(LINK_DAEMON) $(LINK_PROTOCOL)
 
 sbin_PROGRAMS += nodeagent/launcher/tccp-launcher
@@ -138,7 +138,7 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/helpers/fetch/store_link.c %D%/helpers/fetch/store_link.h \
 	%D%/helpers/fetch/upload.c %D%/helpers/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
-nodeagent_tccp_fetch_LDADD = $(VERSION_STAMP) lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a $(LINK_PROTO) \
+nodeagent_tccp_fetch_LDADD = $(VERSION_STAMP) lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a lib/owners/libowners.a $(LINK_PROTO) \
 	$(LINK_OBJECTS) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-fetch.8
 

@@ -10,9 +10,9 @@
 #include "cli/vm/spec_reader.h"
 
 #include "lib/daemon/config_file.h"
+#include "lib/owners/owner_table.h"
 #include "lib/protocol/image/image_manifest.h"
 #include "lib/protocol/types/second_disk_name.h"
-#include "lib/protocol/vm/owner_table.h"
 #include "lib/protocol/vm/vm_labels.h"
 
 enum { VM_FILE_SIZE_MAX = 64 * 1024 };

@@ -43,7 +43,7 @@ static enum exit_code replacement_ask(const struct cli *cli, struct client_sessi
                                    "before, the new key has the account already");
     case REFUSAL_WRONG_STATE:
         return report_refusal_with(cli, what, session_refusal_said(session), "repeat the command");
-    default:
+    default: /* A refusal code from the wire, which may be newer than this program. */
         return report_refusal(cli, what, session_refusal_said(session));
     }
 }

@@ -78,7 +78,6 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/order/launched.c %D%/order/launched.h \
 	%D%/vm/policy_change.c %D%/vm/policy_change.h \
 	%D%/vm/owner_list.c %D%/vm/owner_list.h \
-	%D%/vm/owner_table.c %D%/vm/owner_table.h \
 	%D%/vm/vm_labels.c %D%/vm/vm_labels.h \
 	%D%/migration/migration_failure.h \
 	%D%/migration/migration_hello.c %D%/migration/migration_hello.h \

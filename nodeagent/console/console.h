@@ -6,8 +6,8 @@
 #ifndef TCCP_NODEAGENT_CONSOLE_H
 #define TCCP_NODEAGENT_CONSOLE_H
 
+#include "lib/owners/owner_table.h"
 #include "lib/protocol/console/console_message.h"
-#include "lib/protocol/vm/owner_table.h"
 #include "nodeagent/registration/registrant.h"
 
 enum {

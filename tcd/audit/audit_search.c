@@ -1,6 +1,6 @@
 #include "tcd/audit/audit_search.h"
 
-#include "lib/protocol/vm/owner_table.h"
+#include "lib/owners/owner_table.h"
 
 #include <sys/param.h>
 

@@ -5,7 +5,7 @@
 #ifndef TCCP_CORE_RECORDS_H
 #define TCCP_CORE_RECORDS_H
 
-#include "lib/protocol/vm/owner_table.h"
+#include "lib/owners/owner_table.h"
 #include "tcd/core/codec/command.h"
 
 /* The epoch to which the state was handed over, and what its first command needs. */

@@ -42,7 +42,7 @@ argp.h        tcd/main.c nodeagent/ cli/ web/ appliance/ bench/ tests/
 
 # Pure libraries may import nothing but what is named here, or defined by themselves, those before them, the schemas
 # and libprotobuf-c's message functions.
-PURE_LIBRARIES="lib/base/libbase.a lib/health/libhealth.a tcd/core/libcore.a"
+PURE_LIBRARIES="lib/base/libbase.a lib/health/libhealth.a lib/owners/libowners.a tcd/core/libcore.a"
 PURE_IMPORTS='
 abort calloc free malloc realloc reallocarray
 memchr memcmp memcpy memmem memmove memset strchr strcmp strcpy strdup strlen strncmp strndup strnlen strrchr strspn strcspn
@@ -62,7 +62,7 @@ libbase.a:log.o fprintf fputs fputc fwrite __fprintf_chk vfprintf __vfprintf_chk
 # Sans-I/O libraries get time and entropy as arguments, and touch neither files nor sockets nor threads.
 SANS_IO_LIBRARIES="lib/base/libbase.a lib/crypto/libcrypto.a lib/attest/libattest.a lib/predict/libpredict.a
 lib/policy/libpolicy.a lib/perimeter/libperimeter.a lib/protocol/libprotocol.a lib/disk/libdisk.a
-lib/health/libhealth.a lib/profile/libprofile.a lib/scan/libscan.a tcd/core/libcore.a"
+lib/health/libhealth.a lib/owners/libowners.a lib/profile/libprofile.a lib/scan/libscan.a tcd/core/libcore.a"
 SANS_IO_FORBIDDEN='
 socket connect bind listen accept accept4 send sendto sendmsg recv recvfrom recvmsg getaddrinfo poll ppoll select epoll_.*
 open open64 openat openat64 __open_2 __open64_2 creat fopen fopen64 fdopen freopen popen opendir read write pread.* pwrite.*

@@ -283,7 +283,7 @@ static enum exit_code list_restore(const struct owner_job *job, const struct dig
         return EXIT_DONE;
     case REFUSAL_NONE:
         break;
-    default:
+    default: /* A refusal code from the wire, which may be newer than this program. */
         return client_refuse(client, what, session_refusal_said(job->session));
     }
     if (exit_code == EXIT_DONE && response->done->revision != 0 && job->on_changed) {

@@ -36,7 +36,7 @@ enum status owner_memory_check(const struct client_context *client, const struct
                                struct refusal *refusal)
 {
     OWN(bytes) struct bytes bytes = {0};
-    struct owner_list known;
+    struct owner_list known = {.bytes = {0}};
 
     TRY(owner_memory_load(client, &list->table.subject, &bytes, &known, refusal));
     if (known.table.number > 0) {

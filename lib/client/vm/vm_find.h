@@ -9,8 +9,8 @@
 #include "lib/base/protobuf.h"
 #include "lib/client/vm/name_scope.h"
 #include "lib/client/vm/vm_state.h"
+#include "lib/owners/owner_table.h"
 #include "lib/protocol/vm/launch_request.h"
-#include "lib/protocol/vm/owner_table.h"
 
 #include <string.h>
 

@@ -22,8 +22,8 @@
 #ifndef TCCP_PROTOCOL_OWNER_LIST_H
 #define TCCP_PROTOCOL_OWNER_LIST_H
 
+#include "lib/owners/owner_table.h"
 #include "lib/protocol/vm/guest_setup.h"
-#include "lib/protocol/vm/owner_table.h"
 
 /* It owns nothing: its views point into the bytes that it was read from. */
 struct owner_list {

@@ -261,8 +261,8 @@ TEST(a_table_has_sixteen_owners_and_an_administrator)
     struct owner_table table = with_role(&world.initial, ALICE, OWNER_ADMIN);
     OWN(bytes) struct bytes document = {0}, none = {0};
 
-    for (uint8_t i = 1; i <= OWNER_COUNT_MAX; i++) {
-        assert_int_equal(owner_table_set(&table, &(struct digest){{i}}, OWNER_VIEWER),
+    for (unsigned i = 1; i <= OWNER_COUNT_MAX; i++) {
+        assert_int_equal(owner_table_set(&table, &(struct digest){{(uint8_t)i}}, OWNER_VIEWER),
                          i < OWNER_COUNT_MAX);
     }
     table.signer = key_of(ALICE);

@@ -9,8 +9,8 @@
  * The signer follows its size (u16), and the other fields without a type are digests. A table names
  * no key twice, and has at least one administrator.
  */
-#ifndef TCCP_PROTOCOL_OWNER_TABLE_H
-#define TCCP_PROTOCOL_OWNER_TABLE_H
+#ifndef TCCP_OWNERS_OWNER_TABLE_H
+#define TCCP_OWNERS_OWNER_TABLE_H
 
 #include "lib/base/sha256.h"
 

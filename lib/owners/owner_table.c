@@ -1,4 +1,4 @@
-#include "lib/protocol/vm/owner_table.h"
+#include "lib/owners/owner_table.h"
 
 #include "lib/base/fields.h"
 #include "lib/base/text.h"
