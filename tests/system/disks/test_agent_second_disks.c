@@ -5,6 +5,9 @@
 #include "lib/protocol/disk/second_disk_message.h"
 #include "nodeagent/vm/vms_internal.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 #define EVENT(name) TCCP__VM_EVENT__VM_EVENT_##name
 
 TESTS_HAVE(.before_each = agent_world_open, .after_each = agent_world_close, .needs_root = true);
@@ -239,7 +242,7 @@ TEST(a_vm_ends_that_lacks_a_disk_which_the_coordinator_believes_open)
     assert_says(agent_world_expect(world, EVENT(FAILED)), not_remembered);
 }
 
-/* --- detaching. No guest runs here, but a reset makes QEMU carry out a pending eject. --- */
+/* --- detaching. No guest runs here, so the test writes to the eject register. --- */
 
 static const Tccp__VmReport *expect_closing(struct agent_world *world, Tccp__VmEvent event,
                                             struct second_disk_order *disk, uint64_t grace_ms)
@@ -256,13 +259,18 @@ static void on_executed(void *argument, UNUSED const struct qmp_reply *reply)
     *(bool *)argument = true;
 }
 
+/* Ejects the first data disk as a guest's ACPI code does. The register has a bit per PCI slot. */
 static void device_release(struct agent_world *world)
 {
     const struct vm_entry *entry = table_find(&world->vms->table, &world->vm->vm);
+    const struct disk_address address = guest_machine_disk_address(&(struct guest_machine){0}, 1);
     bool is_done = false;
+    char command[32];
 
-    vm_unplug_second_disk(entry->qemu.handle, 1);
-    qmp_execute(vm_qmp(entry->qemu.handle), "system_reset", NULL, -1, NODE_PATIENCE_MS, on_executed,
+    (void)snprintf(command, sizeof command, "o /w 0xae08 %#x",
+                   1U << strtoul(address.text, NULL, 0));
+    qmp_execute(vm_qmp(entry->qemu.handle), "human-monitor-command",
+                qmp_arguments_of("command-line", command), -1, NODE_PATIENCE_MS, on_executed,
                 &is_done);
     loop_wait(&world->loop, &is_done, NODE_PATIENCE_MS);
 }
@@ -285,6 +293,15 @@ TEST(a_disk_that_the_guest_releases_too_late_is_not_closed_and_comes_back)
     (void)expect_closing(world, EVENT(DETACH_FAILED), disk, 0);
 }
 
+static void obstacle_await(struct agent_world *world, const struct vm_entry *entry, bool is_wanted)
+{
+    for (unsigned waited_ms = 0; (disk_set_migration_obstacle(entry->disks) != NULL) != is_wanted;
+         waited_ms += 5) {
+        assert_true(waited_ms < NODE_PATIENCE_MS);
+        loop_run_for(&world->loop, 5);
+    }
+}
+
 TEST(a_disk_that_is_ejected_unasked_comes_back_without_a_command)
 {
     struct agent_world *world = *state;
@@ -296,12 +313,8 @@ TEST(a_disk_that_is_ejected_unasked_comes_back_without_a_command)
     device_release(world);
     entry = table_find(&world->vms->table, &world->vm->vm);
     /* The VM cannot migrate from the eject until the guest has the disk again. */
-    while (!disk_set_migration_obstacle(entry->disks)) {
-        (void)uv_run(&world->loop, UV_RUN_ONCE);
-    }
-    while (disk_set_migration_obstacle(entry->disks)) {
-        (void)uv_run(&world->loop, UV_RUN_ONCE);
-    }
+    obstacle_await(world, entry, true);
+    obstacle_await(world, entry, false);
     world->seconds.at[0].closing = 5;
     (void)expect_closing(world, EVENT(DETACH_FAILED), &world->seconds.at[0], 0);
 }
