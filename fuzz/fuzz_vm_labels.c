@@ -19,13 +19,17 @@ static void round_trip(const struct vm_labels *labels)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *text = strndup(size > 0 ? (const char *)data : "", size);
+    /* With strndup(), the AddressSanitizer of gcc 12 wrongly checks one byte beyond the input. */
+    char *text = calloc(1, size + 1);
     OWN(bytes) struct bytes message = {0};
     struct signed_labels document;
     struct vm_labels labels = {0};
     struct label_word word;
 
     ASSERT(text);
+    if (size > 0) {
+        memcpy(text, data, size);
+    }
     if (label_word_parse(text, LABEL_KEY | LABEL_REMOVAL, &word, NULL) == STATUS_OK) {
         ASSERT(vm_labels_put(&labels, &word.label, NULL) == STATUS_OK);
         ASSERT(label_word_matches(&word, &labels));
