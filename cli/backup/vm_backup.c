@@ -239,7 +239,7 @@ OPTIONS(vm_rescue_options) = {
     {"image-key", 0, "FILE",
      "the image's key, if your identity is not an owner's (default: vm.key in --image)"},
     {"launched-by", 0, "FILE",
-     "the public key that launched the VM, if your identity is its second key"},
+     "the public key that launched the VM, if your identity is another of its administrators"},
     {"needs-host-profile", 0, NULL,
      "reserve the backup for closed hosts (default: if the VM may have required them)"},
     {"accept-older", 0, NULL,
@@ -273,7 +273,7 @@ const struct cli_command vm_backup_commands[] = {
      "firewall rules of the exported VM. The options --policy, --network and --allow replace "
      "them, and the other policy options modify the inherited policy.\n"
      "The new VM has its own key, addresses and SSH host key. It inherits neither the user "
-     "data nor the second key. It gets new data disks with the names and contents of those in "
+     "data nor the other owners. It gets new data disks with the names and contents of those in "
      "the backup.\n"
      "Both owners of the exported VM can import the backup. Any other identity names its signer "
      "with --signed-by.\n"

@@ -375,7 +375,7 @@ static enum exit_code vm_owner_restore(struct cli *cli)
     CLI_TRY(owners_restore(&job));
     if (value_count(report.changed) == 0) {
         note(cli, "this machine has no list that the coordinator lacks and would take. If a VM's "
-                  "list is still refused, check it with `tccpctl vm owner list`, and sign it anew "
+                  "list is still refused, check it with `tccpctl vm owner list`, and sign it again "
                   "with `tccpctl vm owner add` or `remove` and --yes");
     }
     return owner_report_show(&report);
