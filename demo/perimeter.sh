@@ -33,7 +33,10 @@
 
 perimeter_lease_usual=5s # Where the caller sets no $perimeter_lease.
 
-perimeter_pcr_zero=$(printf '0%.0s' {1..64})
+printf -v perimeter_pcr_zero '0%.0s' {1..64}
+# jq 1.6 takes ten times as long to start as gojq, and the tests ask thousands of questions.
+perimeter_jq=jq
+! hash gojq 2>/dev/null || perimeter_jq=gojq
 tccpctl=(env -u TCCP_ADDR -u TCCP_PERIMETER -u TCCP_IDENTITY -u TCCP_CONTEXT)
 
 perimeter_tool()
@@ -43,19 +46,26 @@ perimeter_tool()
 
 perimeter_names()
 {
-    sed -n "s/^$1 \(.*\)/\1/p" "$perimeter/hosts" | cut -d' ' -f1
+    local kind name
+
+    while read -r kind name _; do
+        [ "$kind" != "$1" ] || printf '%s\n' "$name"
+    done <"$perimeter/hosts"
 }
 
 # hosts: "member NAME PORT RAFT-PORT" or "node NAME MIGRATION-PORT", a line each.
 perimeter_port()
 {
-    awk -v name="$1" -v field="$2" '$2 == name { print $field }' "$perimeter/hosts"
+    local fields
+
+    while read -ra fields; do
+        [ "${fields[1]:-}" != "$1" ] || printf '%s\n' "${fields[$2 - 1]:-}"
+    done <"$perimeter/hosts"
 }
 
 perimeter_host()
 {
     local kind=$1 name=$2 program
-    local - && set +T
 
     program=$programs/tcd/tcd
     [ "$kind" = member ] || program=$programs/nodeagent/nodeagent
@@ -82,10 +92,9 @@ perimeter_policy()
 perimeter_manifest()
 {
     local version=$1 name
-    local - && set +T
 
     {
-        printf 'manifest {\n    perimeter = %s\n    version = %s\n    epoch = %s\n' "$(cat "$perimeter/id")" "$version" \
+        printf 'manifest {\n    perimeter = %s\n    version = %s\n    epoch = %s\n' "$(<"$perimeter/id")" "$version" \
             "${perimeter_epoch:-1}"
         printf '    not_before = %s\n    not_after = %s\n' "$(date -u -d '-1 day' +%FT00:00:00Z)" \
             "$(date -u -d '+1 year' +%FT00:00:00Z)"
@@ -125,7 +134,6 @@ perimeter_manifest()
 perimeter_step()
 {
     local printed
-    local - && set +T
 
     printed=$("$@" 2>&1) || {
         printf '%s\n' "$printed" | tail -n 5 >&2
@@ -152,7 +160,7 @@ perimeter_configure_member()
 
     cat >"$perimeter/$name/tcd.conf" <<END
 member = "$name"
-perimeter = "$(cat "$perimeter/id")"
+perimeter = "$(<"$perimeter/id")"
 bundle = "$perimeter/bundle"
 state-directory = "$perimeter/$name/state"
 admin-socket = "$perimeter/$name/sock"
@@ -172,7 +180,7 @@ perimeter_configure_node()
         coordinators+="${coordinators:+, }\"127.0.0.1:$(perimeter_port "$member" 3)\""
     done
     cat >"$perimeter/$name/nodeagent.conf" <<END
-perimeter = "$(cat "$perimeter/id")"
+perimeter = "$(<"$perimeter/id")"
 coordinators = {$coordinators}
 state-directory = "$perimeter/$name/state"
 tcti = "$(swtpm_tcti "$perimeter/tpm/$name")"
@@ -203,7 +211,6 @@ perimeter_mark()
 perimeter_make()
 {
     local members=$1 nodes=$2 ports i
-    local - && set +T
 
     mkdir -p "$perimeter/shared" "$perimeter/exports" "$run" && chmod 700 "$perimeter" || return 1
     mapfile -t ports < <(free_ports $((2 * members + nodes + 1)))
@@ -242,7 +249,7 @@ perimeter_launcher()
     local name=$1
 
     cat >"$perimeter/$name/launcher.conf" <<END
-perimeter = "$(cat "$perimeter/id")"
+perimeter = "$(<"$perimeter/id")"
 agent = {"$(realpath "$programs")/nodeagent/nodeagent"}
 agent-config = "$perimeter/$name/nodeagent.conf"
 agent-user = "root"
@@ -289,7 +296,6 @@ perimeter_qemus()
 perimeter_guest_count()
 {
     local pid memory
-    local - && set +T
 
     pid=$(perimeter_qemus "$1" | head -n 1)
     [ -n "$pid" ] || return 1
@@ -304,7 +310,6 @@ perimeter_guest_count()
 perimeter_end()
 {
     local state
-    local - && set +T
 
     processes_end
     for state in "$perimeter"/tpm/*/; do
@@ -314,20 +319,19 @@ perimeter_end()
 
 perimeter_addresses()
 {
-    local name
+    local kind port
 
-    for name in $(perimeter_names member); do
-        printf -- '--addr\n127.0.0.1:%s\n' "$(perimeter_port "$name" 3)"
-    done
+    while read -r kind _ port _; do
+        [ "$kind" != member ] || printf -- '--addr\n127.0.0.1:%s\n' "$port"
+    done <"$perimeter/hosts"
 }
 
 perimeter_ctl()
 {
     local addresses
-    local - && set +T
 
     mapfile -t addresses < <(perimeter_addresses)
-    perimeter_tool "$@" "${addresses[@]}" --perimeter "$(cat "$perimeter/id")" --identity "$perimeter/operator.key"
+    perimeter_tool "$@" "${addresses[@]}" --perimeter "$(<"$perimeter/id")" --identity "$perimeter/operator.key"
 }
 
 perimeter_local()
@@ -335,7 +339,7 @@ perimeter_local()
     local name=$1
 
     shift
-    perimeter_tool "$@" --addr "unix:$perimeter/$name/sock" --perimeter "$(cat "$perimeter/id")"
+    perimeter_tool "$@" --addr "unix:$perimeter/$name/sock" --perimeter "$(<"$perimeter/id")"
 }
 
 # True when the log of a host has an event, e.g. `perimeter_logged n1 registered`.
@@ -367,20 +371,18 @@ perimeter_enroll()
 perimeter_json()
 {
     local filter=$1
-    local - && set +T
 
     shift
-    perimeter_ctl "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null
+    perimeter_ctl "$@" -o json --timeout 5s 2>/dev/null | "$perimeter_jq" -r "$filter" 2>/dev/null
 }
 
 # The same of one member, over its local socket: perimeter_local_json NAME FILTER ARGUMENTS...
 perimeter_local_json()
 {
     local name=$1 filter=$2
-    local - && set +T
 
     shift 2
-    perimeter_local "$name" "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null
+    perimeter_local "$name" "$@" -o json --timeout 5s 2>/dev/null | "$perimeter_jq" -r "$filter" 2>/dev/null
 }
 
 # Extends a PCR of a host's TPM, as software that was not meant to run there would.

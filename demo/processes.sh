@@ -13,34 +13,37 @@
 #   processes                       prints their names
 #   wait_until SECONDS COMMAND...   runs the command until it succeeds; fails when the time is up
 #   free_ports COUNT                prints so many TCP ports of the loopback on which nobody listens
-#
-# bats records a stack trace before every command, which costs far more than the command. A function that says
-# `local - && set +T` keeps that from all that it calls; a failure there is reported at its own line.
 # shellcheck shell=bash disable=SC2154  # run is the caller's
 
 process_end_s=5
 
-# Field of /proc/PID/stat, counted after the name, which may hold anything. 1: state, 4: session, 20: start time.
+# Sets the caller's array "fields" to those of /proc/PID/stat after the name, which may hold anything.
+process_stat()
+{
+    local stat=''
+
+    read -rd '' stat 2>/dev/null <"/proc/$1/stat" || [ -n "$stat" ] || return 1
+    read -ra fields <<<"${stat##*) }"
+}
+
+# process_field PID NUMBER: prints one of them. 1: state, 4: session, 20: start time.
 process_field()
 {
-    local stat fields
+    local fields
 
-    { stat=$(<"/proc/$1/stat"); } 2>/dev/null || return 1
-    read -ra fields <<<"${stat##*) }"
-    printf '%s' "${fields[$2 - 1]}"
+    process_stat "$1" && printf '%s' "${fields[$2 - 1]}"
 }
 
 pid_alive()
 {
-    local state
+    local fields
 
-    state=$(process_field "$1" 1) && [ "$state" != Z ]
+    process_stat "$1" && [ "${fields[0]}" != Z ]
 }
 
 process_start()
 {
     local name=$1 pid try
-    local - && set +T
 
     shift
     mkdir -p "$run"
@@ -64,11 +67,10 @@ process_start()
 
 process_pid()
 {
-    local pid start
-    local - && set +T
+    local pid start fields
 
     read -r pid start 2>/dev/null <"$run/$1.pid" || return 1
-    [ -n "$start" ] && [ "$(process_field "$pid" 20)" = "$start" ] && pid_alive "$pid" || return 1
+    process_stat "$pid" && [ "${fields[19]}" = "$start" ] && [ "${fields[0]}" != Z ] || return 1
     printf '%s' "$pid"
 }
 
@@ -80,7 +82,6 @@ process_alive()
 process_signal()
 {
     local pid
-    local - && set +T
 
     pid=$(process_pid "$1") || return 1
     kill "$2" "$pid"
@@ -101,7 +102,7 @@ processes()
     local file
 
     for file in "$run"/*.pid; do
-        [ ! -f "$file" ] || basename "$file" .pid
+        [ ! -f "$file" ] || { file=${file##*/} && printf '%s\n' "${file%.pid}"; }
     done
 }
 
@@ -114,7 +115,6 @@ process_session()
     read -r leader start 2>/dev/null <"$run/$1.pid" || return 0
     # The pid is somebody else's now.
     [ ! -e "/proc/$leader" ] || [ "$(process_field "$leader" 20)" = "$start" ] || return 0
-    # Not by looking through /proc here: bats makes each command of bash slow.
     ps -o pid=,stat= -s "$leader" | awk '$2 !~ /^Z/ { print $1 }'
 }
 
@@ -130,7 +130,6 @@ sessions_are_empty()
 sessions_end()
 {
     local limit=$1 name pid
-    local - && set +T
 
     shift
     for name in "$@"; do
@@ -159,17 +158,15 @@ process_end()
 processes_end()
 {
     local names
-    local - && set +T
 
     mapfile -t names < <(processes)
     [ ${#names[@]} = 0 ] || sessions_end "$process_end_s" "${names[@]}"
 }
 
-# A question that is dear, as any with jq, is asked less often after the first second: else waiting takes a whole core.
+# An expensive question is asked less often after the first second: else waiting takes a whole core.
 wait_until()
 {
     local wait_begun=${EPOCHREALTIME/[.,]/} wait_us=$(($1 * 1000000)) wait_asked wait_now wait_pause
-    local - && set +T
 
     shift
     until wait_asked=${EPOCHREALTIME/[.,]/} && "$@"; do

@@ -120,9 +120,9 @@ swtpm_tcti() {
 
 # Only a process that is ours: a pid of an old file may be anybody's by now.
 swtpm_running() {
-    local pid
-    pid=$(cat "$1/pid" 2>/dev/null) && [[ -n $pid ]] && tr '\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null |
-        grep -qF -- "dir=$1 "
+    local pid='' words
+    read -r pid 2>/dev/null <"$1/pid" || [[ -n $pid ]] || return 1
+    mapfile -d '' words 2>/dev/null <"/proc/$pid/cmdline" && [[ "${words[*]} " = *"dir=$1 "* ]]
 }
 
 swtpm_command() {

@@ -1,6 +1,9 @@
 # Claims that fail where nothing could be seen: sourced by tests of bats.
 # shellcheck shell=bash
 
+# shellcheck source=tests/support/tracing.sh
+. "${TOP_SRCDIR:?}/tests/support/tracing.sh"
+
 # The command says no: it ends with 1. Anything else is no answer (a file to search that is not there, a command that does
 # not exist), and fails. (bats does not notice `! command` unless it comes last.)
 refute()

@@ -15,7 +15,7 @@ programs=${TOP_BUILDDIR:?}
 # bats runs each test in a process of its own: they find the folder by this file.
 perimeter_place=${BATS_FILE_TMPDIR:-/nonexistent}/perimeter-folder
 if [ -f "$perimeter_place" ]; then
-    perimeter=$(cat "$perimeter_place")
+    perimeter=$(<"$perimeter_place")
     run=$perimeter/run
 fi
 
@@ -125,7 +125,6 @@ escapes_doom()
 leader_now()
 {
     local name pid
-    local - && set +T
 
     for name in $(perimeter_names member); do
         if pid=$(process_pid "$name") && [ "$(process_field "$pid" 1)" != T ] &&
@@ -277,10 +276,9 @@ customer_make()
 customer()
 {
     local addresses
-    local - && set +T
 
     mapfile -t addresses < <(perimeter_addresses)
-    perimeter_tool "$@" "${addresses[@]}" --perimeter "$(cat "$perimeter/id")" --identity "$perimeter/carol.key"
+    perimeter_tool "$@" "${addresses[@]}" --perimeter "$(<"$perimeter/id")" --identity "$perimeter/carol.key"
 }
 
 vm_is()

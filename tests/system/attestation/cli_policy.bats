@@ -3,6 +3,9 @@
 # which exit code, for which reason, and what it says in JSON.
 # Each test can run alone.
 
+# shellcheck source=tests/support/tracing.sh
+. "$TOP_SRCDIR/tests/support/tracing.sh"
+
 setup_file() {
     evidence=$BATS_FILE_TMPDIR/evidence
     export evidence

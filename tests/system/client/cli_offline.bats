@@ -2,6 +2,9 @@
 # tccpctl without a coordinator: the ETE's folder, signing, endorsing, succession, verification; what it refuses, with
 # which exit code, and what it says in JSON.
 
+# shellcheck source=tests/support/tracing.sh
+. "$TOP_SRCDIR/tests/support/tracing.sh"
+
 setup() {
     folder=$(mktemp -d)
     cd "$folder"

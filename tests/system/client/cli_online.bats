@@ -2,6 +2,9 @@
 # tccpctl with a running member (tcd on a software TPM): bootstrap, users, changes; what the client refuses to believe.
 # The tests of this file build on each other: later ones rely on the users and manifests that earlier ones add.
 
+# shellcheck source=tests/support/tracing.sh
+. "$TOP_SRCDIR/tests/support/tracing.sh"
+
 # One member for all tests of the file: starting it takes longer than asking it.
 setup_file() {
     local top=$TOP_SRCDIR key

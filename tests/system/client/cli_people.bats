@@ -1,6 +1,9 @@
 #!/usr/bin/env bats
 # What people type, and texts as their editors save them: the same result, or a message with the place and the cause.
 
+# shellcheck source=tests/support/tracing.sh
+. "$TOP_SRCDIR/tests/support/tracing.sh"
+
 setup() {
     bats_require_minimum_version 1.5.0
     cd "$BATS_TEST_TMPDIR" || return 1

@@ -2,6 +2,9 @@
 # What `site apply` and `ete approve` say about wrong files. tests/hosts/closed_site.bats installs a site.
 # Each test can run alone.
 
+# shellcheck source=tests/support/tracing.sh
+. "$TOP_SRCDIR/tests/support/tracing.sh"
+
 setup() {
     bats_require_minimum_version 1.5.0
     cd "$BATS_TEST_TMPDIR" || return

@@ -58,7 +58,6 @@ launch() {
 # One scan, which is healthy or unknown; $is_healthy says which.
 scan() {
     local report status=0
-    local - && set +T
 
     report=$(customer vm attest "$name" --property runtime-integrity --wait --timeout 5m -o json) || status=$?
     is_healthy=$((status == 0))
