@@ -4,6 +4,8 @@ lib_disk_libdisk_a_SOURCES = \
 	%D%/store.c %D%/store.h %D%/store_internal.h \
 	%D%/store_apply.c \
 	%D%/store_archive.c %D%/store_archive.h \
+	%D%/store_changes.c %D%/store_changes.h \
+	%D%/store_part.c %D%/store_part.h \
 	%D%/store_bytes.h \
 	%D%/store_format.c %D%/store_format.h \
 	%D%/store_history.c %D%/store_history.h \

@@ -28,6 +28,12 @@ enum { STORE_FILE_COUNT = STORE_FILE_LOG + 1 };
 /* "data", "leaves", "tree", "log". */
 const char *store_file_name(enum store_file file);
 
+/* One block of one of the files. */
+struct store_place {
+    enum store_file file;
+    uint64_t block;
+};
+
 /* Sparse files: what was never written reads as zeroes, also beyond their ends. STATUS_IO; of
  * write and sync also STATUS_FULL. A write that fails may have been done in any part. */
 struct store_files {
@@ -115,6 +121,9 @@ WARN_UNUSED enum status store_discard(struct store *store, uint64_t offset, size
 bool store_can_reclaim(const struct store *store);
 /* Frees that space by applying the whole log. It fails as store_write() does. */
 WARN_UNUSED enum status store_reclaim(struct store *store);
+/* Applies the whole log, and makes both heads say so. An increment (store_changes.h) then repeats
+ * nothing that the one before it has. It fails as store_write() does. */
+WARN_UNUSED enum status store_settle(struct store *store);
 /* May be tried again. But once a sync has failed nobody knows what the files hold:
  * store_is_broken(). */
 WARN_UNUSED enum status store_flush(struct store *store);

@@ -383,3 +383,18 @@ enum status store_reclaim(struct store *store)
     }
     return STATUS_OK;
 }
+
+enum status store_settle(struct store *store)
+{
+    struct store_head head;
+
+    TRY(store_check_writing(store));
+    while (store_log_used(&store->log).blocks > 0) {
+        TRY(step(store, STORE_WRITE_BLOCKS_MAX, true));
+    }
+    head = store->head;
+    head.number++;
+    TRY(store_write_head(store, &head));
+    store->head = head;
+    return STATUS_OK;
+}

@@ -119,16 +119,19 @@ enum status store_head_parse(const struct store_keys *keys, struct view block,
     struct reader reader = reader_of(block);
     struct view bytes = reader_view(&reader, STORE_BLOCK_SIZE);
     struct digest mac;
-    uint64_t version;
 
     if (reader.bad) {
         return STATUS_NOT_FOUND;
     }
     mac = store_head_mac(keys, bytes.data);
-    if (!begins_with_mac(bytes, &mac)) {
-        return STATUS_NOT_FOUND;
-    }
-    reader = reader_of(bytes);
+    return begins_with_mac(bytes, &mac) ? store_head_peek(bytes, ret_head) : STATUS_NOT_FOUND;
+}
+
+enum status store_head_peek(struct view block, struct store_head *ret_head)
+{
+    struct reader reader = reader_of(block);
+    uint64_t version;
+
     (void)reader_view(&reader, SHA256_SIZE);
     version = reader_u64(&reader);
     if (version != STORE_VERSION && version != STORE_VERSION_DISCARDS) {
@@ -276,15 +279,22 @@ enum status store_record_parse(const struct store_keys *keys, const struct store
                                const struct store_history *before, struct view bytes,
                                struct store_record *ret_record)
 {
+    struct digest mac;
+
+    *ret_record = (struct store_record){0};
+    TRY(store_record_mac(keys, &before->link, bytes, &mac));
+    return begins_with_mac(bytes, &mac) ? store_record_peek(layout, before, bytes, ret_record)
+                                        : STATUS_NOT_FOUND;
+}
+
+enum status store_record_peek(const struct store_layout *layout, const struct store_history *before,
+                              struct view bytes, struct store_record *ret_record)
+{
     struct reader reader = reader_of(bytes), body;
     uint32_t kind;
 
     *ret_record = (struct store_record){0};
-    TRY(store_record_mac(keys, &before->link, bytes, &ret_record->mac));
-    if (!begins_with_mac(bytes, &ret_record->mac)) {
-        return STATUS_NOT_FOUND;
-    }
-    (void)reader_view(&reader, SHA256_SIZE);
+    reader_copy(&reader, ret_record->mac.bytes, SHA256_SIZE);
     kind = reader_u32(&reader);
     body = reader_of(reader_sized32(&reader, bytes.size));
     if (kind == STORE_RECORD_MARK) {

@@ -63,6 +63,8 @@ void store_head_pack(const struct store_keys *keys, const struct store_head *hea
 /* STATUS_NOT_FOUND: the MAC does not hold. STATUS_UNSUPPORTED, STATUS_MALFORMED: it does. */
 WARN_UNUSED enum status store_head_parse(const struct store_keys *keys, struct view block,
                                          struct store_head *ret_head);
+/* The same without checking the MAC, for a reader that has no key and trusts nothing. */
+WARN_UNUSED enum status store_head_peek(struct view block, struct store_head *ret_head);
 /* The MAC that belongs at the beginning of this block. */
 struct digest store_head_mac(const struct store_keys *keys, const uint8_t *head);
 
@@ -104,6 +106,10 @@ WARN_UNUSED enum status store_record_parse(const struct store_keys *keys,
                                            const struct store_layout *layout,
                                            const struct store_history *before, struct view bytes,
                                            struct store_record *ret_record);
+/* As store_head_peek(). */
+WARN_UNUSED enum status store_record_peek(const struct store_layout *layout,
+                                          const struct store_history *before, struct view bytes,
+                                          struct store_record *ret_record);
 /* The MAC that belongs at the beginning of these bytes. STATUS_NOT_FOUND: they are too few. */
 WARN_UNUSED enum status store_record_mac(const struct store_keys *keys, const struct digest *link,
                                          struct view bytes, struct digest *ret_mac);

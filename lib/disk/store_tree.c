@@ -5,7 +5,7 @@
 
 enum {
     SLOTS = STORE_PAGE_SLOTS,
-    LEVELS = 5, /* leaves are level 0 */
+    LEVELS = STORE_TREE_LEVELS,
     TOP = LEVELS - 1,
     CACHE_SETS = 1021, /* a prime, so that strides spread */
     CACHE_WAYS = 4,
@@ -104,6 +104,14 @@ static uint64_t page_offset(struct page_name name, bool second_place)
         }
     }
     return (STORE_HEAD_PLACES + 2 * number + second_place) * STORE_BLOCK_SIZE;
+}
+
+struct store_place store_tree_place(unsigned level, uint64_t index, bool second_place)
+{
+    const struct page_name name = {level, index};
+
+    return (struct store_place){page_file(name),
+                                page_offset(name, second_place) / STORE_BLOCK_SIZE};
 }
 
 static bool is_named(const struct cached_page *page, struct page_name name)

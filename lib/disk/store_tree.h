@@ -8,6 +8,11 @@
 
 #include "lib/disk/store_format.h"
 
+enum { STORE_TREE_LEVELS = 5 }; /* Leaves are level 0. */
+
+/* Where a page lies. `index` counts within its level. */
+struct store_place store_tree_place(unsigned level, uint64_t index, bool second_place);
+
 struct store_tree;
 
 /* The files have to outlive it. */

@@ -179,6 +179,13 @@ void disk_layer_reclaim(struct disk_layer *layer)
     }
 }
 
+void disk_layer_settle(struct disk_layer *layer)
+{
+    if (layer->may_write) {
+        (void)!store_settle(layer->store);
+    }
+}
+
 /* What the store has is flushed even if it cannot take the variables. */
 static enum status all_flush(struct disk_layer *layer)
 {

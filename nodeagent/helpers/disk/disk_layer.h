@@ -40,6 +40,8 @@ WARN_UNUSED enum status disk_layer_cut(struct disk_layer *layer, struct disk_sta
 bool disk_layer_can_reclaim(const struct disk_layer *layer);
 /* Frees it. After a failure the space stays in use until the next call. */
 void disk_layer_reclaim(struct disk_layer *layer);
+/* As store_settle(), which frees it too. A failure only makes the next backups larger. */
+void disk_layer_settle(struct disk_layer *layer);
 
 /* Writes nothing. NULL is fine. */
 void disk_layer_free(struct disk_layer *layer);

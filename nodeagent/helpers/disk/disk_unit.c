@@ -227,9 +227,12 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
     }
     /* Neither used-up memory nor what the guest has discarded is to be copied. */
     (void)!disk_memory_erase(&unit->memory);
-    disk_layer_reclaim(unit->layer);
-    return request->kind == DISK_REQUEST_SEND ? disk_copier_send(copier, fds[0], request->key)
-                                              : disk_copier_copy(copier, fds);
+    if (request->kind == DISK_REQUEST_SEND) {
+        disk_layer_reclaim(unit->layer);
+        return disk_copier_send(copier, fds[0], request->key);
+    }
+    disk_layer_settle(unit->layer);
+    return disk_copier_copy(copier, fds);
 }
 
 enum status disk_unit_cut(struct disk_unit *unit)
