@@ -130,6 +130,7 @@ LINK_CONSOLE = nodeagent/libconsole.a lib/transport/libtransport.a $(LINK_PROTOC
 # Downloads. The agent looks for the program beside its own, here as where it is installed.
 sbin_PROGRAMS += nodeagent/tccp-fetch
 nodeagent_tccp_fetch_SOURCES = \
+	%D%/helpers/fetch/backup.c %D%/helpers/fetch/backup.h \
 	%D%/helpers/fetch/download.c %D%/helpers/fetch/download.h \
 	%D%/image/fetch_call.h \
 	%D%/helpers/fetch/fetch_filter.c %D%/helpers/fetch/fetch_filter.h \
@@ -139,7 +140,7 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/helpers/fetch/upload.c %D%/helpers/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
 nodeagent_tccp_fetch_LDADD = $(VERSION_STAMP) lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a lib/owners/libowners.a $(LINK_PROTO) \
-	$(LINK_OBJECTS) $(SECCOMP_LIBS)
+	$(LINK_OBJECTS) $(LINK_PROTOCOL) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-fetch.8
 
 # The VM side of a node, without any protocol of the coordinator's: QMP, QEMU, images, migration.
@@ -200,6 +201,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/copy_service.c %D%/disk/copy_service.h \
 	%D%/disk/data_disks.c \
 	%D%/disk/disk_unplug.c \
+	%D%/disk/backup_service.c %D%/disk/backup_service.h \
 	%D%/disk/disk_exports.c %D%/disk/disk_exports.h \
 	%D%/disk/disk_internal.h \
 	%D%/disk/disk_labels.c %D%/disk/disk_labels.h \
@@ -232,6 +234,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/host/resources.c %D%/host/resources.h \
 	%D%/host/storage_mark.c %D%/host/storage_mark.h \
 	%D%/host/storage_watch.c %D%/host/storage_watch.h \
+	%D%/image/backup_upload.c %D%/image/backup_upload.h \
 	%D%/image/export_upload.c %D%/image/export_upload.h \
 	%D%/image/file_search.c %D%/image/file_search.h \
 	%D%/image/image_cache.c %D%/image/image_cache.h \

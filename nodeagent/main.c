@@ -517,7 +517,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .images = {images,
                        config->image_cache_size,
                        {program->fetch_program, config->image_networks, config->image_ca_path,
-                        config->image_patience_s},
+                        config->image_patience_s, config->state_directory},
                        config->requires_verity},
             .shared_folder =
                 config->shared_directory ? program->directories[STORAGE_SHARED].marked_path : NULL,

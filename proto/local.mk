@@ -11,7 +11,8 @@ PROTO_SCHEMAS = \
 	proto/perimeter.proto \
 	proto/policy.proto \
 	proto/port.proto \
-	proto/vm.proto
+	proto/vm.proto \
+	proto/vm_backup.proto
 
 noinst_LIBRARIES += proto/libproto.a
 nodist_proto_libproto_a_SOURCES = $(PROTO_SCHEMAS:.proto=.pb-c.c) $(PROTO_SCHEMAS:.proto=.pb-c.h)

@@ -63,6 +63,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_requests.h \
 	%D%/admin/admin_server.c %D%/admin/admin_server.h \
 	%D%/admin/admin_snapshots.c \
+	%D%/admin/admin_vm_backups.c \
 	%D%/admin/admin_vm_labels.c \
 	%D%/admin/admin_vm_list.c \
 	%D%/admin/admin_vm_plan.c \
@@ -144,6 +145,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/disk/disk_commands.c %D%/reconcile/disk/disk_commands.h \
 	%D%/reconcile/disk/disk_reports.c %D%/reconcile/disk/disk_reports.h \
 	%D%/reconcile/disk/disk_search.c %D%/reconcile/disk/disk_search.h \
+	%D%/reconcile/disk/backup_jobs.c %D%/reconcile/disk/backup_jobs.h \
+	%D%/reconcile/disk/backup_orders.c %D%/reconcile/disk/backup_orders.h \
 	%D%/reconcile/disk/export_jobs.c %D%/reconcile/disk/export_jobs.h \
 	%D%/reconcile/disk/found_labels.c %D%/reconcile/disk/found_labels.h \
 	%D%/reconcile/disk/snapshot_jobs.c %D%/reconcile/disk/snapshot_jobs.h \

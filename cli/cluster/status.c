@@ -56,6 +56,7 @@ static const struct answer_rule status_rules[] = {
     {"nodes_ek_ending", .show = SHOW_NEVER},
     {"nodes_ek_first_end_s", .show = SHOW_NEVER},
     {"vms_panicked", .show = SHOW_NEVER},
+    {"vms_backup_overdue", .show = SHOW_NEVER},
     {"vms_network_problem", .show = SHOW_NEVER},
     {"second_disks_not_erased", .show = SHOW_NEVER},
     {"networks_without_node", .show = SHOW_NEVER},

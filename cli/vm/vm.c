@@ -62,6 +62,7 @@ static const struct column columns[] = {
     {"AUTHENTICATED", "disk_authenticated", COLUMN_ALONE},
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {"LABELS", "labels", COLUMN_WIDE | COLUMN_ALONE},
+    {"BACKED UP", "backed_up_at", COLUMN_ALONE},
     {NULL, NULL, 0},
 };
 
@@ -116,6 +117,8 @@ static const struct answer_rule vm_rules[] = {
     {"unreviewed_since_s", .show = SHOW_IF_SET},
     {"firewall_partial", .show = SHOW_IF_SET},
     {"deletion_forgotten", .show = SHOW_IF_SET},
+    {"backed_up_at_s", .show = SHOW_IF_SET},
+    {"backup_overdue", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
     {"signed_labels", .show = SHOW_NEVER},
     {"restart_pending", .show = SHOW_NEVER},
@@ -211,12 +214,12 @@ static struct value *review_request(uint64_t since_s)
         time_show(since_s <= TIME_TEXT_MAX_S ? since_s : 0).text);
 }
 
-/* A list has no column for the rescue image, and no other remark may hide it. */
-static void rescue_remark_add(struct value *object)
+/* For what has no column in a list, and must not be hidden by another remark. */
+static void remark_prepend(struct value *object, const char *remark)
 {
     const char *detail = value_string_at(object, "detail");
 
-    value_set(object, "detail", value_format("rescue boot%s%s", *detail ? "; " : "", detail));
+    value_set(object, "detail", value_format("%s%s%s", remark, *detail ? "; " : "", detail));
 }
 
 static struct value *vm_shown(const struct cli *cli, const struct answer_plan *plan,
@@ -251,7 +254,10 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
         value_set_string(object, "detail", remark_on(vm));
     }
     if (vm->rescue_image.len > 0) {
-        rescue_remark_add(object);
+        remark_prepend(object, "rescue boot");
+    }
+    if (vm->backup_overdue) {
+        remark_prepend(object, "backup overdue");
     }
     if (*vm->health && (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
         value_set_string(object, "health", health_verdict_show(vm, now_s()).text);

@@ -212,11 +212,20 @@ static const struct option_spec copy_options[] = {
      "./NEW-NAME)"},
     EXPORT_OPTIONS,
 };
+static const struct option_spec restore_options[] = {
+    {"name", 0, "NEW-NAME", "launch the backup as a VM of this name"},
+    {"out", 0, "DIR",
+     "the directory to create; without an image store, nodes must be able to read it (default: "
+     "./NEW-NAME)"},
+    BACKUP_SOURCE_OPTIONS,
+    {"key-file", 0, "FILE", "write the key of that directory to this file (default: vm.key in it)"},
+};
 
 enum { ROW_OPTION_COUNT_MAX = 2 * VM_FIELD_COUNT_MAX };
 #define ROOM_WITH(own) (ROW_OPTION_COUNT_MAX + ARRAY_SIZE(shared_options) + ARRAY_SIZE(own) + 1)
 struct option_spec vm_launch_options[ROOM_WITH(run_options)],
-    vm_import_options[ROOM_WITH(run_options)], vm_copy_options[ROOM_WITH(copy_options)];
+    vm_import_options[ROOM_WITH(run_options)], vm_copy_options[ROOM_WITH(copy_options)],
+    vm_restore_options[ROOM_WITH(restore_options)];
 
 /* Returns the end of what it has written. `path` is 0 for a launch from an image. */
 static struct option_spec *options_derive(struct option_spec *next, unsigned path)
@@ -240,4 +249,6 @@ __attribute__((constructor)) static void option_tables_fill(void)
     memcpy(options_derive(vm_launch_options, 0), run_options, sizeof run_options);
     memcpy(options_derive(vm_import_options, VM_PATH_IMPORT), run_options, sizeof run_options);
     (void)options_derive(mempcpy(vm_copy_options, copy_options, sizeof copy_options), VM_PATH_COPY);
+    (void)options_derive(mempcpy(vm_restore_options, restore_options, sizeof restore_options),
+                         VM_PATH_COPY);
 }

@@ -8,7 +8,8 @@
 #include "lib/protocol/vm/vm_spec.h"
 
 /* They are derived from vm_fields[] before main() runs, and never change afterwards. */
-extern struct option_spec vm_launch_options[], vm_import_options[], vm_copy_options[];
+extern struct option_spec vm_launch_options[], vm_import_options[], vm_copy_options[],
+    vm_restore_options[];
 
 /* Launches from the backup in `directory`. `session` and `copy_name` are NULL for an import. */
 enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
@@ -31,6 +32,16 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
      "the directory with the VM's image (default: the location given at launch)"},                 \
     {"key-file", 0, "FILE",                                                                        \
      "write the backup's key to this file (default: vm.key in the backup's directory)"}
+#define BUCKET_OPTIONS                                                                             \
+    {"region", 0, "REGION", "the bucket's S3 region (default: the server speaks WebDAV)"},         \
+    {"login-file", 0, "FILE", "the file with the bucket's login, as ACCESS-KEY:SECRET-KEY"},       \
+    {"ca", 0, "FILE", "trust this CA for the bucket's server (default: the system's)"}
+#define BACKUP_SOURCE_OPTIONS                                                                      \
+    {"from", 0, "URL|DIR",                                                                         \
+     "the bucket, or a local copy of it (default: the VM's destination, or else the image store)"},\
+    BUCKET_OPTIONS,                                                                                \
+    {"launched-by", 0, "FILE",                                                                     \
+     "the public key that launched the VM, if it is not yours and the coordinator is not asked"}
 #define KEY_FILE_OPTION                                                                            \
     {"key-file", 0, "FILE", "the image's key (default: vm.key in the image's directory)"}
 /* clang-format on */

@@ -315,6 +315,9 @@ enum refusal_cause {
       "no trusted node can read the disk now",                                                     \
       "try again when an operator has brought its node back; `tccpctl vm get NAME` shows its "     \
       "state")                                                                                     \
+    X(BACKUP_PART, "backup-part", UNTRUSTED, ASKER, "a part of the backup is missing or changed",  \
+      "put that file back, or name an earlier backup; `tccpctl vm backup create NAME --full` "     \
+      "makes one that needs no other")                                                             \
     /* images */                                                                                   \
     X(IMAGE_STORE, "image-store", FAILED, ASKER, "the image store cannot be used",                 \
       "run the command again; if it fails again, tell the operator")                               \

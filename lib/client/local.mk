@@ -9,6 +9,10 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/backup_export.c \
 	%D%/backup/backup_rescue.c \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
+	%D%/backup/backup_catalog.c %D%/backup/backup_catalog.h \
+	%D%/backup/backup_location.c %D%/backup/backup_location.h \
+	%D%/backup/backup_restore.c %D%/backup/backup_restore.h \
+	%D%/backup/backup_schedule.c %D%/backup/backup_schedule.h \
 	%D%/backup/export_copy.c %D%/backup/export_copy.h \
 	%D%/backup/rescue_download.c %D%/backup/rescue_download.h \
 	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \

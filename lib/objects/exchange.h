@@ -70,9 +70,4 @@ static inline struct view exchange_body(const struct http_exchange *exchange)
 WARN_UNUSED enum status exchange_delete(struct objects *objects, const char *path,
                                         const char *query, struct refusal *ret_refusal);
 
-/* For listings: adds the last component of `path`, which may end with a slash, unless it is no
- * valid name. */
-WARN_UNUSED enum status object_list_add(struct object_list *list, const char *path, uint64_t size,
-                                        bool is_directory, struct refusal *ret_refusal);
-
 #endif

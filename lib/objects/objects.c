@@ -53,15 +53,27 @@ struct object_source object_source_of_view(struct view *view)
     return (struct object_source){view->size, memory_read, view};
 }
 
-enum status objects_put(struct objects *objects, const char *path,
-                        const struct object_source *source, bool *ret_was_sent,
-                        struct refusal *ret_refusal)
+enum status objects_size(struct objects *objects, const char *path, uint64_t *ret_size,
+                         struct refusal *ret_refusal)
 {
     OWN(http_exchange) struct http_exchange head = {.method = "HEAD", .path = path};
 
     TRY(exchange_run(objects, &head, ret_refusal));
-    *ret_was_sent =
-        objects->config.replaces || head.code != EXCHANGE_OK || head.length != source->size;
+    *ret_size = head.length;
+    return head.code == EXCHANGE_OK ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+enum status objects_put(struct objects *objects, const char *path,
+                        const struct object_source *source, bool *ret_was_sent,
+                        struct refusal *ret_refusal)
+{
+    uint64_t size = 0;
+    const enum status status = objects_size(objects, path, &size, ret_refusal);
+
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    *ret_was_sent = objects->config.replaces || status != STATUS_OK || size != source->size;
     if (!*ret_was_sent) {
         return STATUS_OK;
     }
@@ -196,6 +208,6 @@ enum status objects_list(struct objects *objects, const char *path, struct objec
 {
     char directory[EXCHANGE_PATH_SIZE];
 
-    (void)snprintf(directory, sizeof directory, "%s/", path);
+    (void)snprintf(directory, sizeof directory, "%s%s", path, *path ? "/" : "");
     return (is_s3(objects) ? s3_list : webdav_list)(objects, directory, list, ret_refusal);
 }

@@ -75,6 +75,10 @@ WARN_UNUSED enum status objects_get(struct objects *objects, const char *path,
 WARN_UNUSED enum status objects_get_rest(struct objects *objects, const char *path, uint64_t offset,
                                          const struct object_sink *sink,
                                          struct refusal *ret_refusal);
+/* Asks with the login. STATUS_NOT_FOUND, also if the store does not say whether it has the object.
+ */
+WARN_UNUSED enum status objects_size(struct objects *objects, const char *path, uint64_t *ret_size,
+                                     struct refusal *ret_refusal);
 /* Refuses unless the object can be read without the login. */
 WARN_UNUSED enum status objects_check_public(struct objects *objects, const char *path,
                                              struct refusal *ret_refusal);
@@ -104,6 +108,10 @@ struct object_list {
 };
 void object_list_free(struct object_list *list);
 DEFINE_OWN_VALUE(object_list, object_list_free)
+/* For listings: adds the last component of `path`, which may end with a slash, unless it is no
+ * valid name. */
+WARN_UNUSED enum status object_list_add(struct object_list *list, const char *path, uint64_t size,
+                                        bool is_directory, struct refusal *ret_refusal);
 
 /* Adds a directory's entries to *list, except those whose names are no valid paths. A directory
  * that does not exist has none. */

@@ -462,17 +462,38 @@ enum status s3_list(struct objects *objects, const char *directory, struct objec
     return refuse_answer("a listing has no end", ret_refusal);
 }
 
-enum status s3_remove_directory(struct objects *objects, const char *directory,
-                                struct refusal *ret_refusal)
+/* Removes as many objects as a listing holds. */
+static enum status listed_remove(struct objects *objects, const char *directory, bool *ret_has_more,
+                                 struct refusal *ret_refusal)
 {
     OWN(object_list) struct object_list list = {0};
+    const enum status status = s3_list(objects, directory, &list, ret_refusal);
     char path[EXCHANGE_PATH_SIZE + OBJECT_NAME_SIZE];
 
-    TRY(s3_abort_uploads(objects, directory, ret_refusal));
-    TRY(s3_list(objects, directory, &list, ret_refusal));
+    *ret_has_more = status == STATUS_REFUSED && list.count == OBJECT_LIST_COUNT_MAX;
+    if (status != STATUS_OK && !*ret_has_more) {
+        return status;
+    }
     for (size_t i = 0; i < list.count; i++) {
         (void)snprintf(path, sizeof path, "%s%s", directory, list.entries[i].name);
         TRY(exchange_delete(objects, path, NULL, ret_refusal));
+    }
+    return STATUS_OK;
+}
+
+enum status s3_remove_directory(struct objects *objects, const char *directory,
+                                struct refusal *ret_refusal)
+{
+    /* That is enough for the parts of a backup of the largest disks. */
+    enum { LISTING_COUNT_MAX = 512 };
+    bool has_more = true;
+
+    TRY(s3_abort_uploads(objects, directory, ret_refusal));
+    for (unsigned i = 0; has_more; i++) {
+        if (i == LISTING_COUNT_MAX) {
+            return refuse_answer("a listing has no end", ret_refusal);
+        }
+        TRY(listed_remove(objects, directory, &has_more, ret_refusal));
     }
     /* Servers that keep objects in a file system list a directory until it is deleted too. */
     return exchange_delete(objects, directory, NULL, ret_refusal);

@@ -38,11 +38,11 @@ enum status webdav_put(struct objects *objects, const char *path,
 /* A listing includes the directory itself, with or without its final slash. */
 static bool is_itself(const char *href, const char *directory)
 {
-    const size_t length = strlen(directory) - 1;
+    const size_t length = strlen(directory) - (*directory != '\0');
     size_t end = strlen(href);
 
     end -= end > 0 && href[end - 1] == '/';
-    return end >= length && memcmp(href + end - length, directory, length) == 0;
+    return length > 0 && end >= length && memcmp(href + end - length, directory, length) == 0;
 }
 
 enum status webdav_list(struct objects *objects, const char *directory, struct object_list *list,

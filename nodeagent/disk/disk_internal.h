@@ -18,6 +18,7 @@ struct disk_service {
     struct disk_exports *exports;
     struct disk_labels *labels;
     struct copy_service *copies;
+    struct backup_service *backups;
     struct kept_disks *kept_local, *kept_shared;
     struct timer *notes_timer;
     bool gathers_notes;

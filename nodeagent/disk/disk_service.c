@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/disk/backup_service.h"
 #include "nodeagent/disk/copy_service.h"
 #include "nodeagent/disk/disk_internal.h"
 #include "nodeagent/disk/kept_disks.h"
@@ -252,6 +253,11 @@ void disk_service_request_copies(struct disk_service *service, struct view paylo
     copy_service_handle(service->copies, payload);
 }
 
+void disk_service_order_backup(struct disk_service *service, struct view payload)
+{
+    backup_service_handle(service->backups, payload);
+}
+
 /* --- labels --- */
 
 /* Counts the disks of all sets, and lists them unless `ids` is NULL. */
@@ -305,6 +311,7 @@ static enum status parts_open(struct disk_service *service)
 
     service->tasks = disk_tasks_new(&tasks);
     service->copies = copy_service_new(service);
+    service->backups = backup_service_new(service);
     TRY(timer_new(config->loop, on_notes_due, service, &service->notes_timer));
     TRY(disk_exports_open(&exports, &service->exports));
     TRY(kept_disks_open(config->loop, config->disk_folder, &service->kept_local));
@@ -339,6 +346,7 @@ void disk_service_stop(struct disk_service *service)
         disk_exports_close(TAKE(service->exports));
         disk_labels_close(TAKE(service->labels));
         copy_service_free(TAKE(service->copies));
+        backup_service_free(TAKE(service->backups));
         kept_disks_close(TAKE(service->kept_local));
         kept_disks_close(TAKE(service->kept_shared));
         (void)disk_tasks_cancel(service->tasks, NULL);

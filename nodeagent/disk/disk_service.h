@@ -42,6 +42,8 @@ WARN_UNUSED bool disk_service_command(struct disk_service *service, const struct
                                       const Tccp__VmCommand *command);
 /* Answers a CopyRequest. */
 void disk_service_request_copies(struct disk_service *service, struct view payload);
+/* Carries out a VmBackupOrder. */
+void disk_service_order_backup(struct disk_service *service, struct view payload);
 /* Returns whether the disks of a VM that is to start can be opened now. Cancels the tasks that are
  * in the way, so that they can be when the order comes again. */
 bool disk_service_claim(struct disk_service *service, const struct launch_order *order);

@@ -206,6 +206,21 @@ enum status disk_folder_open(const struct disk_place *place, uint64_t number,
     return STATUS_OK;
 }
 
+enum status disk_folder_open_read_only(const struct disk_place *place, uint64_t number,
+                                       int ret_files[STORE_FILE_COUNT], struct refusal *ret_refusal)
+{
+    enum status status = STATUS_OK;
+    int writable[STORE_FILE_COUNT];
+
+    TRY(disk_folder_open(place, number, DISK_FILES_EXISTING, writable, ret_refusal));
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        ret_files[i] = fd_reopen(writable[i], O_RDONLY);
+        status = ret_files[i] < 0 ? STATUS_IO : status;
+    }
+    fd_close_all(writable, STORE_FILE_COUNT);
+    return status;
+}
+
 /* --- removing --- */
 
 /* Only what would be written just so is ours. */

@@ -52,6 +52,11 @@ WARN_UNUSED enum status disk_folder_open(const struct disk_place *place, uint64_
                                          enum disk_opening opening, int ret_files[STORE_FILE_COUNT],
                                          struct refusal *ret_refusal);
 
+/* Opens existing files for a helper that talks to a server. The caller closes them in any case. */
+WARN_UNUSED enum status disk_folder_open_read_only(const struct disk_place *place, uint64_t number,
+                                                   int ret_files[STORE_FILE_COUNT],
+                                                   struct refusal *ret_refusal);
+
 /* Fine where nothing is there. Files that are not the disk's stay, and their folder with them.
  * Only disk_disposal.h decides on this. Refusals: DISK_MISSING. */
 WARN_UNUSED enum status disk_folder_erase(const struct disk_place *place,

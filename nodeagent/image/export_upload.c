@@ -30,23 +30,6 @@ static enum status files_open(const struct image_store *store, struct upload_fil
     return files->progress >= 0 && files->inputs[0] >= 0 ? STATUS_OK : STATUS_IO;
 }
 
-/* tccp-fetch talks to a server, so it gets no descriptor that can write to the snapshot. */
-static enum status snapshot_open(const struct export_target *target, struct upload_files *files,
-                                 struct refusal *ret_refusal)
-{
-    enum status status = STATUS_OK;
-    int writable[STORE_FILE_COUNT];
-
-    TRY(disk_folder_open(&target->place, target->number, DISK_FILES_EXISTING, writable,
-                         ret_refusal));
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        files->inputs[1 + i] = fd_reopen(writable[i], O_RDONLY);
-        status = files->inputs[1 + i] < 0 ? STATUS_IO : status;
-        (void)close(writable[i]);
-    }
-    return status;
-}
-
 static bool progress_take(void *argument)
 {
     const struct upload_files *files = argument;
@@ -81,7 +64,7 @@ enum status export_upload(const struct export_target *target, struct disk_copyin
     OWN(upload_files) struct upload_files files = {-1, {-1, -1, -1, -1, -1}, copying};
 
     TRY(files_open(target->store, &files));
-    TRY(snapshot_open(target, &files, ret_refusal));
+    TRY(disk_folder_open_read_only(&target->place, target->number, files.inputs + 1, ret_refusal));
     TRY(helper_run(target, "--export", &files, FETCH_INPUT_COUNT, ret_refusal));
     return progress_take(&files) ? STATUS_OK : STATUS_CLOSED;
 }

@@ -2,7 +2,7 @@
 #ifndef TCCP_NODEAGENT_FETCH_FETCH_CALL_H
 #define TCCP_NODEAGENT_FETCH_FETCH_CALL_H
 
-#include <stdint.h>
+#include "lib/base/sha256.h"
 
 #define FETCH_PROGRAM "tccp-fetch"
 /* Not an argument, which everybody on the host could read: a location may hold a password. */
@@ -20,10 +20,21 @@ struct fetch_progress {
     uint64_t done, total;
 };
 
+/* In the modes for backups, the second input is the PEM of the CAs to trust, or empty. The file to
+ * upload follows it, or with --changes the four files of the snapshot. */
+enum { FETCH_BACKUP_CA_FD = FETCH_INPUT_FD + 1 };
+/* Their output. Only --changes writes more than the progress. */
+struct fetch_backup {
+    struct fetch_progress progress;
+    uint64_t next_since, sequence; /* as in lib/disk/store_changes.h */
+    struct digest digest;          /* of the parts' checksums */
+    uint32_t part_count;
+};
+
 enum fetch_exit {
     FETCH_WHOLE = 0,
     FETCH_FAILED = 1,     /* what was written is worth going on from */
-    FETCH_OTHER_SIZE = 3, /* the server's file is not the blob */
+    FETCH_OTHER_SIZE = 3, /* the server's file is not the blob, or --has finds none */
     /* Without --notify, these two are FETCH_FAILED. */
     FETCH_UNAVAILABLE = 4, /* the outage has outlasted the patience */
     FETCH_DENIED = 5,      /* the server wants a login, or another one */

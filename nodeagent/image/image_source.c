@@ -250,7 +250,7 @@ static enum status fetcher_call_run(const struct download_settings *settings,
 enum status image_source_call(const struct download_settings *settings,
                               const struct fetcher_call *call, struct refusal *ret_refusal)
 {
-    return fetcher_call_run(settings, call, &(int){0}, ret_refusal);
+    return fetcher_call_run(settings, call, call->ret_exit_status ?: &(int){0}, ret_refusal);
 }
 
 int image_source_store_input(const struct image_store *store)

@@ -21,6 +21,7 @@ struct download_settings {
     const char *networks; /* as nodeagent/image/reach.h has them */
     const char *ca_path;  /* NULL: the system's */
     unsigned patience_s;
+    const char *scratch_directory; /* for a file on its way to a backup */
 };
 
 /* Asked a few times a second during what takes long: is it still needed? */
@@ -53,6 +54,7 @@ struct fetcher_call {
     const int *input_fds;
     size_t input_count;
     const struct image_interest *interest; /* NULL: it lasts */
+    int *ret_exit_status;                  /* is set if it fails; may be NULL */
 };
 /* Returns the first input of a call that uses the login, or -1. */
 int image_source_store_input(const struct image_store *store);

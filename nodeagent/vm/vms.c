@@ -287,6 +287,13 @@ static void take_copy_request(struct vms *vms, struct view payload,
     disk_service_request_copies(vms->disks, payload);
 }
 
+static void take_backup_order(struct vms *vms, struct view payload,
+                              UNUSED const struct registrant_identity *identity,
+                              UNUSED const struct public_key *tc_sign)
+{
+    disk_service_order_backup(vms->disks, payload);
+}
+
 /* All that the coordinator may say about VMs, and what takes it. */
 static const struct {
     Tccp__NodeMessageKind kind;
@@ -297,6 +304,7 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__RUN_GRANT, take_grant},
     {TCCP__NODE_MESSAGE_KIND__VM_COMMAND, take_command},
     {TCCP__NODE_MESSAGE_KIND__COPY_REQUEST, take_copy_request},
+    {TCCP__NODE_MESSAGE_KIND__VM_BACKUP_ORDER, take_backup_order},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, vms_take_ticket},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vms_take_ready},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},

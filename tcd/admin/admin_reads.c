@@ -11,6 +11,7 @@
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/index.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/members/ek_ends.h"
@@ -87,6 +88,7 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
     reply->vms_firewall_partial += vm->recall.is_firewall_partial && vm->state != VM_DELETED;
+    reply->vms_backup_overdue += vm_backups_are_overdue(vm, time_wall_s());
     admin_disk_count(survey, vm, reply);
     admin_health_count(vm, reply);
 }

@@ -102,6 +102,9 @@ enum admin_when {
     X(VM_SNAPSHOT_DELETE, CUSTOMER, AT_ONCE, admin_vm_snapshot_delete)                             \
     X(VM_RESTORE_CANCEL, CUSTOMER, AT_ONCE, admin_vm_restore_cancel)                               \
     X(VM_EXPORT, CUSTOMER, CONFIRMED, admin_vm_export)                                             \
+    X(VM_BACKUP_SCHEDULE, CUSTOMER, AT_ONCE, admin_vm_backup_schedule)                             \
+    X(VM_BACKUP_CREATE, CUSTOMER, AT_ONCE, admin_vm_backup_create)                                 \
+    X(VM_BACKUPS_GET, CUSTOMER, CONFIRMED, admin_vm_backups_get)                                   \
     /* What goes on inside a guest is its owners' business, and so is whether it runs on. */       \
     X(VM_ATTEST, CUSTOMER, CONFIRMED, admin_vm_attest)                                             \
     X(VM_HEALTH_WATCH, CUSTOMER, AT_ONCE, admin_vm_health_watch)                                   \

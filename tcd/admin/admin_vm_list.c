@@ -10,6 +10,7 @@
 #include "tcd/core/cause.h"
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/rotation.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/index.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/placement.h"
@@ -84,6 +85,10 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
     item->boot_condition = protobuf_string(condition.boot ?: "");
+    if (vm->backups.kept_count > 0) {
+        item->backed_up_at_s = vm->backups.kept[vm->backups.kept_count - 1].time_s;
+    }
+    item->backup_overdue = vm_backups_are_overdue(vm, time_wall_s());
     admin_disk_fill(survey, vm, item);
     admin_health_fill(vm, item);
     if (vm_is_owned_by(vm, &guest->traits.second_key)) {

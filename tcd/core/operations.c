@@ -9,6 +9,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
 #include "tcd/core/tenant/ownership.h"
@@ -52,6 +53,7 @@ static void interrupt_disks(struct registry *registry, struct vm *vm)
 {
     static const char why[] = "the VM had to leave its node";
 
+    vm_backups_give_way(registry, vm);
     second_disks_give_up_attaching(registry, vm, why);
     for (unsigned i = 0; i < vm->disk_count; i++) {
         snapshot_give_up(registry, vm->disks[i], why);

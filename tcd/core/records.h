@@ -422,6 +422,45 @@ struct vm_recall {
     bool is_firewall_partial; /* Its owner's last rules may allow more than the record does. */
 };
 
+struct kept_backup {
+    uint64_t time_s;
+    uint64_t stored_size; /* bytes, without the image */
+    bool is_full;
+};
+
+struct expired_backup {
+    uint64_t time_s;
+};
+
+struct backup_attempt {
+    uint64_t time_s;  /* 0: none is under way */
+    uint64_t answers; /* the last request from before it began */
+    uint32_t disk_count;
+    uint64_t cut_generation; /* at which its first snapshot was taken; 0: none was yet */
+    bool is_interrupted;     /* It has to start again, which does not count as a failure. */
+};
+
+/* See vm_backups.h. Without a plan, all but last_s is zero. */
+struct vm_backups {
+    struct backup_plan plan;
+    struct bytes destination;            /* sealed under K_VM; empty: the image store */
+    struct digest chosen_by;             /* the key id of the owner who set that */
+    char name[CORE_NAME_LENGTH_MAX + 1]; /* of the VM, when it got this destination */
+    uint64_t planned_at_s;
+    unsigned kept_count, expired_count, base_count;
+    struct kept_backup *kept;       /* the oldest first */
+    struct expired_backup *expired; /* and failed ones: their files are to be removed */
+    struct backup_base *bases;      /* none: the next backup is a full one */
+    bool removal_has_failed;        /* It is tried again after the next backup. */
+    struct backup_attempt attempt;
+    uint64_t last_s;              /* the name of the last attempt */
+    uint64_t requested, answered; /* These count the owners' requests. */
+    bool wants_full;
+    uint32_t failure_count; /* since the last success */
+    uint64_t failed_at_s;
+    char failure[CORE_DETAIL_LENGTH_MAX + 1];
+};
+
 struct vm_place {
     uint64_t node;         /* node.id; 0: nowhere */
     uint64_t registration; /* under which it got there */
@@ -480,6 +519,7 @@ struct vm {
     struct disk *disks[DISK_SLOT_COUNT];
     struct bytes labels;    /* as an owner has signed them; see labels.h */
     uint64_t labels_number; /* of those; 0: it has never had any, or is deleted */
+    struct vm_backups backups;
     struct vm_health health;
     struct vm_suspension suspension;
     struct bytes rescue; /* an owner's request for this run; see rescue_run.h */

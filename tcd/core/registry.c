@@ -20,6 +20,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
 #include "tcd/core/index.h"
@@ -310,6 +311,12 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_CPU_REPORTED] = vm_cpu_report,
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_LABELED] = labels_change,
+    [COMMAND_VM_BACKUP_SCHEDULED] = vm_backups_schedule,
+    [COMMAND_VM_BACKUP_REQUESTED] = vm_backups_request,
+    [COMMAND_VM_BACKUP_BEGUN] = vm_backups_begin,
+    [COMMAND_VM_BACKUP_MADE] = vm_backups_made,
+    [COMMAND_VM_BACKUP_FAILED] = vm_backups_failed,
+    [COMMAND_VM_BACKUP_REMOVED] = vm_backups_removed,
     [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_POLICY_CHANGED] = vm_change_policy,
     [COMMAND_OWNERS_CHANGED] = owners_change,

@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/index.h"
 #include "tcd/core/vm/suspension.h"
+#include "tcd/reconcile/disk/backup_jobs.h"
 #include "tcd/reconcile/disk/checkpoints.h"
 #include "tcd/reconcile/disk/disk_cleanup.h"
 #include "tcd/reconcile/disk/disk_reports.h"
@@ -328,6 +329,8 @@ bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeM
         checkpoints_receive(reconciler->checkpoints, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__COPY_REPLY) {
         copy_requests_receive(reconciler->copy_requests, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_BACKUP_REPORT) {
+        backup_jobs_receive(reconciler->backups, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__FILE_FOUND) {
         image_search_receive(reconciler->images, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT) {

@@ -1,5 +1,6 @@
 #include "tcd/reconcile/reconciler.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "tcd/core/disk/disk_snapshots.h"
@@ -9,6 +10,7 @@
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/base/throttle.h"
+#include "tcd/reconcile/disk/backup_jobs.h"
 #include "tcd/reconcile/disk/checkpoints.h"
 #include "tcd/reconcile/disk/disk_cleanup.h"
 #include "tcd/reconcile/disk/disk_commands.h"
@@ -179,21 +181,22 @@ static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
     struct pending pending[PENDING_COUNT_MAX];
     size_t count = pending_of_vm(context_registry(reconciler->context), vm, pending);
     bool is_busy = count > 0;
-    uint64_t health_due_ms;
+    uint64_t due_ms;
 
     for (size_t i = 0; i < count; i++) {
         carry_out(reconciler, &pending[i]);
     }
     is_busy |= guest_control_reconcile(reconciler->guests, vm);
     is_busy |= guest_control_reconcile_owners(reconciler->guests, &vm->disk);
-    health_due_ms = health_checks_reconcile(reconciler->health, vm);
+    due_ms = health_checks_reconcile(reconciler->health, vm);
+    due_ms = min_u64(due_ms, backup_jobs_reconcile(reconciler->backups, vm));
     is_busy |= vm_search_reconcile(reconciler->search, vm);
     found_labels_reconcile(reconciler->labels, vm);
     for (unsigned i = 0; i < vm->disk_count; i++) {
         is_busy |= disk_search_reconcile(reconciler->disk_search, vm->disks[i]);
     }
     is_busy |= key_release_confirm_run(reconciler->keys, vm);
-    return is_busy ? reconciler->context->now_ms : health_due_ms;
+    return is_busy ? reconciler->context->now_ms : due_ms;
 }
 
 void reconciler_visit(struct reconciler *reconciler, const struct digest *vm_id)
@@ -355,6 +358,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->labels = found_labels_new(context, self->search, self->disk_search);
     self->exports = export_jobs_new(context, config->store_logins);
     self->snapshots = snapshot_jobs_new(context, self->labels, self->exports);
+    self->backups = backup_jobs_new(context, self->keys, config->store_logins);
     self->cleanup = disk_cleanup_new(context, self->exports);
     self->transfers = transfer_jobs_new(context);
     self->checkpoints = checkpoints_new(context);

@@ -45,6 +45,7 @@ struct reconciler {
     struct found_labels *labels;
     struct export_jobs *exports;
     struct snapshot_jobs *snapshots;
+    struct backup_jobs *backups;
     struct disk_cleanup *cleanup;
     struct transfer_jobs *transfers;
     struct checkpoints *checkpoints;

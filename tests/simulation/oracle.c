@@ -273,6 +273,12 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_SUSPEND_REQUESTED:
     case COMMAND_VM_ALLOWED:
     case COMMAND_VM_LABELED:
+    case COMMAND_VM_BACKUP_SCHEDULED:
+    case COMMAND_VM_BACKUP_REQUESTED:
+    case COMMAND_VM_BACKUP_BEGUN:
+    case COMMAND_VM_BACKUP_MADE:
+    case COMMAND_VM_BACKUP_FAILED:
+    case COMMAND_VM_BACKUP_REMOVED:
     case COMMAND_VM_RESIZED:
     case COMMAND_COPY_DESTROYED:
     case COMMAND_DISKS_OPENED:

@@ -49,6 +49,7 @@ struct disk_sealing {
     const struct export_copy *copy;     /* NULL in a rescue */
     const struct rescued_disk *rescued; /* NULL in an export, and if there are no files */
     uint64_t size;                      /* bytes, as the guest sees it */
+    bool is_unpacked, only_verifies;    /* as in struct unpacked_disk */
     int store_fds[STORE_FILE_COUNT], target_fd;
     int write_error; /* an errno; 0: none */
     struct store *store;
@@ -121,7 +122,8 @@ static enum status target_write(void *argument, uint64_t offset, struct view dat
 {
     struct disk_sealing *sealing = argument;
 
-    return sealing_write(sealing, sealing->target_fd, offset, data);
+    return sealing->only_verifies ? STATUS_OK
+                                  : sealing_write(sealing, sealing->target_fd, offset, data);
 }
 
 static enum status copy_write(void *argument, enum store_file file, uint64_t offset,
@@ -280,8 +282,10 @@ static enum status flatten(const struct image_work *work, const struct image_pro
 {
     const char *name = sealing->source->disk.name;
     OWN(secret) struct secret passphrase = {0}, entropy = {0};
-    struct qcow2_flattening job = {
-        .write = target_write, .argument = sealing, .progress = progress};
+    struct qcow2_flattening job = {.form = sealing->only_verifies ? FLAT_PLAIN_RAW : FLAT_SEALED,
+                                   .write = target_write,
+                                   .argument = sealing,
+                                   .progress = progress};
 
     TRY(top_open(sealing));
     TRY(base_open(sealing));
@@ -315,6 +319,12 @@ static enum exit_code report_failure(const struct client_context *client,
     }
     if (status != STATUS_REFUSED) {
         return client_fail_status(client, what, status);
+    }
+    if (sealing->is_unpacked) {
+        return client_refuse_with(client, what, &sealing->refusal,
+                                  "the node has uploaded damaged files: name an earlier backup; "
+                                  "`tccpctl vm backup create "
+                                  "NAME --full` makes one that needs no other");
     }
     if (sealing->rescued) {
         return client_refuse_with(
@@ -369,17 +379,22 @@ static enum exit_code seal(const struct client_context *client, const char *titl
     struct meter meter;
     enum status status;
 
-    sealing->target_fd = open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (sealing->target_fd < 0) {
+    if (!sealing->only_verifies &&
+        (sealing->target_fd =
+             open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)) < 0) {
         return client_fail_errno(client, "write", work->out);
     }
-    client_note(client, "verifying %s, and encrypting it under a fresh key ...", title);
+    client_note(client, "verifying %s%s ...", title,
+                sealing->only_verifies ? "" : ", and encrypting it under a fresh key");
     status = flatten(work, meter_begin(client, &meter), sealing);
     meter_end(&meter);
     work->had_vtpm |= status == STATUS_OK && holds_vtpm(sealing);
-    return status == STATUS_OK
-               ? image_work_take_disk(client, work, manifest_add(&work->manifest, sealing))
-               : report_failure(client, work, status, sealing);
+    if (status != STATUS_OK) {
+        return report_failure(client, work, status, sealing);
+    }
+    return sealing->only_verifies
+               ? EXIT_DONE
+               : image_work_take_disk(client, work, manifest_add(&work->manifest, sealing));
 }
 
 enum exit_code backup_seal_disk(const struct client_context *client,
@@ -419,6 +434,23 @@ enum exit_code backup_seal_rescued(const struct client_context *client,
     (void)snprintf(title.text, sizeof title.text, "the %s%s of %s",
                    disk->keys.name[0] ? "disk " : "boot disk", disk->keys.name, disk->vm.name);
     return seal(client, title.text, &sealing, work);
+}
+
+enum exit_code backup_seal_unpacked(const struct client_context *client, const char *title,
+                                    const struct backup_source *source, struct unpacked_disk *disk,
+                                    struct image_work *work)
+{
+    const struct export_copy copy = {
+        .size = disk->size, .size_max = disk->size, .state = disk->state};
+    OWN(disk_sealing) struct disk_sealing sealing = sealing_of(source);
+
+    sealing.copy = &copy;
+    sealing.is_unpacked = true;
+    sealing.only_verifies = disk->only_verifies;
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        sealing.store_fds[i] = fd_take(&disk->fds[i]);
+    }
+    return seal(client, title, &sealing, work);
 }
 
 static enum exit_code description_store(const struct client_context *client,

@@ -9,6 +9,7 @@
 #include "lib/client/backup/backup_source.h"
 #include "lib/client/backup/export_copy.h"
 #include "lib/client/backup/rescue_keys.h"
+#include "lib/disk/store.h"
 #include "lib/protocol/disk/backup_settings.h"
 
 /* Seals what the guest saw as the work's disk, or as its next second one, from the files in `from`,
@@ -21,6 +22,17 @@ enum exit_code backup_seal_disk(const struct client_context *client,
 enum exit_code backup_seal_rescued(const struct client_context *client,
                                    const struct backup_source *source,
                                    const struct rescued_disk *disk, struct image_work *work);
+/* The files of a disk that an incremental backup has given. */
+struct unpacked_disk {
+    int fds[STORE_FILE_COUNT];
+    struct disk_state state;
+    uint64_t size;      /* bytes, as the guest sees it */
+    bool only_verifies; /* The work gets no disk. */
+};
+/* The same from those, which it takes over. `title`: "the boot disk". */
+enum exit_code backup_seal_unpacked(const struct client_context *client, const char *title,
+                                    const struct backup_source *source, struct unpacked_disk *disk,
+                                    struct image_work *work);
 /* Seals the settings, and gives the directory its name. The work must have been signed. */
 enum exit_code backup_finish(const struct client_context *client, const struct owned_vm *vm,
                              const struct vm_spec *spec, struct image_work *work,

@@ -27,6 +27,7 @@ struct backup_sources {
     struct backup_source at[DISK_SLOT_COUNT]; /* the first disk first */
 };
 void backup_sources_free(struct backup_sources *sources);
+DEFINE_OWN_VALUE(backup_sources, backup_sources_free)
 
 /* Warns that a data disk cannot be exported, or fails if the backup must be complete. */
 enum exit_code backup_skip_disk(const struct client_context *client,

@@ -28,7 +28,8 @@ static void on_retry(void *argument, const char *reason)
     const struct store_client *store = argument;
 
     meter_end(&store->meter);
-    client_note(store->client, "the image store is not available (%s): trying again ...", reason);
+    client_note(store->client, "the %s is not available (%s): trying again ...",
+                store->session ? "image store" : "bucket", reason);
 }
 
 /* A long transfer can outlast a temporary login, which the operator replaces on the members. */
@@ -50,6 +51,19 @@ static bool renew_login(void *argument)
     return true;
 }
 
+enum status store_client_connect(struct store_client *store)
+{
+    return objects_open(&(struct objects_config){.store = &store->config,
+                                                 .ca = bytes_view(&store->ca),
+                                                 .patience_s = PATIENCE_S,
+                                                 .replaces = store->replaces,
+                                                 .on_progress = on_progress,
+                                                 .on_retry = on_retry,
+                                                 .renew_login = store->session ? renew_login : NULL,
+                                                 .argument = store},
+                        &store->objects);
+}
+
 static enum status answer_take(struct store_client *store, Tccp__AdminResponse *response)
 {
     if (!image_store_of_message(response->image_store, &store->config)) {
@@ -57,16 +71,7 @@ static enum status answer_take(struct store_client *store, Tccp__AdminResponse *
     }
     store->nodes_have_login = response->image_store->nodes_have_login;
     store->ca = protobuf_take(&response->image_store->ca);
-    return !*store->config.url ? STATUS_OK
-                               : objects_open(&(struct objects_config){.store = &store->config,
-                                                                       .ca = bytes_view(&store->ca),
-                                                                       .patience_s = PATIENCE_S,
-                                                                       .replaces = store->replaces,
-                                                                       .on_progress = on_progress,
-                                                                       .on_retry = on_retry,
-                                                                       .renew_login = renew_login,
-                                                                       .argument = store},
-                                              &store->objects);
+    return *store->config.url ? store_client_connect(store) : STATUS_OK;
 }
 
 enum exit_code store_client_open(struct client_session *session, struct store_client *store)

@@ -27,6 +27,9 @@ DEFINE_OWN_VALUE(store_client, store_client_free)
  * `replaces`, and has to be freed in either case. */
 enum exit_code store_client_open(struct client_session *session, struct store_client *store);
 
+/* Instead, for an owner's own bucket. The caller has set `client`, `config` and `ca`. */
+WARN_UNUSED enum status store_client_connect(struct store_client *store);
+
 static inline bool store_client_has_login(const struct store_client *store)
 {
     return store->config.login[0] != '\0';

@@ -530,6 +530,11 @@ static void look_at_disks(const struct finder *finder)
              "node revoke NAME` one that is gone for good",
              "removed disks cannot be erased yet (%u)", status->second_disks_not_erased);
     }
+    if (status->vms_backup_overdue) {
+        tell(finder, PROBLEM_VMS_BACKUP_OVERDUE, "",
+             "`tccpctl vm list` names them, and `tccpctl vm backup schedule NAME` says why",
+             "the backups of VMs are overdue (%u)", status->vms_backup_overdue);
+    }
     if (status->snapshots_failed) {
         tell(
             finder, PROBLEM_SNAPSHOTS_FAILED, "",

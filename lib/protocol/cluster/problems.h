@@ -74,6 +74,7 @@ const char *severity_name(enum severity severity);
     X(SEED_REPLACED, "seed-replaced", PAGE)                                                        \
     X(SNAPSHOTS_FAILED, "snapshots-failed", NONE)                                                  \
     X(TPM_UNAVAILABLE, "tpm-unavailable", TICKET)                                                  \
+    X(VMS_BACKUP_OVERDUE, "vms-backup-overdue", NONE)                                              \
     X(VMS_DISK_REFUSED, "vms-disk-refused", TICKET)                                                \
     X(VMS_DISK_WAITING, "vms-disk-waiting", PAGE)                                                  \
     X(VMS_FIREWALL_LOST, "vms-firewall-lost", NONE)                                                \

@@ -45,6 +45,7 @@ enum guest_feature {
     FEATURE_TOKEN_ISSUER = GUEST_VERSION_INTEGRITY, /* nodes can parse a policy that names one */
     FEATURE_RESCUE = GUEST_VERSION_INTEGRITY,       /* nodes boot rescue images, from format 2 on */
     FEATURE_UNPLUG = GUEST_VERSION_INTEGRITY,       /* nodes detach disks from any running VM */
+    FEATURE_BACKUPS = GUEST_VERSION_INTEGRITY,      /* nodes upload backups of any VM */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

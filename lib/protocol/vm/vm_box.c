@@ -16,6 +16,8 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
         [BOX_DISK_ORIGIN] = "tccp-box-disk-origin",
         [BOX_BACKUP_OWNERS] = "tccp-box-backup-owners",
         [BOX_BACKUP_OWNER_LIST] = "tccp-box-backup-owner-list",
+        [BOX_BACKUP_DESTINATION] = "tccp-box-backup-destination",
+        [BOX_BACKUP_MANIFEST] = "tccp-box-backup-manifest",
     };
 
     return vm_subkey(key, tags[kind], vm, ret_box_key);

@@ -26,6 +26,9 @@ enum vm_box {
 
     BOX_BACKUP_OWNERS,     /* "tccp-box-backup-owners": of an image (backup_description.h) */
     BOX_BACKUP_OWNER_LIST, /* "tccp-box-backup-owner-list": the same for a VM with an owner list */
+
+    BOX_BACKUP_DESTINATION, /* "tccp-box-backup-destination": an owner's bucket (backup_layout.h) */
+    BOX_BACKUP_MANIFEST,    /* "tccp-box-backup-manifest": of an incremental backup */
 };
 
 /* The key of one kind of box of one VM. key: K_VM. */

@@ -1,5 +1,6 @@
-/* tccp-fetch: downloads one blob of an image for a node's agent, or uploads one export.
- * docs/man/tccp-fetch.8 */
+/* tccp-fetch: downloads one blob of an image for a node's agent, or uploads an export or a
+ * backup. docs/man/tccp-fetch.8 */
+#include "nodeagent/helpers/fetch/backup.h"
 #include "nodeagent/helpers/fetch/download.h"
 #include "nodeagent/helpers/fetch/fetch_filter.h"
 #include "nodeagent/helpers/fetch/store_link.h"
@@ -12,6 +13,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -23,6 +25,8 @@ enum { PATIENCE_S_DEFAULT = 60 };
 struct fetch_job {
     struct download_order order;
     bool exports, unexports, uses_store;
+    enum backup_mode backup;
+    uint64_t backup_number;
 };
 
 static const struct argp_option option_list[] = {
@@ -30,6 +34,12 @@ static const struct argp_option option_list[] = {
     {"size-max", 'm', "BYTES", 0, "Instead, where only a bound is known", 0},
     {"export", 'e', NULL, 0, "Instead, upload a snapshot to the image store as NAME", 0},
     {"unexport", 'u', NULL, 0, "Instead, remove NAME from the image store", 0},
+    {"changes", 'C', "SINCE", 0, "Instead, upload a snapshot's writes after SINCE as NAME.0 ...",
+     0},
+    {"put", 'P', NULL, 0, "Instead, upload a file of a backup as NAME", 0},
+    {"has", 'H', "BYTES", 0, "Instead, check that NAME exists, and has this size unless it is 0",
+     0},
+    {"remove-backup", 'R', NULL, 0, "Instead, remove the backup NAME", 0},
     {"store", 'l', NULL, 0, "Download with a login to the image store", 0},
     {"notify", 'w', NULL, 0, "Say why the transfer is waiting, and classify its failure", 0},
     {"networks", 'n', "LIST", 0, "Addresses that may be connected to (default: none)", 0},
@@ -49,6 +59,17 @@ static uint64_t number_of(struct argp_state *state, const char *text, uint64_t m
     return number;
 }
 
+static void backup_choose(struct argp_state *state, enum backup_mode mode, const char *number)
+{
+    struct fetch_job *job = state->input;
+
+    job->backup = mode;
+    job->backup_number =
+        number && strcmp(number, "0") != 0 ? number_of(state, number, INT64_MAX) : 0;
+    job->order.size = sizeof(struct fetch_backup);
+    job->order.location = "";
+}
+
 static error_t option_parse(int key, char *value, struct argp_state *state)
 {
     struct fetch_job *job = state->input;
@@ -65,6 +86,14 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
         *(key == 'e' ? &job->exports : &job->unexports) = true;
         order->size = sizeof(struct fetch_progress);
         order->location = "";
+        return 0;
+    case 'C':
+    case 'H':
+        backup_choose(state, key == 'C' ? BACKUP_MODE_CHANGES : BACKUP_MODE_HAS, value);
+        return 0;
+    case 'P':
+    case 'R':
+        backup_choose(state, key == 'P' ? BACKUP_MODE_PUT : BACKUP_MODE_REMOVE, NULL);
         return 0;
     case 'l':
         job->uses_store = true;
@@ -120,6 +149,9 @@ static enum fetch_exit run(struct fetch_job *job, char ret_why[DOWNLOAD_WHY_SIZE
         fetch_filter_enter(order->size) != STATUS_OK) {
         (void)snprintf(ret_why, DOWNLOAD_WHY_SIZE, FETCH_PROGRAM " cannot confine itself");
         return FETCH_FAILED;
+    }
+    if (job->backup != BACKUP_MODE_NONE) {
+        return backup_run(order, job->backup, job->backup_number, ret_why);
     }
     if (job->exports || job->unexports) {
         return upload_run(order, job->unexports, ret_why);

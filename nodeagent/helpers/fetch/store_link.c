@@ -58,7 +58,9 @@ static void on_retry(void *argument, const char *reason)
 enum status store_link_open(struct store_link *link)
 {
     const struct objects_config config = {.store = &link->store,
-                                          .ca_path = link->order->ca_path,
+                                          .ca = link->ca,
+                                          .ca_path =
+                                              link->ca.size > 0 ? NULL : link->order->ca_path,
                                           .patience_s = link->order->patience_s,
                                           .may_connect = may_connect,
                                           .on_progress = on_progress,
@@ -79,7 +81,7 @@ enum fetch_exit store_link_finish(struct store_link *link, enum status status,
         status == STATUS_REFUSED ? objects_last_failure(link->objects) : OBJECTS_OTHER;
 
     objects_close(TAKE(link->objects));
-    (void)snprintf(ret_why, DOWNLOAD_WHY_SIZE, "the image store: %.170s",
+    (void)snprintf(ret_why, DOWNLOAD_WHY_SIZE, "%.20s: %.170s", link->title ?: "the image store",
                    status == STATUS_REFUSED ? refusal->detail : status_text(status));
     return status == STATUS_OK ? FETCH_WHOLE : exits[failure];
 }

@@ -9,6 +9,8 @@
 struct store_link {
     const struct download_order *order;
     bool writes_progress; /* to the order's file, as a struct fetch_progress */
+    const char *title;    /* for messages; NULL: "the image store" */
+    struct view ca;       /* PEM; empty: the order's CAs */
 
     struct image_store store;
     struct objects *objects;
@@ -16,7 +18,7 @@ struct store_link {
     bool is_moving;
 };
 
-/* The caller has set the first two members, and calls store_link_finish() in any case. */
+/* The caller has set the first members, and calls store_link_finish() in any case. */
 WARN_UNUSED enum status store_link_open(struct store_link *link);
 /* Returns false if the progress cannot be written. */
 bool store_link_progress(struct store_link *link, uint64_t done, uint64_t total);

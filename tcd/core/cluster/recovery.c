@@ -11,6 +11,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/operations.h"
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/vm/guests.h"
@@ -139,6 +140,7 @@ enum refusal_code recovery_suspect_rollback(struct registry *registry,
     /* Customers can read only the entries about their own VMs, so each VM gets one. */
     while ((vm = table_next(&registry->vms, &cursor))) {
         if (vm->state != VM_DELETED) {
+            vm_backups_end_chain(vm);
             suspension_suspect_rollback(registry, vm);
         }
     }
@@ -201,6 +203,7 @@ static void vm_doubt(struct registry *registry, struct vm *vm)
     operations_forget(registry, vm);
     guest_doubt(registry, vm);
     suspension_doubt(vm);
+    vm_backups_end_chain(vm);
     second_disks_give_up_attaching(registry, vm, "the coordinator was recovered");
     disk_doubt(registry, &vm->disk);
     vm->lost_with_node = false;

@@ -16,6 +16,7 @@
 #include "lib/base/refusal.h"
 #include "lib/health/verdict.h"
 #include "lib/protocol/audit/audit_fact.h"
+#include "lib/protocol/disk/backup_plan.h"
 #include "lib/protocol/disk/drive_condition.h"
 #include "lib/protocol/disk/storage_role.h"
 #include "lib/protocol/migration/migration_side.h"
@@ -123,6 +124,12 @@
     X(DISK_REMOVED, "disk-removed", 0, BY_USER)                                                    \
     X(SECOND_DISK_ERASED, "second-disk-erased", RESTS_REGISTRATION, 0)                             \
     X(SNAPSHOTS_REQUESTED, "snapshots-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
+    X(VM_BACKUP_SCHEDULED, "vm-backup-scheduled", RESTS_GENERATION, BY_CUSTOMER)                   \
+    X(VM_BACKUP_REQUESTED, "vm-backup-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
+    X(VM_BACKUP_BEGUN, "vm-backup-begun", RESTS_GENERATION, 0)                                     \
+    X(VM_BACKUP_MADE, "vm-backup-made", RESTS_GENERATION, 0)                                       \
+    X(VM_BACKUP_FAILED, "vm-backup-failed", RESTS_GENERATION, 0)                                   \
+    X(VM_BACKUP_REMOVED, "vm-backup-removed", RESTS_GENERATION, 0)                                 \
     X(DISK_INHERITED, "disk-inherited", RESTS_REGISTRATION, 0)                                     \
     X(DISK_FOUND, "disk-found", RESTS_REGISTRATION, 0)                                             \
     X(DISK_LOCATED, "disk-located", RESTS_REGISTRATION, 0)                                         \
@@ -396,6 +403,13 @@ struct disk_location {
     struct vm_hardware hardware;
 };
 
+/* Where a disk's next increment continues (vm_backups.h). */
+struct backup_base {
+    struct digest disk;
+    uint64_t since;    /* It has to hold all writes after this one. */
+    uint64_t sequence; /* of the last backup's snapshot */
+};
+
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
 
 struct manifest_facts;
@@ -660,6 +674,17 @@ struct command {
             unsigned count;
             struct disk_note *items;
         } disks_noted;
+        struct {
+            struct digest vm;        /* first */
+            struct backup_plan plan; /* SCHEDULED */
+            struct view destination; /* SCHEDULED */
+            bool is_full;            /* REQUESTED; FAILED: the next one has to be */
+            uint64_t time_s;         /* MADE, FAILED, REMOVED */
+            uint64_t stored_size;    /* MADE, like the bases */
+            unsigned base_count;
+            struct backup_base bases[DISK_SLOT_COUNT];
+            char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* FAILED, REMOVED */
+        } backup;
         struct disk_label disk_found;
         struct disk_location disk_located;
         struct health_subscription health_watched;

@@ -45,6 +45,7 @@ enum {
     LEVEL_DISK_MOVES = 8,     /* detached disks move between nodes */
     LEVEL_LIVE_DETACH = 8,    /* data disks are detached from running VMs */
     LEVEL_VM_LABELS = 8,      /* owners label their VMs */
+    LEVEL_VM_BACKUPS = 8,     /* scheduled incremental backups */
     LEVEL_DISPOSAL = 8,       /* nodes tell deleted snapshots from forgotten ones */
     LEVEL_CPU_RECORDS = 8,    /* the CPU features of nodes and guests */
     LEVEL_NODE_VERSIONS = 8,  /* the version and commit of each agent */

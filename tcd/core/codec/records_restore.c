@@ -12,6 +12,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/tenant/accounts.h"
@@ -372,7 +373,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !ownership_actions_are_consistent(vm) || !health_is_consistent(vm) ||
         !vm_policy_change_is_consistent(vm) || !owners_are_consistent(&vm->disk) ||
         (vm->disk.owners.table.size > 0 && !vm_has_setup(vm)) || !labels_are_consistent(vm) ||
-        vm_disk_lasts(vm) != (message->disk != NULL) ||
+        !vm_backups_are_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
         !leftovers_are_consistent(registry, &vm->disk, peer.node) ||
         (message->snapshots && !snapshots_are_consistent(registry, &vm->disk)) ||

@@ -85,6 +85,23 @@ static bool lost_is_empty(const void *lost)
     return ((const struct lost_history *)lost)->end_era == 0;
 }
 
+static bool plan_is_empty(const void *part)
+{
+    return ((const struct backup_plan *)part)->keep == 0;
+}
+
+static bool attempt_is_empty(const void *part)
+{
+    return ((const struct backup_attempt *)part)->time_s == 0;
+}
+
+static bool backups_are_empty(const void *part)
+{
+    const struct vm_backups *backups = part;
+
+    return backups->plan.keep == 0 && backups->last_s == 0;
+}
+
 static bool recall_is_empty(const void *part)
 {
     const struct vm_recall *recall = part;
@@ -411,6 +428,18 @@ static LAYOUT(label_snapshot, struct label_snapshot,
     VALUE(size, size),
     VALUE(time_s, time_s));
 
+static LAYOUT(backup_plan, struct backup_plan,
+    VALUE(interval_s, interval_s),
+    VALUE(offset_s, offset_s),
+    VALUE_IN(keep, keep, 1, BACKUP_KEEP_MAX),
+    VALUE(full_every, full_every),
+    DIGEST(place, place));
+
+static LAYOUT(backup_base, struct backup_base,
+    DIGEST(disk, disk),
+    VALUE(since, since),
+    VALUE(sequence, sequence));
+
 /* A kind of COMMAND_LIST, its message, the rows. */
 #define BODY(kind, message, ...)                                                                   \
     static LAYOUT_OF(kind, tccp__log__##message, struct command, __VA_ARGS__)
@@ -686,6 +715,30 @@ BODY(SNAPSHOTS_REQUESTED, snapshots_requested,
     DIGEST(vm, vm.vm),
     NAME(name, vm.snapshot),
     DIGEST_LIST(disk_ids, vm.disk_ids, vm.disk_count));
+BODY(VM_BACKUP_SCHEDULED, vm_backup_scheduled,
+    DIGEST(vm, backup.vm),
+    OPTIONAL_PART(plan, backup.plan, backup_plan, plan_is_empty),
+    VIEW(destination, backup.destination, 0, BACKUP_DESTINATION_SIZE_MAX));
+BODY(VM_BACKUP_REQUESTED, vm_backup_requested,
+    DIGEST(vm, backup.vm),
+    VALUE(is_full, backup.is_full));
+BODY(VM_BACKUP_BEGUN, vm_backup_begun,
+    DIGEST(vm, backup.vm));
+BODY(VM_BACKUP_MADE, vm_backup_made,
+    DIGEST(vm, backup.vm),
+    VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX),
+    VALUE(stored_size, backup.stored_size),
+    PART_LIST(bases, backup.bases, backup.base_count, backup_base, 1, DISK_SLOT_COUNT));
+BODY(VM_BACKUP_FAILED, vm_backup_ended,
+    DIGEST(vm, backup.vm),
+    VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX),
+    NONEMPTY_TEXT(detail, backup.detail),
+    VALUE(lacks_base, backup.is_full));
+BODY(VM_BACKUP_REMOVED, vm_backup_ended,
+    DIGEST(vm, backup.vm),
+    VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX),
+    TEXT(detail, backup.detail),
+    VALUE(lacks_base, backup.is_full));
 BODY(SNAPSHOT_ASSIGNED, snapshot_numbered,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.snapshot_number),
@@ -1065,6 +1118,40 @@ static LAYOUT(vm_recall, struct vm_recall,
     VALUE(was_deleted, was_deleted),
     VALUE(firewall_partial, is_firewall_partial));
 
+static LAYOUT(kept_backup, struct kept_backup,
+    VALUE(time_s, time_s),
+    VALUE(stored_size, stored_size),
+    VALUE(is_full, is_full));
+
+static LAYOUT(expired_backup, struct expired_backup,
+    VALUE_IN(time_s, time_s, 1, UINT64_MAX));
+
+static LAYOUT(backup_attempt, struct backup_attempt,
+    VALUE_IN(time_s, time_s, 1, UINT64_MAX),
+    VALUE(answers, answers),
+    VALUE_IN(disk_count, disk_count, 1, DISK_SLOT_COUNT),
+    VALUE(cut_generation, cut_generation),
+    VALUE(is_interrupted, is_interrupted));
+
+static LAYOUT(vm_backups_record, struct vm_backups,
+    OPTIONAL_PART(plan, plan, backup_plan, plan_is_empty),
+    BYTES(destination, destination, 0, BACKUP_DESTINATION_SIZE_MAX),
+    OPTIONAL_DIGEST(chosen_by, chosen_by),
+    TEXT(name, name),
+    VALUE(planned_at_s, planned_at_s),
+    PART_LIST(kept, kept, kept_count, kept_backup, 0, CORE_BACKUP_COUNT_MAX),
+    PART_LIST(expired, expired, expired_count, expired_backup, 0, CORE_BACKUP_COUNT_MAX),
+    VALUE(removal_has_failed, removal_has_failed),
+    PART_LIST(bases, bases, base_count, backup_base, 0, DISK_SLOT_COUNT),
+    OPTIONAL_PART(attempt, attempt, backup_attempt, attempt_is_empty),
+    VALUE(last_s, last_s),
+    VALUE(requested, requested),
+    VALUE(answered, answered),
+    VALUE(wants_full, wants_full),
+    VALUE(failure_count, failure_count),
+    VALUE(failed_at_s, failed_at_s),
+    TEXT(failure, failure));
+
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
     ENUM(state, state, vm_states),
@@ -1074,6 +1161,7 @@ LAYOUT(vm_record, struct vm,
     VALUE(missed_generation, missed_generation),
     BYTES(labels, labels, 0, CORE_LABELS_SIZE_MAX),
     VALUE(labels_number, labels_number),
+    OPTIONAL_PART(backups, backups, vm_backups_record, backups_are_empty),
     NAME(name, name),
     DIGEST(customer, customer),
     DIGEST(image, image),

@@ -10,6 +10,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/vms.h"
 
@@ -199,6 +200,11 @@ static bool may_be_written_unseen(const struct registry *registry, const struct 
     return vm_has_ended(vm) && registry->time_s < vm->guest.cards_held_until_s;
 }
 
+bool snapshots_can_be_taken(const struct registry *registry, const struct disk *disk)
+{
+    return find_handler(registry, disk, disk->vm->owner.node) != NULL;
+}
+
 const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk)
 {
     const struct vm_snapshot *wanted = find_wanted(disk);
@@ -316,7 +322,7 @@ static bool may_exceed_quota(const struct registry *registry, const struct disk 
 
 /* Of disks of one VM, which are all different. */
 static enum refusal_code check_requests(struct registry *registry, struct disk *const *disks,
-                                        unsigned count, const char *name)
+                                        unsigned count, const char *name, bool is_for_backup)
 {
     uint64_t snapshot_count = registry->disk_snapshot_count, size = 0;
     bool is_exempt = true;
@@ -325,19 +331,26 @@ static enum refusal_code check_requests(struct registry *registry, struct disk *
         const struct vm_snapshot *namesake = find_named(disks[i], name);
 
         TRY_VERDICT(check_request(registry, disks[i], namesake));
+        if (!namesake && !is_for_backup && vm_backups_reserve_snapshot(disks[i]) &&
+            disks[i]->snapshots.count == DISK_SNAPSHOT_COUNT_MAX - 1) {
+            return state_refuse(registry, REFUSAL_LIMIT,
+                                "a VM with backups has %d other snapshots at most: delete one",
+                                DISK_SNAPSHOT_COUNT_MAX - 1);
+        }
         if (!namesake && ++snapshot_count > CORE_DISK_SNAPSHOT_COUNT_MAX) {
             return state_refuse(registry, REFUSAL_LIMIT,
                                 "the coordinator keeps %d snapshots in all",
                                 CORE_DISK_SNAPSHOT_COUNT_MAX);
         }
         size += disks[i]->size;
-        is_exempt &= may_exceed_quota(registry, disks[i], name);
+        is_exempt &= is_for_backup || may_exceed_quota(registry, disks[i], name);
     }
     return is_exempt ? disk_check_node_space(registry, disks[0]->vm, size)
                      : disk_check_space(registry, disks[0]->vm, size);
 }
 
-static void request(struct registry *registry, struct disk *disk, const struct core_name *name)
+static const struct vm_snapshot *request(struct registry *registry, struct disk *disk,
+                                         const struct core_name *name)
 {
     struct vm_snapshot *snapshot = find_named(disk, name->text);
 
@@ -351,7 +364,7 @@ static void request(struct registry *registry, struct disk *disk, const struct c
                                                                   .time_s = registry->time_s});
     disk_count(registry, disk);
     attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
-    snapshot_note(registry, disk, snapshot);
+    return snapshot;
 }
 
 enum refusal_code snapshot_request(struct registry *registry, const struct command *command)
@@ -359,8 +372,8 @@ enum refusal_code snapshot_request(struct registry *registry, const struct comma
     struct disk *disk = disk_of_command(registry, command);
 
     TRY_VERDICT(disk_check_owners_word(registry, command));
-    TRY_VERDICT(check_requests(registry, &disk, 1, command->vm.snapshot.text));
-    request(registry, disk, &command->vm.snapshot);
+    TRY_VERDICT(check_requests(registry, &disk, 1, command->vm.snapshot.text, false));
+    snapshot_note(registry, disk, request(registry, disk, &command->vm.snapshot));
     return REFUSAL_NONE;
 }
 
@@ -401,9 +414,19 @@ enum refusal_code snapshots_request(struct registry *registry, const struct comm
     struct disk *disks[DISK_SLOT_COUNT] = {0};
 
     TRY_VERDICT(find_joint(registry, command, disks));
-    TRY_VERDICT(check_requests(registry, disks, count, command->vm.snapshot.text));
+    TRY_VERDICT(check_requests(registry, disks, count, command->vm.snapshot.text, false));
     for (unsigned i = 0; i < count; i++) {
-        request(registry, disks[i], &command->vm.snapshot);
+        snapshot_note(registry, disks[i], request(registry, disks[i], &command->vm.snapshot));
+    }
+    return REFUSAL_NONE;
+}
+
+enum refusal_code snapshots_request_for_backup(struct registry *registry, struct vm *vm,
+                                               const struct core_name *name)
+{
+    TRY_VERDICT(check_requests(registry, vm->disks, vm->disk_count, name->text, true));
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        (void)request(registry, vm->disks[i], name);
     }
     return REFUSAL_NONE;
 }
@@ -481,6 +504,7 @@ enum refusal_code snapshot_taken(struct registry *registry, const struct command
     }
     snapshot->state = vm_has_ended(disk->vm) ? disk->state : command->vm.disk;
     snapshot->status = SNAPSHOT_READY;
+    vm_backups_note_snapshot(disk, snapshot);
     snapshot->taker = 0;
     snapshot->time_s = registry->time_s;
     snapshot_note(registry, disk, snapshot);
@@ -532,6 +556,20 @@ static enum refusal_code check_named(struct registry *registry, const struct dis
     return REFUSAL_NONE;
 }
 
+void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_snapshot *snapshot)
+{
+    /* Without this, a node would take its files for those of a snapshot that was forgotten. */
+    if (registry_level(registry) >= LEVEL_DISPOSAL &&
+        era_of(snapshot->number) < registry->perimeter.era &&
+        disk->snapshots.deleted_count < DISK_SNAPSHOT_COUNT_MAX) {
+        disk->snapshots.deleted[disk->snapshots.deleted_count++].number = snapshot->number;
+    }
+    disk_uncount(registry, disk);
+    list_remove(&disk->snapshots, snapshot);
+    disk_count(registry, disk);
+    snapshots_litter(disk);
+}
+
 enum refusal_code snapshot_delete(struct registry *registry, const struct command *command)
 {
     struct disk *disk = disk_of_command(registry, command);
@@ -545,16 +583,7 @@ enum refusal_code snapshot_delete(struct registry *registry, const struct comman
                             "its disk is to become this snapshot at its next start");
     }
     deleted = *snapshot;
-    /* Without this, a node would take its files for those of a snapshot that was forgotten. */
-    if (registry_level(registry) >= LEVEL_DISPOSAL &&
-        era_of(deleted.number) < registry->perimeter.era &&
-        disk->snapshots.deleted_count < DISK_SNAPSHOT_COUNT_MAX) {
-        disk->snapshots.deleted[disk->snapshots.deleted_count++].number = deleted.number;
-    }
-    disk_uncount(registry, disk);
-    list_remove(&disk->snapshots, snapshot);
-    disk_count(registry, disk);
-    snapshots_litter(disk);
+    snapshot_remove(registry, disk, snapshot);
     snapshot_note(registry, disk, &deleted);
     return REFUSAL_NONE;
 }
@@ -592,6 +621,7 @@ static void remember(struct registry *registry, struct disk *disk, struct disk_s
     const uint64_t former_sequence = disk->state.sequence;
 
     disk->state = state;
+    vm_backups_end_chain(disk->vm);
     disk->found = (struct disk_state){0};
     disk->vm->missed_generation = 0;
     state_text(disk->vm->detail, sizeof disk->vm->detail, detail);

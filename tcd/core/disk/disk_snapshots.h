@@ -25,6 +25,8 @@ uint64_t disk_footprint(const struct disk *disk);
 /* The node that can take the wanted snapshot now; NULL: it has to wait. One that is not its `taker`
  * needs SNAPSHOT_ASSIGNED first. May look at all nodes. */
 const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk);
+/* Whether a node could begin one now. May look at all nodes. */
+bool snapshots_can_be_taken(const struct registry *registry, const struct disk *disk);
 /* Does this node take snapshots of a VM that is suspended for its health? */
 bool snapshots_work_in_suspension(const struct registry *registry, const struct node *node);
 /* How many disks of its VM are to be cut off at one instant with this one's wanted snapshot, itself
@@ -56,6 +58,10 @@ enum refusal_code snapshot_delete(struct registry *registry, const struct comman
 enum refusal_code snapshot_restore(struct registry *registry, const struct command *command);
 enum refusal_code restore_cancel(struct registry *registry, const struct command *command);
 enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command);
+/* Asks for one of each disk, outside the quota. It writes no leaf, and neither does the next. */
+enum refusal_code snapshots_request_for_backup(struct registry *registry, struct vm *vm,
+                                               const struct core_name *name);
+void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_snapshot *snapshot);
 /* For what has to wait for the wanted one. */
 enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk);
 

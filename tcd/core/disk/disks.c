@@ -9,6 +9,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
@@ -419,6 +420,7 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     }
     former_sequence = disk->state.sequence;
     disk->state = TAKE(disk->found);
+    vm_backups_end_chain(vm);
     snapshot_begin_anew(registry, disk);
     vm->peer_complete = false;
     state_text(vm->detail, sizeof vm->detail, "its disk was accepted as it was found");
@@ -433,7 +435,7 @@ enum refusal_code disks_check_at_rest(struct registry *registry, const struct vm
     for (unsigned i = 0; i < vm->disk_count; i++) {
         const struct disk *disk = vm->disks[i];
 
-        if (snapshot_wanted(disk)) {
+        if (snapshot_wanted(disk) && !vm_backups_own(disk, snapshot_wanted(disk))) {
             return snapshot_refuse_meanwhile(registry, disk);
         }
         if (disk_is_being_attached(disk)) {

@@ -6,6 +6,7 @@
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/vms.h"
@@ -123,6 +124,7 @@ enum refusal_code suspension_request(struct registry *registry, const struct com
     struct vm *vm = vm_of_command(registry, command);
 
     TRY_VERDICT(check_request(registry, vm, command));
+    vm_backups_give_way(registry, vm);
     phase_enter(registry, vm, SUSPENSION_REQUESTED,
                 command->vm.resumes_by_itself ? WAKE_WHEN_PLACED : WAKE_ON_REQUEST);
     ownership_note_action(registry, vm, ACTION_SUSPEND);

@@ -12,6 +12,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
 #include "tcd/core/index.h"
@@ -450,6 +451,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     cpu_reference_clear(registry, &vm->cpu);
     health_forget(vm);
     labels_forget(vm);
+    vm_backups_forget(vm);
     if (vm->guest.cards_held_until_s <= registry->time_s) {
         cards_take_back(registry, &vm->guest);
     }

@@ -6,6 +6,7 @@
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
@@ -60,6 +61,12 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_DISK_ERASED] = ~0U,
     [COMMAND_SNAPSHOT_REQUESTED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
     [COMMAND_SNAPSHOTS_REQUESTED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_VM_BACKUP_SCHEDULED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_VM_BACKUP_REQUESTED] = ~IN(VM_DELETED),
+    [COMMAND_VM_BACKUP_BEGUN] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_VM_BACKUP_MADE] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_VM_BACKUP_FAILED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_VM_BACKUP_REMOVED] = ~IN(VM_DELETED),
     [COMMAND_SNAPSHOT_ASSIGNED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_SNAPSHOT_TAKEN] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_SNAPSHOT_FAILED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
@@ -435,6 +442,7 @@ void vm_free(struct vm *vm)
     free(vm->disk.snapshots.items);
     free(vm->actions);
     health_forget(vm);
+    vm_backups_forget(vm);
     free(vm);
 }
 

@@ -103,7 +103,9 @@ void context_propose_as_is(struct reconcile_context *context, const struct vm *v
     }
     *proposal = (struct vm_proposal){context, vm->id, command->kind};
     registry_rest(context_registry(context), &command->rests);
-    registry_rest_on_node(node, &command->rests);
+    if (node) {
+        registry_rest_on_node(node, &command->rests);
+    }
     command->rests.generation = vm->generation;
     consensus_propose(context->consensus, command, proposal_decided, proposal);
 }

@@ -73,7 +73,8 @@ enum status context_send_command(struct reconcile_context *context, const struct
 void context_send_action(struct reconcile_context *context, const struct digest *vm,
                          uint64_t generation, const struct node *node, Tccp__VmAction action);
 
-/* The outcome goes to on_decided(). The caller adds any preconditions about a peer. */
+/* The outcome goes to on_decided(). The caller adds any preconditions about a peer. The node may
+ * be NULL if the command has none about a node. */
 void context_propose(struct reconcile_context *context, const struct vm *vm,
                      const struct node *node, struct command *command);
 /* The same for a command that does not name the VM by its id. */

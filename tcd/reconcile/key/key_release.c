@@ -423,6 +423,27 @@ void key_release_try_ticket(const struct key_release *keys, const struct vm *vm,
     }
 }
 
+struct ticket_copy {
+    struct ticket *ticket;
+    enum status status;
+};
+
+static void ticket_keep(void *argument, enum status status, struct secret *plaintext)
+{
+    struct ticket_copy *copy = argument;
+
+    copy->status = status == STATUS_OK ? ticket_parse(plaintext, copy->ticket, NULL) : status;
+}
+
+enum status key_release_open_ticket(const struct key_release *keys, const struct vm *vm,
+                                    const struct launch_request *request, struct ticket *ret_ticket)
+{
+    struct ticket_copy copy = {ret_ticket, STATUS_UNTRUSTED};
+
+    ticket_open(keys, vm, request, ticket_keep, &copy);
+    return copy.status;
+}
+
 /* --- the last order, and repeating it --- */
 
 const struct sent_order *key_release_last(struct key_release *keys, const struct vm *vm)

@@ -16,6 +16,7 @@
 #include "lib/crypto/x509_vtpm.h"
 #include "lib/protocol/order/launch_order.h"
 #include "lib/protocol/order/launch_proof.h"
+#include "lib/protocol/vm/ticket.h"
 #include "tcd/reconcile/base/throttle.h"
 
 /* The last launch order that this leader has sent for a VM. */
@@ -58,6 +59,11 @@ void key_release_assume_lost(struct key_release *keys, const struct vm *vm);
 typedef void (*ticket_tried)(void *argument, enum status status);
 void key_release_try_ticket(const struct key_release *keys, const struct vm *vm, ticket_tried done,
                             void *argument);
+/* For sealing and opening the VM's boxes on this member. The key in the result must not leave it.
+ */
+WARN_UNUSED enum status key_release_open_ticket(const struct key_release *keys, const struct vm *vm,
+                                                const struct launch_request *request,
+                                                struct ticket *ret_ticket);
 /* The CA certificate of the VM's vTPM, vouched for by the current tc_sign. */
 WARN_UNUSED enum status key_release_vtpm_ca(const struct key_release *keys, const struct vm *vm,
                                             enum vtpm_ca_form form, struct bytes *ret_der);

@@ -2,6 +2,7 @@
 
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/tenant/owner_lists.h"
 
 #include <stdio.h>
@@ -130,6 +131,33 @@ struct command fixture_snapshot_command(const struct fixture *fixture, enum comm
     }
     strcpy(command.vm.snapshot.text, name);
     command.vm.snapshot_number = snapshots_bound(&fixture_vm(fixture, vm)->disk);
+    return command;
+}
+
+struct command fixture_backup_command(const struct fixture *fixture, enum command_kind kind,
+                                      unsigned vm)
+{
+    const struct vm_backups *backups = &fixture_vm(fixture, vm)->backups;
+    const struct attempt_disks disks = vm_backups_disks(fixture_vm(fixture, vm));
+    struct command command = fixture_vm_command(fixture, kind, vm);
+
+    if (command_kind_roles(kind) != 0) {
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+    }
+    command.backup.plan = (struct backup_plan){
+        .interval_s = 86400, .keep = 2, .full_every = 2, .place = command.actor};
+    command.backup.time_s = kind == COMMAND_VM_BACKUP_REMOVED && backups->expired_count > 0
+                                ? backups->expired[backups->expired_count - 1].time_s
+                                : backups->attempt.time_s;
+    for (unsigned i = 0; i < disks.count; i++) {
+        const uint64_t sequence = disks.at[i].snapshot->state.sequence;
+
+        command.backup.bases[command.backup.base_count++] =
+            (struct backup_base){disks.at[i].disk->id, sequence, sequence};
+    }
+    if (kind == COMMAND_VM_BACKUP_FAILED) {
+        strcpy(command.backup.detail, "the bucket is full");
+    }
     return command;
 }
 

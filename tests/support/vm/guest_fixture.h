@@ -37,6 +37,10 @@ struct disk_state fixture_disk_state(uint64_t writer, uint64_t sequence, bool cl
 struct command fixture_snapshot_command(const struct fixture *fixture, enum command_kind kind,
                                         unsigned vm, unsigned node, const char *name);
 
+/* Alice's, for daily backups in the image store; or the leader's, about the attempt under way or
+ * the next backup to be removed. */
+struct command fixture_backup_command(const struct fixture *fixture, enum command_kind kind,
+                                      unsigned vm);
 struct digest fixture_disk_id(unsigned disk);
 const struct disk *fixture_second_disk(const struct fixture *fixture, unsigned disk);
 /* Alice's about this second disk, which is named "disk-N" and has FIXTURE_DISK_SIZE; or that

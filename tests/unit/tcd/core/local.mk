@@ -11,6 +11,7 @@ LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 UNIT_CORE = \
 	tests/unit/tcd/core/test_command \
 	tests/unit/tcd/core/test_disk_backups \
+	tests/unit/tcd/core/test_vm_backups \
 	tests/unit/tcd/core/test_disk_heirs \
 	tests/unit/tcd/core/test_disk_labels \
 	tests/unit/tcd/core/test_disk_moves \
@@ -47,6 +48,7 @@ check_PROGRAMS += $(UNIT_CORE)
 TESTS += $(UNIT_CORE)
 
 tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_vm_backups_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_backups_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_heirs_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_labels_LDADD = $(LINK_CORE_TEST)

@@ -97,6 +97,12 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_RESTORE_CANCELLED] = "generation",
     [COMMAND_DISK_TIDIED] = "registration generation",
     [COMMAND_SNAPSHOTS_REQUESTED] = "generation",
+    [COMMAND_VM_BACKUP_SCHEDULED] = "generation",
+    [COMMAND_VM_BACKUP_REQUESTED] = "generation",
+    [COMMAND_VM_BACKUP_BEGUN] = "generation",
+    [COMMAND_VM_BACKUP_MADE] = "generation",
+    [COMMAND_VM_BACKUP_FAILED] = "generation",
+    [COMMAND_VM_BACKUP_REMOVED] = "generation",
     [COMMAND_DISK_ADDED] = "generation",
     [COMMAND_DISK_ATTACHED] = "generation",
     [COMMAND_ATTACH_FAILED] = "registration generation",
@@ -186,6 +192,30 @@ static struct command make_of_suspension(struct fixture *fixture, enum command_k
     command = fixture_vm_command(fixture, kind, 1);
     command.vm.saved_generation = fixture_vm(fixture, 1)->granted_generation;
     return command;
+}
+
+static struct command make_of_backup(struct fixture *fixture, enum command_kind kind)
+{
+    static const enum command_kind steps[] = {COMMAND_VM_BACKUP_SCHEDULED,
+                                              COMMAND_VM_BACKUP_REQUESTED, COMMAND_VM_BACKUP_BEGUN,
+                                              COMMAND_VM_BACKUP_FAILED, COMMAND_VM_BACKUP_REMOVED};
+    const enum command_kind last = kind == COMMAND_VM_BACKUP_MADE ? COMMAND_VM_BACKUP_FAILED : kind;
+
+    fixture_add_guests(fixture);
+    fixture_upgrade(fixture, 0);
+    must(fixture, fixture_lasting_launch(fixture, 1, 0));
+    fixture_bring_up(fixture, 1);
+    for (size_t i = 0; steps[i] != last; i++) {
+        must(fixture, fixture_backup_command(fixture, steps[i], 1));
+        if (steps[i] == COMMAND_VM_BACKUP_BEGUN) {
+            struct command taken =
+                fixture_snapshot_command(fixture, COMMAND_SNAPSHOT_TAKEN, 1, 0, "");
+
+            taken.vm.disk = fixture_disk_state(fixture_vm(fixture, 1)->disk.state.writer, 1, true);
+            must(fixture, taken);
+        }
+    }
+    return fixture_backup_command(fixture, kind, 1);
 }
 
 static struct command make_of_snapshot(struct fixture *fixture, enum command_kind kind)
@@ -593,6 +623,14 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         must(fixture, fixture_disk_command(fixture, COMMAND_DISKS_OPENED, 1, 0, 1));
         command = fixture_disk_command(fixture, kind, 1, 0, 1);
         command.vm.snapshot = (struct core_name){"a"};
+        break;
+    case COMMAND_VM_BACKUP_SCHEDULED:
+    case COMMAND_VM_BACKUP_REQUESTED:
+    case COMMAND_VM_BACKUP_BEGUN:
+    case COMMAND_VM_BACKUP_MADE:
+    case COMMAND_VM_BACKUP_FAILED:
+    case COMMAND_VM_BACKUP_REMOVED:
+        command = make_of_backup(fixture, kind);
         break;
     case COMMAND_DISK_ADDED:
     case COMMAND_DISK_ATTACHED:

@@ -1,0 +1,553 @@
+/* `vm backup` (docs/guide/scheduled-backups.md). */
+#include "cli/common/output.h"
+#include "cli/common/passphrase.h"
+#include "cli/common/vm_command.h"
+#include "cli/vm/vm_launch.h"
+
+#include "lib/base/message.h"
+#include "lib/base/time_text.h"
+#include "lib/client/backup/backup_restore.h"
+#include "lib/client/backup/backup_schedule.h"
+#include "lib/client/base/size_text.h"
+
+#include <stdlib.h>
+
+#define IMAGE_STORE_WORD "image-store"
+
+/* The URL is NULL if the option `name` is not given. */
+static enum exit_code bucket_read(const struct cli *cli, const char *name,
+                                  struct bucket_options *ret_bucket)
+{
+    *ret_bucket = (struct bucket_options){option_value(cli, name), option_value(cli, "region"),
+                                          option_value(cli, "login-file"), option_value(cli, "ca")};
+    if (ret_bucket->url && !*ret_bucket->url) {
+        return report_usage(cli, "--%s is empty: is a shell variable unset?", name);
+    }
+    if ((!ret_bucket->url || strcmp(ret_bucket->url, IMAGE_STORE_WORD) == 0) &&
+        (ret_bucket->region || ret_bucket->login_file || ret_bucket->ca_file)) {
+        return report_usage(cli, "--region, --login-file and --ca need --%s with a URL", name);
+    }
+    return EXIT_DONE;
+}
+
+static struct value *entry_value(const struct backup_entry *entry)
+{
+    struct value *object = value_object();
+
+    value_set_string(object, "backup", backup_name_of(entry->time_s).text);
+    value_set_time(object, "taken_at", entry->time_s);
+    value_set_string(object, "kind", entry->is_full ? "full" : "increment");
+    value_set_number(object, "size", entry->stored_size);
+    return object;
+}
+
+static const struct column entry_columns[] = {
+    {"BACKUP", "backup", 0},        {"TAKEN", "taken_at", 0}, {"KIND", "kind", 0},
+    {"SIZE", "size", COLUMN_BYTES}, {"STATE", "state", 0},    {NULL, NULL, 0},
+};
+
+/* --- schedule --- */
+
+static enum exit_code time_of_day_read(const struct cli *cli, struct schedule_change *change)
+{
+    const char *text = option_value(cli, "at");
+    uint64_t time_s = 0;
+
+    if (text && time_parse(view_string(phrase_of("1970-01-01T%s%s:00Z",
+                                                 strlen(text) == strlen("2:30") ? "0" : "", text)
+                                           .text),
+                           &time_s) != STATUS_OK) {
+        return report_usage(cli, "--at takes a time of day in UTC, such as 02:30");
+    }
+    change->has_time_of_day = text != NULL;
+    change->time_of_day_s = (uint32_t)time_s;
+    return EXIT_DONE;
+}
+
+static enum exit_code change_read(const struct cli *cli, struct bucket_options *bucket,
+                                  struct schedule_change *change)
+{
+    uint64_t interval_s = 0;
+
+    CLI_TRY(option_duration(cli, "every", BACKUP_INTERVAL_MAX_S, &interval_s));
+    CLI_TRY(option_count(cli, "keep", BACKUP_KEEP_MAX, &change->keep));
+    CLI_TRY(option_count(cli, "full-every", BACKUP_FULL_EVERY_MAX, &change->full_every));
+    CLI_TRY(time_of_day_read(cli, change));
+    CLI_TRY(bucket_read(cli, "to", bucket));
+    change->interval_s = (uint32_t)interval_s;
+    change->turns_off = option_is_set(cli, "off");
+    change->to_image_store = bucket->url && strcmp(bucket->url, IMAGE_STORE_WORD) == 0;
+    change->bucket = bucket->url && !change->to_image_store ? bucket : NULL;
+    if (interval_s != 0 && interval_s < BACKUP_INTERVAL_MIN_S) {
+        return report_usage(cli, "--every is at least 1m");
+    }
+    return change->turns_off && (interval_s != 0 || change->has_time_of_day)
+               ? report_usage(cli, "--off cannot be combined with --every or --at")
+               : EXIT_DONE;
+}
+
+static struct value *text_or_null(const char *text)
+{
+    return *text ? value_string(text) : value_null();
+}
+
+static struct value *time_or_null(uint64_t time_s)
+{
+    return time_s != 0 ? value_time(time_s) : value_null();
+}
+
+static const char *schedule_state(const Tccp__VmBackups *status)
+{
+    if (status->overdue) {
+        return "overdue";
+    }
+    if (status->running_s != 0) {
+        return "running";
+    }
+    if (*status->failure) {
+        return "failed";
+    }
+    return status->plan && status->plan->interval_s != 0 ? "scheduled" : "off";
+}
+
+static enum exit_code schedule_show(const struct cli *cli, struct client_session *session,
+                                    const struct owned_vm *vm, const Tccp__VmBackups *status)
+{
+    static const struct column columns[] = {
+        {"NAME", "name", 0},
+        {"STATE", "state", 0},
+        {"EVERY", "every", COLUMN_SECONDS},
+        {"KEEP", "keep", 0},
+        {"FULL EVERY", "full_every", 0},
+        {"DESTINATION", "destination", 0},
+        {"BACKUPS", "backups", 0},
+        {"LAST", "last_at", 0},
+        {"NEXT", "next_at", 0},
+        {"UPLOADED", "uploaded", COLUMN_BYTES},
+        {"WAITING", "waits_for", 0},
+        {"FAILURE", "failure", 0},
+        {NULL, NULL, 0},
+    };
+    const Tccp__VmBackupPlan *plan = status->plan;
+    OWN(backup_location) struct backup_location location = {.directory = NULL};
+    OWN(value) struct value *object = value_object();
+
+    if (plan) {
+        CLI_TRY(backup_plan_open(session, vm, status, &location));
+    }
+    value_set_string(object, "name", vm->name);
+    value_set_hex(object, "vm", digest_view(&vm->id));
+    value_set_string(object, "state", schedule_state(status));
+    value_set(object, "every",
+              plan && plan->interval_s ? value_number(plan->interval_s) : value_null());
+    value_set(object, "keep", plan ? value_number(plan->keep) : value_null());
+    value_set(object, "full_every", plan ? value_number(plan->full_every) : value_null());
+    value_set(object, "destination",
+              text_or_null(plan ? backup_location_show(&location, status->directory).text : ""));
+    value_set_number(object, "backups", status->n_kept);
+    value_set(object, "last_at",
+              time_or_null(status->n_kept > 0 ? status->kept[status->n_kept - 1]->time_s : 0));
+    value_set(object, "next_at", time_or_null(status->running_s != 0 ? 0 : status->due_s));
+    value_set(object, "uploaded",
+              status->running_s ? value_number(status->uploaded_size) : value_null());
+    value_set(object, "waits_for", text_or_null(status->waits_for));
+    value_set(object, "failure", text_or_null(status->failure));
+    value_set_number(object, "not_removed", status->removal_has_failed ? status->n_expired : 0);
+    if (status->removal_has_failed) {
+        client_warn(
+            &cli->client, "backups-not-removed",
+            "expired or failed backups could not be removed (%zu); `tccpctl events` says why, "
+            "and that is tried again after the next backup",
+            status->n_expired);
+    }
+    if (plan && plan->interval_s != 0 && status->due_s == 0) {
+        note(cli, "no backup is due until %s runs again, because its disks have not changed",
+             vm->name);
+    }
+    return output_object(cli, object, columns);
+}
+
+static enum exit_code schedule_run(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(owned_vm) struct owned_vm vm = {0};
+    struct schedule_change change = {0};
+    struct bucket_options bucket;
+
+    CLI_TRY(change_read(cli, &bucket, &change));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
+    if (change.interval_s || change.keep || change.full_every || change.turns_off ||
+        change.has_time_of_day || bucket.url) {
+        CLI_TRY(backup_schedule_set(session, &vm, &change));
+    }
+    CLI_TRY(backup_status_ask(session, &vm.id, &response));
+    if (strcmp(schedule_state(response->vm_backups), "off") == 0 && !change.turns_off) {
+        note(cli,
+             "%s is backed up only on request; `tccpctl vm backup schedule %s --every 1d` changes "
+             "that",
+             vm.name, vm_argument(cli).text);
+    }
+    return schedule_show(cli, session, &vm, response->vm_backups);
+}
+
+/* --- create --- */
+
+static enum exit_code create_run(struct cli *cli)
+{
+    const bool waits = option_is_set(cli, "wait");
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(owned_vm) struct owned_vm vm = {0};
+    OWN(value) struct value *object = NULL;
+    const Tccp__VmBackupEntry *made;
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
+    CLI_TRY(backup_create(session, &vm, option_is_set(cli, "full"), waits, &response));
+    if (!waits) {
+        note(cli, "the backup was requested; `tccpctl vm backup schedule %s` shows how it goes",
+             vm_argument(cli).text);
+        return schedule_show(cli, session, &vm, response->vm_backups);
+    }
+    made = response->vm_backups->kept[response->vm_backups->n_kept - 1];
+    object = entry_value(
+        &(struct backup_entry){made->time_s, made->stored_size, .is_full = made->is_full});
+    return output_object(cli, object, entry_columns);
+}
+
+/* --- what the other commands share --- */
+
+struct catalog_command {
+    struct bucket_options from;
+    struct backup_query query;
+    struct private_key *identity;
+    struct public_key *launched_by;
+    struct backup_catalog catalog;
+    struct backup_chain chain;
+};
+
+static void catalog_command_cleanup(struct catalog_command *command)
+{
+    backup_chain_free(&command->chain);
+    backup_catalog_free(&command->catalog);
+    client_session_cleanup(&command->query.session);
+    private_key_cleanup(&command->identity);
+    public_key_cleanup(&command->launched_by);
+}
+
+/* With --from, no coordinator is asked unless the command needs one for more. */
+static enum exit_code query_read(const struct cli *cli, bool needs_session,
+                                 struct catalog_command *command)
+{
+    struct backup_query *query = &command->query;
+
+    CLI_TRY(bucket_read(cli, "from", &command->from));
+    query->word = cli->argument_count > 0 ? argument_at(cli, 0) : "";
+    query->from = command->from.url ? &command->from : NULL;
+    if (cli->argument_count > 0 && !word_may_name(query->word)) {
+        return report_usage(cli, "NAME|ID is neither the name nor the id of a VM");
+    }
+    if (option_is_set(cli, "launched-by")) {
+        CLI_TRY(
+            public_key_load(&cli->client, option_value(cli, "launched-by"), &command->launched_by));
+    }
+    query->launched_by = command->launched_by;
+    if (needs_session || !query->from) {
+        CLI_TRY(cli_session_open(cli, false, &query->session));
+        query->identity = session_identity(query->session)->key;
+    } else if (*query->word) {
+        CLI_TRY(setting_identity(cli)
+                    ? key_load(cli, setting_identity(cli), &command->identity)
+                    : report_usage(
+                          cli, "--identity is missing: the key of one of the VM's administrators"));
+        query->identity = command->identity;
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code chain_open(const struct cli *cli, bool needs_session,
+                                 struct catalog_command *command)
+{
+    uint64_t time_s = 0;
+
+    if (cli->argument_count > 1 && !backup_name_parse(argument_at(cli, 1), &time_s)) {
+        return report_usage(
+            cli, "BACKUP is a name that `vm backup list` shows, such as 20260102T030405Z");
+    }
+    CLI_TRY(query_read(cli, needs_session, command));
+    CLI_TRY(backup_catalog_open(&cli->client, &command->query, &command->catalog));
+    CLI_TRY(backup_chain_open(&command->catalog, time_s, &command->chain));
+    if (time_s == 0 && (command->catalog.count == 0 || !command->catalog.entries[0].is_recorded)) {
+        note(cli, "without the coordinator's record, nothing proves that no later backup was made");
+    }
+    return EXIT_DONE;
+}
+
+/* --- list --- */
+
+static enum exit_code vms_list(const struct cli *cli, struct catalog_command *command)
+{
+    static const struct column columns[] = {{"NAME", "name", 0}, {"ID", "id", 0}, {NULL, NULL, 0}};
+    OWN(object_list) struct object_list directories = {0};
+    OWN(value) struct value *list = value_list();
+
+    CLI_TRY(
+        backup_catalog_list_vms(&cli->client, &command->query, &command->catalog, &directories));
+    for (size_t i = 0; i < directories.count; i++) {
+        const char *name = directories.entries[i].name, *dot = strrchr(name, '.');
+        struct value *row = value_object();
+
+        value_set(row, "name", value_format("%.*s", (int)(dot - name), name));
+        value_set_string(row, "id", dot + 1);
+        value_add(list, row);
+    }
+    return output_list(cli, list, columns);
+}
+
+/* Only a backup that the coordinator does not know costs a download. */
+static enum exit_code entry_add(struct backup_catalog *catalog, struct backup_entry entry,
+                                struct value *list)
+{
+    OWN(message) Tccp__VmBackupManifest *manifest = NULL;
+    const char *state = entry.is_missing ? "missing" : "stored";
+    struct refusal refusal;
+    const enum status status = entry.is_recorded
+                                   ? STATUS_OK
+                                   : backup_catalog_try(catalog, entry.time_s, &manifest, &refusal);
+    struct value *row;
+
+    if (status == STATUS_REFUSED || status == STATUS_CLOSED) {
+        return backup_location_report(&catalog->location, "read", catalog->directory.text, status,
+                                      &refusal);
+    }
+    for (size_t i = 0; manifest && i < manifest->n_disks; i++) {
+        entry.is_full = manifest->base_s == 0;
+        entry.stored_size += manifest->disks[i]->archive->stored_size;
+    }
+    row = entry_value(&entry);
+    if (status != STATUS_OK) {
+        state = status == STATUS_NOT_FOUND ? "incomplete" : "damaged";
+        value_set(row, "kind", value_null());
+        value_set(row, "size", value_null());
+    }
+    value_set_string(row, "state", state);
+    value_add(list, row);
+    return EXIT_DONE;
+}
+
+static enum exit_code list_run(struct cli *cli)
+{
+    OWN(catalog_command) struct catalog_command command = {.identity = NULL};
+    OWN(value) struct value *list = value_list();
+
+    CLI_TRY(query_read(cli, false, &command));
+    if (cli->argument_count == 0) {
+        return vms_list(cli, &command);
+    }
+    CLI_TRY(backup_catalog_open(&cli->client, &command.query, &command.catalog));
+    for (size_t i = 0; i < command.catalog.count; i++) {
+        CLI_TRY(entry_add(&command.catalog, command.catalog.entries[i], list));
+    }
+    if (command.catalog.vm.status && command.catalog.vm.status->backup_overdue) {
+        client_alert(&cli->client, "backup-overdue",
+                     "the next backup is overdue: `tccpctl vm backup schedule %s` says why",
+                     vm_argument(cli).text);
+    }
+    return output_list(cli, list, entry_columns);
+}
+
+/* --- verify and restore --- */
+
+static struct value *chain_value(const struct catalog_command *command)
+{
+    const Tccp__VmBackupManifest *manifest = command->chain.manifests[0];
+    struct value *object = value_object(), *disks = value_list();
+
+    for (size_t i = 1; i < manifest->n_disks; i++) {
+        value_add(disks, value_string(manifest->disks[i]->name));
+    }
+    value_set_string(object, "backup", backup_name_of(manifest->time_s).text);
+    value_set_time(object, "taken_at", manifest->time_s);
+    value_set_string(object, "name", manifest->name);
+    value_set_hex(object, "vm", digest_view(&command->catalog.vm.id));
+    value_set(object, "second_disks", disks);
+    value_set_number(object, "chain", command->chain.count);
+    return object;
+}
+
+static const struct column chain_columns[] = {
+    {"BACKUP", "backup", 0},
+    {"TAKEN", "taken_at", 0},
+    {"NAME", "name", 0},
+    {"VM", "vm", COLUMN_WIDE},
+    {"DATA DISKS", "second_disks", 0},
+    {"CHAIN", "chain", 0},
+    {"VERIFIED", "verified", 0},
+    {"DIRECTORY", "folder", 0},
+    {"KEY", "key_file", 0},
+    {NULL, NULL, 0},
+};
+
+static enum exit_code verify_run(struct cli *cli)
+{
+    const char *scratch = option_value(cli, "scratch") ?: getenv("TMPDIR") ?: "/var/tmp";
+    OWN(catalog_command) struct catalog_command command = {.identity = NULL};
+    OWN(value) struct value *object = NULL;
+
+    CLI_TRY(chain_open(cli, false, &command));
+    {
+        OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
+
+        CLI_TRY(backup_chain_verify(&command.chain, phrase_of("%s/tccpctl-verify", scratch).text));
+    }
+    object = chain_value(&command);
+    value_set_bool(object, "verified", true);
+    return output_object(cli, object, chain_columns);
+}
+
+static enum exit_code restore_run(struct cli *cli)
+{
+    const char *name = option_value(cli, "name"), *left_out[OPTION_COUNT_MAX];
+    struct restore_request request = {.out = option_value(cli, "out") ?: name ?: "",
+                                      .key_file = option_value(cli, "key-file"),
+                                      .left_out = left_out,
+                                      .left_out_count = option_values(cli, "leave-out", left_out)};
+    OWN(catalog_command) struct catalog_command command = {.identity = NULL};
+    OWN(value) struct value *object = NULL;
+    struct backup_result result;
+
+    if (!*request.out) {
+        return report_usage(cli,
+                            "name the new VM with --name, or only write a backup that `vm import` "
+                            "takes with --out DIR");
+    }
+    CLI_TRY(name ? typed_check(cli, "--name", TYPED_NAME, name) : EXIT_DONE);
+    CLI_TRY(setting_perimeter_id(cli, &request.perimeter_id));
+    CLI_TRY(chain_open(cli, name != NULL, &command));
+    if (name) {
+        session_restart_timeout(command.query.session);
+        CLI_TRY(vm_launch_foresee(cli, command.query.session, name, &command.chain.spec,
+                                  command.chain.spec.disk_size));
+    }
+    {
+        OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
+
+        CLI_TRY(backup_chain_restore(&command.chain, &request, &result));
+    }
+    if (name) {
+        note(cli,
+             "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can "
+             "continue from it",
+             request.out, name);
+        session_begin_anew(command.query.session);
+        return vm_launch_backup(cli, command.query.session, request.out, name);
+    }
+    object = chain_value(&command);
+    value_set_string(object, "folder", result.directory);
+    value_set_string(object, "key_file", result.key_path);
+    return output_object(cli, object, chain_columns);
+}
+
+/* --- delete --- */
+
+static enum exit_code delete_run(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"NAME", "name", 0}, {"DELETED", "deleted", 0}, {NULL, NULL, 0}};
+    OWN(catalog_command) struct catalog_command command = {.identity = NULL};
+    const struct backup_catalog *catalog = &command.catalog;
+    OWN(value) struct value *object = value_object();
+
+    CLI_TRY(query_read(cli, true, &command));
+    CLI_TRY(backup_catalog_open(&cli->client, &command.query, &command.catalog));
+    if (catalog->location.directory) {
+        return report_usage(cli, "--from names a local directory: remove it yourself");
+    }
+    CLI_TRY(confirm(cli, "Delete all %zu backups in %s, and make no more there", catalog->count,
+                    backup_location_show(&catalog->location, catalog->directory.text).text));
+    CLI_TRY(backup_catalog_delete(&command.catalog));
+    value_set_string(object, "name", catalog->vm.name);
+    value_set_hex(object, "vm", digest_view(&catalog->vm.id));
+    value_set_number(object, "deleted", catalog->count);
+    return output_object(cli, object, columns);
+}
+
+/* --- the commands --- */
+
+OPTIONS(schedule_options) = {
+    {"every", 0, "DURATION", "make a backup this often, such as 6h or 1d"},
+    {"at", 0, "HH:MM", "make one of them at this time, in UTC (default: the present time of day)"},
+    {"keep", 0, "N", "keep at least the last N backups (default: 14, at most 400)"},
+    {"full-every", 0, "N", "make every Nth backup a full one (default: 14, at most 100)"},
+    {"off", 0, NULL, "make backups only on request, and keep those that exist"},
+    {"to", 0, "URL",
+     "your own bucket, or the word " IMAGE_STORE_WORD " (default: the image store)"},
+    BUCKET_OPTIONS,
+    OPTIONS_END,
+};
+OPTIONS(create_options) = {{"full", 0, NULL, "make a backup that needs no earlier one"},
+                           OPTIONS_END};
+OPTIONS(list_options) = {BACKUP_SOURCE_OPTIONS, OPTIONS_END};
+OPTIONS(verify_options) = {
+    BACKUP_SOURCE_OPTIONS,
+    {"scratch", 0, "DIR",
+     "where to unpack the encrypted disks (default: $TMPDIR, or else /var/tmp)"},
+    OPTIONS_END,
+};
+
+const struct cli_command vm_incremental_commands[] = {
+    {"vm", "backup schedule", "NAME|ID", 1, 1, "show or set the schedule of a VM's backups",
+     "The VM's node uploads the backups while you are offline. Each holds all disks at one "
+     "instant, "
+     "and only the encrypted blocks that have changed since the last. The first backup begins at "
+     "once. A stopped VM is backed up once more, and then not until it has run again.\n"
+     "An option that you leave out keeps its value. A chain, which is a full backup and its "
+     "increments, expires only as a whole, so up to --full-every more backups than --keep are "
+     "stored.\n"
+     "The coordinator and the VM's node get the login to your bucket, so limit it to that prefix. "
+     "Only the VM's administrators can use the `vm backup` commands.\n"
+     "Examples:\n"
+     "  tccpctl vm backup schedule web --every 1d --keep 14\n"
+     "  tccpctl vm backup schedule web --at 02:30 --to https://s3.example/vms --region eu-1 \\\n"
+     "      --login-file s3.login",
+     schedule_options, schedule_run},
+    {"vm", "backup create", "NAME|ID", 1, 1, "back up a VM now",
+     "The backup goes to the destination of `vm backup schedule`, or else to the image store. It "
+     "counts towards --keep like a scheduled one. With --wait, the command exits with status 1 if "
+     "the backup fails, and with 6 after --timeout (default: 10m after the last progress).\n"
+     "Example:\n"
+     "  tccpctl vm backup create web --wait",
+     create_options, create_run},
+    {"vm", "backup list", "[NAME|ID]", 0, 1, "list a VM's backups",
+     "Without a name, the command lists the VMs that have backups in your part of the image store, "
+     "or in the bucket that --from names. That includes deleted VMs.\n"
+     "A backup's state is stored, missing, incomplete or damaged. Only `vm backup verify` shows "
+     "that a stored one can be restored. SIZE does not count the VM's image.",
+     list_options, list_run},
+    {"vm", "backup verify", "NAME|ID [BACKUP]", 1, 2, "check that a backup can be restored",
+     "The command downloads the backup, by default the newest, and the earlier ones that it needs. "
+     "It verifies every block, and writes no plaintext. It needs temporary space for the image and "
+     "the largest disk. With --from, it needs only your identity and no coordinator.\n"
+     "It exits with status 3, and names the file, if a part is missing, changed or in the wrong "
+     "place.\n"
+     "Example:\n"
+     "  tccpctl vm backup verify web",
+     verify_options, verify_run},
+    {"vm", "backup restore", "NAME|ID [BACKUP]", 1, 2, "launch a new VM from a backup",
+     "The command verifies the backup, by default the newest, and writes it to a directory as `vm "
+     "export` would. With --name it then runs `vm import`, whose options it accepts. The directory "
+     "is the new VM's image, so keep it. The old VM is not changed, and need not exist.\n"
+     "With --from and --out, and without --name, it needs no coordinator. The result is signed for "
+     "--perimeter.\n"
+     "Examples:\n"
+     "  tccpctl vm backup restore web --name web2 --wait\n"
+     "  tccpctl vm backup restore web 20260102T030405Z --from copy-of-bucket --out web-backup",
+     vm_restore_options, restore_run},
+    {"vm", "backup delete", "NAME|ID", 1, 1, "delete all backups of a VM, and its schedule",
+     "Deleting a VM leaves its backups in place, and they no longer expire. This command removes "
+     "them. It asks for confirmation, unless you pass --yes.",
+     list_options, delete_run},
+    {0},
+};

@@ -1,0 +1,70 @@
+/*
+ * Finds the incremental backups of one VM, and its key. Failures are reported.
+ *
+ * Invariants:
+ * - A backup counts if the coordinator or the destination knows it. So neither a destination that
+ *   hides the newest one nor a coordinator that has forgotten it leads to an older one unnoticed.
+ * - Anyone can name the caller as an owner of a VM, and write its backups into a bucket. Without
+ * the coordinator, a VM is therefore accepted only if the caller or `launched_by` has launched it.
+ * - A name that could mean several VMs is refused.
+ */
+#ifndef TCCP_CLIENT_BACKUP_CATALOG_H
+#define TCCP_CLIENT_BACKUP_CATALOG_H
+
+#include "lib/client/backup/backup_location.h"
+#include "lib/client/vm/vm_owner.h"
+
+struct backup_query {
+    const char *word;                  /* the VM's name or id */
+    const struct bucket_options *from; /* NULL: the VM's destination, or else the image store */
+    struct client_session *session;    /* may be NULL with `from` */
+    const struct private_key *identity;
+    const struct public_key *launched_by; /* may be NULL */
+};
+
+struct backup_entry {
+    uint64_t time_s;
+    uint64_t stored_size;
+    bool is_full;
+    bool is_recorded; /* by the coordinator; otherwise size and kind come with the manifest */
+    bool is_missing;  /* The destination does not list it. */
+};
+
+/* It begins as zeroes, must not be moved once it is open, and has to be freed in either case. */
+struct backup_catalog {
+    const struct client_context *client;
+    const struct backup_query *query;
+    struct backup_location location;
+    struct object_path directory; /* of the VM */
+    struct owned_vm vm;
+    struct bytes keys_file; /* `vm` points into it, unless the coordinator knows the VM */
+    size_t count;
+    struct backup_entry *entries; /* the oldest first */
+};
+void backup_catalog_free(struct backup_catalog *catalog);
+DEFINE_OWN_VALUE(backup_catalog, backup_catalog_free)
+
+/* The query has to outlive the catalog. */
+enum exit_code backup_catalog_open(const struct client_context *client,
+                                   const struct backup_query *query,
+                                   struct backup_catalog *catalog);
+/* Instead, lists the directories of all VMs that match the word, which may be empty. */
+enum exit_code backup_catalog_list_vms(const struct client_context *client,
+                                       const struct backup_query *query,
+                                       struct backup_catalog *catalog, struct object_list *list);
+
+/* The path of a file in the VM's directory. */
+struct phrase backup_catalog_path(const struct backup_catalog *catalog, const char *directory,
+                                  const char *name);
+/* Loads and authenticates a manifest, which the caller frees. It reports nothing. */
+WARN_UNUSED enum status backup_catalog_try(struct backup_catalog *catalog, uint64_t time_s,
+                                           Tccp__VmBackupManifest **ret_manifest,
+                                           struct refusal *ret_refusal);
+/* The same with a report. The time 0 means the newest backup. */
+enum exit_code backup_catalog_load(struct backup_catalog *catalog, uint64_t time_s,
+                                   Tccp__VmBackupManifest **ret_manifest);
+
+/* Removes all of them, and the VM's plan if that leads here. The query needs a session. */
+enum exit_code backup_catalog_delete(struct backup_catalog *catalog);
+
+#endif

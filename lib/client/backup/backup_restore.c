@@ -1,0 +1,400 @@
+#include "lib/client/backup/backup_restore.h"
+
+#include "lib/base/descriptor.h"
+#include "lib/base/message.h"
+#include "lib/client/backup/backup_disk.h"
+#include "lib/client/image/image_protection.h"
+#include "lib/disk/store_part.h"
+#include "lib/profile/kernel_profile.h"
+#include "lib/protocol/disk/disk_message.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
+
+/* --- the chain --- */
+
+void backup_chain_free(struct backup_chain *chain)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(chain->manifests); i++) {
+        message_cleanup(&chain->manifests[i]);
+    }
+}
+
+static enum status spec_read(const struct owned_vm *vm, const Tccp__VmBackupManifest *manifest,
+                             struct vm_spec *ret_spec, struct refusal *ret_refusal)
+{
+    Tccp__LastingDisk disks[SECOND_DISK_COUNT_MAX], *pointers[SECOND_DISK_COUNT_MAX];
+    struct vm_settings settings = {.network_count = (unsigned)manifest->n_networks};
+    Tccp__VmStatus status = TCCP__VM_STATUS__INIT;
+
+    (void)snprintf(settings.name, sizeof settings.name, "%s", manifest->name);
+    for (size_t i = 0; i < manifest->n_networks; i++) {
+        (void)snprintf(settings.networks[i], sizeof settings.networks[i], "%s",
+                       manifest->networks[i]);
+    }
+    TRY(launch_policy_parse(protobuf_view(manifest->policy), &settings.policy, ret_refusal));
+    for (size_t i = 1; i < manifest->n_disks; i++) {
+        disks[i - 1] =
+            (Tccp__LastingDisk){.name = manifest->disks[i]->name, .size = manifest->disks[i]->size};
+        pointers[status.n_second_disks++] = &disks[i - 1];
+    }
+    status.second_disks = pointers;
+    status.allow = manifest->allow;
+    status.vtpm = manifest->vtpm;
+    status.vcpu_count = manifest->vcpu_count;
+    status.memory_size = manifest->memory_size;
+    status.disk_size = manifest->disks[0]->size;
+    TRY(vm_spec_of_status(&vm->request, &settings, &status, ret_spec, ret_refusal));
+    (void)message_read_optional_digest(manifest->kernel_profile, &ret_spec->kernel_profile);
+    return STATUS_OK;
+}
+
+/* The destination chooses the names of its directories, and could pass one VM off as another. */
+static bool is_meant(const struct backup_catalog *catalog, const Tccp__VmBackupManifest *manifest)
+{
+    const struct owned_vm *vm = &catalog->vm;
+    const char *word = catalog->query->word;
+
+    return vm->status ||
+           backup_directory_matches(backup_vm_directory("", manifest->name, &vm->id).text, word) ||
+           backup_directory_matches(backup_vm_directory("", vm->request.name, &vm->id).text, word);
+}
+
+enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s,
+                                 struct backup_chain *chain)
+{
+    const struct client_context *client = catalog->client;
+    bool is_listed = time_s == 0;
+    struct refusal refusal;
+
+    chain->catalog = catalog;
+    for (size_t i = 0; i < catalog->count; i++) {
+        is_listed |= catalog->entries[i].time_s == time_s;
+    }
+    if (!is_listed) {
+        return client_fail(
+            client, EXIT_NOT_FOUND, "`tccpctl vm backup list` shows those that it has",
+            "%s has no backup %s", catalog->query->word, backup_name_of(time_s).text);
+    }
+    do {
+        if (chain->count == ARRAY_SIZE(chain->manifests)) {
+            return client_fail_status(client, "follow the backup's chain", STATUS_TOO_LARGE);
+        }
+        CLIENT_TRY(backup_catalog_load(catalog, time_s, &chain->manifests[chain->count]));
+        time_s = chain->manifests[chain->count++]->base_s;
+    } while (time_s != 0);
+    if (!is_meant(catalog, chain->manifests[0])) {
+        return client_fail(client, EXIT_UNTRUSTED, "if you mean that VM, name it by its id",
+                           "%s holds the backups of %s, and not of %s",
+                           backup_location_show(&catalog->location, catalog->directory.text).text,
+                           chain->manifests[0]->name, catalog->query->word);
+    }
+    return client_check_either(client, "read the VM's settings",
+                               spec_read(&catalog->vm, chain->manifests[0], &chain->spec, &refusal),
+                               &refusal);
+}
+
+/* --- the image --- */
+
+struct hashed_file {
+    int fd;
+    int error; /* an errno of writing; 0: none */
+    struct sha256 hash;
+};
+
+static enum status hashed_append(void *argument, struct view data)
+{
+    struct hashed_file *file = argument;
+
+    sha256_update(&file->hash, data);
+    file->error = fd_write_all(file->fd, data) ? 0 : errno;
+    return file->error == 0 ? STATUS_OK : STATUS_IO;
+}
+
+/* If ret_is_missing is not NULL, a missing file is no failure. */
+static enum exit_code blob_download(struct backup_catalog *catalog, const struct image_work *work,
+                                    const struct image_blob *blob, int fd, bool *ret_is_missing)
+{
+    const struct phrase path =
+        backup_catalog_path(catalog, BACKUP_IMAGE_DIRECTORY, hex_digest(&blob->digest).text);
+    struct hashed_file file = {.fd = fd};
+    struct refusal refusal;
+    struct digest digest;
+    enum status status;
+
+    sha256_init(&file.hash);
+    status = fd < 0 ? STATUS_IO
+                    : backup_location_get(&catalog->location, path.text,
+                                          &(struct object_sink){blob->size, hashed_append, &file},
+                                          &refusal);
+    if (fd < 0 || file.error != 0) {
+        errno = file.error ?: errno;
+        return client_fail_errno(catalog->client, "write", work->folder);
+    }
+    if (ret_is_missing && status == STATUS_NOT_FOUND) {
+        *ret_is_missing = true;
+        return EXIT_DONE;
+    }
+    digest = sha256_final(&file.hash);
+    return backup_location_report_file(
+        &catalog->location, path.text,
+        status == STATUS_OK && !digest_equal(&digest, &blob->digest) ? STATUS_UNTRUSTED : status,
+        &refusal);
+}
+
+/* The kernel, the initrd and the kernel profile become files of the new image. */
+static enum exit_code blob_keep(struct backup_catalog *catalog, const struct image_work *work,
+                                const struct image_blob *blob, bool *ret_is_missing)
+{
+    char path[IMAGE_PATH_SIZE];
+    OWN(fd) int fd = -1;
+
+    if (digest_is_zero(&blob->digest)) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(path_in(catalog->client, work->folder, hex_digest(&blob->digest).text, path));
+    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    CLIENT_TRY(blob_download(catalog, work, blob, fd, ret_is_missing));
+    return (ret_is_missing && *ret_is_missing ? unlink(path)
+                                              : fchmod(fd, IMAGE_BLOB_MODE) || fsync(fd)) == 0
+               ? EXIT_DONE
+               : client_fail_errno(catalog->client, "write", path);
+}
+
+static enum exit_code boot_files_keep(struct backup_catalog *catalog, struct image_work *work)
+{
+    struct image_manifest *image = &work->manifest;
+    bool lacks_profile = false;
+
+    CLIENT_TRY(blob_keep(catalog, work, &image->kernel, NULL));
+    CLIENT_TRY(blob_keep(catalog, work, &image->initrd, NULL));
+    CLIENT_TRY(blob_keep(
+        catalog, work,
+        &(struct image_blob){.digest = image->kernel_profile, .size = KERNEL_PROFILES_SIZE_MAX},
+        &lacks_profile));
+    if (lacks_profile) {
+        client_alert(
+            catalog->client, "no-kernel-profile",
+            "the backup lacks the kernel profile; run `tccpctl vm profile add` after a restore");
+        work->description.flags |= BACKUP_LACKS_KERNEL_PROFILE;
+        image->kernel_profile = (struct digest){{0}};
+    }
+    return EXIT_DONE;
+}
+
+/* --- the parts of a disk --- */
+
+struct disk_download {
+    struct backup_catalog *catalog;
+    const struct image_work *work;
+    struct unpacked_disk disk;
+    struct bytes buffer;
+    int write_error; /* an errno; 0: none */
+    struct meter meter;
+    const struct image_progress *progress;
+    uint64_t done_size, total_size;
+};
+
+static void disk_download_free(struct disk_download *download)
+{
+    fd_close_all(download->disk.fds, STORE_FILE_COUNT);
+    bytes_free(&download->buffer);
+}
+DEFINE_OWN_VALUE(disk_download, disk_download_free)
+
+static enum status extent_write(void *argument, enum store_file file, uint64_t offset,
+                                struct view data)
+{
+    struct disk_download *download = argument;
+    const int fd = download->disk.fds[file];
+
+    if (lseek(fd, (off_t)offset, SEEK_SET) < 0 || !fd_write_all(fd, data)) {
+        download->write_error = errno;
+        return STATUS_IO;
+    }
+    return STATUS_OK;
+}
+
+static enum exit_code archive_unpack(struct disk_download *download, const struct digest *disk,
+                                     uint64_t time_s, const Tccp__VmBackupArchive *archive)
+{
+    struct backup_location *location = &download->catalog->location;
+    const struct backup_name name = backup_archive_name(time_s, disk);
+    struct refusal refusal;
+    struct sha256 checksums;
+    struct digest digest;
+
+    sha256_init(&checksums);
+    for (uint32_t i = 0; i < archive->part_count; i++) {
+        const struct backup_name part = backup_part_name(name.text, i);
+        const struct phrase path = backup_catalog_path(download->catalog, part.text, "");
+        struct store_unpacker unpacker = {.write = extent_write, .argument = download};
+        struct view bytes = {0};
+        enum status status =
+            backup_location_read(location, path.text, &download->buffer, &bytes, &refusal);
+
+        status = status == STATUS_OK ? store_part_unpack(bytes, part.text, &unpacker) : status;
+        if (status != STATUS_OK) {
+            meter_end(&download->meter);
+            errno = download->write_error;
+            return errno != 0 ? client_fail_errno(download->catalog->client, "write",
+                                                  download->work->folder)
+                              : backup_location_report_file(location, path.text, status, &refusal);
+        }
+        sha256_update(&checksums, store_part_checksum(bytes));
+        download->done_size += bytes.size;
+        image_progress_tell(download->progress, download->done_size, download->total_size);
+    }
+    digest = sha256_final(&checksums);
+    if (view_equal(digest_view(&digest), protobuf_view(archive->digest))) {
+        return EXIT_DONE;
+    }
+    /* Whoever has changed a part has also corrected its checksum. */
+    meter_end(&download->meter);
+    return backup_location_report_file(
+        location,
+        phrase_of("%s.*", backup_catalog_path(download->catalog, name.text, "").text).text,
+        STATUS_UNTRUSTED, &refusal);
+}
+
+static const Tccp__VmBackupDisk *disk_in(const Tccp__VmBackupManifest *manifest,
+                                         const struct digest *id)
+{
+    for (size_t i = 0; i < manifest->n_disks; i++) {
+        if (view_equal(protobuf_view(manifest->disks[i]->id), digest_view(id))) {
+            return manifest->disks[i];
+        }
+    }
+    return NULL;
+}
+
+static enum exit_code disk_unpack(const struct backup_chain *chain, const struct digest *id,
+                                  struct disk_download *download)
+{
+    const struct client_context *client = chain->catalog->client;
+    const Tccp__VmBackupDisk *disks[ARRAY_SIZE(chain->manifests)];
+    size_t count = 0;
+
+    /* A disk that was attached later has its own first backup in the middle of the chain. */
+    do {
+        disks[count] = count < chain->count ? disk_in(chain->manifests[count], id) : NULL;
+        if (!disks[count]) {
+            return client_fail_status(client, "follow the backup's chain", STATUS_MALFORMED);
+        }
+        download->total_size += disks[count]->archive->stored_size;
+    } while (!disks[count++]->is_full);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (image_work_scratch(download->work, &download->disk.fds[i]) != STATUS_OK) {
+            return client_fail_errno(client, "write", download->work->folder);
+        }
+    }
+    CLIENT_TRY(
+        client_check(client, "read the backup", bytes_new(STORE_PART_SIZE_MAX, &download->buffer)));
+    download->progress = meter_begin(client, &download->meter);
+    while (count-- > 0) {
+        CLIENT_TRY(
+            archive_unpack(download, id, chain->manifests[count]->time_s, disks[count]->archive));
+    }
+    meter_end(&download->meter);
+    bytes_free(&download->buffer);
+    return EXIT_DONE;
+}
+
+static enum exit_code source_open(const struct backup_catalog *catalog,
+                                  const Tccp__VmBackupDisk *disk, struct backup_sources *sources)
+{
+    struct disk_keys keys = {.key_box = protobuf_view(disk->key_box),
+                             .origin = protobuf_view(disk->origin)};
+    enum status status;
+
+    (void)message_digest(disk->id, &keys.disk);
+    (void)snprintf(keys.name, sizeof keys.name, "%s", disk->name);
+    sources->store.client = catalog->client;
+    status = *disk->name ? backup_sources_add_data(sources, &catalog->vm, &keys)
+                         : backup_sources_add_boot(sources, &catalog->vm);
+    sources->at[0].disk.name = disk->name;
+    return client_check(catalog->client, "open the key of a disk", status);
+}
+
+static enum exit_code disk_restore(const struct backup_chain *chain, const Tccp__VmBackupDisk *disk,
+                                   bool only_verifies, struct image_work *work)
+{
+    OWN(backup_sources) struct backup_sources sources = {.count = 0};
+    OWN(disk_download)
+    struct disk_download download = {.catalog = chain->catalog,
+                                     .work = work,
+                                     .disk = {.fds = {[0 ... STORE_FILE_COUNT - 1] = -1},
+                                              .size = disk->size,
+                                              .only_verifies = only_verifies}};
+    const struct phrase title =
+        phrase_of("the %s%s", *disk->name ? "disk " : "boot disk", disk->name);
+    struct backup_source *source = &sources.at[0];
+
+    CLIENT_TRY(source_open(chain->catalog, disk, &sources));
+    client_note(chain->catalog->client, "downloading %s ...", title.text);
+    if (source->origin.blob.size > 0) {
+        (void)!image_work_scratch(work, &source->base_fd);
+        CLIENT_TRY(
+            blob_download(chain->catalog, work, &source->origin.blob, source->base_fd, NULL));
+    }
+    CLIENT_TRY(disk_unpack(chain, &source->id, &download));
+    (void)disk_state_of_message(disk->state, &download.disk.state);
+    return backup_seal_unpacked(chain->catalog->client, title.text, source, &download.disk, work);
+}
+
+/* --- the whole --- */
+
+static enum exit_code work_begin(const struct backup_chain *chain, const char *what,
+                                 const char *out, struct image_work *work)
+{
+    work->manifest = chain->catalog->vm.request.manifest;
+    work->manifest.second_disk_count = 0;
+    vm_spec_to_image(&chain->spec, &work->manifest);
+    CLIENT_TRY(image_work_begin(chain->catalog->client, what, out, work));
+    if (launch_policy_needs_closed_hosts(&chain->spec.settings.policy)) {
+        image_key_protect(&work->key);
+    }
+    client_note(chain->catalog->client, "reading the backup %s of %s ...",
+                backup_name_of(chain->manifests[0]->time_s).text, chain->manifests[0]->name);
+    return boot_files_keep(chain->catalog, work);
+}
+
+enum exit_code backup_chain_verify(const struct backup_chain *chain, const char *scratch)
+{
+    OWN(image_work) struct image_work work = {.key_file = NULL};
+
+    CLIENT_TRY(work_begin(chain, "verify the backup", scratch, &work));
+    for (size_t i = 0; i < chain->manifests[0]->n_disks; i++) {
+        CLIENT_TRY(disk_restore(chain, chain->manifests[0]->disks[i], true, &work));
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code backup_chain_restore(const struct backup_chain *chain,
+                                    const struct restore_request *request,
+                                    struct backup_result *ret_result)
+{
+    const struct backup_catalog *catalog = chain->catalog;
+    const Tccp__VmBackupManifest *manifest = chain->manifests[0];
+    OWN(image_work) struct image_work work = {.key_file = request->key_file};
+
+    for (size_t i = 0; i < request->left_out_count; i++) {
+        if (!vm_spec_find_disk(&chain->spec, request->left_out[i])) {
+            return client_fail(catalog->client, EXIT_NOT_FOUND, "",
+                               "the backup has no data disk %s", request->left_out[i]);
+        }
+    }
+    CLIENT_TRY(work_begin(chain, "restore the backup", request->out, &work));
+    for (size_t i = 0; i < manifest->n_disks; i++) {
+        bool is_left_out = false;
+
+        for (size_t k = 0; k < request->left_out_count; k++) {
+            is_left_out |= strcmp(request->left_out[k], manifest->disks[i]->name) == 0;
+        }
+        CLIENT_TRY(is_left_out ? EXIT_DONE : disk_restore(chain, manifest->disks[i], false, &work));
+    }
+    CLIENT_TRY(
+        image_work_sign(catalog->client, &work, catalog->query->identity, &request->perimeter_id));
+    work.description.time_s = manifest->time_s;
+    CLIENT_TRY(backup_finish(catalog->client, &catalog->vm, &chain->spec, &work, ret_result));
+    ret_result->taken_at_s = manifest->time_s;
+    return EXIT_DONE;
+}

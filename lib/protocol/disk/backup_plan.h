@@ -1,0 +1,33 @@
+/* When a VM is backed up incrementally, and how many backups are kept. Pure. */
+#ifndef TCCP_PROTOCOL_BACKUP_PLAN_H
+#define TCCP_PROTOCOL_BACKUP_PLAN_H
+
+#include "lib/base/sha256.h"
+
+enum {
+    BACKUP_INTERVAL_MIN_S = 60,
+    BACKUP_INTERVAL_MAX_S = 366 * 86400,
+    BACKUP_KEEP_MAX = 400,
+    BACKUP_FULL_EVERY_MAX = 100,
+    BACKUP_CA_SIZE_MAX = 8192,                               /* bytes of PEM */
+    BACKUP_DESTINATION_SIZE_MAX = BACKUP_CA_SIZE_MAX + 1024, /* bytes, when it is sealed */
+};
+
+struct backup_plan {
+    uint32_t interval_s; /* 0: only on request */
+    uint32_t offset_s;   /* Backups are due when the time modulo the interval is this. */
+    uint32_t keep;       /* at least so many; 0: there is no plan */
+    uint32_t full_every; /* the length of a chain */
+    /* The SHA-256 of the owner's URL, or the key id whose directory in the image store is used. */
+    struct digest place;
+};
+
+static inline bool backup_plan_is_valid(const struct backup_plan *plan)
+{
+    return (plan->interval_s == 0 || plan->interval_s >= BACKUP_INTERVAL_MIN_S) &&
+           plan->interval_s <= BACKUP_INTERVAL_MAX_S && plan->offset_s < (plan->interval_s ?: 1) &&
+           plan->keep > 0 && plan->keep <= BACKUP_KEEP_MAX && plan->full_every > 0 &&
+           plan->full_every <= BACKUP_FULL_EVERY_MAX && !digest_is_zero(&plan->place);
+}
+
+#endif

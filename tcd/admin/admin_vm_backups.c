@@ -1,0 +1,123 @@
+/* An owner's requests about a VM's incremental backups (tcd/core/disk/vm_backups.h). */
+#include "lib/base/message.h"
+#include "lib/transport/timer.h"
+#include "tcd/admin/admin_list.h"
+#include "tcd/admin/admin_vms.h"
+#include "tcd/core/disk/vm_backups.h"
+#include "tcd/reconcile/disk/backup_jobs.h"
+#include "tcd/reconcile/disk/backup_orders.h"
+
+static const struct vm *vm_find_for_backups(struct admin_call *call, ProtobufCBinaryData id)
+{
+    return admin_has_level(call, LEVEL_VM_BACKUPS, "incremental backups") ? admin_find_vm(call, id)
+                                                                          : NULL;
+}
+
+void admin_vm_backup_schedule(struct admin_call *call)
+{
+    const Tccp__VmBackupPlan *given = call->request->vm_backup_schedule->plan;
+    const struct vm *vm = vm_find_for_backups(call, call->request->vm_backup_schedule->vm);
+    struct command command = {.kind = COMMAND_VM_BACKUP_SCHEDULED};
+    struct backup_plan *plan = &command.backup.plan;
+
+    if (!vm) {
+        return;
+    }
+    if (given) {
+        *plan = (struct backup_plan){.interval_s = given->interval_s,
+                                     .offset_s = given->offset_s,
+                                     .keep = given->keep,
+                                     .full_every = given->full_every};
+        command.backup.destination = protobuf_view(given->destination);
+        if (!message_digest(given->place, &plan->place) || !backup_plan_is_valid(plan) ||
+            given->destination.len > BACKUP_DESTINATION_SIZE_MAX) {
+            admin_refuse_with(call, REFUSAL_MALFORMED, "the schedule is out of bounds");
+            return;
+        }
+    }
+    admin_change_vm(call, vm, &command);
+}
+
+void admin_vm_backup_create(struct admin_call *call)
+{
+    const Tccp__VmBackupCreate *request = call->request->vm_backup_create;
+    const struct vm *vm = vm_find_for_backups(call, request->vm);
+
+    if (vm) {
+        admin_change_vm(call, vm,
+                        &(struct command){.kind = COMMAND_VM_BACKUP_REQUESTED,
+                                          .backup.is_full = request->full});
+    }
+}
+
+static void schedule_describe(const struct admin *admin, const struct vm *vm,
+                              Tccp__VmBackups *reply)
+{
+    const struct vm_backups *backups = &vm->backups;
+    const uint64_t now_s = time_wall_s(), due_s = vm_backups_due_s(vm);
+
+    reply->due_s = due_s == BACKUP_NEVER ? 0 : due_s ?: now_s;
+    reply->overdue = vm_backups_are_overdue(vm, now_s);
+    reply->requested = backups->requested;
+    reply->answered = backups->answered;
+    reply->failure = protobuf_string(backups->failure);
+    reply->removal_has_failed = backups->removal_has_failed;
+    reply->running_s = backups->attempt.time_s;
+    if (backups->attempt.time_s != 0) {
+        const struct backup_progress progress =
+            backup_jobs_progress(admin->reconciler->backups, vm);
+
+        reply->uploaded_size = progress.uploaded_size;
+        reply->waits_for = protobuf_string(progress.waits_for);
+    } else if (due_s <= now_s) {
+        reply->waits_for = protobuf_string(vm_backups_obstacle(admin_registry(admin), vm) ?: "");
+    }
+}
+
+static void backups_answer(struct admin_call *call, const struct vm *vm,
+                           const struct admin_list *kept)
+{
+    const struct vm_backups *backups = &vm->backups;
+    struct object_path directory = backup_orders_directory(vm);
+    Tccp__VmBackupPlan plan = TCCP__VM_BACKUP_PLAN__INIT;
+    Tccp__VmBackups reply = TCCP__VM_BACKUPS__INIT;
+    uint64_t expired[CORE_BACKUP_COUNT_MAX];
+
+    plan.interval_s = backups->plan.interval_s;
+    plan.offset_s = backups->plan.offset_s;
+    plan.keep = backups->plan.keep;
+    plan.full_every = backups->plan.full_every;
+    plan.place = protobuf_data(digest_view(&backups->plan.place));
+    plan.destination = protobuf_data(bytes_view(&backups->destination));
+    reply.plan = &plan;
+    reply.directory = directory.text;
+    reply.kept = (Tccp__VmBackupEntry **)kept->pointers;
+    for (; reply.n_kept < backups->kept_count; reply.n_kept++) {
+        Tccp__VmBackupEntry *entry = reply.kept[reply.n_kept];
+
+        tccp__vm_backup_entry__init(entry);
+        entry->time_s = backups->kept[reply.n_kept].time_s;
+        entry->stored_size = backups->kept[reply.n_kept].stored_size;
+        entry->is_full = backups->kept[reply.n_kept].is_full;
+    }
+    reply.expired = expired;
+    for (; reply.n_expired < backups->expired_count; reply.n_expired++) {
+        expired[reply.n_expired] = backups->expired[reply.n_expired].time_s;
+    }
+    schedule_describe(call->session->admin, vm, &reply);
+    admin_answer(call, &reply.base);
+}
+
+void admin_vm_backups_get(struct admin_call *call)
+{
+    const struct vm *vm = vm_find_for_backups(call, call->request->vm_backups_get->vm);
+    Tccp__VmBackups none = TCCP__VM_BACKUPS__INIT;
+    OWN(admin_list) struct admin_list kept = {0};
+
+    if (vm && !vm_backups_are_planned(vm)) {
+        admin_answer(call, &none.base);
+    } else if (vm && admin_list_make(call, vm->backups.kept_count + 1, sizeof(Tccp__VmBackupEntry),
+                                     &kept)) {
+        backups_answer(call, vm, &kept);
+    }
+}

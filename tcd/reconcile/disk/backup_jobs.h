@@ -1,0 +1,30 @@
+/*
+ * Begins the incremental backups that are due, has a node upload them, and has it remove those that
+ * have expired (tcd/core/disk/vm_backups.h).
+ *
+ * Invariants:
+ * - A backup is committed only after the node has stored its manifest.
+ * - Only the report of the node that was asked, about the step that was asked for, counts.
+ * - A new leader or another node repeats the steps from the first. That uploads only what is
+ * missing.
+ */
+#ifndef TCCP_TCD_BACKUP_JOBS_H
+#define TCCP_TCD_BACKUP_JOBS_H
+
+#include "tcd/reconcile/image/store_logins.h"
+#include "tcd/reconcile/key/key_release.h"
+
+struct backup_jobs *backup_jobs_new(struct reconcile_context *context, struct key_release *keys,
+                                    struct store_logins logins);
+/* Returns when the VM needs its next visit. */
+uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm);
+void backup_jobs_receive(struct backup_jobs *jobs, const struct node *node, struct view message);
+
+/* Of the attempt under way. It is valid until the next message of a node. */
+struct backup_progress {
+    uint64_t uploaded_size;
+    const char *waits_for; /* "": it is not held up */
+};
+struct backup_progress backup_jobs_progress(const struct backup_jobs *jobs, const struct vm *vm);
+
+#endif

@@ -1,0 +1,246 @@
+#include "tcd/reconcile/disk/backup_orders.h"
+
+#include "lib/base/message.h"
+#include "lib/crypto/entropy.h"
+#include "lib/protocol/disk/disk_message.h"
+#include "tcd/core/cluster/rotation.h"
+#include "tcd/core/disk/vm_backups.h"
+
+/* An order, and all that it points to. */
+struct order_draft {
+    const struct vm *vm;
+    struct launch_request request;
+    struct ticket ticket;
+    struct backup_destination destination;
+    struct image_store image_store;
+    struct object_path directory;
+    struct bytes manifest;
+    struct disk_origin origins[DISK_SLOT_COUNT];
+    uint64_t bases[2];
+
+    Tccp__VmBackupOrder order;
+    Tccp__ImageStore store_message, image_store_message;
+    Tccp__VmBackupSource disks[DISK_SLOT_COUNT], *disk_list[DISK_SLOT_COUNT];
+    Tccp__VmBackupBlob blobs[BACKUP_BLOB_COUNT_MAX], *blob_list[BACKUP_BLOB_COUNT_MAX];
+};
+
+static void order_draft_free(struct order_draft *draft)
+{
+    launch_request_free(&draft->request);
+    ticket_free(&draft->ticket);
+    backup_destination_free(&draft->destination);
+    image_store_wipe(&draft->image_store);
+    bytes_free(&draft->manifest);
+    for (size_t i = 0; i < ARRAY_SIZE(draft->origins); i++) {
+        disk_origin_free(&draft->origins[i]);
+    }
+}
+DEFINE_OWN_VALUE(order_draft, order_draft_free)
+
+struct object_path backup_orders_directory(const struct vm *vm)
+{
+    return backup_vm_directory(
+        vm->backups.destination.size > 0 ? "" : backup_store_root(&vm->backups.plan.place).text,
+        vm->backups.name, &vm->id);
+}
+
+static enum status destination_find(const struct store_logins *logins, struct order_draft *draft,
+                                    struct refusal *ret_refusal)
+{
+    const struct vm_backups *backups = &draft->vm->backups;
+    struct image_store *store = &draft->destination.store;
+
+    if (backups->destination.size > 0) {
+        return backup_destination_open(bytes_view(&backups->destination), draft->ticket.secret.key,
+                                       &draft->vm->id, &draft->destination) == STATUS_OK
+                   ? STATUS_OK
+                   : refuse(ret_refusal, REFUSAL_MALFORMED,
+                            "the VM's key does not open its destination: set that again");
+    }
+    TRY(store_logins_of_customer(logins, &backups->plan.place, store, ret_refusal));
+    return *store->login ? STATUS_OK
+                         : refuse(ret_refusal, REFUSAL_IMAGE_STORE,
+                                  "the leader has no login to an image store for the key %s",
+                                  hex_short(digest_view(&backups->plan.place)).text);
+}
+
+static const struct digest *profile_of(const struct order_draft *draft)
+{
+    const struct digest *added = &draft->vm->health.profile.digest;
+
+    return digest_is_zero(added) ? &draft->request.manifest.kernel_profile : added;
+}
+
+/* --- the upload --- */
+
+static void blob_add(struct order_draft *draft, const struct digest *digest, uint64_t size,
+                     const char *location)
+{
+    Tccp__VmBackupBlob *blob = &draft->blobs[draft->order.n_blobs];
+
+    if (!digest_is_zero(digest)) {
+        tccp__vm_backup_blob__init(blob);
+        blob->digest = protobuf_data(digest_view(digest));
+        blob->size = size;
+        blob->location = protobuf_string(location);
+        draft->blob_list[draft->order.n_blobs++] = blob;
+    }
+}
+
+static enum status origin_add(struct order_draft *draft, const struct disk *disk,
+                              struct disk_origin *origin)
+{
+    OWN(secret) struct secret box_key = {0};
+    OWN(secret) struct secret key = {0};
+
+    TRY(vm_box_key(draft->ticket.secret.key, BOX_DISK_KEY, &draft->vm->id, &box_key));
+    TRY(disk_key_box_open(secret_view(&box_key), &disk->id, disk->name.text,
+                          bytes_view(&disk->origin), bytes_view(&disk->key_box), &key));
+    TRY(disk_origin_open(bytes_view(&disk->origin), secret_view(&key), &disk->id, origin));
+    blob_add(draft, &origin->blob.digest, origin->blob.size, origin->location);
+    return STATUS_OK;
+}
+
+static enum status upload_describe(const struct store_logins *logins, struct order_draft *draft)
+{
+    const struct attempt_disks disks = vm_backups_disks(draft->vm);
+    const struct vm_backups *backups = &draft->vm->backups;
+    const struct image_manifest *image = &draft->request.manifest;
+    const char *location = draft->request.image_location;
+
+    blob_add(draft, &image->disk.digest, image->disk.size, location);
+    blob_add(draft, &image->kernel.digest, image->kernel.size, location);
+    blob_add(draft, &image->initrd.digest, image->initrd.size, location);
+    blob_add(draft, profile_of(draft), 0, location);
+    for (unsigned i = 0; i < disks.count; i++) {
+        const struct attempt_disk *disk = &disks.at[i];
+        Tccp__VmBackupSource *source = draft->disk_list[i] = &draft->disks[i];
+
+        tccp__vm_backup_source__init(source);
+        source->id = protobuf_data(digest_view(&disk->disk->id));
+        source->number = disk->snapshot->number;
+        source->since = disk->since;
+        source->sequence = disk->snapshot->state.sequence;
+        if (disk->disk->origin.size > 0) {
+            TRY(origin_add(draft, disk->disk, &draft->origins[i]));
+        }
+    }
+    for (unsigned i = 0; backups->base_count > 0 && i < backups->kept_count; i++) {
+        draft->bases[0] = backups->kept[i].is_full ? backups->kept[i].time_s : draft->bases[0];
+        draft->bases[1] = backups->kept[i].time_s;
+        draft->order.n_bases = ARRAY_SIZE(draft->bases);
+    }
+    draft->order.bases = draft->bases;
+    draft->order.n_disks = disks.count;
+    draft->order.disks = draft->disk_list;
+    draft->order.blobs = draft->blob_list;
+    draft->order.storage = protobuf_string(draft->vm->disk.storage);
+    if (store_logins_of_nodes(logins, &draft->image_store, NULL) == STATUS_OK) {
+        draft->order.image_store =
+            image_store_to_message(&draft->image_store, &draft->image_store_message);
+    }
+    return STATUS_OK;
+}
+
+/* --- the manifest --- */
+
+struct listed_backup_disk {
+    Tccp__VmBackupDisk message;
+    Tccp__DiskState state;
+    Tccp__VmBackupArchive archive;
+};
+
+static Tccp__VmBackupDisk *disk_describe(const struct attempt_disk *disk,
+                                         const struct backup_archive *archive,
+                                         struct listed_backup_disk *room)
+{
+    Tccp__VmBackupDisk *message = &room->message;
+
+    tccp__vm_backup_archive__init(&room->archive);
+    room->archive.part_count = archive->part_count;
+    room->archive.stored_size = archive->stored_size;
+    room->archive.digest = protobuf_data(digest_view(&archive->digest));
+    tccp__vm_backup_disk__init(message);
+    message->id = protobuf_data(digest_view(&disk->disk->id));
+    message->size = disk->disk->size;
+    message->state = disk_state_to_message(&disk->snapshot->state, &room->state);
+    message->is_full = disk->since == 0;
+    message->archive = &room->archive;
+    message->name = protobuf_string(disk->disk->name.text);
+    message->key_box = protobuf_data(bytes_view(&disk->disk->key_box));
+    message->origin = protobuf_data(bytes_view(&disk->disk->origin));
+    return message;
+}
+
+static enum status manifest_make(const struct registry *registry, const struct backup_step *step,
+                                 struct order_draft *draft)
+{
+    const struct vm *vm = step->vm;
+    const struct attempt_disks disks = vm_backups_disks(vm);
+    const struct disk_keys keys = {
+        .scope = {registry_perimeter(registry)->id, registry_vm_epoch(registry, vm)},
+        .vm = vm->id,
+        .disk = vm->id,
+        .request = bytes_view(&vm->request),
+        .owner_list = bytes_view(&vm->disk.owners.list)};
+    Tccp__VmBackupManifest manifest = TCCP__VM_BACKUP_MANIFEST__INIT;
+    struct listed_backup_disk rooms[DISK_SLOT_COUNT];
+    Tccp__VmBackupDisk *disk_list[DISK_SLOT_COUNT];
+    char *networks[GUEST_CARD_COUNT_MAX];
+    OWN(bytes) struct bytes policy = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+
+    TRY(launch_policy_build(&vm->policy, &policy));
+    manifest.time_s = step->time_s;
+    if (vm->backups.base_count > 0) {
+        manifest.base_s = vm->backups.kept[vm->backups.kept_count - 1].time_s;
+    }
+    manifest.name = protobuf_string(vm->name.text);
+    manifest.policy = protobuf_data(bytes_view(&policy));
+    for (unsigned i = 0; i < vm->guest.card_count; i++) {
+        networks[manifest.n_networks++] = protobuf_string(vm->guest.cards[i].network.text);
+    }
+    manifest.networks = networks;
+    manifest.allow = vm->guest.allow;
+    manifest.vcpu_count = vm->vcpu_count;
+    manifest.memory_size = vm->memory_size;
+    manifest.vtpm = vm->guest.traits.vtpm;
+    manifest.kernel_profile = message_optional_digest(profile_of(draft));
+    for (unsigned i = 0; i < disks.count; i++) {
+        disk_list[manifest.n_disks++] = disk_describe(&disks.at[i], &step->archives[i], &rooms[i]);
+    }
+    manifest.disks = disk_list;
+    entropy_fill(nonce, sizeof nonce);
+    TRY(backup_manifest_seal(&manifest, &keys, draft->ticket.secret.key, nonce, &draft->manifest));
+    draft->order.manifest = protobuf_data(bytes_view(&draft->manifest));
+    return STATUS_OK;
+}
+
+enum status backup_orders_build(const struct reconcile_context *context,
+                                const struct key_release *keys, const struct store_logins *logins,
+                                const struct backup_step *step, struct bytes *ret_order,
+                                struct refusal *ret_refusal)
+{
+    OWN(order_draft)
+    struct order_draft draft = {.vm = step->vm,
+                                .directory = backup_orders_directory(step->vm),
+                                .order = TCCP__VM_BACKUP_ORDER__INIT};
+
+    TRY(launch_request_parse(bytes_view(&step->vm->request), &draft.request, ret_refusal));
+    if (key_release_open_ticket(keys, step->vm, &draft.request, &draft.ticket) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_TICKET, "the coordinator cannot open the VM's ticket");
+    }
+    TRY(destination_find(logins, &draft, ret_refusal));
+    draft.order.vm = protobuf_data(digest_view(&step->vm->id));
+    draft.order.time_s = step->time_s;
+    draft.order.step = step->kind;
+    draft.order.store = image_store_to_message(&draft.destination.store, &draft.store_message);
+    draft.order.store->ca = protobuf_data(bytes_view(&draft.destination.ca));
+    draft.order.directory = draft.directory.text;
+    if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD) {
+        TRY(upload_describe(logins, &draft));
+    } else if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_FINISH) {
+        TRY(manifest_make(context_registry(context), step, &draft));
+    }
+    return protobuf_pack(&draft.order.base, BACKUP_ORDER_SIZE_MAX, ret_order);
+}

@@ -1,0 +1,255 @@
+/* The coordinator's record of incremental backups: schedules, chains and their expiry. */
+#include "tcd/core/disk/vm_backups.h"
+#include "tests/unit/tcd/core/second_disk_steps.h"
+
+TESTS_HAVE(.before_each = start, .after_each = stop);
+
+#define BACKUP(kind) fixture_backup_command(&fixture, COMMAND_VM_BACKUP_##kind, VM)
+#define SNAPSHOT(kind, name)                                                                       \
+    fixture_snapshot_command(&fixture, COMMAND_SNAPSHOT_##kind, VM, SHARING, name)
+
+enum { DAY_S = 86400 };
+
+static const struct vm_backups *backups(void)
+{
+    return &vm()->backups;
+}
+
+static void run_scheduled(void)
+{
+    fixture_upgrade(&fixture, SHARING);
+    fixture_upgrade(&fixture, ALSO_SHARING);
+    run_on(SHARING);
+    assert_done(BACKUP(SCHEDULED));
+}
+
+static void attempt_begin(void)
+{
+    assert_done(BACKUP(REQUESTED));
+    assert_done(BACKUP(BEGUN));
+}
+
+static void snapshot_take(void)
+{
+    struct command command = SNAPSHOT(TAKEN, "");
+
+    command.vm.disk = closed_at(vm()->disk.state.sequence);
+    assert_done(command);
+}
+
+static void back_up(void)
+{
+    attempt_begin();
+    snapshot_take();
+    assert_done(BACKUP(MADE));
+}
+
+/* "F" for a full backup and "i" for an increment, the oldest first. */
+static const char *kinds(void)
+{
+    static char text[16];
+
+    memset(text, 0, sizeof text);
+    for (unsigned i = 0; i < backups()->kept_count && i + 1 < sizeof text; i++) {
+        text[i] = backups()->kept[i].is_full ? 'F' : 'i';
+    }
+    return text;
+}
+
+TEST(only_an_administrator_of_the_vm_schedules_or_requests_a_backup)
+{
+    static const uint64_t others[] = {FIXTURE_OPERATOR, FIXTURE_AUDITOR, FIXTURE_BOB};
+
+    run_scheduled();
+    assert_done(fixture_owners_change(
+        &vm()->disk, (const enum owner_role[]){OWNER_ADMIN, OWNER_POWER, OWNER_NONE}));
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        assert_verdict_as(others[i], BACKUP(SCHEDULED), "not-authorized");
+        assert_verdict_as(others[i], BACKUP(REQUESTED), "not-authorized");
+    }
+    assert_verdict_as(FIXTURE_ALICE, BACKUP(BEGUN), "not-authorized");
+}
+
+TEST(nobody_backs_up_into_another_customers_directory)
+{
+    struct command command;
+
+    run_scheduled();
+    command = BACKUP(SCHEDULED);
+    command.backup.plan.place = fixture_key_id(FIXTURE_BOB);
+    assert_verdict(command, "not-authorized");
+}
+
+TEST(a_former_administrator_receives_no_more_backups)
+{
+    struct command command;
+
+    run_scheduled();
+    assert_done(fixture_owners_change(
+        &vm()->disk, (const enum owner_role[]){OWNER_ADMIN, OWNER_ADMIN, OWNER_NONE}));
+    command = BACKUP(SCHEDULED);
+    command.backup.destination = view_string("a sealed bucket");
+    assert_verdict_as(FIXTURE_BOB, command, "none");
+    assert_null(vm_backups_obstacle(fixture.registry, vm()));
+    assert_done(fixture_owners_change(
+        &vm()->disk, (const enum owner_role[]){OWNER_ADMIN, OWNER_VIEWER, OWNER_NONE}));
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+
+    /* Changing only the schedule does not approve the destination. */
+    command.backup.plan.keep++;
+    assert_done(command);
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+    assert_done(BACKUP(SCHEDULED));
+    assert_done(BACKUP(BEGUN));
+}
+
+TEST(a_node_of_an_earlier_release_gets_no_order)
+{
+    run_on(SHARING);
+    assert_done(BACKUP(SCHEDULED));
+    assert_says(vm_backups_obstacle(fixture.registry, vm()), "release");
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+}
+
+TEST(chains_expire_whole_and_from_their_end)
+{
+    static const char *const expected[] = {"F", "Fi", "FiF", "Fi"};
+
+    run_scheduled();
+    for (size_t i = 0; i < ARRAY_SIZE(expected); i++) {
+        back_up();
+        assert_string_equal(kinds(), expected[i]);
+        assert_int_equal(vm()->disk.snapshots.count, 0);
+        fixture_restore(&fixture);
+    }
+    assert_int_equal(backups()->expired_count, 2);
+    assert_true(BACKUP(REMOVED).backup.time_s > backups()->expired[0].time_s);
+    assert_done(BACKUP(REMOVED));
+    assert_done(BACKUP(REMOVED));
+    assert_int_equal(backups()->expired_count, 0);
+}
+
+TEST(a_removal_that_the_bucket_refuses_is_tried_again_after_the_next_backup)
+{
+    struct command command;
+
+    run_scheduled();
+    attempt_begin();
+    snapshot_take();
+    assert_done(BACKUP(FAILED));
+    command = BACKUP(REMOVED);
+    strcpy(command.backup.detail, "forbidden");
+    assert_done(command);
+    assert_true(backups()->removal_has_failed);
+    back_up();
+    assert_false(backups()->removal_has_failed);
+    assert_int_equal(backups()->expired_count, 1);
+}
+
+TEST(a_failure_neither_expires_a_backup_nor_moves_the_base)
+{
+    run_scheduled();
+    back_up();
+    assert_string_equal(note(at(UINT64_C(2) * WRITTEN)), "none");
+    for (unsigned i = 0; i < 3; i++) {
+        attempt_begin();
+        snapshot_take();
+        assert_int_equal(vm_backups_disks(vm()).at[0].since, WRITTEN);
+        assert_done(BACKUP(FAILED));
+    }
+    assert_string_equal(kinds(), "F");
+    assert_int_equal(backups()->failure_count, 3);
+    back_up();
+    assert_string_equal(kinds(), "Fi");
+    assert_int_equal(backups()->failure_count, 0);
+}
+
+TEST(a_backup_is_not_made_before_its_snapshot_is_taken)
+{
+    run_scheduled();
+    attempt_begin();
+    assert_verdict(BACKUP(MADE), "wrong-state");
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+}
+
+TEST(a_backup_is_due_once_an_interval_and_overdue_six_hours_later)
+{
+    uint64_t due_s;
+
+    run_scheduled();
+    back_up();
+    due_s = vm_backups_due_s(vm());
+    assert_int_equal(due_s, (backups()->last_s / DAY_S + 1) * DAY_S);
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+    assert_false(vm_backups_are_overdue(vm(), due_s + DAY_S / 4));
+    assert_true(vm_backups_are_overdue(vm(), due_s + DAY_S / 4 + 1));
+}
+
+TEST(a_stopped_vm_is_backed_up_once_more)
+{
+    run_scheduled();
+    back_up();
+    assert_done(end_of(STOP_ENDED, closed_at(UINT64_C(2) * WRITTEN)));
+    assert_true(vm_backups_due_s(vm()) != BACKUP_NEVER);
+    back_up();
+    assert_true(vm_backups_due_s(vm()) == BACKUP_NEVER);
+    assert_false(vm_backups_are_overdue(vm(), UINT32_MAX));
+}
+
+TEST(a_restored_snapshot_ends_the_chain)
+{
+    run_scheduled();
+    assert_done(SNAPSHOT(REQUESTED, "a"));
+    snapshot_take();
+    back_up();
+    assert_done(end_of(STOP_ENDED, closed_at(UINT64_C(2) * WRITTEN)));
+    assert_done(SNAPSHOT(RESTORED, "a"));
+    assert_non_null(vm_backups_obstacle(fixture.registry, vm()));
+    assert_string_equal(start_on(SHARING), "none");
+    assert_done(opened(closed_at(WRITTEN)));
+    assert_int_equal(backups()->base_count, 0);
+}
+
+TEST(a_recovery_ends_the_chain_and_interrupts_the_attempt)
+{
+    run_scheduled();
+    back_up();
+    attempt_begin();
+    snapshot_take();
+    assert_done(fixture_recovery(&fixture));
+    assert_int_equal(backups()->base_count, 0);
+    assert_non_null(vm_backups_disks(vm()).failure);
+}
+
+TEST(a_migration_does_not_wait_for_a_backups_snapshot)
+{
+    run_scheduled();
+    attempt_begin();
+    assert_done(fixture_migration(&fixture, VM, ALSO_SHARING));
+    assert_int_equal(vm()->disk.snapshots.count, 0);
+    assert_done(OF_MIGRATION(COMMAND_MIGRATION_ABORTED));
+    assert_done(BACKUP(FAILED));
+    assert_int_equal(backups()->failure_count, 0);
+    assert_int_equal(vm_backups_due_s(vm()), 0);
+}
+
+TEST(owners_leave_one_snapshot_to_the_backups)
+{
+    run_scheduled();
+    for (unsigned i = 1; i < DISK_SNAPSHOT_COUNT_MAX; i++) {
+        assert_done(SNAPSHOT(REQUESTED, ((char[]){(char)('a' + i), '\0'})));
+        snapshot_take();
+    }
+    assert_string_not_equal(fixture_try(&fixture, SNAPSHOT(REQUESTED, "last")), "none");
+    back_up();
+}
+
+TEST(a_deleted_vm_has_no_schedule)
+{
+    run_scheduled();
+    back_up();
+    attempt_begin();
+    fixture_delete(&fixture, VM);
+    assert_false(vm_backups_are_planned(vm()));
+    assert_true(vm_backups_due_s(vm()) == BACKUP_NEVER);
+}
