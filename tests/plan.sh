@@ -36,7 +36,7 @@ part rest "Attestation, the client and all other tests"
 part plain "VMs: launch, networks, policies and migration" 'tests/system/*/'{vm_,test_vm_,test_port}'*' guest \
     quarantine console launch migration ephemeral
 part plain "Disks, backups and suspension" disks second_disks suspend backups disk_rescue discard uefi_variables \
-    detached_moves forgotten_disks
+    detached_moves forgotten_disks scheduled scheduled_faults
 part plain "Health, tokens and vTPMs" health tokens vtpm vtpm_recovery tests/system/monitoring/alerts.bats
 part plain "Scans of honest guests" health_honest test_scan_honest
 part plain "Kills around shared disks" BATS_LOG_FLAGS='--filter shared' disk_faults suspend_faults

@@ -40,6 +40,7 @@ setup_file() {
     {
         identity carol "$(cat key-id)"
         identity nodes exports
+        identity owner own
         identity admin none | jq '.actions = ["Admin", "Read", "List", "Write"]'
         echo '{"name": "anonymous", "actions": ["Read:images"]}'
     } | jq -s '{identities: .}' >s3.json
@@ -91,6 +92,10 @@ has_no_exports() {
     ! grep -q '<Key>exports/.' exports.xml
 }
 
+has_one_backup() {
+    [ "$(s3 GET '?list-type=2&prefix=own%2F' | grep -oE '/2[0-9]{7}T[0-9]{6}Z/' | sort -u | wc -l)" = 1 ]
+}
+
 @test "a wrong secret is refused by the signature" {
     seal big 70M
     echo carol:wrong >"logins/$(cat key-id)"
@@ -118,6 +123,20 @@ has_no_exports() {
     eventually 20 n1 -- has_no_exports
     laptop office vm import backup --name big2 --wait
     [ "$(listed backup '[.complete, .used_by]')" = '[true,["VM big2"]]' ]
+}
+
+@test "a VM is backed up to its owner's own prefix, and old chains are removed there" {
+    local bucket=("http://127.0.0.1:$(<store-port)/images/own/vms" --region us-east-1 --login-file own.login)
+
+    echo owner:owner-secret | tee home/own.login >office/own.login
+    laptop home vm backup schedule big --keep 1 --full-every 2 --to "${bucket[@]}"
+    for kind in full increment full; do
+        [ "$(laptop home vm backup create big --wait -o json | jq -r .kind)" = $kind ]
+        laptop office vm backup verify big --from "${bucket[@]}"
+    done
+    eventually 20 n1 -- has_one_backup
+    laptop home vm backup delete big --yes
+    [ "$(laptop office vm backup list --from "${bucket[@]}" -o json)" = '[]' ]
 }
 
 @test "removing an image discards its unfinished uploads too" {

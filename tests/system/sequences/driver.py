@@ -170,6 +170,17 @@ class Driver:
     def on_export(self, vm: str, export: str) -> None:
         self.cloud.customer(f"vm export {self.settle(vm)} {export} --complete {WAIT}")
 
+    def on_upload(self, vm: str, export: str) -> None:
+        """Makes an incremental backup, and restores its chain into a directory like that of an export."""
+        vm_id = self.settle(vm)
+        destination = "image-store"
+        if self.cloud.kind != "closed":
+            url = (self.cloud.directory / "store/url").read_text().strip()
+            destination = f"{url}/bucket --login-file logins/bucket --ca store/certificate.pem"
+        self.cloud.customer(f"vm backup schedule {vm_id} --keep 2 --full-every 3 --to {destination}")
+        self.cloud.customer(f"vm backup create {vm_id} {WAIT}")
+        self.cloud.customer(f"vm backup restore {vm_id} --out {export}")
+
     def on_import(self, export: str, vm: str) -> None:
         self.owner.restore_backup(export, vm, vm)
 

@@ -64,6 +64,7 @@ class Generator:
             "label": (1, product(vms, self.new_name("l"))),
             "repair": (1, product(vms)),
             "export": (2, product(vms, self.new_name("e"))),
+            "upload": (6, product(vms, self.new_name("e"))),
             "import": (2, product(model.exports, new_vm)),
             "delete": (2, product(vms)),
             "remove": (2, product(detached)),
@@ -95,7 +96,7 @@ class Generator:
         # Without a write, a blank disk or an earlier copy would pass for the right one.
         if verb in ("add", "attach", "import"):
             self.write(arguments[1])
-        elif verb in ("launch", "migrate", "snapshot"):
+        elif verb in ("launch", "migrate", "snapshot", "upload"):
             for disk in self.model.disks_of(arguments[0]):
                 self.write(disk)
 

@@ -77,6 +77,8 @@ class Model:
     def on_export(self, vm: str, export: str) -> None:
         self.exports[export] = self.contents(vm)
 
+    on_upload = on_export
+
     def on_import(self, export: str, vm: str) -> None:
         for serial, blocks in self.exports[export].items():
             self.disks[vm if serial == "boot" else f"{vm}.{serial}"] = Disk(serial, vm, blocks)

@@ -5,13 +5,13 @@
 load sequences
 
 @test "a seed gives the same sequence everywhere" {
-    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "953463935 77554" ]
+    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "72948576 82310" ]
 }
 
 @test "shared disks keep their data through kills" {
-    "$sequence" shared 'launch v n1; share v admin; add v d; write d 0 1; snapshot v s; write v 1 2;
+    "$sequence" shared 'launch v n1; share v admin; add v d; write d 0 1; snapshot v s; upload v e; write v 1 2;
         write d 0 3; interrupt migrate v 100 qemu n2; policy v; suspend v; kill member; write v 2 4; kill host n1;
-        drain n2; repair v; label v l; detach d'
+        drain n2; repair v; upload v f; label v l; detach d'
 }
 
 @test "a VM that the backup lacks gets its own disks back, and a drain overwrites nothing" {
@@ -21,7 +21,7 @@ load sequences
 }
 
 @test "closed nodes give back disks that have moved, were deleted, or belong to a lost epoch" {
-    "$sequence" closed 'launch v n1; write v 0 1; add v d; write d 0 2; share v admin; backup b; migrate v;
-        write v 1 3; write d 1 4; share v power; stop v; lose; recover b; detach d; remove d; rotate; launch w n1;
-        write w 0 5; write v 2 6; lose; recover b'
+    "$sequence" closed 'launch v n1; write v 0 1; add v d; write d 0 2; share v admin; backup b; upload v e;
+        migrate v; write v 1 3; write d 1 4; share v power; stop v; upload v f; lose; recover b; detach d; remove d;
+        rotate; launch w n1; write w 0 5; write v 2 6; lose; recover b'
 }

@@ -1,0 +1,123 @@
+#!/usr/bin/env bats
+# Scheduled incremental backups, through all programs and with a real guest. The tests of this file build on each other.
+# network: its own
+
+# shellcheck source=tests/system/backups/scheduled.bash
+. "$TOP_SRCDIR/tests/system/backups/scheduled.bash"
+
+MARK=written-before-the-increment
+
+setup_file() {
+    [ "$(id -u)" != 0 ] || backups_perimeter_make 766000 1 1
+}
+
+# refused_for PATH ARGUMENTS...: `vm backup verify` names that file.
+refused_for() {
+    run -3 customer vm backup verify web "${@:2}"
+    echo "$output"
+    [[ $output == *"${1#store/objects}"* ]]
+}
+
+@test "mistakes in a schedule are refused before anything is set" {
+    customer vm launch image --name web --user-data user-data --wait
+    customer vm disk add web data 64M
+    run -64 customer vm backup schedule web --every 5s
+    run -64 customer vm backup schedule web --at 25:00
+    run -64 customer vm backup schedule web --to s3://bucket --login-file logins/bucket
+    run -1 customer vm backup schedule web --to "${bucket[0]}" --login-file logins/nodes --ca store/certificate.pem
+    [[ $output == *--login-file* ]]
+    run -5 perimeter_ctl vm backup schedule web --every 1d
+    run -4 customer vm backup verify web
+    schedule_has web '.state == "off" and .destination == null'
+}
+
+@test "the node backs up a running VM while no owner is online" {
+    boots web
+    guest web 'fill 0 20'
+    customer vm backup schedule web --every 1d --keep 2 --full-every 2
+    # The server's files show it, so nothing asks the coordinator meanwhile.
+    eventually 120 n1 tc1 -- compgen -G 'store/objects/*/backups/web.*/2*/manifest'
+    eventually 30 n1 tc1 -- kinds_are web full
+    schedule_has web '.state == "scheduled" and (.next_at | fromdate) > now + 80000'
+    [ "$(customer vm snapshot list web -o json)" = '[]' ]
+    [ "$(customer image list -o json | jq length)" = 1 ]
+}
+
+@test "an increment holds little more than what has changed, and nothing in the clear" {
+    guest web "echo $MARK >/data/greeting; fill 3 2"
+    [ "$(back_up web)" = increment ]
+    [ "$(jq .size made.json)" -gt $((2 << 20)) ]
+    [ "$(jq .size made.json)" -lt $(((2 << 20) * 12 / 10 + (1 << 20))) ]
+    refute grep -rlaF $MARK store/objects
+    data_digest web >digest
+    [ "$(restored_digest web)" = "$(<digest)" ]
+    [ "$(<greeting)" = $MARK ]
+}
+
+@test "a missing, reordered or changed part is refused by name" {
+    local backups parts image
+
+    backups=("$(directory_of web)"/2*)
+    parts=("${backups[0]}"/*.1)
+    parts=("${parts[0]%1}"{0,1})
+    mv "${parts[1]}" aside
+    refused_for "${parts[1]}"
+    [[ $output == *missing* ]]
+    mv "${parts[0]}" "${parts[1]}"
+    mv aside "${parts[0]}"
+    refused_for "${parts[0]}"
+    mv "${parts[0]}" aside
+    cp "${parts[1]}" "${parts[0]}"
+    mv aside "${parts[1]}"
+    cp "${parts[1]}" aside
+    printf 12345678 | dd of="${parts[1]}" bs=1 seek=5000 conv=notrunc status=none
+    refused_for "${parts[1]}"
+    mv aside "${parts[1]}"
+
+    # The older backup must not pass for the newest, whose time the coordinator knows.
+    mv "${backups[1]}/manifest" aside
+    refused_for "${backups[1]}/manifest"
+    cp "${backups[0]}/manifest" "${backups[1]}/"
+    refused_for "${backups[1]}/manifest"
+    mv aside "${backups[1]}/manifest"
+
+    image=$(directory_of web)/image/$(sha256sum <"$TOP_BUILDDIR/guest/demo/initrd" | cut -d' ' -f1)
+    mv "$image" aside
+    refused_for "$image"
+    mv aside "$image"
+    customer vm backup verify web
+}
+
+@test "a chain expires only when enough later backups need nothing of it" {
+    [ "$(back_up web)" = full ]
+    kinds_are web 'full increment full'
+    [ "$(back_up web)" = increment ]
+    kinds_are web 'full increment'
+    eventually 30 n1 tc1 -- holds_only_listed web
+    [ "$(restored_digest web)" = "$(<digest)" ]
+}
+
+@test "the backups outlive the VM and its image, and a new VM runs from them" {
+    run -0 customer vm backup schedule web --off --to "${bucket[@]}"
+    [[ $output == *'stay there'* ]]
+    [ "$(back_up web)" = full ]
+    refute grep -rlaF "$(cut -d: -f2 logins/bucket)" tc1/state n1/state run
+    customer vm stop web --force --wait
+    customer vm delete web --yes
+    rm -r image store/objects/*/[0-9a-f][0-9a-f][0-9a-f][0-9a-f]*
+    customer vm backup restore web --name web2 --wait
+    eventually 120 n1 -- log_has web2 "disk mounted: $MARK"
+    [ "$(customer vm get web2 -o json | jq -c .second_disks)" = '["data"]' ]
+    customer vm backup delete web --yes
+    [ "$(customer vm backup list -o json)" = '[]' ]
+}
+
+@test "the bucket and an owner's key suffice when the perimeter is gone" {
+    process_end n1
+    process_end tc1
+    [ "$(perimeter_tool vm backup list --from "${bucket[@]}" -o name)" = web ]
+    perimeter_tool vm backup verify web --from "${bucket[@]}" --identity carol.key
+    run -5 perimeter_tool vm backup verify web --from "${bucket[@]}" --identity operator.key
+    process_end nginx
+    [ "$(restored_digest web --from store/objects/bucket)" = "$(<digest)" ]
+}
