@@ -153,7 +153,13 @@ static enum status uploads_ask(struct objects *objects, const char *path,
                                struct http_exchange *page, struct refusal *ret_refusal)
 {
     const struct bucket_listing listing = {path, "", "&uploads=", "ListMultipartUploadsResult"};
+    const struct bucket_listing probe = {path, "list-type=2&max-keys=1&", "", "ListBucketResult"};
+    OWN(http_exchange) struct http_exchange answer = {0};
 
+    /* SeaweedFS lists uploads under any URL, so only a listing of objects finds the bucket. */
+    if (objects->bucket_length == 0) {
+        TRY(bucket_ask(objects, &probe, &answer, ret_refusal));
+    }
     return bucket_ask(objects, &listing, page, ret_refusal);
 }
 

@@ -6,9 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { HREF_SIZE = 1024 };
+enum { HREF_SIZE = 1024, CODE_NO_PARENT = 409 };
 
-/* The answer does not matter: the directory may exist, and the PUT tells what else is wrong. */
+/* STATUS_NOT_FOUND: it has no parent. No other answer matters: the directory may exist, and the PUT
+ * tells what else is wrong. */
 static enum status directory_make(struct objects *objects, const char *path, size_t length,
                                   struct refusal *ret_refusal)
 {
@@ -16,7 +17,28 @@ static enum status directory_make(struct objects *objects, const char *path, siz
     OWN(http_exchange) struct http_exchange make = {.method = "MKCOL", .path = directory};
 
     (void)snprintf(directory, sizeof directory, "%.*s", (int)length, path);
-    return exchange_run(objects, &make, ret_refusal);
+    TRY(exchange_run(objects, &make, ret_refusal));
+    return make.code == CODE_NO_PARENT ? STATUS_NOT_FOUND : STATUS_OK;
+}
+
+/* The directory that the store's URL names is made too, but none above it. */
+static enum status parents_make(struct objects *objects, const char *path,
+                                struct refusal *ret_refusal)
+{
+    enum status status = STATUS_OK;
+
+    for (const char *slash = strchr(path, '/'); slash && status == STATUS_OK;
+         slash = strchr(slash + 1, '/')) {
+        status = directory_make(objects, path, (size_t)(slash + 1 - path), ret_refusal);
+        if (status == STATUS_NOT_FOUND) {
+            status = directory_make(objects, "", 0, ret_refusal)
+                         ?: directory_make(objects, path, (size_t)(slash + 1 - path), ret_refusal);
+        }
+    }
+    return status == STATUS_NOT_FOUND
+               ? refuse(ret_refusal, REFUSAL_IMAGE_STORE,
+                        "the URL's directory does not exist, and cannot be created")
+               : status;
 }
 
 enum status webdav_put(struct objects *objects, const char *path,
@@ -29,9 +51,7 @@ enum status webdav_put(struct objects *objects, const char *path,
                                 .size = source->size,
                                 .final_size = exchange_final_size(objects, source)};
 
-    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
-        TRY(directory_make(objects, path, (size_t)(slash + 1 - path), ret_refusal));
-    }
+    TRY(parents_make(objects, path, ret_refusal));
     return exchange_demand(objects, &put, ret_refusal);
 }
 
