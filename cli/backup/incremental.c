@@ -8,6 +8,7 @@
 #include "lib/base/time_text.h"
 #include "lib/client/backup/backup_restore.h"
 #include "lib/client/backup/backup_schedule.h"
+#include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
 
 #include <stdlib.h>
@@ -116,7 +117,7 @@ static enum exit_code schedule_show(const struct cli *cli, struct client_session
     static const struct column columns[] = {
         {"NAME", "name", 0},
         {"STATE", "state", 0},
-        {"EVERY", "every", COLUMN_SECONDS},
+        {"EVERY", "every", COLUMN_DURATION},
         {"KEEP", "keep", 0},
         {"FULL EVERY", "full_every", 0},
         {"DESTINATION", "destination", 0},
@@ -221,6 +222,7 @@ static enum exit_code create_run(struct cli *cli)
 
 struct catalog_command {
     struct bucket_options from;
+    struct phrase root; /* of `from`, if the user has named one VM's directory */
     struct backup_query query;
     struct private_key *identity;
     struct public_key *launched_by;
@@ -237,6 +239,25 @@ static void catalog_command_cleanup(struct catalog_command *command)
     public_key_cleanup(&command->launched_by);
 }
 
+/* `vm backup schedule` shows a VM's own directory, so --from accepts that too. */
+static void root_find(struct catalog_command *command)
+{
+    char *root = command->root.text, *slash;
+
+    command->root = phrase_of("%s", command->from.url);
+    while ((slash = strrchr(root, '/')) && !slash[1]) {
+        *slash = '\0';
+    }
+    if (backup_directory_matches(slash ? slash + 1 : root, "")) {
+        if (!strstr(root, "://")) {
+            command->root = phrase_of("%s/..", command->from.url);
+        } else if (slash) {
+            *slash = '\0';
+        }
+        command->from.url = root;
+    }
+}
+
 /* With --from, no coordinator is asked unless the command needs one for more. */
 static enum exit_code query_read(const struct cli *cli, bool needs_session,
                                  struct catalog_command *command)
@@ -246,6 +267,9 @@ static enum exit_code query_read(const struct cli *cli, bool needs_session,
     CLI_TRY(bucket_read(cli, "from", &command->from));
     query->word = cli->argument_count > 0 ? argument_at(cli, 0) : "";
     query->from = command->from.url ? &command->from : NULL;
+    if (query->from) {
+        root_find(command);
+    }
     if (cli->argument_count > 0 && !word_may_name(query->word)) {
         return report_usage(cli, "NAME|ID is neither the name nor the id of a VM");
     }
@@ -295,6 +319,10 @@ static enum exit_code vms_list(const struct cli *cli, struct catalog_command *co
 
     CLI_TRY(
         backup_catalog_list_vms(&cli->client, &command->query, &command->catalog, &directories));
+    if (directories.count == 0 && command->query.from) {
+        note(cli, "no VM has backups there; --from names what holds the directories NAME.ID, which "
+                  "in the image store is KEY-ID/" BACKUP_STORE_DIRECTORY);
+    }
     for (size_t i = 0; i < directories.count; i++) {
         const char *name = directories.entries[i].name, *dot = strrchr(name, '.');
         struct value *row = value_object();
@@ -306,11 +334,25 @@ static enum exit_code vms_list(const struct cli *cli, struct catalog_command *co
     return output_list(cli, list, columns);
 }
 
+/* Without a manifest, the base is the backup that the coordinator lists before this one. */
+static bool base_is_whole(const struct backup_catalog *catalog, size_t index,
+                          const Tccp__VmBackupManifest *manifest)
+{
+    while (index-- > 0) {
+        const struct backup_entry *entry = &catalog->entries[index];
+
+        if (manifest ? entry->time_s == manifest->base_s : entry->is_recorded) {
+            return entry->is_whole;
+        }
+    }
+    return false;
+}
+
 /* Only a backup that the coordinator does not know costs a download. */
-static enum exit_code entry_add(struct backup_catalog *catalog, struct backup_entry entry,
-                                struct value *list)
+static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, struct value *list)
 {
     OWN(message) Tccp__VmBackupManifest *manifest = NULL;
+    struct backup_entry entry = catalog->entries[index];
     const char *state = entry.is_missing ? "missing" : "stored";
     struct refusal refusal;
     const enum status status = entry.is_recorded
@@ -332,6 +374,11 @@ static enum exit_code entry_add(struct backup_catalog *catalog, struct backup_en
         value_set(row, "kind", value_null());
         value_set(row, "size", value_null());
     }
+    if (strcmp(state, "stored") == 0 && !entry.is_full &&
+        !base_is_whole(catalog, index, manifest)) {
+        state = "broken";
+    }
+    catalog->entries[index].is_whole = strcmp(state, "stored") == 0;
     value_set_string(row, "state", state);
     value_add(list, row);
     return EXIT_DONE;
@@ -348,7 +395,7 @@ static enum exit_code list_run(struct cli *cli)
     }
     CLI_TRY(backup_catalog_open(&cli->client, &command.query, &command.catalog));
     for (size_t i = 0; i < command.catalog.count; i++) {
-        CLI_TRY(entry_add(&command.catalog, command.catalog.entries[i], list));
+        CLI_TRY(entry_add(&command.catalog, i, list));
     }
     if (command.catalog.vm.status && command.catalog.vm.status->backup_overdue) {
         client_alert(&cli->client, "backup-overdue",
@@ -407,6 +454,28 @@ static enum exit_code verify_run(struct cli *cli)
     return output_object(cli, object, chain_columns);
 }
 
+static enum exit_code name_check(const struct cli *cli, const char *name, const char *out)
+{
+    CLI_TRY(typed_check(cli, "--name", TYPED_NAME, name));
+    return file_exists(phrase_of("%s/description", out).text)
+               ? report(cli, EXIT_FAILED,
+                        "launch that backup with `tccpctl vm import`, or name another directory "
+                        "with --out",
+                        "%s already holds a backup", out)
+               : EXIT_DONE;
+}
+
+static enum exit_code launch_options_refuse(const struct cli *cli)
+{
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (field->help && field->type != VM_FIELD_POLICY && field->type != VM_FIELD_NAME &&
+            option_is_set(cli, field->key)) {
+            return report_usage(cli, "--%s is for the new VM, and needs --name", field->key);
+        }
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code restore_run(struct cli *cli)
 {
     const char *name = option_value(cli, "name"), *left_out[OPTION_COUNT_MAX];
@@ -423,7 +492,7 @@ static enum exit_code restore_run(struct cli *cli)
                             "name the new VM with --name, or only write a backup that `vm import` "
                             "takes with --out DIR");
     }
-    CLI_TRY(name ? typed_check(cli, "--name", TYPED_NAME, name) : EXIT_DONE);
+    CLI_TRY(name ? name_check(cli, name, request.out) : launch_options_refuse(cli));
     CLI_TRY(setting_perimeter_id(cli, &request.perimeter_id));
     CLI_TRY(chain_open(cli, name != NULL, &command));
     if (name) {
@@ -503,7 +572,8 @@ const struct cli_command vm_incremental_commands[] = {
      "instant, "
      "and only the encrypted blocks that have changed since the last. The first backup begins at "
      "once. A stopped VM is backed up once more, and then not until it has run again.\n"
-     "An option that you leave out keeps its value. A chain, which is a full backup and its "
+     "An option that you leave out keeps its value, except that --to needs the bucket's options "
+     "again. A chain, which is a full backup and its "
      "increments, expires only as a whole, so up to --full-every more backups than --keep are "
      "stored.\n"
      "The coordinator and the VM's node get the login to your bucket, so limit it to that prefix. "
@@ -523,7 +593,8 @@ const struct cli_command vm_incremental_commands[] = {
     {"vm", "backup list", "[NAME|ID]", 0, 1, "list a VM's backups",
      "Without a name, the command lists the VMs that have backups in your part of the image store, "
      "or in the bucket that --from names. That includes deleted VMs.\n"
-     "A backup's state is stored, missing, incomplete or damaged. Only `vm backup verify` shows "
+     "A backup's state is stored, missing, incomplete, damaged, or broken if it continues one that "
+     "is not stored. Only `vm backup verify` shows "
      "that a stored one can be restored. SIZE does not count the VM's image.",
      list_options, list_run},
     {"vm", "backup verify", "NAME|ID [BACKUP]", 1, 2, "check that a backup can be restored",
@@ -547,7 +618,8 @@ const struct cli_command vm_incremental_commands[] = {
      vm_restore_options, restore_run},
     {"vm", "backup delete", "NAME|ID", 1, 1, "delete all backups of a VM, and its schedule",
      "Deleting a VM leaves its backups in place, and they no longer expire. This command removes "
-     "them. It asks for confirmation, unless you pass --yes.",
+     "those at the VM's destination, or in the bucket that --from names. It asks for confirmation, "
+     "unless you pass --yes.",
      list_options, delete_run},
     {0},
 };

@@ -3,6 +3,7 @@
 #include "cli/common/table.h"
 #include "cli/common/value_tree.h"
 
+#include "lib/base/time_text.h"
 #include "lib/client/base/size_text.h"
 
 #include <stdlib.h>
@@ -37,6 +38,9 @@ static char *cell(const struct value *value, const struct column *column)
 
     if (column->flags & COLUMN_BYTES && number_parse(text, &size) == STATUS_OK) {
         with_unit = strdup(size_show_rounded(size).text);
+        ASSERT(with_unit);
+    } else if (column->flags & COLUMN_DURATION && number_parse(text, &size) == STATUS_OK) {
+        with_unit = strdup(duration_show(size).text);
         ASSERT(with_unit);
     } else if (column->flags & COLUMN_SECONDS && *text) {
         ASSERT(asprintf(&with_unit, "%ss", text) >= 0);

@@ -13,7 +13,8 @@ enum {
     /* What a number counts. People see the unit (512M, 20s); JSON and YAML have the number. */
     COLUMN_BYTES = 1 << 1,
     COLUMN_SECONDS = 1 << 2,
-    COLUMN_ALONE = 1 << 3, /* output_object() always shows it, a list only with COLUMN_WIDE */
+    COLUMN_ALONE = 1 << 3,    /* output_object() always shows it, a list only with COLUMN_WIDE */
+    COLUMN_DURATION = 1 << 4, /* seconds, which are shown in the largest unit that fits */
 };
 
 /* What a table shows of each object; ends a list with a NULL title. */

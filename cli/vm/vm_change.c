@@ -293,6 +293,9 @@ static enum exit_code delete_confirm(const struct cli *cli)
     if (vm && vm->n_second_disks) {
         note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
     }
+    if (vm && vm->backed_up_at_s != 0) {
+        note(cli, "Its scheduled backups are kept until you run `tccpctl vm backup delete`.");
+    }
     return confirm(cli, "Delete %s? It can never be started again%s. Continue", argument_at(cli, 0),
                    loss);
 }

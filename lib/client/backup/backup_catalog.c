@@ -151,20 +151,48 @@ static enum exit_code root_open(struct backup_catalog *catalog)
                      "image store");
 }
 
+static bool list_has(const struct object_list *list, const char *name)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (strcmp(list->entries[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --from may also name a customer's directory of the image store. */
+static enum exit_code root_list(struct backup_catalog *catalog, struct object_list *list)
+{
+    char *root = catalog->directory.text;
+    struct refusal refusal;
+    enum status status = backup_location_list(&catalog->location, root, list, &refusal);
+
+    if (status == STATUS_OK && !*root && list_has(list, BACKUP_STORE_DIRECTORY)) {
+        bool has_vms = false;
+
+        for (size_t i = 0; i < list->count; i++) {
+            has_vms |= backup_directory_matches(list->entries[i].name, "");
+        }
+        if (!has_vms) {
+            list->count = 0;
+            memcpy(root, BACKUP_STORE_DIRECTORY, sizeof BACKUP_STORE_DIRECTORY);
+            status = backup_location_list(&catalog->location, root, list, &refusal);
+        }
+    }
+    return backup_location_report(&catalog->location, "list", root, status, &refusal);
+}
+
 enum exit_code backup_catalog_list_vms(const struct client_context *client,
                                        const struct backup_query *query,
                                        struct backup_catalog *catalog, struct object_list *list)
 {
-    const char *root = catalog->directory.text;
-    struct refusal refusal;
     size_t count = 0;
 
     catalog->client = client;
     catalog->query = query;
     CLIENT_TRY(root_open(catalog));
-    CLIENT_TRY(backup_location_report(
-        &catalog->location, "list", root,
-        backup_location_list(&catalog->location, root, list, &refusal), &refusal));
+    CLIENT_TRY(root_list(catalog, list));
     for (size_t i = 0; i < list->count; i++) {
         if (backup_directory_matches(list->entries[i].name, catalog->vm.status
                                                                 ? hex_digest(&catalog->vm.id).text
@@ -184,6 +212,12 @@ static enum exit_code directory_find(struct backup_catalog *catalog)
 
     CLIENT_TRY(backup_catalog_list_vms(catalog->client, query, catalog, &list));
     root = catalog->directory;
+    if (list.count == 0 && catalog->vm.status) {
+        return client_fail(catalog->client, EXIT_NOT_FOUND,
+                           "`tccpctl vm backup create` makes one, and `vm backup schedule` regular "
+                           "ones; name an earlier destination with --from",
+                           "%s has no backup yet", query->word);
+    }
     if (list.count != 1) {
         return client_fail(catalog->client, list.count == 0 ? EXIT_NOT_FOUND : EXIT_FAILED,
                            query->from
@@ -257,7 +291,11 @@ static enum exit_code key_find(struct backup_catalog *catalog)
         }
     }
     if (failure == STATUS_DENIED) {
-        refusal = refusal_make(REFUSAL_NOT_AUTHORIZED, "your identity did not launch that VM");
+        refusal = refusal_make(REFUSAL_NOT_AUTHORIZED, "%s",
+                               catalog->query->launched_by
+                                   ? "your identity did not administer that VM, or the key of "
+                                     "--launched-by did not launch it"
+                                   : "your identity did not launch that VM");
         return client_refuse_with(
             catalog->client, "open the backups", &refusal,
             "use the --identity that did, or an administrator's together with "

@@ -28,6 +28,7 @@ struct backup_entry {
     bool is_full;
     bool is_recorded; /* by the coordinator; otherwise size and kind come with the manifest */
     bool is_missing;  /* The destination does not list it. */
+    bool is_whole;    /* for the caller to set: it and all that it continues are there */
 };
 
 /* It begins as zeroes, must not be moved once it is open, and has to be freed in either case. */

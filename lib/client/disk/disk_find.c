@@ -34,8 +34,9 @@ enum exit_code vm_lasting_check(const struct client_context *client, const char 
                            "%s has no persistent disk: it was launched with --ephemeral, or when "
                            "the client, members or nodes ran an earlier release",
                            vm->name);
-    return client_refuse_with(client, what, &refusal,
-                              "a VM gets one if it is launched after all of them are upgraded");
+    return client_refuse_with(
+        client, what, &refusal,
+        "a new VM gets one without --ephemeral, once all of them are upgraded");
 }
 
 enum exit_code vm_disk_named(const struct client_context *client, const Tccp__VmStatus *vm,

@@ -189,7 +189,7 @@ enum exit_code vm_wait(struct client_session *session, const struct vm_wait *wai
             break;
         }
         (void)snprintf(message, sizeof message, "%s is still %s after %u s%s", wait->subject->name,
-                       sight.state, session_timeout_s(session), sight.detail);
+                       wait->still ?: sight.state, session_timeout_s(session), sight.detail);
         now_ms = time_boot_ms();
         rest(&sight, now_ms - begun_ms, now_ms - asked_ms);
     }

@@ -13,6 +13,7 @@
 struct vm_wait {
     const struct vm_subject *subject;
     const char *until; /* "runs" */
+    const char *still; /* what it is at a timeout; NULL: its state */
     const char *hint;  /* for a timeout or an interrupt; NULL suggests `vm get` */
     /* Whether it has come to what is waited for. `vm` is gone afterwards. May ask more itself;
      * whatever is not EXIT_DONE ends the waiting. */

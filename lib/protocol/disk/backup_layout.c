@@ -61,7 +61,8 @@ struct object_path backup_store_root(const struct digest *customer)
 {
     struct object_path path;
 
-    (void)snprintf(path.text, sizeof path.text, "%s/backups", hex_digest(customer).text);
+    (void)snprintf(path.text, sizeof path.text, "%s/" BACKUP_STORE_DIRECTORY,
+                   hex_digest(customer).text);
     return path;
 }
 

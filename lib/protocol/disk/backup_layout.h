@@ -24,6 +24,7 @@
 
 #define BACKUP_MANIFEST_FILE "manifest"
 #define BACKUP_IMAGE_DIRECTORY "image"
+#define BACKUP_STORE_DIRECTORY "backups"
 
 enum {
     BACKUP_MANIFEST_SIZE_MAX = DISK_KEYS_SIZE_MAX + 32 * 1024,

@@ -27,6 +27,9 @@ refused_for() {
     run -1 customer vm backup schedule web --to "${bucket[0]}" --login-file logins/nodes --ca store/certificate.pem
     [[ $output == *--login-file* ]]
     run -5 perimeter_ctl vm backup schedule web --every 1d
+    run -1 customer vm backup schedule web --to "${bucket[0]}/no/parent" "${bucket[@]:1}"
+    [[ $output == *'cannot be created'* ]]
+    run -64 customer vm backup restore web --out restored --vcpu 2
     run -4 customer vm backup verify web
     schedule_has web '.state == "off" and .destination == null'
 }
@@ -81,6 +84,11 @@ refused_for() {
     refused_for "${backups[1]}/manifest"
     mv aside "${backups[1]}/manifest"
 
+    mv "${backups[0]}" aside
+    [ "$(customer vm backup list web -o json | jq -c 'map(.state)')" = '["missing","broken"]' ]
+    [ "$(customer vm backup list web --from "$(directory_of web)" -o json | jq -c 'map(.state)')" = '["broken"]' ]
+    mv aside "${backups[0]}"
+
     image=$(directory_of web)/image/$(sha256sum <"$TOP_BUILDDIR/guest/demo/initrd" | cut -d' ' -f1)
     mv "$image" aside
     refused_for "$image"
@@ -98,9 +106,12 @@ refused_for() {
 }
 
 @test "the backups outlive the VM and its image, and a new VM runs from them" {
+    rmdir store/objects/bucket
     run -0 customer vm backup schedule web --off --to "${bucket[@]}"
     [[ $output == *'stay there'* ]]
     [ "$(back_up web)" = full ]
+    customer vm backup verify web --from "$(schedule web .destination)" "${bucket[@]:1}"
+    customer vm backup verify web --from store/objects/[0-9a-f][0-9a-f]*/
     refute grep -rlaF "$(cut -d: -f2 logins/bucket)" tc1/state n1/state run
     customer vm stop web --force --wait
     customer vm delete web --yes
