@@ -5,7 +5,8 @@
 unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
 fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
 # A plain ./check runs these under sanitizers, and does not build or run them a second time without.
-sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store "${unit_tests[@]}")
+sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store scheduled
+    "${unit_tests[@]}")
 # These are the exceptions. They examine their own memory, which a sanitizer changes.
 memory_tests=(test_secrets_in_memory test_store)
 # The longest start first, so that no core is idle at the end. The two that boot hosts would take both cores together.
@@ -27,7 +28,7 @@ part lint "Linters, with their full analysis"
 part plain "Unit tests, rules, models and simulation" tests/{simulation,formal,fault,rules}/'*' "${unit_tests[@]}"
 part sanitized "Unit tests under sanitizers" "${unit_tests[@]}"
 part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster cluster_backup nodeagent image_store \
-    backups vtpm tokens
+    backups scheduled vtpm tokens
 part fuzz "Fuzzing, targets a to l" 'fuzz/fuzz_[a-l]*'
 part fuzz "Fuzzing, the other targets" 'fuzz/fuzz_[!a-l]*'
 part plain "The coordinator: members, backups and rotation" faults resilience clock recovery emergencies \

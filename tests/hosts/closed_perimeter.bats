@@ -99,6 +99,15 @@ tolerates_a_failure() {
     [ "$(tccpctl vm proof verify backup/copy.proof -o json | jq '.[0].host_profile')" = true ]
 }
 
+@test "a closed node uploads a backup and an increment" {
+    local kind
+
+    for kind in full increment; do
+        [ "$(carol vm backup create copy --wait --timeout 15m -o json | jq -r .kind)" = $kind ]
+    done
+    carol vm backup verify copy --timeout 15m
+}
+
 @test "all members are wiped and recovered from a backup, and the guest is not restarted" {
     local boots name
 
