@@ -412,6 +412,7 @@ static struct value *chain_value(const struct catalog_command *command)
     const Tccp__VmBackupManifest *manifest = command->chain.manifests[0];
     struct value *object = value_object(), *disks = value_list();
 
+    ASSERT(manifest);
     for (size_t i = 1; i < manifest->n_disks; i++) {
         value_add(disks, value_string(manifest->disks[i]->name));
     }
