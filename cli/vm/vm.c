@@ -210,7 +210,7 @@ static struct value *review_request(uint64_t since_s)
 {
     return value_format(
         "the coordinator was recovered, and may have forgotten changes since %s: check firewalls, "
-        "policies, disks and deletions, and then run `tccpctl cluster acknowledge`",
+        "policies, disks, backups and deletions, and then run `tccpctl cluster acknowledge`",
         time_show(since_s <= TIME_TEXT_MAX_S ? since_s : 0).text);
 }
 

@@ -30,6 +30,7 @@ static const struct source {
     {"quota-set", FACT_MANUAL, "customer", "", ""},
     {"quota-removed", FACT_MANUAL, "customer", "", ""},
     {"disk-removed", FACT_MANUAL, "disk", "", ""},
+    {"vm-backup-scheduled", FACT_MANUAL, "vm", "", ""},
 };
 
 static bool field_is(const struct audit_entry *entry, const char *name, const char *value)

@@ -592,7 +592,8 @@ static void check_recovery(const struct finder *finder)
     time_said_print(status->unreviewed_since_s, since);
     if (status->unreviewed_since_s && status->for_customer) {
         tell(finder, PROBLEM_RECOVERY_UNREVIEWED, "",
-             "check your firewalls, policies, health checks, disks and snapshots, and look for VMs "
+             "check your firewalls, policies, health checks, disks, snapshots and backup "
+             "schedules, and look for VMs "
              "that are missing or were deleted; then run `tccpctl cluster acknowledge`",
              "the coordinator was recovered, and may have forgotten your changes since %s", since);
     } else if (status->unreviewed_since_s) {

@@ -207,12 +207,15 @@ fetcher_is_killed() {
     changes
     is_backed_up increment
     forgotten=$(jq -r .backup made.json)
+    customer vm backup schedule web --keep 40
+    perimeter_ctl audit export --out audit
     wipe tc1 tc2 tc3
     for name in tc1 tc2 tc3; do
         perimeter_start $name
     done
     is_ordered tc1 saved
-    restores tc1
+    run -0 restores tc1 --audit audit
+    [[ $output == *vm-backup-scheduled* ]]
     all_is_well
     is_restored "$forgotten"
     eventually 60 n1 n2 -- vm_is web running
