@@ -581,8 +581,8 @@ const struct cli_command vm_incremental_commands[] = {
      "Only the VM's administrators can use the `vm backup` commands.\n"
      "Examples:\n"
      "  tccpctl vm backup schedule web --every 1d --keep 14\n"
-     "  tccpctl vm backup schedule web --at 02:30 --to https://s3.example/vms --region eu-1 \\\n"
-     "      --login-file s3.login",
+     "  tccpctl vm backup schedule web --at 02:30 --to https://s3.example/vms \\\n"
+     "      --region eu-1 --login-file s3.login",
      schedule_options, schedule_run},
     {"vm", "backup create", "NAME|ID", 1, 1, "back up a VM now",
      "The backup goes to the destination of `vm backup schedule`, or else to the image store. It "
@@ -615,7 +615,7 @@ const struct cli_command vm_incremental_commands[] = {
      "--perimeter.\n"
      "Examples:\n"
      "  tccpctl vm backup restore web --name web2 --wait\n"
-     "  tccpctl vm backup restore web 20260102T030405Z --from copy-of-bucket --out web-backup",
+     "  tccpctl vm backup restore web 20260102T030405Z --from bucket --out backup",
      vm_restore_options, restore_run},
     {"vm", "backup delete", "NAME|ID", 1, 1, "delete all backups of a VM, and its schedule",
      "Deleting a VM leaves its backups in place, and they no longer expire. This command removes "
