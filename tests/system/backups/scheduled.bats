@@ -130,5 +130,12 @@ refused_for() {
     perimeter_tool vm backup verify web --from "${bucket[@]}" --identity carol.key
     run -5 perimeter_tool vm backup verify web --from "${bucket[@]}" --identity operator.key
     process_end nginx
+
+    # The destination chooses the names of its directories, and must not pass one VM off as another.
+    local directory=(store/objects/bucket/web.*)
+    mkdir renamed
+    cp -al "${directory[0]}" "renamed/db.${directory[0]##*.}"
+    run -3 perimeter_tool vm backup verify db --from renamed --identity carol.key
+    [[ $output == *'backups of web, and not of db'* ]]
     [ "$(restored_digest web --from store/objects/bucket)" = "$(<digest)" ]
 }
