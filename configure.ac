@@ -54,6 +54,13 @@ AS_IF([test "x$with_web" != xno], [
     AS_IF([test "x$with_web" = xyes], [AC_MSG_ERROR([tccp-web needs libmicrohttpd: install libmicrohttpd-dev])])
     AC_MSG_NOTICE([tccp-web will not be built, because libmicrohttpd is missing])])])
 AM_CONDITIONAL([HAVE_MICROHTTPD], [test "x$with_web" = xyes])
+AC_ARG_WITH([ceph],
+  [AS_HELP_STRING([--without-ceph], [do not build tccp-rbd (by default it is built if librbd is installed)])])
+AS_IF([test "x$with_ceph" != xno], [
+  AC_CHECK_LIB([rbd], [rbd_snap_create2], [with_ceph=yes], [
+    AS_IF([test "x$with_ceph" = xyes], [AC_MSG_ERROR([tccp-rbd needs librbd 16 or later: install librbd-dev])])
+    AC_MSG_NOTICE([tccp-rbd will not be built, because librbd is missing])])])
+AM_CONDITIONAL([HAVE_RBD], [test "x$with_ceph" = xyes])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [], [
   CMOCKA_LIBS=-lcmocka
   AC_MSG_NOTICE([cmocka is missing: the programs will build, but "make check" needs libcmocka-dev])])

@@ -37,12 +37,13 @@ static const char *const grammars[][2] = {
      "|agent-config = \"/run/etc/nodeagent.conf\"|require-verity = true"
      "|volume-pin = \"/run/tccp/volume-pin\""
      "|(bundle|ek-certificate|image-ca|image-store-ca|image-store-logins) = \"/run/etc/[-a-z]+\""
+     "|ceph-key-file = \"/run/etc/ceph-key-file\"|(ceph-pool|ceph-user|storage-name) = " STRING
      "|(memory-mib-max|vm-count-max|disk-space-mib|image-cache-mib) = [0-9]+"
      "|(image-patience-s|verifier-threads) = [0-9]+"
      "|(listen|raft-listen|migration-address) = \"[][A-Za-z0-9:._-]+:[0-9]+\""
      "|(member|image-store|image-store-region) = " STRING
-     "|(coordinators|networks|image-networks) = [{]" STRING "(, " STRING ")*[}])$"},
-    {"^(bundle|ek-certificate|image-ca|image-store-ca|secure-boot-keys"
+     "|(coordinators|networks|image-networks|ceph-monitors) = [{]" STRING "(, " STRING ")*[}])$"},
+    {"^(bundle|ek-certificate|image-ca|image-store-ca|secure-boot-keys|ceph-key-file"
      "|store-logins/(nodes|[0-9a-f]{64}))$",
      NULL},
 };

@@ -78,7 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct nbd_export export = {on_read,        on_write,         on_flush,   NULL,
                                       STORE_SIZE_MAX, STORE_BLOCK_SIZE, on_foresee, on_discard,
-                                      on_announce,    on_flush_begin,   on_flush};
+                                      on_announce,    on_flush_begin,   on_flush,   0};
     OWN(nbd_session) struct nbd_session *session = NULL;
     struct reader reader = reader_of((struct view){data, size});
     const size_t piece = reader_u8(&reader) + 1U;

@@ -6,7 +6,10 @@
 #include "lib/checkup/machine.h"
 #include "lib/checkup/network.h"
 #include "lib/checkup/process.h"
+#include "nodeagent/helper_path.h"
+#include "nodeagent/pool/ceph_pool.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #define LAUNCHER_CONFIG_PATH "/etc/tccp/launcher.conf"
@@ -27,6 +30,33 @@ static void storage_check(struct checkup *checkup, const struct nodeagent_config
                                    "nodeagent --mark-storage %s",
                                    checkup_user(), path));
     }
+}
+
+static void pool_check(struct checkup *checkup, const struct nodeagent_config *config)
+{
+    char program[PATH_MAX];
+    struct directory_space space;
+    struct refusal refusal;
+    struct ceph_pool *pool;
+
+    if (!config->ceph.pool || !checkup_file(checkup, "ceph-key-file", config->ceph.key_path)) {
+        return;
+    }
+    helper_path_find(POOL_PROGRAM, program);
+    pool = ceph_pool_new(&config->ceph, config->storage_name, program);
+    if (access(program, X_OK) != 0) {
+        checkup_error(checkup, "storage-unmarked", POOL_PROGRAM " is not installed",
+                      "apt install tccp-ceph");
+    } else if (ceph_pool_check(pool, &space, &refusal) != STATUS_OK) {
+        checkup_error(checkup, "storage-unmarked", refusal.detail,
+                      strstr(refusal.detail, POOL_MARK_PREFIX)
+                          ? CHECKUP_TEXT("only if the pool is new, on a Ceph host: rados --pool %s "
+                                         "create " POOL_MARK_PREFIX "%s",
+                                         config->ceph.pool, config->storage_name)
+                          : "compare the settings ceph-* with `ceph mon dump`, `ceph osd pool ls` "
+                            "and `ceph auth ls`, and look at `ceph status`");
+    }
+    ceph_pool_free(pool);
 }
 
 /* These checks run as the agent's user. Storage comes last, because a mount can hang. */
@@ -51,6 +81,7 @@ static void agent_check(struct checkup *checkup, const struct nodeagent_config *
     storage_check(checkup, config, STORAGE_LOCAL, config->disk_directory);
     storage_check(checkup, config, STORAGE_SHARED, config->shared_directory);
     storage_check(checkup, config, STORAGE_EXPORTS, config->export_directory);
+    pool_check(checkup, config);
 }
 
 /* `launcher` is NULL on a node that runs no VMs. */

@@ -20,6 +20,10 @@ static const struct config_key keys[] = {
     {.name = "state-directory", .type = CONFIG_STRING, .default_string = "/var/lib/tccp/nodeagent"},
     {.name = "shared-directory", .type = CONFIG_STRING},
     {.name = "storage-name", .type = CONFIG_STRING, .default_string = "shared"},
+    {.name = "ceph-pool", .type = CONFIG_STRING},
+    {.name = "ceph-monitors", .type = CONFIG_STRINGS},
+    {.name = "ceph-user", .type = CONFIG_STRING, .default_string = "tccp"},
+    {.name = "ceph-key-file", .type = CONFIG_STRING, .default_string = "/etc/tccp/ceph.key"},
     {.name = "disk-directory", .type = CONFIG_STRING},
     {.name = "disk-space-mib", .type = CONFIG_NUMBER, .number_max = UINT32_MAX},
     {.name = "export-directory", .type = CONFIG_STRING},
@@ -105,6 +109,11 @@ static enum status disks_read(struct nodeagent_config *config, char *ret_error)
     if (config->disk_directory && config->disk_directory[0] != '/') {
         return config_error(config->file, "disk-directory", ret_error, "\"%s\" is no absolute path",
                             config->disk_directory);
+    }
+    TRY(pool_settings_read(config->file, &config->ceph, ret_error));
+    if (config->ceph.pool && config->shared_directory) {
+        return config_error(config->file, "ceph-pool", ret_error,
+                            "a node has either a pool or a shared-directory, so remove one");
     }
     config->export_directory = optional_string(config, "export-directory");
     if (config->export_directory && !disk_export_path_is_good(config->export_directory)) {

@@ -8,6 +8,7 @@
 #include "lib/base/sha256.h"
 #include "lib/daemon/config_file.h"
 #include "lib/perimeter/memory.h"
+#include "nodeagent/pool/pool_settings.h"
 
 enum { COORDINATOR_COUNT_MAX = 16 };
 
@@ -22,6 +23,7 @@ struct nodeagent_config {
     const char *state_directory;
     const char *shared_directory;         /* absolute; NULL: it shares no folder */
     const char *storage_name;             /* of that folder, the same on all nodes that share it */
+    struct pool_settings ceph;            /* instead of the shared folder */
     const char *disk_directory;           /* absolute; NULL: in the state directory */
     uint64_t disk_space;                  /* bytes for lasting disks there; 0: not counted */
     const char *export_directory;         /* absolute; NULL: it hands out no snapshots */

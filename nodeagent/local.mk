@@ -61,12 +61,36 @@ nodeagent_port_tccp_port_SOURCES = %D%/helpers/port/main.c
 nodeagent_port_tccp_port_LDADD = $(VERSION_STAMP) $(LINK_PORT) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-port.8
 
+# Ceph: the link to tccp-rbd, which the agent, tccp-disk and tccp-fetch use, and that program. The agent looks for it
+# beside its own.
+noinst_LIBRARIES += nodeagent/pool/libpool.a
+nodeagent_pool_libpool_a_SOURCES = \
+	%D%/pool/ceph_pool.c %D%/pool/ceph_pool.h \
+	%D%/pool/disk_reader.c %D%/pool/disk_reader.h \
+	%D%/pool/pool_link.c %D%/pool/pool_link.h \
+	%D%/pool/pool_message.c %D%/pool/pool_message.h
+if HAVE_RBD
+sbin_PROGRAMS += nodeagent/tccp-rbd
+endif
+nodeagent_tccp_rbd_SOURCES = \
+	%D%/helpers/rbd/ceph_client.c %D%/helpers/rbd/ceph_client.h \
+	%D%/helpers/rbd/ceph_image.c %D%/helpers/rbd/ceph_image.h \
+	%D%/helpers/rbd/ceph_lock.c %D%/helpers/rbd/ceph_lock.h \
+	%D%/helpers/rbd/main.c \
+	%D%/helpers/rbd/rbd_filter.c %D%/helpers/rbd/rbd_filter.h
+nodeagent_tccp_rbd_LDADD = $(VERSION_STAMP) nodeagent/pool/libpool.a lib/daemon/libdaemon.a $(LINK_BASE) $(SECCOMP_LIBS) \
+	-lrbd -lrados
+dist_man_MANS += docs/man/tccp-rbd.8
+
 # Disks that last: the agent's client, and tccp-disk, whose parts are a library for tests.
 noinst_LIBRARIES += nodeagent/disk/libdiskclient.a nodeagent/disk/libdiskserver.a
 nodeagent_disk_libdiskclient_a_SOURCES = \
 	%D%/disk/disk_client.c %D%/disk/disk_client.h \
 	%D%/disk/disk_control.c %D%/disk/disk_control.h
 nodeagent_disk_libdiskserver_a_SOURCES = \
+	%D%/helpers/disk/disk_aio.c %D%/helpers/disk/disk_aio.h \
+	%D%/helpers/disk/disk_drive.h \
+	%D%/helpers/disk/disk_pool.c %D%/helpers/disk/disk_pool.h \
 	%D%/helpers/disk/disk_cargo.h \
 	%D%/helpers/disk/disk_channel.c %D%/helpers/disk/disk_channel.h \
 	%D%/helpers/disk/disk_clock.h \
@@ -85,7 +109,7 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/helpers/disk/disk_variables.c %D%/helpers/disk/disk_variables.h \
 	%D%/helpers/disk/disk_memory.c %D%/helpers/disk/disk_memory.h \
 	%D%/helpers/disk/nbd_session.c %D%/helpers/disk/nbd_session.h
-LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
+LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/pool/libpool.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
 	lib/disk/libdisk.a lib/daemon/libdaemon.a $(LINK_IMAGE) $(SECCOMP_LIBS)
 # The launcher looks for the program beside its own, here as where it is installed.
 sbin_PROGRAMS += nodeagent/launcher/tccp-disk
@@ -139,7 +163,7 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/helpers/fetch/store_link.c %D%/helpers/fetch/store_link.h \
 	%D%/helpers/fetch/upload.c %D%/helpers/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
-nodeagent_tccp_fetch_LDADD = $(VERSION_STAMP) lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a lib/owners/libowners.a $(LINK_PROTO) \
+nodeagent_tccp_fetch_LDADD = $(VERSION_STAMP) nodeagent/pool/libpool.a lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a lib/owners/libowners.a $(LINK_PROTO) \
 	$(LINK_OBJECTS) $(LINK_PROTOCOL) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-fetch.8
 
@@ -173,6 +197,7 @@ noinst_LIBRARIES += nodeagent/libregistrant.a
 nodeagent_libregistrant_a_SOURCES = \
 	%D%/config.c %D%/config.h \
 	%D%/image/reach.c %D%/image/reach.h \
+	%D%/pool/pool_settings.c %D%/pool/pool_settings.h \
 	%D%/registration/lease.c %D%/registration/lease.h \
 	%D%/registration/memory_files.c %D%/registration/memory_files.h \
 	%D%/registration/registrant.c %D%/registration/registrant.h \
@@ -213,6 +238,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/kept_disks.c %D%/disk/kept_disks.h \
 	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/disk/live_snapshot.c \
+	%D%/disk/pool_copies.c %D%/disk/pool_copies.h \
 	%D%/disk/saved_memory.c %D%/disk/saved_memory.h \
 	%D%/disk/scratch_disk.c %D%/disk/scratch_disk.h \
 	%D%/health/health_checker.c %D%/health/health_checker.h \
@@ -228,6 +254,10 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
 	%D%/host/disk_disposal.c %D%/host/disk_disposal.h \
 	%D%/host/disk_folder.c %D%/host/disk_folder.h \
+	%D%/host/disk_storage.c %D%/host/disk_storage.h %D%/host/disk_survey.h \
+	%D%/host/pool_disks.c %D%/host/pool_disks.h \
+	%D%/host/pool_images.c %D%/host/pool_images.h \
+	%D%/host/pool_import.c %D%/host/pool_import.h \
 	%D%/host/drive_watch.c %D%/host/drive_watch.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
 	%D%/host/kept_directory.c %D%/host/kept_directory.h \
@@ -264,14 +294,14 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vms_migrations.c \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
-LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \
+LINK_VMS = nodeagent/libvms.a nodeagent/pool/libpool.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \
 	nodeagent/libconsole.a nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a \
 	$(LINK_REGISTRANT) $(JANSSON_LIBS)
 
 sbin_PROGRAMS += nodeagent/nodeagent
 nodeagent_nodeagent_SOURCES = %D%/main.c %D%/mark_command.c %D%/mark_command.h \
 	%D%/check_command.c %D%/check_command.h %D%/check_launcher.c %D%/check_launcher.h \
-	%D%/software_list.c %D%/software_list.h \
+	%D%/helper_path.h %D%/software_list.c %D%/software_list.h \
 	%D%/unlock.c %D%/unlock.h
 nodeagent_nodeagent_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 nodeagent_nodeagent_LDADD = $(VERSION_STAMP) lib/checkup/libcheckup.a lib/policy/libpolicy.a $(LINK_VMS) $(SECCOMP_LIBS)

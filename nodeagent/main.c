@@ -19,6 +19,8 @@
 #include "lib/tpm/host_evidence.h"
 #include "lib/transport/connection.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/helper_path.h"
+#include "nodeagent/pool/ceph_pool.h"
 
 #include <config.h>
 
@@ -212,10 +214,11 @@ struct program {
     struct registrant *registrant;
     struct volume_pin volume_pin;
     bool memory_is_locked;
-    int launcher_fd; /* -1: not started by a launcher */
-    int port_fd;     /* -1: it has no networks */
-    struct vms *vms; /* NULL with --try */
-    char fetch_program[PATH_MAX], disks[PATH_MAX];
+    int launcher_fd;        /* -1: not started by a launcher */
+    int port_fd;            /* -1: it has no networks */
+    struct vms *vms;        /* NULL with --try */
+    struct ceph_pool *pool; /* NULL: it has none */
+    char fetch_program[PATH_MAX], pool_program[PATH_MAX], disks[PATH_MAX];
     struct storage_directory directories[STORAGE_ROLE_COUNT];
     struct storage_watch *storage;
     struct drive_watch *drives;
@@ -233,6 +236,7 @@ static void program_stop(void *argument)
         return;
     }
     notify_stopping();
+    ceph_pool_stop(program->pool);
     vms_close(TAKE(program->vms));
     if (program->registrant) {
         registrant_stop(program->registrant);
@@ -241,6 +245,7 @@ static void program_stop(void *argument)
         daemon_end_within(TPM_PATIENCE_S);
         storage_watch_close(TAKE(program->storage)); /* A mount can hang as a TPM can. */
         drive_watch_close(TAKE(program->drives));
+        ceph_pool_free(TAKE(program->pool));
         host_close(TAKE(program->host));
         daemon_end_within(0);
     }
@@ -450,15 +455,6 @@ static enum status registrant_begin(struct program *program)
         &program->registrant);
 }
 
-/* Beside this program, wherever that is installed; "" where that cannot be told. */
-static void fetch_program_find(char ret_path[PATH_MAX])
-{
-    const ssize_t length = readlink("/proc/self/exe", ret_path, PATH_MAX - sizeof FETCH_PROGRAM);
-    char *slash = length > 0 ? memrchr(ret_path, '/', (size_t)length) : NULL;
-
-    strcpy(slash ? slash + 1 : ret_path, slash ? FETCH_PROGRAM : "");
-}
-
 static void on_storage_change(void *argument)
 {
     const struct program *program = argument;
@@ -481,6 +477,10 @@ static enum status storage_begin(struct program *program)
         file_make_folder(program->disks) != STATUS_OK) {
         log_event(LOG_WARNING, "no-disk-directory", "text=\"no VM with a local disk starts\"");
     }
+    if (config->ceph.pool) {
+        helper_path_find(POOL_PROGRAM, program->pool_program);
+        program->pool = ceph_pool_new(&config->ceph, config->storage_name, program->pool_program);
+    }
     TRY(drive_watch_open(
         &(struct drive_watch_config){
             program->loop,
@@ -489,10 +489,10 @@ static enum status storage_begin(struct program *program)
             on_storage_change,
             program},
         &program->drives));
-    return storage_watch_open(&(struct storage_watch_config){program->loop, program->directories,
-                                                             config->state_directory,
-                                                             on_storage_change, program},
-                              &program->storage);
+    return storage_watch_open(
+        &(struct storage_watch_config){program->loop, program->directories, config->state_directory,
+                                       on_storage_change, program, program->pool},
+        &program->storage);
 }
 
 static enum status vms_begin(struct program *program, char *ret_error)
@@ -506,7 +506,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
     }
     (void)snprintf(folder, sizeof folder, "%s/" VMS_NAME, config->state_directory);
     (void)snprintf(images, sizeof images, "%s/" IMAGES_NAME, config->state_directory);
-    fetch_program_find(program->fetch_program);
+    helper_path_find(FETCH_PROGRAM, program->fetch_program);
     TRY(storage_begin(program));
     return vms_open(
         &(struct vms_config){
@@ -526,6 +526,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
                                                   : program->disks,
             .disk_space = config->disk_space,
             .storage_name = config->storage_name,
+            .pool = program->pool,
             .export_folder = config->export_directory,
             .storage = program->storage,
             .drives = program->drives,

@@ -105,7 +105,7 @@ static void node_files_add(struct found *found, const char *programs, const char
     for (size_t i = 0; i < node_file_count; i++) {
         const struct node_file *file = &node_files[i];
 
-        if (file->kind == NODE_FILE_PROGRAM) {
+        if (file->kind == NODE_FILE_PROGRAM || file->kind == NODE_FILE_OPTION) {
             (void)found_add(found, "%s/%s", programs, file->name);
         } else if (file->kind == NODE_FILE_SWTPM) {
             (void)found_add(found, GUEST_TPM_PROGRAM);

@@ -150,6 +150,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/disk/export_jobs.c %D%/reconcile/disk/export_jobs.h \
 	%D%/reconcile/disk/found_labels.c %D%/reconcile/disk/found_labels.h \
 	%D%/reconcile/disk/snapshot_jobs.c %D%/reconcile/disk/snapshot_jobs.h \
+	%D%/reconcile/disk/pool_move_jobs.c %D%/reconcile/disk/pool_move_jobs.h \
 	%D%/reconcile/disk/transfer_jobs.c %D%/reconcile/disk/transfer_jobs.h \
 	%D%/reconcile/disk/vm_storage.c %D%/reconcile/disk/vm_storage.h \
 	%D%/reconcile/fence/fencing.c %D%/reconcile/fence/fencing.h \

@@ -292,7 +292,9 @@ const struct cli_command vm_backup_commands[] = {
     {"vm", "rescue", "DIR|NAME|ID...", 1, DISK_SLOT_COUNT, "make a backup from a disk's files",
      "With --from-nodes, name a VM, a data disk or a copy that `vm disk copies` lists. That also "
      "works for deleted disks and on closed nodes. Otherwise each DIR is a disk's directory, which "
-     "the operator copies from a node, and no coordinator is needed.\n"
+     "the operator copies from a node, and no coordinator is needed. For a disk in a Ceph pool, "
+     "DIR "
+     "holds the output of `rbd export` as the file `image`.\n"
      "A backup has at most one boot disk. Without one, it boots the unchanged image.\n"
      "The disks open with an owner's identity. If that is lost, they open with vm.key and "
      "NAME.launch in the image's directory. The backup is signed by --identity for --perimeter, so "

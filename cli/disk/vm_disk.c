@@ -7,6 +7,7 @@
 
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/disk_change.h"
+#include "lib/client/disk/pool_move.h"
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/client/vm/vm_tpm.h"
 
@@ -73,6 +74,29 @@ static enum exit_code vm_disk_accept(struct cli *cli)
     CLI_TRY(client_disk_accept(session, &disk, &response));
     note(cli, "accepted: `tccpctl vm start %s` continues from this state", vm_argument(cli).text);
     return done_show(cli, response->done);
+}
+
+/* --- move --- */
+
+static enum exit_code vm_disk_move(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(value) struct value *object = value_object();
+    const Tccp__VmStatus *vm;
+    bool has_moved;
+
+    CLI_TRY(vm_look_up_once(cli, &vms, &vm));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(client_pool_move(session, vm, &has_moved));
+    note(cli,
+         has_moved ? "the disks of %s are in the Ceph pool now"
+                   : "the disks of %s are in shared storage already",
+         vm->name);
+    value_set(object, "name", value_string(vm->name));
+    value_set(object, "moved", value_bool(has_moved));
+    return output_object(cli, object,
+                         (const struct column[]){{"NAME", "name", 0}, {"MOVED", "moved", 0}, {0}});
 }
 
 /* --- the commands --- */
@@ -144,6 +168,17 @@ const struct cli_command vm_disk_commands[] = {
      "Example:\n"
      "  tccpctl vm disk resize web 40G --wait",
      vm_disk_options, vm_disk_resize},
+    {"vm", "disk move", "NAME|ID", 1, 1, "move a VM's local disks into a Ceph pool",
+     "Afterwards the VM can start on any node with that pool. It must be stopped or suspended, "
+     "its policy must allow migration, and its node needs a pool. Data disks, snapshots, saved "
+     "memory and a vTPM move too. Only the VM's owners can move its disks.\n"
+     "The command waits for the copy, and then discards the local files, which are kept for up to "
+     "7 days. If it is interrupted, repeat it. Disks cannot move back.\n"
+     "Example:\n"
+     "  tccpctl vm stop web --wait\n"
+     "  tccpctl vm disk move web\n"
+     "  tccpctl vm start web",
+     NULL, vm_disk_move},
     {"vm", "disk accept", "NAME|ID", 1, 1, "accept a disk refused as older or newer",
      "A start refuses a disk whose files are not in the state that the coordinator recorded. "
      "This command shows the recorded state, the state that the last start found, and what you "

@@ -11,6 +11,7 @@
 static const char harmless_settings[] =
     " accelerator addr admin-socket agent agent-config agent-user bundle coordinators development"
     " disk-directory disk-helper disk-space-mib ek-certificate epoch-min event-log export-directory"
+    " ceph-key-file ceph-monitors ceph-pool ceph-user"
     " fence-seconds ima-log image-ca image-cache-mib image-networks image-patience-s interval-s"
     " listen log-level member memory-mib-max migration-address monitor-helper networks page-listen"
     " perimeter port-helper prepare-seconds-max qemu qemu-messages raft-listen shared-directory"

@@ -182,7 +182,8 @@ static enum status copies_render(const struct rendering *rendering)
 
         if (rule->form == SETTING_IS_FILE && settings->counts[setting] > 0) {
             TRY(rendering->sink(rendering->argument, rule->name,
-                                host_settings_value(settings, setting, 0), false));
+                                host_settings_value(settings, setting, 0),
+                                (rule->flags & SETTING_SECRET) != 0));
         }
     }
     for (unsigned i = 0; i < settings->counts[SETTING_IMAGE_STORE_LOGINS]; i++) {

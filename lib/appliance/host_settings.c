@@ -1,5 +1,6 @@
 #include "lib/appliance/host_settings.h"
 
+#include "lib/appliance/ceph_names.h"
 #include "lib/appliance/drive_survey.h"
 #include "lib/appliance/host_network.h"
 #include "lib/base/text.h"
@@ -270,6 +271,11 @@ static bool is_region(const char *word)
     return consists_of(word, LOWER DIGITS "-") && strlen(word) <= NAME_LENGTH_MAX;
 }
 
+static bool is_storage_name(const char *word)
+{
+    return typed_is_valid(TYPED_NAME, word, NULL);
+}
+
 static bool is_login(struct view value)
 {
     const struct setting_word word = setting_word_split(value, "=");
@@ -367,6 +373,13 @@ static const struct setting_rule rules[SETTING_COUNT] = {
         BYTES("secure-boot-keys", SETTING_IS_FILE, SETTING_AT_ONCE, 1, 32 << 10),
     [SETTING_MIRROR] = WORDS("mirror", SETTING_AT_ONCE, 2, is_serial,
                              "a drive's serial number as `tccpctl host status` shows it"),
+    [SETTING_CEPH_POOL] = WORDS("ceph-pool", AGENT, 1, ceph_name_is_valid, CEPH_NAME_FORM),
+    [SETTING_CEPH_MONITORS] = WORDS("ceph-monitors", AGENT, CEPH_MONITOR_COUNT_MAX,
+                                    ceph_monitor_is_valid, CEPH_MONITOR_FORM),
+    [SETTING_CEPH_USER] = WORDS("ceph-user", AGENT, 1, ceph_name_is_valid, CEPH_NAME_FORM),
+    [SETTING_CEPH_KEY_FILE] =
+        BYTES("ceph-key-file", SETTING_IS_FILE, AGENT | SETTING_SECRET, 1, 16 << 10),
+    [SETTING_STORAGE_NAME] = WORDS("storage-name", AGENT, 1, is_storage_name, "a name like ceph-1"),
 };
 
 const struct setting_rule *setting_rule_of(enum host_setting setting)
@@ -541,6 +554,25 @@ static enum status mirror_check(const struct host_settings *settings,
                : STATUS_OK;
 }
 
+/* The agent would refuse to start with only a part of them. */
+static enum status ceph_check(const struct host_settings *settings, struct setting_fault *ret_fault)
+{
+    static const enum host_setting needed[] = {SETTING_CEPH_POOL, SETTING_CEPH_MONITORS,
+                                               SETTING_CEPH_KEY_FILE};
+    const bool has_any = settings->counts[SETTING_CEPH_POOL] > 0 ||
+                         settings->counts[SETTING_CEPH_MONITORS] > 0 ||
+                         settings->counts[SETTING_CEPH_KEY_FILE] > 0;
+
+    for (size_t i = 0; has_any && i < ARRAY_SIZE(needed); i++) {
+        if (settings->counts[needed[i]] == 0) {
+            return setting_fault_set(
+                ret_fault, needed[i],
+                "a Ceph pool needs ceph-pool, ceph-monitors and ceph-key-file");
+        }
+    }
+    return STATUS_OK;
+}
+
 enum status host_settings_parse(struct view record, enum image_role role,
                                 struct host_settings *ret_settings, struct setting_fault *ret_fault)
 {
@@ -562,6 +594,7 @@ enum status host_settings_parse(struct view record, enum image_role role,
     }
     TRY(host_network_plan(&settings, &network, ret_fault));
     TRY(mirror_check(&settings, ret_fault));
+    TRY(ceph_check(&settings, ret_fault));
     *ret_settings = settings;
     return STATUS_OK;
 }

@@ -64,6 +64,11 @@ enum host_setting {
     SETTING_ROUTES,
     SETTING_MIRROR,
     SETTING_SECURE_BOOT_KEYS,
+    SETTING_CEPH_POOL,
+    SETTING_CEPH_MONITORS,
+    SETTING_CEPH_USER,
+    SETTING_CEPH_KEY_FILE,
+    SETTING_STORAGE_NAME,
     SETTING_COUNT
 };
 
@@ -90,6 +95,7 @@ enum {
     SETTING_AFFECTS_ACCESS = 1 << 8, /* A wrong value can make the host unreachable. */
     SETTING_FALLS_BACK = 1 << 9,     /* It is a part of SETTING_FALLBACK. */
     SETTING_INTERNAL = 1 << 10,      /* It is not a key of host.conf. */
+    SETTING_SECRET = 1 << 11,        /* Only the services may read its file. */
 };
 
 struct setting_rule {

@@ -1,6 +1,7 @@
 # What the programs of a closed host share with each other and with tccpctl.
 noinst_LIBRARIES += lib/appliance/libappliance.a
 lib_appliance_libappliance_a_SOURCES = \
+	%D%/ceph_names.c %D%/ceph_names.h \
 	%D%/dhcp_lease.h \
 	%D%/drive.c %D%/drive.h \
 	%D%/drive_survey.c %D%/drive_survey.h \

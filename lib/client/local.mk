@@ -31,6 +31,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/disk/data_disk.c %D%/disk/data_disk.h \
 	%D%/disk/disk_change.c %D%/disk/disk_change.h \
 	%D%/disk/disk_find.c %D%/disk/disk_find.h \
+	%D%/disk/pool_move.c %D%/disk/pool_move.h \
 	%D%/disk/disk_move.c %D%/disk/disk_move.h \
 	%D%/disk/disk_key.c %D%/disk/disk_key.h \
 	%D%/disk/owner_change.c %D%/disk/owner_change.h \

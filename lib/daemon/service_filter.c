@@ -67,9 +67,10 @@ static const int member_calls[] = {
     SCMP_SYS(io_setup), SCMP_SYS(io_submit), SCMP_SYS(io_getevents), SCMP_SYS(io_destroy),
 };
 
-/* The agent starts tccp-fetch. */
+/* The agent starts tccp-fetch and tccp-rbd. */
 static const int agent_calls[] = {
     SCMP_SYS(execve), SCMP_SYS(arch_prctl), SCMP_SYS(set_tid_address), SCMP_SYS(seccomp),
+    SCMP_SYS(epoll_create), SCMP_SYS(timerfd_create), SCMP_SYS(timerfd_settime),
 };
 /* clang-format on */
 
@@ -84,6 +85,7 @@ static const struct limited_call limited_calls[] = {
     {SCMP_SYS(socketpair), 0, ALL_BITS, AF_UNIX},
     {SCMP_SYS(prctl), 0, ALL_BITS, PR_SET_PDEATHSIG},
     {SCMP_SYS(prctl), 0, ALL_BITS, PR_SET_DUMPABLE},
+    {SCMP_SYS(prctl), 0, ALL_BITS, PR_SET_NAME},
     {SCMP_SYS(prctl), 0, ALL_BITS, PR_SET_NO_NEW_PRIVS},
     {SCMP_SYS(ioctl), 1, UINT32_MAX, FIONBIO},
     {SCMP_SYS(ioctl), 1, UINT32_MAX, FIONREAD},

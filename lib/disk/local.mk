@@ -3,6 +3,7 @@ noinst_LIBRARIES += lib/disk/libdisk.a
 lib_disk_libdisk_a_SOURCES = \
 	%D%/store.c %D%/store.h %D%/store_internal.h \
 	%D%/store_apply.c \
+	%D%/store_image.h \
 	%D%/store_archive.c %D%/store_archive.h \
 	%D%/store_changes.c %D%/store_changes.h \
 	%D%/store_part.c %D%/store_part.h \

@@ -60,6 +60,13 @@ struct store_files {
      */
     void (*sync_begin)(void *argument, unsigned files);
     enum status (*sync_end)(void *argument, bool may_wait);
+    /*
+     * Both may be NULL. Files that several nodes reach can have a lock, which store_open() takes.
+     * That returns STATUS_BUSY if another writer has it, unless it is to fence that writer off for
+     * good. Whoever has closed the store may unlock, and has to open the files again to go on.
+     */
+    enum status (*lock)(void *argument, bool fences);
+    void (*unlock)(void *argument);
 };
 
 struct store_config {

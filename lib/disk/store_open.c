@@ -219,8 +219,8 @@ static enum status load(struct store *store, const struct store_config *config,
                           ret_refusal);
 }
 
-enum status store_open(const struct store_config *config, struct store **ret_store,
-                       struct disk_state *ret_found, struct refusal *ret_refusal)
+static enum status open_as_found(const struct store_config *config, struct store **ret_store,
+                                 struct disk_state *ret_found, struct refusal *ret_refusal)
 {
     OWN(store) struct store *store = calloc(1, sizeof *store);
     enum status status;
@@ -243,6 +243,25 @@ enum status store_open(const struct store_config *config, struct store **ret_sto
     store->durable.writer = config->remembered.writer;
     *ret_store = TAKE(store);
     return STATUS_OK;
+}
+
+enum status store_open(const struct store_config *config, struct store **ret_store,
+                       struct disk_state *ret_found, struct refusal *ret_refusal)
+{
+    const struct store_files *files = &config->files;
+    enum status status = files->lock ? files->lock(files->argument, false) : STATUS_OK;
+
+    *ret_found = (struct disk_state){0};
+    /* The files refuse an order that is out of date, which must not fence off their rightful
+     * writer. Until a writer is fenced its writes can still arrive, so they are read again. */
+    if (status == STATUS_BUSY) {
+        OWN(store) struct store *unfenced = NULL;
+
+        TRY(open_as_found(config, &unfenced, ret_found, ret_refusal));
+        status = files->lock(files->argument, true);
+    }
+    TRY(status);
+    return open_as_found(config, ret_store, ret_found, ret_refusal);
 }
 
 void store_free(struct store *store)

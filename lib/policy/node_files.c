@@ -18,6 +18,7 @@ const struct node_file node_files[] = {
     {NODE_FILE_PROGRAM, "tccp-disk", "when the first VM with a persistent disk starts"},
     {NODE_FILE_PROGRAM, "tccp-monitor", "when a customer first checks a VM's health"},
     {NODE_FILE_PROGRAM, "tccp-tpm", FIRST_VTPM},
+    {NODE_FILE_OPTION, "tccp-rbd", "when a node with a Ceph pool starts"},
     {NODE_FILE_SWTPM, "swtpm", FIRST_VTPM},
     {NODE_FILE_QEMU, "qemu-system-x86_64", FIRST_VM},
     {NODE_FILE_QEMU_MODULE, "accel-tcg-x86_64.so", "when a VM starts without KVM"},
@@ -56,6 +57,7 @@ const char *const *node_file_directories(enum node_file_kind kind)
 {
     static const char *const directories[][5] = {
         [NODE_FILE_PROGRAM] = {"sbin", "bin"},
+        [NODE_FILE_OPTION] = {"sbin", "bin"},
         [NODE_FILE_SWTPM] = {"bin"},
         [NODE_FILE_QEMU] = {"bin"},
         [NODE_FILE_QEMU_MODULE] = {"lib/x86_64-linux-gnu/qemu", "lib64/qemu", "lib/qemu"},
@@ -91,7 +93,7 @@ bool node_files_check(const struct node_file_check *check)
         return false;
     }
     for (size_t i = 0; i < node_file_count; i++) {
-        if (node_files[i].kind != NODE_FILE_QEMU_MODULE &&
+        if (node_files[i].kind != NODE_FILE_QEMU_MODULE && node_files[i].kind != NODE_FILE_OPTION &&
             !is_allowed_somewhere(check, &node_files[i])) {
             (void)snprintf(text, sizeof text, NODE_FILE_MISSING_FORMAT, node_files[i].name,
                            node_files[i].when);

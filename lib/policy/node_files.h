@@ -14,6 +14,7 @@
 
 enum node_file_kind {
     NODE_FILE_PROGRAM,     /* beside the agent */
+    NODE_FILE_OPTION,      /* the same, from a package that most nodes do not have */
     NODE_FILE_QEMU,        /* in PREFIX/bin */
     NODE_FILE_QEMU_MODULE, /* in PREFIX/lib; some builds of QEMU have none */
     NODE_FILE_SWTPM,       /* in /usr/bin */

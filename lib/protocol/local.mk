@@ -25,6 +25,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/backup_layout.c %D%/disk/backup_layout.h \
 	%D%/disk/backup_plan.h \
 	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \
+	%D%/disk/copy_area.h \
 	%D%/disk/stored_copy.c %D%/disk/stored_copy.h \
 	%D%/disk/disk_retention.h \
 	%D%/vm/boot_data.c %D%/vm/boot_data.h \

@@ -5,6 +5,7 @@
 #include "lib/protocol/wire/node_message.h"
 #include "nodeagent/disk/copy_files.h"
 #include "nodeagent/disk/disk_internal.h"
+#include "nodeagent/disk/pool_copies.h"
 #include "nodeagent/host/storage_mark.h"
 
 #include <stdlib.h>
@@ -19,7 +20,7 @@ struct copy_service {
 struct copy_job {
     const struct uplink *uplink;
     Tccp__CopyRequest *request;
-    const char *directory;
+    struct disk_place storage;
     struct digest after;
     struct stored_copy copy;
     /* The thread owns these until the job is done. */
@@ -30,12 +31,26 @@ struct copy_job {
     Tccp__StoredCopy messages[STORED_COPY_PAGE_COUNT], *list[STORED_COPY_PAGE_COUNT];
 };
 
+static enum status pool_job_run(struct copy_job *job)
+{
+    const Tccp__CopyRequest *request = job->request;
+    struct ceph_pool *pool = job->storage.pool;
+
+    if (!request->copy) {
+        return pool_copies_list(pool, &job->after, &job->page, &job->refusal);
+    }
+    return request->discard ? pool_copies_discard(pool, &job->copy, &job->refusal)
+                            : pool_copies_read(pool, &job->copy, request->file, request->offset,
+                                               &job->piece, &job->refusal);
+}
+
 static enum status job_run(struct copy_job *job)
 {
     const Tccp__CopyRequest *request = job->request;
     OWN(fd) int all = -1;
 
-    TRY(storage_open(job->directory, "the node's directory for disks", NULL, &all, &job->refusal));
+    TRY(storage_open(job->storage.folder, "the node's directory for disks", NULL, &all,
+                     &job->refusal));
     if (!request->copy) {
         return copy_files_list(all, &job->after, &job->page);
     }
@@ -48,7 +63,7 @@ static void job_work(void *argument)
 {
     struct copy_job *job = argument;
 
-    job->status = job_run(job);
+    job->status = job->storage.pool ? pool_job_run(job) : job_run(job);
 }
 
 static void job_done(void *argument)
@@ -84,8 +99,8 @@ static enum status job_submit(struct copy_service *service, struct copy_job *job
         (request->copy && !stored_copy_decode(request->copy, &job->copy))) {
         return STATUS_MALFORMED;
     }
-    job->directory = disk_storage_folder(service->disks, request->storage);
-    if (!job->directory) {
+    job->storage = disk_place_in(service->disks, request->storage, &job->copy.disk);
+    if (!disk_place_is_reached(&job->storage)) {
         return refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE, "the node lacks that storage");
     }
     if (request->discard && job->copy.area == COPY_AREA_LIVE &&

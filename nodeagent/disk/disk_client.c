@@ -194,6 +194,13 @@ void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COU
     ask(client, (struct disk_request){.kind = DISK_REQUEST_COPY}, files, on_answer, argument);
 }
 
+void disk_client_mark(struct disk_client *client, uint64_t number, disk_on_answer on_answer,
+                      void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_MARK, .number = number}, NULL, on_answer,
+        argument);
+}
+
 void disk_client_add(struct disk_client *client, uint64_t number, const int files[STORE_FILE_COUNT],
                      disk_on_answer on_answer, void *argument)
 {

@@ -103,6 +103,10 @@ void disk_client_run(struct disk_client *client, const struct disk_state *state,
  */
 void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COUNT],
                       disk_on_answer on_answer, void *argument);
+/* The same for a disk in a Ceph pool. The copy is in step at once, and its cut makes the RBD
+ * snapshot with this number. */
+void disk_client_mark(struct disk_client *client, uint64_t number, disk_on_answer on_answer,
+                      void *argument);
 
 /*
  * A disk that moves, as a copy like the above. At either end: the files of each snapshot that goes

@@ -101,7 +101,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const bool is_of_second = first_byte & KIND_OF_SECOND;
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_RUN_EPHEMERAL ||
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_MARK ||
         kind == (is_of_second ? DISK_REQUEST_LIST : DISK_REQUEST_DROP)) {
         return STATUS_MALFORMED;
     }
@@ -117,7 +117,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     if (request.kind == DISK_REQUEST_SETUP) {
         request.is_incoming = reader_bool(&reader);
     }
-    if (request.kind == DISK_REQUEST_ADD) {
+    if (request.kind == DISK_REQUEST_ADD || request.kind == DISK_REQUEST_MARK) {
         request.number = reader_u64(&reader);
     }
     if (request.kind == DISK_REQUEST_MEMORY_RESERVE) {
@@ -165,7 +165,8 @@ enum status disk_request_encode(const struct disk_request *request, struct secre
     if (request->kind == DISK_REQUEST_SETUP) {
         writer_u8(&writer, request->is_incoming);
     }
-    if (request->kind == DISK_REQUEST_ADD || request->kind == DISK_REQUEST_MEMORY_RESERVE) {
+    if (request->kind == DISK_REQUEST_ADD || request->kind == DISK_REQUEST_MARK ||
+        request->kind == DISK_REQUEST_MEMORY_RESERVE) {
         writer_u64(&writer, request->number);
     }
     if (disk_request_has_label(request->kind)) {

@@ -17,7 +17,7 @@ enum {
     DISK_KEY_SIZE = 32,           /* bytes */
     DISK_PROBLEM_SIZE = 128,      /* characters, with the NUL */
     DISK_SECOND_STORES_MAX = 7,   /* in one tccp-disk, beside that of the first disk */
-    /* Beside a SETUP: the files in their order, then the socket to QEMU. */
+    /* Beside a SETUP: the files in their order or a link to a pool, then the socket to QEMU. */
     DISK_SETUP_FD_NBD = STORE_FILE_COUNT,
     DISK_SETUP_FD_COUNT,
 };
@@ -46,6 +46,7 @@ enum disk_request_kind {
     DISK_REQUEST_MEMORY_LOAD,
     DISK_REQUEST_MEMORY_DROP,
     DISK_REQUEST_RUN_EPHEMERAL,
+    DISK_REQUEST_MARK,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);
@@ -59,7 +60,7 @@ struct disk_request {
     struct disk_state state; /* SETUP, RUN */
     bool is_incoming;        /* SETUP: nothing is remembered, and `state` is zeroes */
     struct view key;         /* SETUP, SEND, RECEIVE, TPM: DISK_KEY_SIZE bytes */
-    uint64_t number;         /* ADD, MEMORY_RESERVE */
+    uint64_t number;         /* ADD, MARK, MEMORY_RESERVE */
     struct digest label;     /* MEMORY_SEAL, MEMORY_FIND, MEMORY_LOAD; never zeroes */
 };
 

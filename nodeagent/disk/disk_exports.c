@@ -5,6 +5,7 @@
 #include "lib/base/table.h"
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/host/disk_storage.h"
 #include "nodeagent/image/export_upload.h"
 
 #include <inttypes.h>
@@ -58,7 +59,8 @@ static const char unreachable[] = "it does not reach that snapshot";
 
 static bool reaches_snapshot(const struct disk_task *task)
 {
-    return task->place.folder && disk_order_has_snapshot(&task->order, task->number);
+    return disk_place_is_reached(&task->place) &&
+           disk_order_has_snapshot(&task->order, task->number);
 }
 
 static void report_failure(const struct disk_exports *exports, const struct disk_task *task,
@@ -132,11 +134,11 @@ static void work_job(void *argument)
                                        : export_upload)(&target, &job->copying, &job->refusal);
     } else if (job->is_removal) {
         job->status =
-            disk_folder_unexport(&(struct disk_place){job->directory, task->place.disk},
+            disk_folder_unexport(&(struct disk_place){job->directory, task->place.disk, NULL},
                                  removal->first, removal->last, &removal->kept, &job->refusal);
     } else {
-        job->status = disk_folder_export(&task->place, task->number, job->directory, &job->copying,
-                                         &job->refusal);
+        job->status = disk_storage_export(&task->place, task->number, job->directory, &job->copying,
+                                          &job->refusal);
     }
 }
 

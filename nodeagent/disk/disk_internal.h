@@ -92,9 +92,10 @@ struct disk_set {
     unsigned job_count;             /* callbacks that will still come: the set must outlive them */
 
     /* From the VM's order. */
-    const char *folder; /* NULL: no order has come, or this node does not have its storage */
+    /* Of the boot disk. Not reached: no order has come, or this node does not have its storage. */
+    struct disk_place place;
     bool is_shared;
-    bool is_ephemeral;       /* It has no `folder` either. */
+    bool is_ephemeral;       /* It has no `place` either. */
     bool must_stay;          /* Other nodes would expect an overlay, because of the VM's format. */
     struct secret box_key;   /* opens the keys of data disks */
     struct bytes request;    /* the signed launch request, for the file `keys` */
@@ -123,6 +124,11 @@ static inline bool disk_is_data(const struct attached_disk *disk)
     return disk != &disk->set->boot;
 }
 
+static inline struct disk_place disk_place_of(const struct attached_disk *disk)
+{
+    return (struct disk_place){disk->set->place.folder, disk->id, disk->set->place.pool};
+}
+
 static inline const struct uplink *disk_uplink(const struct attached_disk *disk)
 {
     return disk->set->service->config.uplink;
@@ -135,8 +141,10 @@ static inline void disk_set_emit(const struct disk_set *set, enum disk_event eve
 
 /* --- disk_set.c --- */
 
-/* The directory of the disks in a disk_order's storage, or NULL if this node does not have it. */
-const char *disk_storage_folder(const struct disk_service *service, const char *storage);
+/* Where a disk in a disk_order's storage lies. It is not reached if this node lacks that storage.
+ */
+struct disk_place disk_place_in(const struct disk_service *service, const char *storage,
+                                const struct digest *id);
 /* Whether a VM that is not over has this disk. */
 bool disk_is_held(const struct disk_service *service, const struct digest *id);
 /* Returns true if no VM has this data disk and no task works on it. Cancels such a task. */

@@ -5,7 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/disk/label_file.h"
+#include "nodeagent/disk/pool_copies.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -58,7 +58,7 @@ void disk_labels_store(struct disk_labels *labels, const struct disk_task *task,
 {
     struct label_write *job;
 
-    if (!task->place.folder || label.size == 0 || label.size > LABEL_SIZE_MAX) {
+    if (!disk_place_is_reached(&task->place) || label.size == 0 || label.size > LABEL_SIZE_MAX) {
         return;
     }
     job = malloc(sizeof *job);
@@ -77,13 +77,13 @@ static void keys_work(void *argument)
     job->status = label_file_write_keys(&job->place, bytes_view(&job->label));
 }
 
-void disk_labels_store_keys(struct disk_labels *labels, const char *directory,
+void disk_labels_store_keys(struct disk_labels *labels, const struct disk_place *place,
                             const struct disk_keys *keys)
 {
     struct label_write *job = malloc(sizeof *job);
 
     ASSERT(job);
-    *job = (struct label_write){.place = {directory, keys->disk}, .status = STATUS_BUSY};
+    *job = (struct label_write){.place = *place, .status = STATUS_BUSY};
     if (disk_keys_build(keys, &job->label) != STATUS_OK ||
         worker_submit(labels->worker, keys_work, write_done, job) != STATUS_OK) {
         write_done(job);
@@ -164,6 +164,9 @@ static void search_work(void *argument)
         if (config->directories[i]) {
             label_files_read(config->directories[i], on_found, search);
         }
+    }
+    if (config->pool) {
+        pool_labels_read(config->pool, on_found, search);
     }
     search_trim(search);
 }

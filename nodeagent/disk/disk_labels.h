@@ -19,6 +19,7 @@ struct disk_labels_config {
     struct uv_loop_s *loop;
     const struct uplink *uplink;
     const char *directories[2]; /* of disks; either may be NULL */
+    struct ceph_pool *pool;     /* may be NULL */
     /* Runs when a search ends. If a search takes too long, it also runs before that, without
      * labels. */
     disk_on_labels on_labels;
@@ -32,8 +33,8 @@ void disk_labels_close(struct disk_labels *labels);
 
 /* Stores a label beside the files of the task's disk. */
 void disk_labels_store(struct disk_labels *labels, const struct disk_task *task, struct view label);
-/* Likewise stores the keys of a disk that lies in this directory of disks. */
-void disk_labels_store_keys(struct disk_labels *labels, const char *directory,
+/* Likewise stores the keys of a disk. */
+void disk_labels_store_keys(struct disk_labels *labels, const struct disk_place *place,
                             const struct disk_keys *keys);
 /* Searches for the labels of eras before this one, unless a search is under way. If there are too
  * many, those of the disks in `in_use` come first. Frees that array. */

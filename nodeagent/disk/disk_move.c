@@ -213,7 +213,7 @@ static enum status opening_start(struct part *part)
     *opening = (struct opening){
         .set = set,
         .part = part,
-        .place = {set->folder, part->disk->id},
+        .place = disk_place_of(part->disk),
         .order = part->disk->order,
         .how = part->move->config.side == SIDE_SOURCE ? DISK_FILES_EXISTING : DISK_FILES_NEW,
         .generation = part->move->config.generation,

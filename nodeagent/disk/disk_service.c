@@ -185,7 +185,7 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
     if (record && record->generation > command->generation) {
         return false;
     }
-    task.place.folder = disk_storage_folder(service, task.order.storage);
+    task.place = disk_place_in(service, task.order.storage, id);
     disk = disk_set_find(set, id);
     if (command->action == TCCP__VM_ACTION__VM_ACTION_DISK) {
         if (set && record->state != RECORD_ENDING) {
@@ -213,6 +213,10 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
             disk_tasks_start(service->tasks, DISK_TASK_ERASE, &task);
         }
         return is_here;
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_COPY_TO_POOL) {
+        if (!is_here && !disk_is_held(service, id)) {
+            disk_tasks_start(service->tasks, DISK_TASK_COPY_TO_POOL, &task);
+        }
     } else if (task.number != 0 && disk) {
         disk_snapshot_take(disk, &task);
     } else if (task.number != 0 && !is_here && !disk_is_held(service, id)) {
@@ -298,13 +302,14 @@ static enum status parts_open(struct disk_service *service)
 {
     const struct disk_service_config *config = &service->config;
     const struct disk_tasks_config tasks = {config->worker, config->uplink, on_snapshot_files,
-                                            service};
+                                            service, config->pool};
     const struct disk_exports_config exports = {config->loop, config->uplink, config->export_folder,
                                                 config->storage, config->download};
     const struct disk_labels_config labels = {
         .loop = config->loop,
         .uplink = config->uplink,
         .directories = {config->disk_folder, config->shared_folder},
+        .pool = config->pool,
         .on_labels = config->on_labels,
         .argument = config->argument,
     };
@@ -314,8 +319,8 @@ static enum status parts_open(struct disk_service *service)
     service->backups = backup_service_new(service);
     TRY(timer_new(config->loop, on_notes_due, service, &service->notes_timer));
     TRY(disk_exports_open(&exports, &service->exports));
-    TRY(kept_disks_open(config->loop, config->disk_folder, &service->kept_local));
-    TRY(kept_disks_open(config->loop, config->shared_folder, &service->kept_shared));
+    TRY(kept_disks_open(config->loop, config->disk_folder, NULL, &service->kept_local));
+    TRY(kept_disks_open(config->loop, config->shared_folder, config->pool, &service->kept_shared));
     return disk_labels_open(&labels, &service->labels);
 }
 

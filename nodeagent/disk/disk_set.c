@@ -20,14 +20,17 @@ enum { STORE_GONE_MS = 250 };
 
 /* --- all sets of the node --- */
 
-const char *disk_storage_folder(const struct disk_service *service, const char *storage)
+struct disk_place disk_place_in(const struct disk_service *service, const char *storage,
+                                const struct digest *id)
 {
     const struct disk_service_config *config = &service->config;
 
     if (!storage[0]) {
-        return config->disk_folder;
+        return (struct disk_place){config->disk_folder, *id, NULL};
     }
-    return strcmp(storage, config->storage_name) == 0 ? config->shared_folder : NULL;
+    return strcmp(storage, config->storage_name) == 0
+               ? (struct disk_place){config->shared_folder, *id, config->pool}
+               : (struct disk_place){NULL, *id, NULL};
 }
 
 bool disk_is_held(const struct disk_service *service, const struct digest *id)
@@ -146,6 +149,7 @@ void disk_fail(struct attached_disk *disk, const struct disk_answer *answer)
 void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
 {
     const struct disk_set *set = disk->set;
+    const struct disk_place place = disk_place_of(disk);
     struct disk_keys keys = {.scope = set->scope,
                              .vm = set->boot.id,
                              .disk = disk->id,
@@ -163,9 +167,10 @@ void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
             keys.origin = second_disk_order_origin(order);
         }
     }
-    if (set->folder && set->service->labels && (!disk_is_data(disk) || keys.name[0])) {
+    if (disk_place_is_reached(&place) && set->service->labels &&
+        (!disk_is_data(disk) || keys.name[0])) {
         disk->keys_generation = set->order_generation;
-        disk_labels_store_keys(set->service->labels, set->folder, &keys);
+        disk_labels_store_keys(set->service->labels, &place, &keys);
     }
 }
 
@@ -206,12 +211,12 @@ enum status disk_set_order(struct disk_set *set, const struct launch_order *orde
     disk_set_keep_owner_list(set, bytes_view(&order->guest->owner_list));
     TRY(vm_box_key(key, BOX_DISK_KEY, &set->record->vm, &set->box_key));
     set->is_shared = ordered->storage[0] != '\0';
-    set->folder = disk_storage_folder(set->service, ordered->storage);
+    set->place = disk_place_in(set->service, ordered->storage, &set->boot.id);
     if (set->record->is_whole) {
         disk_set_store_keys(set);
         return STATUS_OK; /* Its stores have keys and files from an earlier agent. */
     }
-    if (!set->folder) {
+    if (!disk_place_is_reached(&set->place)) {
         return refuse(refusal, REFUSAL_DISK_MISSING, "the node does not have the storage %s",
                       ordered->storage);
     }
@@ -251,7 +256,8 @@ void disk_order_files(const struct attached_disk *disk, struct image_order *orde
     const struct disk_set *set = disk->set;
 
     order->vm = disk->id;
-    order->disk_folder = set->folder;
+    order->disk_folder = set->place.folder;
+    order->disk_pool = set->place.pool;
     if (is_incoming(disk)) {
         order->disk_opening = set->is_shared ? DISK_FILES_EXISTING : DISK_FILES_NEW;
         order->move_generation = set->is_shared ? 0 : set->record->generation;
@@ -491,7 +497,7 @@ const char *disk_set_migration_obstacle(const struct disk_set *set)
     if (set->must_stay) {
         return "its ephemeral disk is of an older VM format, which cannot leave this node";
     }
-    if (!set->is_ephemeral && !set->is_shared && !set->folder) {
+    if (!set->is_ephemeral && !set->is_shared && !set->place.folder) {
         return "the source has not been told where the disk lies";
     }
     for (unsigned i = 0; i < set->wanted.count; i++) {

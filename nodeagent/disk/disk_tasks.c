@@ -6,6 +6,8 @@
 #include "lib/base/table.h"
 #include "lib/base/text.h"
 #include "nodeagent/disk/label_file.h"
+#include "nodeagent/host/disk_storage.h"
+#include "nodeagent/host/pool_import.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,10 +75,10 @@ static enum status snapshot_do(struct disk_job *job)
     const struct disk_task *task = &job->task;
 
     if (task->order.state.writer == 0) {
-        TRY(disk_folder_open(&task->place, 0, DISK_FILES_ANY, job->files, &job->refusal));
+        TRY(disk_storage_open(&task->place, DISK_FILES_ANY, job->files, &job->refusal));
         fd_close_all(job->files, STORE_FILE_COUNT);
     }
-    return disk_folder_snapshot(&task->place, task->number, &job->copying, &job->refusal);
+    return disk_storage_snapshot(&task->place, task->number, &job->copying, &job->refusal);
 }
 
 static enum status erase_do(struct disk_job *job)
@@ -84,8 +86,39 @@ static enum status erase_do(struct disk_job *job)
     const struct disk_place *place = &job->task.place;
 
     TRY(disk_dispose(place, &job->task.order, &job->task.grounds, &job->refusal));
-    label_file_remove(place);
+    if (place->folder) {
+        label_file_remove(place);
+    }
     return STATUS_OK;
+}
+
+static enum status pool_copy_do(struct disk_job *job)
+{
+    struct ceph_pool *pool = job->tasks->config.pool;
+    const struct disk_task *task = &job->task;
+
+    return pool && task->place.folder ? pool_import(&task->place, &task->order, pool, task->number,
+                                                    &job->copying, &job->refusal)
+                                      : refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE,
+                                               "its node has a shared directory, and no Ceph pool");
+}
+
+/* STATUS_BUSY reports the progress. */
+static void pool_copy_report(const struct disk_job *job, enum status status)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    report.event = TCCP__VM_EVENT__VM_EVENT_POOL_COPY;
+    report.is_in_pool = status == STATUS_OK;
+    report.copied_size = atomic_load(&job->copying.copied_size);
+    report.copy_size = atomic_load(&job->copying.size);
+    if (status != STATUS_OK && status != STATUS_BUSY && status != STATUS_CLOSED) {
+        log_vm_refusal("disk-not-moved", &job->task.vm, status, &job->refusal);
+        report.detail = protobuf_string(status == STATUS_REFUSED ? job->refusal.detail
+                                        : status == STATUS_FULL  ? "the Ceph pool is full"
+                                                                 : "its files cannot be copied");
+    }
+    disk_task_report(job->tasks->config.uplink, &job->task, &report);
 }
 
 static enum status task_do(struct disk_job *job)
@@ -100,6 +133,8 @@ static enum status task_do(struct disk_job *job)
                                       &job->refusal);
     case DISK_TASK_SNAPSHOT:
         return snapshot_do(job);
+    case DISK_TASK_COPY_TO_POOL:
+        return pool_copy_do(job);
     case DISK_TASK_MAKE_FILES:
         return disk_folder_open(&task->place, task->number, DISK_FILES_NEW, job->files,
                                 &job->refusal);
@@ -130,13 +165,15 @@ static void job_report(struct disk_job *job)
 
     if (job->kind == DISK_TASK_MAKE_FILES) {
         config->on_files(config->argument, &job->task, job->status, &job->refusal, job->files);
+    } else if (job->kind == DISK_TASK_COPY_TO_POOL) {
+        pool_copy_report(job, job->status);
     } else if (job->status == STATUS_OK) {
         log_event(LOG_NOTICE, ends[job->kind].logged, "vm=%s", hex_short(digest_view(vm)).text);
         report.event = ends[job->kind].event;
         disk_task_report(config->uplink, &job->task, &report);
     } else if (job->kind != DISK_TASK_SNAPSHOT) {
         log_vm_refusal("files-not-removed", vm, job->status, &job->refusal);
-    } else if (job->status != STATUS_CLOSED) {
+    } else if (job->status != STATUS_CLOSED && job->status != STATUS_BUSY) {
         disk_task_report_no_snapshot(config->uplink, &job->task, job->status, &job->refusal);
     }
 }
@@ -158,7 +195,13 @@ static void done_job(void *argument)
 /* Only a copy takes long. It goes on for as long as it is what the coordinator wants. */
 static void job_meets(struct disk_job *job, enum disk_task_kind kind, const struct disk_task *task)
 {
-    if (job->kind != DISK_TASK_SNAPSHOT) {
+    if (job->kind == DISK_TASK_COPY_TO_POOL && kind == job->kind &&
+        task->number == job->task.number) {
+        pool_copy_report(job, STATUS_BUSY);
+    } else if (job->kind == DISK_TASK_COPY_TO_POOL && kind != DISK_TASK_TIDY) {
+        atomic_store(&job->is_cancelled, true);
+    }
+    if (job->kind != DISK_TASK_SNAPSHOT || kind == DISK_TASK_COPY_TO_POOL) {
         return;
     }
     if (kind == DISK_TASK_ERASE || task->number > job->task.number) {
@@ -179,7 +222,7 @@ bool disk_tasks_start(struct disk_tasks *tasks, enum disk_task_kind kind,
         job_meets(job, kind, task);
         return false;
     }
-    if (!task->place.folder) {
+    if (!disk_place_is_reached(&task->place)) {
         return false;
     }
     job = calloc(1, sizeof *job);
@@ -189,8 +232,9 @@ bool disk_tasks_start(struct disk_tasks *tasks, enum disk_task_kind kind,
     job->tasks = tasks;
     job->copying.is_cancelled = &job->is_cancelled;
     job->status = STATUS_CLOSED;
-    if ((kind == DISK_TASK_SNAPSHOT ? worker_submit_long : worker_submit)(
-            tasks->config.worker, work_job, done_job, job) != STATUS_OK) {
+    if ((kind == DISK_TASK_SNAPSHOT || kind == DISK_TASK_COPY_TO_POOL
+             ? worker_submit_long
+             : worker_submit)(tasks->config.worker, work_job, done_job, job) != STATUS_OK) {
         free(job);
         return false;
     }

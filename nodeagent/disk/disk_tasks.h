@@ -16,7 +16,7 @@
 
 /* One command of the coordinator about a disk's files. */
 struct disk_task {
-    struct disk_place place; /* has no folder if this node does not reach the files */
+    struct disk_place place; /* may be one that this node does not reach */
     struct digest vm;        /* the VM that the command names, and that reports are about */
     uint64_t generation, number;
     unsigned joint_count;            /* of a snapshot, as in a VmCommand */
@@ -35,9 +35,10 @@ void disk_task_report_no_snapshot(const struct uplink *uplink, const struct disk
 
 enum disk_task_kind {
     DISK_TASK_ERASE,
-    DISK_TASK_TIDY,       /* removes snapshots that are no longer wanted */
-    DISK_TASK_SNAPSHOT,   /* copies a disk that no VM uses */
-    DISK_TASK_MAKE_FILES, /* makes the empty files to which a running VM's engine copies */
+    DISK_TASK_TIDY,         /* removes snapshots that are no longer wanted */
+    DISK_TASK_SNAPSHOT,     /* copies a disk that no VM uses */
+    DISK_TASK_MAKE_FILES,   /* makes the empty files to which a running VM's engine copies */
+    DISK_TASK_COPY_TO_POOL, /* copies a local disk that no VM uses; `number` is the move's */
 };
 
 struct disk_tasks;
@@ -50,6 +51,7 @@ struct disk_tasks_config {
     void (*on_files)(void *argument, const struct disk_task *task, enum status status,
                      const struct refusal *refusal, const int files[STORE_FILE_COUNT]);
     void *argument;
+    struct ceph_pool *pool; /* may be NULL */
 };
 
 struct disk_tasks *disk_tasks_new(const struct disk_tasks_config *config);

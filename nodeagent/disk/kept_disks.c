@@ -5,6 +5,7 @@
 #include "lib/daemon/worker.h"
 #include "lib/protocol/disk/disk_retention.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/disk/pool_copies.h"
 #include "nodeagent/host/kept_directory.h"
 
 #include <stdlib.h>
@@ -21,6 +22,7 @@ enum {
 
 struct kept_disks {
     const char *directory;
+    struct ceph_pool *pool;
     struct worker *worker;
     struct timer *timer;
     /* The thread owns these during a sweep. */
@@ -83,6 +85,17 @@ static void sweep_work(void *argument)
     }
 }
 
+static void pool_sweep_work(void *argument)
+{
+    struct kept_disks *kept = argument;
+    const time_t now_s = time(NULL);
+
+    if (llabs(now_s - kept->listed_s) >= LIST_EVERY_S) {
+        kept->listed_s = now_s;
+        kept->last = pool_copies_sweep(kept->pool, now_s);
+    }
+}
+
 static void sweep_done(void *argument)
 {
     struct kept_disks *kept = argument;
@@ -99,22 +112,24 @@ static void on_sweep_due(void *argument)
 {
     struct kept_disks *kept = argument;
 
-    if (worker_submit(kept->worker, sweep_work, sweep_done, kept) != STATUS_OK) {
+    if (worker_submit(kept->worker, kept->pool ? pool_sweep_work : sweep_work, sweep_done, kept) !=
+        STATUS_OK) {
         sweep_done(kept);
     }
 }
 
 DEFINE_OWN_POINTER(kept_disks, kept_disks_close)
 
-enum status kept_disks_open(struct uv_loop_s *loop, const char *directory,
+enum status kept_disks_open(struct uv_loop_s *loop, const char *directory, struct ceph_pool *pool,
                             struct kept_disks **ret_kept)
 {
     OWN(kept_disks) struct kept_disks *kept = NULL;
 
-    if (directory) {
+    if (directory || pool) {
         kept = calloc(1, sizeof *kept);
         ASSERT(kept);
         kept->directory = directory;
+        kept->pool = pool;
         TRY(timer_new(loop, on_sweep_due, kept, &kept->timer));
         TRY(worker_open(loop, 1, 1, &kept->worker));
         timer_start(kept->timer, 0);

@@ -27,9 +27,9 @@ struct kept_sweep kept_disks_sweep(int all, time_t now_s, uint64_t needed_size);
 /* Sweeps one directory of disks every second, on a thread of its own. */
 struct kept_disks;
 
-/* The directory's name must outlive the result. If it is NULL, so is the result. */
+/* The directory's name or the pool must outlive the result. If both are NULL, so is the result. */
 WARN_UNUSED enum status kept_disks_open(struct uv_loop_s *loop, const char *directory,
-                                        struct kept_disks **ret_kept);
+                                        struct ceph_pool *pool, struct kept_disks **ret_kept);
 /* Waits for the thread. Accepts NULL. */
 void kept_disks_close(struct kept_disks *kept);
 

@@ -3,6 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_keys.h"
+#include "nodeagent/host/pool_disks.h"
 
 #include <dirent.h>
 #include <endian.h>
@@ -32,19 +33,18 @@ static bool has_files(int directory)
     return faccessat(directory, "0.log", F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-static bool replace(int directory, const char *name, const char *unfinished, struct view head,
-                    struct view body)
+static bool replace(int directory, const char *name, const char *unfinished, struct view body)
 {
     OWN(fd) int fd = -1;
 
     (void)unlinkat(directory, unfinished, 0);
     fd = openat(directory, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return fd >= 0 && fd_write_all(fd, head) && fd_write_all(fd, body) && fsync(fd) == 0 &&
+    return fd >= 0 && fd_write_all(fd, body) && fsync(fd) == 0 &&
            renameat(directory, unfinished, directory, name) == 0 && fsync(directory) == 0;
 }
 
 static enum status file_write(const struct disk_place *place, const char *name,
-                              const char *unfinished, struct view head, struct view body)
+                              const char *unfinished, struct view body)
 {
     OWN(fd) int directory = directory_open(place);
     bool is_written;
@@ -52,7 +52,7 @@ static enum status file_write(const struct disk_place *place, const char *name,
     if (directory < 0 || !has_files(directory)) {
         return STATUS_NOT_FOUND;
     }
-    is_written = replace(directory, name, unfinished, head, body);
+    is_written = replace(directory, name, unfinished, body);
     /* Another thread may have erased the disk meanwhile. */
     if (!has_files(directory) && errno == ENOENT) {
         label_file_remove(place);
@@ -64,15 +64,20 @@ static enum status file_write(const struct disk_place *place, const char *name,
 enum status label_file_write(const struct disk_place *place, uint64_t generation, struct view label)
 {
     const uint64_t head = htobe64(generation);
+    uint8_t file[LABEL_FILE_SIZE_MAX];
+    const struct view content = {file, sizeof head + label.size};
 
     ASSERT(label.size > 0 && label.size <= LABEL_SIZE_MAX);
-    return file_write(place, LABEL, NEW_LABEL, (struct view){(const uint8_t *)&head, sizeof head},
-                      label);
+    memcpy(file, &head, sizeof head);
+    memcpy(file + sizeof head, label.data, label.size);
+    return place->pool ? pool_disk_put(place, POOL_LABEL_SUFFIX, content)
+                       : file_write(place, LABEL, NEW_LABEL, content);
 }
 
 enum status label_file_write_keys(const struct disk_place *place, struct view keys)
 {
-    return file_write(place, DISK_KEYS_FILE, NEW_KEYS, (struct view){0}, keys);
+    return place->pool ? pool_disk_put(place, POOL_KEYS_SUFFIX, keys)
+                       : file_write(place, DISK_KEYS_FILE, NEW_KEYS, keys);
 }
 
 void label_file_remove(const struct disk_place *place)
@@ -90,22 +95,28 @@ void label_file_remove(const struct disk_place *place)
     (void)unlinkat(all, hex_digest(&place->disk).text, AT_REMOVEDIR);
 }
 
+enum status label_file_parse(struct view file, struct stored_label *stored)
+{
+    struct reader reader = reader_of(file);
+
+    stored->generation = reader_u64(&reader);
+    return reader.bad || reader.left == 0 || reader.left > LABEL_SIZE_MAX
+               ? STATUS_MALFORMED
+               : bytes_copy(reader_rest(&reader), &stored->label);
+}
+
 static bool label_read(int directory, struct stored_label *stored)
 {
     OWN(fd) int fd = fd_open_regular(directory, LABEL, O_RDONLY | O_NOFOLLOW);
-    uint64_t head;
-    uint8_t content[sizeof head + LABEL_SIZE_MAX];
+    uint8_t content[LABEL_FILE_SIZE_MAX];
     struct stat info;
     const ssize_t size = fd >= 0 && fstat(fd, &info) == 0 ? read(fd, content, sizeof content) : 0;
 
-    if (size <= (ssize_t)sizeof head || size != info.st_size) {
+    if (size <= 0 || size != info.st_size) {
         return false;
     }
-    memcpy(&head, content, sizeof head);
-    stored->generation = be64toh(head);
     stored->written_s = info.st_mtime;
-    return bytes_copy((struct view){content + sizeof head, (size_t)size - sizeof head},
-                      &stored->label) == STATUS_OK;
+    return label_file_parse((struct view){content, (size_t)size}, stored) == STATUS_OK;
 }
 
 void label_files_read(const char *directory,

@@ -9,7 +9,7 @@
 
 #include "nodeagent/host/disk_folder.h"
 
-enum { LABEL_SIZE_MAX = 28 * 1024 }; /* bytes */
+enum { LABEL_SIZE_MAX = 28 * 1024, LABEL_FILE_SIZE_MAX = 8 + LABEL_SIZE_MAX }; /* bytes */
 
 struct stored_label {
     struct digest disk;
@@ -18,7 +18,11 @@ struct stored_label {
     struct bytes label;
 };
 
-/* Replaces the label whole and durably. STATUS_NOT_FOUND: the disk has no files. STATUS_IO. */
+/* Fills in the generation and the label. STATUS_MALFORMED. */
+WARN_UNUSED enum status label_file_parse(struct view file, struct stored_label *stored);
+
+/* Replaces the label whole and durably, also in a pool. STATUS_NOT_FOUND: the disk has no files.
+ * STATUS_IO. */
 WARN_UNUSED enum status label_file_write(const struct disk_place *place, uint64_t generation,
                                          struct view label);
 /* The same for the file `keys` (lib/protocol/disk/disk_keys.h). */

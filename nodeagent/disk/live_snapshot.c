@@ -208,7 +208,11 @@ void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum statu
     snapshot->asked++;
     /* An earlier agent may have left one. */
     disk_client_ask(disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
-    disk_client_copy(disk->store, files, on_looked, disk);
+    if (disk->set->place.pool) {
+        disk_client_mark(disk->store, number, on_looked, disk);
+    } else {
+        disk_client_copy(disk->store, files, on_looked, disk);
+    }
 }
 
 static struct live_snapshot *snapshot_of(struct attached_disk *disk)
@@ -241,9 +245,14 @@ void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task
         return;
     }
     disk_snapshot_drop(disk, task->number);
-    if (disk_tasks_start(disk->set->service->tasks, DISK_TASK_MAKE_FILES, task)) {
+    if (disk->set->place.pool ||
+        disk_tasks_start(disk->set->service->tasks, DISK_TASK_MAKE_FILES, task)) {
         snapshot->task = *task;
         snapshot->phase = SNAPSHOT_PHASE_OPENING;
+    }
+    /* A snapshot in a pool needs no files. */
+    if (disk->set->place.pool) {
+        disk_snapshot_begin(disk, task->number, STATUS_OK, &(struct refusal){0}, NULL);
     }
 }
 

@@ -1,9 +1,12 @@
 #include "nodeagent/host/disk_folder.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_export.h"
 #include "nodeagent/host/storage_mark.h"
+#include "nodeagent/pool/disk_reader.h"
+#include "nodeagent/pool/pool_link.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -353,32 +356,71 @@ static enum status file_copy(int from, int to, struct disk_copying *copying)
     return errno == ENXIO && fdatasync(to) == 0 ? STATUS_OK : copy_failed();
 }
 
+static enum status extent_copy(struct disk_reader *reader, struct store_extent extent, int to,
+                               struct bytes *buffer, struct disk_copying *copying)
+{
+    for (uint64_t done = 0; done < extent.size; done += buffer->size) {
+        const size_t size = min_u64(extent.size - done, buffer->size);
+
+        if (atomic_load(copying->is_cancelled)) {
+            return STATUS_CLOSED;
+        }
+        TRY(disk_reader_read(reader, extent.file, extent.offset + done, buffer->data, size));
+        if (lseek(to, (off_t)(extent.offset + done), SEEK_SET) < 0 ||
+            !fd_write_all(to, (struct view){buffer->data, size})) {
+            return copy_failed();
+        }
+        atomic_fetch_add(&copying->copied_size, size);
+    }
+    return STATUS_OK;
+}
+
+static enum status link_copy(const int *from, const int *to, struct disk_copying *copying)
+{
+    OWN(disk_reader) struct disk_reader *reader = NULL;
+    OWN(bytes) struct bytes buffer = {0};
+
+    TRY(disk_reader_new(from, &reader));
+    TRY(bytes_new(POOL_CALL_SIZE, &buffer));
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        struct store_extent extent = {.file = (enum store_file)i};
+
+        do {
+            TRY(disk_reader_next(reader, &extent));
+            atomic_fetch_add(&copying->size, extent.size);
+            TRY(extent_copy(reader, extent, to[i], &buffer, copying));
+        } while (extent.size > 0);
+        TRY(fdatasync(to[i]) == 0 ? STATUS_OK : copy_failed());
+    }
+    return STATUS_OK;
+}
+
 /* Into new files: whoever still has the old ones open writes to nothing that counts. */
-static enum status set_copy(const struct disk_folders *source, uint64_t from_number,
-                            const struct disk_folders *target, uint64_t to_number,
+static enum status set_copy(const int *from, const struct disk_folders *target, uint64_t to_number,
                             const char *tree_suffix, struct disk_copying *copying,
                             struct refusal *ret_refusal)
 {
-    OWN(file_set) struct file_set from = {.count = 0};
     OWN(file_set) struct file_set to = {.count = 0};
     struct stat info;
 
-    TRY(file_set_open(source, from_number, DISK_FILES_EXISTING, "", &from, ret_refusal));
     if (atomic_load(copying->is_cancelled)) {
         return STATUS_CLOSED;
     }
     TRY(files_remove(target, to_number, to_number, NULL, ret_refusal));
     TRY(file_set_open(target, to_number, DISK_FILES_NEW, tree_suffix, &to, ret_refusal));
+    for (unsigned i = 0; target->is_export && i < STORE_FILE_COUNT; i++) {
+        (void)fchmod(to.fds[i], EXPORT_FILE_MODE); /* Some file systems have no modes. */
+    }
+    if (pool_link_is_passed(from)) {
+        return link_copy(from, to.fds, copying);
+    }
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        if (fstat(from.fds[i], &info) == 0) {
+        if (fstat(from[i], &info) == 0) {
             atomic_fetch_add(&copying->size, (uint64_t)info.st_blocks * S_BLKSIZE);
-        }
-        if (target->is_export) {
-            (void)fchmod(to.fds[i], EXPORT_FILE_MODE); /* Some file systems have no modes. */
         }
     }
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        TRY(file_copy(from.fds[i], to.fds[i], copying));
+        TRY(file_copy(from[i], to.fds[i], copying));
     }
     return STATUS_OK;
 }
@@ -390,13 +432,12 @@ static bool is_whole(const struct disk_folders *folders, uint64_t number)
 }
 
 /* The tree gets its name last. */
-static enum status whole_copy(const struct disk_folders *source, uint64_t from_number,
-                              const struct disk_folders *target, uint64_t number,
+static enum status whole_copy(const int *from, const struct disk_folders *target, uint64_t number,
                               struct disk_copying *copying, struct refusal *ret_refusal)
 {
     const struct disk_file_name tree = name_of(number, STORE_FILE_TREE, "");
 
-    TRY(set_copy(source, from_number, target, number, UNFINISHED, copying, ret_refusal));
+    TRY(set_copy(from, target, number, UNFINISHED, copying, ret_refusal));
     return renameat(target->own, name_of(number, STORE_FILE_TREE, UNFINISHED).text, target->own,
                     tree.text) == 0
                ? STATUS_OK
@@ -407,11 +448,13 @@ enum status disk_folder_snapshot(const struct disk_place *place, uint64_t number
                                  struct disk_copying *copying, struct refusal *ret_refusal)
 {
     OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
+    OWN(file_set) struct file_set from = {.count = 0};
 
     ASSERT(number != 0);
     TRY(folders_open(place, false, &folders, ret_refusal));
     if (!is_whole(&folders, number)) {
-        TRY(whole_copy(&folders, 0, &folders, number, copying, ret_refusal));
+        TRY(file_set_open(&folders, 0, DISK_FILES_EXISTING, "", &from, ret_refusal));
+        TRY(whole_copy(from.fds, &folders, number, copying, ret_refusal));
     }
     return names_sync(&folders, ret_refusal);
 }
@@ -420,10 +463,12 @@ enum status disk_folder_restore(const struct disk_place *place, uint64_t number,
                                 struct disk_copying *copying, struct refusal *ret_refusal)
 {
     OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
+    OWN(file_set) struct file_set from = {.count = 0};
 
     ASSERT(number != 0);
     TRY(folders_open(place, false, &folders, ret_refusal));
-    TRY(set_copy(&folders, number, &folders, 0, "", copying, ret_refusal));
+    TRY(file_set_open(&folders, number, DISK_FILES_EXISTING, "", &from, ret_refusal));
+    TRY(set_copy(from.fds, &folders, 0, "", copying, ret_refusal));
     return names_sync(&folders, ret_refusal);
 }
 
@@ -432,18 +477,29 @@ enum status disk_folder_restore(const struct disk_place *place, uint64_t number,
 enum status disk_folder_export(const struct disk_place *place, uint64_t number, const char *exports,
                                struct disk_copying *copying, struct refusal *ret_refusal)
 {
-    OWN(disk_folders) struct disk_folders source = {.all = -1, .own = -1};
+    OWN(file_set) struct file_set from = {.count = 0};
+
+    TRY(disk_folder_open(place, number, DISK_FILES_EXISTING, from.fds, ret_refusal));
+    from.count = STORE_FILE_COUNT;
+    return disk_folder_export_files(from.fds, number,
+                                    &(struct disk_place){.folder = exports, .disk = place->disk},
+                                    copying, ret_refusal);
+}
+
+enum status disk_folder_export_files(const int files[STORE_FILE_COUNT], uint64_t number,
+                                     const struct disk_place *exports, struct disk_copying *copying,
+                                     struct refusal *ret_refusal)
+{
     OWN(disk_folders) struct disk_folders target = {.all = -1, .own = -1, .is_export = true};
     enum status status = STATUS_OK;
 
     ASSERT(number != 0);
-    TRY(folders_open(place, false, &source, ret_refusal));
-    TRY(folders_open(&(struct disk_place){exports, place->disk}, true, &target, ret_refusal));
+    TRY(folders_open(exports, true, &target, ret_refusal));
     (void)fchmod(target.own, EXPORT_FOLDER_MODE);
     (void)futimens(target.own, NULL); /* Its age begins anew. */
     if (!is_whole(&target, number)) {
         TRY(files_remove(&target, 0, UINT64_MAX, NULL, ret_refusal));
-        status = whole_copy(&source, number, &target, number, copying, ret_refusal);
+        status = whole_copy(files, &target, number, copying, ret_refusal);
     }
     if (status != STATUS_OK) {
         (void)files_remove(&target, 0, UINT64_MAX, NULL, NULL);

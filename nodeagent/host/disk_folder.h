@@ -15,10 +15,18 @@
 #include <stdatomic.h>
 #include <time.h>
 
+struct ceph_pool;
+
 struct disk_place {
-    const char *folder; /* its marked path, if it needs a mark */
-    struct digest disk; /* its id; that of a VM's first disk is the VM's */
+    const char *folder;     /* its marked path, if it needs a mark */
+    struct digest disk;     /* its id; that of a VM's first disk is the VM's */
+    struct ceph_pool *pool; /* instead of a folder; see disk_storage.h */
 };
+
+static inline bool disk_place_is_reached(const struct disk_place *place)
+{
+    return place->folder || place->pool;
+}
 
 struct disk_file_name {
     char text[40];
@@ -91,6 +99,11 @@ WARN_UNUSED enum status disk_folder_restore(const struct disk_place *place, uint
 WARN_UNUSED enum status disk_folder_export(const struct disk_place *place, uint64_t number,
                                            const char *exports, struct disk_copying *copying,
                                            struct refusal *ret_refusal);
+/* The same of a snapshot's files that are open, and may be a link to a pool. */
+WARN_UNUSED enum status disk_folder_export_files(const int files[STORE_FILE_COUNT], uint64_t number,
+                                                 const struct disk_place *exports,
+                                                 struct disk_copying *copying,
+                                                 struct refusal *ret_refusal);
 /* Removes the disk's export if its number is from `first` to `last`, and no snapshot's of `kept`,
  * which may be NULL. Refusals: DISK_MISSING. */
 WARN_UNUSED enum status disk_folder_unexport(const struct disk_place *exports, uint64_t first,

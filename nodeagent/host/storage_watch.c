@@ -5,6 +5,7 @@
 #include "lib/daemon/file.h"
 #include "lib/daemon/worker.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/pool/ceph_pool.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,6 +52,11 @@ static bool needs_mark(const struct watched *watched)
            (watched->role != STORAGE_EXPORTS || watched->watch->exports_need_mark);
 }
 
+static struct ceph_pool *pool_of(const struct watched *watched)
+{
+    return watched->role == STORAGE_SHARED ? watched->watch->config.pool : NULL;
+}
+
 static void condition_set(struct watched *watched, enum condition condition, const char *why)
 {
     struct storage_watch *watch = watched->watch;
@@ -62,7 +68,13 @@ static void condition_set(struct watched *watched, enum condition condition, con
         return;
     }
     watched->condition = condition;
-    if (condition == CONDITION_MARKED) {
+    if (pool_of(watched) && condition == CONDITION_MARKED) {
+        log_event(LOG_NOTICE, "storage-available", "key=ceph-pool pool=%s",
+                  ceph_pool_name(pool_of(watched)));
+    } else if (pool_of(watched)) {
+        log_event(LOG_WARNING, "storage-unavailable", "key=ceph-pool pool=%s detail=\"%s\"",
+                  ceph_pool_name(pool_of(watched)), why);
+    } else if (condition == CONDITION_MARKED) {
         log_event(LOG_NOTICE, "storage-available", "key=%s directory=\"%s\"", key, path);
     } else {
         log_event(LOG_WARNING, needs_mark(watched) ? "storage-unavailable" : "storage-unguarded",
@@ -99,6 +111,10 @@ static void check_work(void *argument)
     const char *path = watched->watch->config.directories[watched->role].marked_path;
     OWN(fd) int fd = -1;
 
+    if (pool_of(watched)) {
+        watched->status = ceph_pool_check(pool_of(watched), &watched->measured, &watched->refusal);
+        return;
+    }
     watched->status = storage_open(path, "it", NULL, &fd, &watched->refusal);
     for (size_t i = 0;
          watched->status != STATUS_OK && i < watched->known.count && i < KNOWN_COUNT_MAX; i++) {
@@ -165,7 +181,7 @@ enum status storage_watch_open(const struct storage_watch_config *config,
     TRY(timer_new(config->loop, on_timer, watch, &watch->timer));
     for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
         watch->watched[role] = (struct watched){.watch = watch, .role = role};
-        if (config->directories[role].path) {
+        if (config->directories[role].path || pool_of(&watch->watched[role])) {
             TRY(worker_open(config->loop, 1, 1, &watch->watched[role].worker));
         }
     }

@@ -14,6 +14,7 @@
 #include "nodeagent/host/storage_mark.h"
 
 struct uv_loop_s;
+struct ceph_pool;
 struct storage_watch;
 
 struct storage_watch_config {
@@ -22,6 +23,7 @@ struct storage_watch_config {
     const char *state_directory;
     void (*on_change)(void *argument); /* of storage_watch_unmarked() */
     void *argument;
+    struct ceph_pool *pool; /* in the place of the shared directory; may be NULL */
 };
 
 WARN_UNUSED enum status storage_watch_open(const struct storage_watch_config *config,

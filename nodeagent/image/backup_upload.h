@@ -12,13 +12,14 @@
 #define TCCP_NODEAGENT_BACKUP_UPLOAD_H
 
 #include "lib/protocol/disk/backup_layout.h"
+#include "nodeagent/host/disk_folder.h"
 #include "nodeagent/image/fetch_call.h"
 #include "nodeagent/image/image_source.h"
 
 struct backup_upload {
     const struct download_settings *settings;
     const Tccp__VmBackupOrder *order; /* backup_order_is_valid() */
-    const char *disk_directory;       /* NULL: this node does not reach the disks */
+    struct disk_place storage;        /* of all the disks; its id is not used */
     bool (*lasts)(void *argument);    /* Asked a few times a second; false ends the step. */
     void *argument;
 

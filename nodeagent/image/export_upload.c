@@ -1,6 +1,7 @@
 #include "nodeagent/image/export_upload.h"
 
 #include "lib/base/descriptor.h"
+#include "nodeagent/host/disk_storage.h"
 #include "nodeagent/image/fetch_call.h"
 
 #include <fcntl.h>
@@ -64,7 +65,7 @@ enum status export_upload(const struct export_target *target, struct disk_copyin
     OWN(upload_files) struct upload_files files = {-1, {-1, -1, -1, -1, -1}, copying};
 
     TRY(files_open(target->store, &files));
-    TRY(disk_folder_open_read_only(&target->place, target->number, files.inputs + 1, ret_refusal));
+    TRY(disk_storage_open_snapshot(&target->place, target->number, files.inputs + 1, ret_refusal));
     TRY(helper_run(target, "--export", &files, FETCH_INPUT_COUNT, ret_refusal));
     return progress_take(&files) ? STATUS_OK : STATUS_CLOSED;
 }

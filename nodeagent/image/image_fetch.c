@@ -5,6 +5,7 @@
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "nodeagent/host/disk_disposal.h"
+#include "nodeagent/host/disk_storage.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,6 +28,11 @@ void image_set_close(struct image_set *set)
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         fd_close(&set->store[i]);
     }
+}
+
+static bool has_persistent_disk(const struct image_order *order)
+{
+    return order->disk_folder || order->disk_pool;
 }
 
 static enum status blob_get(const struct image_order *order, const char *what,
@@ -109,8 +115,8 @@ static enum status base_get(const struct image_order *order, const char *what,
     TRY(blob_get(order, what, base, &set->disk, ret_refusal));
     TRY(luks_image_inspect(set->disk, ret_size, ret_refusal));
     /* Quotas count what the launch has stated. A disk that lasts may be larger than its image. */
-    if (order->disk_size != 0 &&
-        (order->disk_folder ? order->disk_size < *ret_size : order->disk_size != *ret_size)) {
+    if (order->disk_size != 0 && (has_persistent_disk(order) ? order->disk_size < *ret_size
+                                                             : order->disk_size != *ret_size)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
                       "the disk has %" PRIu64 " bytes, but the launch states %" PRIu64, *ret_size,
                       order->disk_size);
@@ -121,14 +127,14 @@ static enum status base_get(const struct image_order *order, const char *what,
 static enum status disk_get(const struct image_order *order, struct image_set *set,
                             struct refusal *ret_refusal)
 {
-    const struct disk_place place = {order->disk_folder, order->vm};
+    const struct disk_place place = {order->disk_folder, order->vm, order->disk_pool};
 
     if (order->move_generation != 0) {
         TRY(disk_make_way(&place, ret_refusal));
     }
     if (order->restore != 0) {
         const enum status status =
-            disk_folder_restore(&place, order->restore, order->restoring, ret_refusal);
+            disk_storage_restore(&place, order->restore, order->restoring, ret_refusal);
 
         if (status == STATUS_FULL || status == STATUS_IO) {
             return refuse(ret_refusal, REFUSAL_DISK_MISSING, "the snapshot cannot be copied: %s",
@@ -136,7 +142,7 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
         }
         TRY(status);
     }
-    TRY(disk_folder_open(&place, 0, order->disk_opening, set->store, ret_refusal));
+    TRY(disk_storage_open(&place, order->disk_opening, set->store, ret_refusal));
     disk_mark_moving(&place, order->move_generation);
     return STATUS_OK;
 }
@@ -189,8 +195,8 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
         return second_disk_get(order, set, ret_refusal);
     }
     TRY(order_check(order, ret_refusal));
-    TRY(order->disk_folder ? disk_get(order, set, ret_refusal)
-                           : image_overlay_check(&overlay, ret_refusal));
+    TRY(has_persistent_disk(order) ? disk_get(order, set, ret_refusal)
+                                   : image_overlay_check(&overlay, ret_refusal));
     if (manifest->kernel.size > 0 && !order->skips_kernel) {
         TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
         TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));
@@ -199,7 +205,7 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     if (order->has_ephemeral_store) {
         return ephemeral_files_make(order, set, ret_refusal);
     }
-    return order->disk_folder
+    return has_persistent_disk(order)
                ? STATUS_OK
                : image_overlay_open(&overlay, set->image_size, &set->overlay, ret_refusal);
 }

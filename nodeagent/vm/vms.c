@@ -226,6 +226,7 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_EXPORT:
     case TCCP__VM_ACTION__VM_ACTION_UNEXPORT:
     case TCCP__VM_ACTION__VM_ACTION_LABEL:
+    case TCCP__VM_ACTION__VM_ACTION_COPY_TO_POOL:
         disks_do(vms, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_FIND_FILE:
@@ -671,6 +672,7 @@ static enum status disks_open(struct vms *vms)
         .disk_folder = config->disk_folder,
         .shared_folder = config->shared_folder,
         .storage_name = config->storage_name,
+        .pool = config->pool,
         .export_folder = config->export_folder,
         .storage = config->storage,
         .download = &config->images.download,

@@ -43,6 +43,7 @@ struct vms_config {
     const char *disk_folder;
     uint64_t disk_space;
     const char *storage_name;
+    struct ceph_pool *pool;    /* in the place of shared_folder for persistent disks; may be NULL */
     const char *export_folder; /* for copies of snapshots; NULL: none. Likewise. */
     /* shared_folder and disk_folder are marked paths if they need a mark (storage_mark.h). The
      * watch outlives the vms, and may be NULL only without an export_folder. */

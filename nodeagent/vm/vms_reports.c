@@ -208,7 +208,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
         networks[host.n_networks] = resources.networks[host.n_networks];
     }
     host.networks = networks;
-    if (vms->config.shared_folder) {
+    if (vms->config.shared_folder || vms->config.pool) {
         host.storage = protobuf_string(vms->config.storage_name);
     }
     host.disk_space = vms->config.disk_space;

@@ -3,10 +3,14 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
+#include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/pool_moves.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/reconcile/disk/blank_disks.h"
+#include "tcd/reconcile/disk/disk_commands.h"
+#include "tcd/reconcile/disk/pool_move_jobs.h"
 
 /* --- which disk is meant --- */
 
@@ -311,6 +315,57 @@ void admin_vm_disk_move(struct admin_call *call)
     if (vm && !(disk && disk_is_owned_by(disk, &call->session->key_id) &&
                 move_is_answered(call, disk, vm))) {
         admin_change_vm(call, vm, &command);
+    }
+}
+
+static void pool_move_advance(struct admin_call *call, const struct vm *vm)
+{
+    const struct admin *admin = call->session->admin;
+    const struct pool_move_progress progress =
+        pool_move_jobs_ask(admin->reconciler->pool_moves, vm);
+    struct command command = {.kind = COMMAND_DISKS_MOVED_TO_POOL,
+                              .vm.move_number = pool_move_number(admin_registry(admin), vm)};
+    Tccp__Done done = TCCP__DONE__INIT;
+
+    if (*progress.failure) {
+        admin_refuse_with(call, REFUSAL_WRONG_STATE, "%s", progress.failure);
+    } else if (progress.has_arrived) {
+        admin_change_vm(call, vm, &command);
+    } else {
+        done.copied_size = progress.copied_size;
+        done.copy_size = progress.size;
+        admin_answer(call, &done.base);
+    }
+}
+
+void admin_vm_pool_move(struct admin_call *call)
+{
+    const struct admin *admin = call->session->admin;
+    const struct disk *disk =
+        admin_has_level(call, LEVEL_POOL_MOVES, "moves into a Ceph pool")
+            ? admin_find_disk(call, call->request->vm_pool_move->vm, (ProtobufCBinaryData){0})
+            : NULL;
+    Tccp__Done done = TCCP__DONE__INIT;
+    const char *obstacle;
+
+    if (!disk) {
+        return;
+    }
+    if (disk->storage[0]) {
+        /* Without these, a recovery that forgets the move would look for the local files. */
+        disk_commands_send_labels(
+            admin->reconciler->context, disk->vm,
+            disk_find_node(admin_registry(admin), disk, disk->vm->owner.node, disk_is_in_reach));
+        done.disk_in_place = true;
+        admin_answer(call, &done.base);
+        return;
+    }
+    obstacle = vm_disk_lasts(disk->vm) ? pool_move_obstacle(admin_registry(admin), disk->vm)
+                                       : "its disk is ephemeral";
+    if (obstacle) {
+        admin_refuse_with(call, REFUSAL_WRONG_STATE, "%s", obstacle);
+    } else {
+        pool_move_advance(call, disk->vm);
     }
 }
 

@@ -88,6 +88,7 @@ enum admin_when {
     X(VM_DISK_RESIZE, CUSTOMER, AT_ONCE, admin_vm_disk_resize)                                     \
     X(VM_DISK_ADD, CUSTOMER, AT_ONCE, admin_vm_disk_add)                                           \
     X(VM_DISK_ATTACH, CUSTOMER, AT_ONCE, admin_vm_disk_attach)                                     \
+    X(VM_POOL_MOVE, CUSTOMER, AT_ONCE, admin_vm_pool_move)                                         \
     X(VM_DISK_MOVE, CUSTOMER, AT_ONCE, admin_vm_disk_move)                                         \
     X(VM_DISK_DETACH, CUSTOMER, AT_ONCE, admin_vm_disk_detach)                                     \
     /* The state lets an operator remove only what a former customer has left. */                  \

@@ -9,6 +9,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/codec/command_weight.c \
 	%D%/codec/command_wire.c \
 	%D%/codec/digest.c %D%/codec/digest.h \
+	%D%/disk/pool_moves.c %D%/disk/pool_moves.h \
 	%D%/disk/detached_moves.c %D%/disk/detached_moves.h \
 	%D%/disk/disk_erasure.c %D%/disk/disk_erasure.h \
 	%D%/disk/disk_heirs.c %D%/disk/disk_heirs.h \

@@ -19,6 +19,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/live_detach.h"
+#include "tcd/core/disk/pool_moves.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
@@ -347,6 +348,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_DISK_ATTACHED] = second_disk_attach,
     [COMMAND_DISK_MOVE_REQUESTED] = detached_move_request,
     [COMMAND_DISK_MOVE_ENDED] = detached_move_end,
+    [COMMAND_DISKS_MOVED_TO_POOL] = pool_move_apply,
     [COMMAND_ATTACH_FAILED] = second_disk_not_attached,
     [COMMAND_DISK_DETACHED] = second_disk_detach,
     [COMMAND_DETACH_REQUESTED] = live_detach_request,

@@ -14,6 +14,7 @@
 #include "tcd/reconcile/disk/disk_reports.h"
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
+#include "tcd/reconcile/disk/pool_move_jobs.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/health/health_checks.h"
@@ -170,6 +171,9 @@ static bool handle_event(struct reconciler *reconciler, const struct vm *vm,
     case TCCP__VM_EVENT__VM_EVENT_EXPORTED:
     case TCCP__VM_EVENT__VM_EVENT_EXPORT_FAILED:
         export_jobs_receive(reconciler->exports, disk, node, report, detail);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_POOL_COPY:
+        pool_move_jobs_receive(reconciler->pool_moves, disk, node, report);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED: /* of a disk, which may have no VM */
     case TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS:

@@ -17,6 +17,7 @@
 #include "tcd/reconcile/disk/disk_search.h"
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
+#include "tcd/reconcile/disk/pool_move_jobs.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/fence/fencing.h"
@@ -361,6 +362,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->backups = backup_jobs_new(context, self->keys, config->store_logins);
     self->cleanup = disk_cleanup_new(context, self->exports);
     self->transfers = transfer_jobs_new(context);
+    self->pool_moves = pool_move_jobs_new(context);
     self->checkpoints = checkpoints_new(context);
     self->hosts = host_reports_new(context);
     self->migrations = migrations_new(context, self->keys, self->snapshots, config->leases);

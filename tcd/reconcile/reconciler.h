@@ -48,6 +48,7 @@ struct reconciler {
     struct backup_jobs *backups;
     struct disk_cleanup *cleanup;
     struct transfer_jobs *transfers;
+    struct pool_move_jobs *pool_moves;
     struct checkpoints *checkpoints;
     struct host_reports *hosts;
     struct migrations *migrations;

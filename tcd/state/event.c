@@ -76,6 +76,7 @@ static const struct {
     [COMMAND_DETACH_FAILED] = {"the disk could not be detached", WARNING},
     [COMMAND_DISK_MOVE_REQUESTED] = {"moving to another node", NORMAL},
     [COMMAND_DISK_MOVE_ENDED] = {"the move has ended", NORMAL},
+    [COMMAND_DISKS_MOVED_TO_POOL] = {"disks moved into the Ceph pool", NORMAL},
     [COMMAND_SECOND_DISK_ERASED] = {"erased", NORMAL},
     [COMMAND_HEALTH_WATCHED] = {"health subscription changed", NORMAL},
     [COMMAND_HEALTH_JUDGED] = {"health checked", NORMAL},

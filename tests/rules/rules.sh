@@ -6,8 +6,8 @@
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/audit tcd/backup tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
-nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/host
-nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm
+nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/pool
+nodeagent/host nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm
 lib/client/base lib/client/session lib/client/image lib/client/vm lib/client/disk lib/client/store lib/client/launch
 lib/client/backup
 cli/common cli/policy cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm cli/backup cli/apply
@@ -33,6 +33,7 @@ zstd.h        lib/profile/ tests/
 microhttpd.h  web/server.c
 libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
+rbd/          nodeagent/helpers/rbd/
 curl/         lib/objects/ nodeagent/helpers/fetch/
 uv.h          lib/client/ lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ web/ appliance/host/ tests/ bench/
 openssl/ssl.h lib/transport/ tests/ fuzz/ bench/

@@ -347,6 +347,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_DISK_REMOVED:
     case COMMAND_DISK_MOVE_REQUESTED:
     case COMMAND_DISK_MOVE_ENDED:
+    case COMMAND_DISKS_MOVED_TO_POOL:
     case COMMAND_SECOND_DISK_ERASED:
     case COMMAND_DISK_INHERITED:
     case COMMAND_DISK_FOUND:

@@ -9,6 +9,7 @@
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store_archive.h"
+#include "lib/disk/store_image.h"
 #include "lib/image/qcow2_flatten.h"
 #include "lib/protocol/disk/disk_layer_key.h"
 #include "lib/protocol/disk/disk_layout.h"
@@ -51,7 +52,8 @@ struct disk_sealing {
     uint64_t size;                      /* bytes, as the guest sees it */
     bool is_unpacked, only_verifies;    /* as in struct unpacked_disk */
     int store_fds[STORE_FILE_COUNT], target_fd;
-    int write_error; /* an errno; 0: none */
+    bool is_rbd_image; /* The first descriptor then holds all files. */
+    int write_error;   /* an errno; 0: none */
     struct store *store;
     struct qcow2_reader *top, *base;
     struct refusal refusal;
@@ -67,11 +69,28 @@ static void disk_sealing_free(struct disk_sealing *sealing)
 }
 DEFINE_OWN_VALUE(disk_sealing, disk_sealing_free)
 
+static enum status rbd_image_read(const struct disk_sealing *sealing, enum store_file file,
+                                  uint64_t offset, uint8_t *data, size_t size)
+{
+    for (size_t done = 0, part; done < size; done += part) {
+        const struct store_image_run run = store_image_run_at(file, offset + done);
+
+        part = min_u64(run.size, size - done);
+        TRY(part == 0 ? STATUS_MALFORMED
+                      : sparse_read(sealing->source->store->client, sealing->store_fds[0],
+                                    run.offset, data + done, part));
+    }
+    return STATUS_OK;
+}
+
 static enum status copy_read(void *argument, enum store_file file, uint64_t offset, void *ret_data,
                              size_t size)
 {
     const struct disk_sealing *sealing = argument;
 
+    if (sealing->is_rbd_image) {
+        return rbd_image_read(sealing, file, offset, ret_data, size);
+    }
     return sparse_read(sealing->source->store->client, sealing->store_fds[file], offset, ret_data,
                        size);
 }
@@ -423,7 +442,11 @@ enum exit_code backup_seal_rescued(const struct client_context *client,
         return seal(client, "the image's disk, in place of a boot disk", &sealing, work);
     }
     sealing.rescued = disk;
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+    /* The output of `rbd export` (docs/operate/ceph.md). */
+    CLIENT_TRY(path_in(client, disk->directory, "image", path));
+    sealing.store_fds[0] = file_open_regular(path);
+    sealing.is_rbd_image = sealing.store_fds[0] >= 0;
+    for (unsigned i = 0; !sealing.is_rbd_image && i < STORE_FILE_COUNT; i++) {
         (void)snprintf(name, sizeof name, "0.%s", store_file_name((enum store_file)i));
         CLIENT_TRY(path_in(client, disk->directory, name, path));
         sealing.store_fds[i] = file_open_regular(path);

@@ -406,8 +406,10 @@ static void look_at_nodes(const struct finder *finder)
         tell(finder, PROBLEM_NODES_UNMARKED, "",
              "for operators, `tccpctl node list` names the keys in nodeagent.conf; mount that "
              "directory, and only if it is new, run `nodeagent --mark-storage PATH` as the agent's "
-             "user",
-             "nodes have storage that is not mounted or not marked (%u)", status->nodes_unmarked);
+             "user; for a Ceph pool, `tccpctl doctor` on the node or its log says what is wrong",
+             "nodes cannot use their Ceph pool, or have storage that is not mounted or not marked "
+             "(%u)",
+             status->nodes_unmarked);
     }
     if (status->nodes_revoked) {
         tell(finder, PROBLEM_NODES_REVOKED, "",

@@ -8,6 +8,7 @@
 #ifndef TCCP_PROTOCOL_STORED_COPY_H
 #define TCCP_PROTOCOL_STORED_COPY_H
 
+#include "lib/protocol/disk/copy_area.h"
 #include "lib/protocol/types/second_disk_name.h"
 #include "lib/protocol/vm/launch_request.h"
 
@@ -20,9 +21,6 @@ enum {
     STORED_COPY_PIECE_SIZE = 384 * 1024, /* bytes of a file in one message */
     STORED_COPY_PAGE_COUNT = 1024,       /* descriptions in one message */
 };
-
-/* These numbers are sent. */
-enum copy_area { COPY_AREA_LIVE, COPY_AREA_DELETED, COPY_AREA_SET_ASIDE };
 
 struct stored_copy {
     struct digest id; /* It changes when the files are written or moved. */

@@ -12,6 +12,8 @@ static bool is_active(const struct disk_copier *copier)
 
 static void let_go(struct disk_copier *copier)
 {
+    copier->pool_snapshot = 0;
+    copier->is_cutting = false;
     if (copier->mirror) {
         disk_mirror_free(TAKE(copier->mirror));
         disk_files_close(&copier->target);
@@ -128,12 +130,28 @@ static void files_punch(void *argument, uint64_t offset, size_t size)
     files.punch(files.argument, offset, size);
 }
 
+static enum status files_lock(void *argument, bool fences)
+{
+    const struct store_files files = own_calls(argument);
+
+    return files.lock ? files.lock(files.argument, fences) : STATUS_OK;
+}
+
+static void files_unlock(void *argument)
+{
+    const struct store_files files = own_calls(argument);
+
+    if (files.unlock) {
+        files.unlock(files.argument);
+    }
+}
+
 struct store_files disk_copier_init(struct disk_copier *copier, struct disk_files *files)
 {
     *copier = (struct disk_copier){.cargo.own = files};
-    return (struct store_files){files_read,  files_write,      files_sync,
-                                copier,      files_drain,      files_foresee,
-                                files_punch, files_sync_begin, files_sync_end};
+    return (struct store_files){files_read,     files_write,   files_sync,  copier,
+                                files_drain,    files_foresee, files_punch, files_sync_begin,
+                                files_sync_end, files_lock,    files_unlock};
 }
 
 /* --- to local files --- */
@@ -169,14 +187,39 @@ static enum status copy_step(struct disk_copier *copier)
     return STATUS_OK;
 }
 
-bool disk_copier_may_cut(const struct disk_copier *copier)
+enum status disk_copier_mark(struct disk_copier *copier, uint64_t number)
 {
-    return copier->mirror && copier->copy.state == DISK_COPY_IN_STEP;
+    if (!copier->cargo.own->pool || number == 0) {
+        return STATUS_MALFORMED;
+    }
+    if (is_active(copier)) {
+        return STATUS_BUSY;
+    }
+    copier->pool_snapshot = number;
+    copier->copy = (struct disk_copy){.state = DISK_COPY_IN_STEP};
+    return STATUS_OK;
 }
 
-enum status disk_copier_cut(struct disk_copier *copier)
+bool disk_copier_may_cut(const struct disk_copier *copier)
 {
-    if (copier->mirror) {
+    return (copier->mirror || copier->pool_snapshot != 0) &&
+           copier->copy.state == DISK_COPY_IN_STEP;
+}
+
+void disk_copier_cut_begin(struct disk_copier *copier)
+{
+    if (copier->pool_snapshot != 0) {
+        copier->is_cutting = true;
+        outcome_keep(copier,
+                     disk_pool_snapshot_begin(copier->cargo.own->pool, copier->pool_snapshot));
+    }
+}
+
+enum status disk_copier_cut_end(struct disk_copier *copier)
+{
+    if (copier->is_cutting) {
+        outcome_keep(copier, disk_pool_snapshot_end(copier->cargo.own->pool));
+    } else if (copier->mirror) {
         outcome_keep(copier, disk_files_settle(&copier->target));
     }
     if (copier->copy.state == DISK_COPY_FAILED) {

@@ -17,6 +17,9 @@ struct disk_copier {
     struct disk_mirror *mirror; /* NULL: nothing is copied to `target` */
     struct disk_files target;
 
+    uint64_t pool_snapshot; /* the number of an RBD snapshot that waits for the cut; 0: none */
+    bool is_cutting;        /* The pool is making that snapshot. */
+
     struct disk_channel *channel; /* NULL: the disk does not move */
     struct disk_sender *sender;   /* NULL, with a channel: the receiver has it */
     struct disk_receiver receiver;
@@ -35,9 +38,14 @@ WARN_UNUSED enum status disk_copier_send(struct disk_copier *copier, int fd, str
 WARN_UNUSED enum status disk_copier_receive(struct disk_copier *copier, int fd, struct view key,
                                             uint64_t limit);
 
+/* For files in a pool. This copy is in step at once, and its cut makes an RBD snapshot. */
+WARN_UNUSED enum status disk_copier_mark(struct disk_copier *copier, uint64_t number);
+
 bool disk_copier_may_cut(const struct disk_copier *copier);
-/* The store is closed. The copy is over, and durable unless this fails. */
-WARN_UNUSED enum status disk_copier_cut(struct disk_copier *copier);
+/* The store is closed, and writes nothing between these two. After the second the copy is over, and
+ * durable unless that fails. */
+void disk_copier_cut_begin(struct disk_copier *copier);
+WARN_UNUSED enum status disk_copier_cut_end(struct disk_copier *copier);
 /* The store is closed. A disk that is being sent arrives or fails within some steps. `state` goes
  * with it, unless it is NULL. */
 void disk_copier_release(struct disk_copier *copier, const struct disk_state *state);

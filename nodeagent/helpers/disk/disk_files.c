@@ -1,7 +1,9 @@
 #include "nodeagent/helpers/disk/disk_files.h"
 
 #include "lib/base/descriptor.h"
+#include "nodeagent/helpers/disk/disk_aio.h"
 #include "nodeagent/helpers/disk/disk_clock.h"
+#include "nodeagent/pool/pool_link.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -218,26 +220,41 @@ struct store_files disk_files_take(struct disk_files *files, const int fds[STORE
     return disk_files_calls(files);
 }
 
+enum status disk_files_connect(struct disk_files *files)
+{
+    if (pool_link_is_passed(files->fds)) {
+        TRY(disk_pool_new(files->fds, &files->pool));
+        files->queue = disk_pool_queue(files->pool);
+        files->is_direct = true;
+    }
+    return STATUS_OK;
+}
+
 struct store_files disk_files_calls(struct disk_files *files)
 {
-    return (struct store_files){files_read,  files_write,      files_sync,
-                                files,       files_drain,      files_foresee,
-                                files_punch, files_sync_begin, files_sync_end};
+    if (files->pool) {
+        return disk_pool_calls(files->pool);
+    }
+    return (struct store_files){files_read,     files_write,   files_sync,  files,
+                                files_drain,    files_foresee, files_punch, files_sync_begin,
+                                files_sync_end, NULL,          NULL};
 }
 
 void disk_files_overlap(struct disk_files *files)
 {
     const struct store_files direct = {
         .read = direct_read, .write = direct_write, .argument = files};
+    struct disk_drive drive;
 
-    if (files->is_direct && disk_queue_new(files->fds, &direct, &files->queue) != STATUS_OK) {
-        files->queue = NULL;
+    if (!files->queue && files->is_direct && disk_aio_new(files->fds, &drive) == STATUS_OK) {
+        files->queue = disk_queue_new(&drive, &direct);
     }
 }
 
 void disk_files_allocate_log(struct disk_files *files)
 {
-    if (fallocate(files->fds[STORE_FILE_LOG], FALLOC_FL_KEEP_SIZE, 0, STORE_LOG_SIZE_USUAL) != 0 &&
+    if (!files->pool &&
+        fallocate(files->fds[STORE_FILE_LOG], FALLOC_FL_KEEP_SIZE, 0, STORE_LOG_SIZE_USUAL) != 0 &&
         errno != EOPNOTSUPP) {
         (void)failed(files, STORE_FILE_LOG, errno);
     }
@@ -250,14 +267,20 @@ void disk_files_submit(struct disk_files *files)
     }
 }
 
-int disk_files_event_fd(const struct disk_files *files)
+void disk_files_disconnect(struct disk_files *files)
 {
-    return files->queue ? disk_queue_event_fd(files->queue) : -1;
+    struct disk_queue *queue = TAKE(files->queue);
+
+    if (files->pool) {
+        disk_pool_free(TAKE(files->pool));
+    } else {
+        disk_queue_free(queue);
+    }
 }
 
 void disk_files_close(struct disk_files *files)
 {
-    disk_queue_free(TAKE(files->queue));
+    disk_files_disconnect(files);
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         fd_close(&files->fds[i]);
     }

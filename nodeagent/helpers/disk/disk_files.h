@@ -1,16 +1,18 @@
 /*
  * A store's files, by descriptors, and past the page cache where the file system allows it: the
  * cache forgets pages whose writing failed, and on a shared folder it would write those of a fenced
- * store when another node has the disk.
+ * store when another node has the disk. The descriptors may also be a link to a Ceph pool, whose
+ * files disk_pool.h then serves.
  */
 #ifndef TCCP_NODEAGENT_DISK_FILES_H
 #define TCCP_NODEAGENT_DISK_FILES_H
 
-#include "nodeagent/helpers/disk/disk_queue.h"
+#include "nodeagent/helpers/disk/disk_pool.h"
 
 struct disk_files {
     int fds[STORE_FILE_COUNT];
-    bool is_direct; /* all of them have O_DIRECT */
+    struct disk_pool *pool; /* NULL: the descriptors are files */
+    bool is_direct;         /* all of them have O_DIRECT */
     /* Of the last call that failed; 0 once somebody has told of it. */
     int error;
     enum store_file failed_file;
@@ -31,6 +33,8 @@ struct disk_range {
 
 /* Takes the descriptors, and neither reads nor writes. The result refers to `files`. */
 struct store_files disk_files_take(struct disk_files *files, const int fds[STORE_FILE_COUNT]);
+/* Follows disk_files_take() for a disk's own files, and connects to the pool if they are a link. */
+WARN_UNUSED enum status disk_files_connect(struct disk_files *files);
 /* That result again. */
 struct store_files disk_files_calls(struct disk_files *files);
 /*
@@ -43,8 +47,8 @@ void disk_files_overlap(struct disk_files *files);
 void disk_files_allocate_log(struct disk_files *files);
 /* As disk_queue_submit(). */
 void disk_files_submit(struct disk_files *files);
-/* As disk_queue_event_fd(); -1 if nothing happens in the background. */
-int disk_files_event_fd(const struct disk_files *files);
+/* Frees all but the descriptors. */
+void disk_files_disconnect(struct disk_files *files);
 void disk_files_close(struct disk_files *files);
 
 /* --- for copies --- */

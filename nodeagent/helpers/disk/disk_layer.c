@@ -482,6 +482,9 @@ enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *repl
         TRY(outcome_keep(layer, ACCESS_FLUSH, 0, store_close(layer->store)));
         layer->is_closed = true;
     }
+    if (layer->files.unlock) {
+        layer->files.unlock(layer->files.argument);
+    }
     reply->state = store_state(layer->store);
     return STATUS_OK;
 }

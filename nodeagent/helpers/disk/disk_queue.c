@@ -1,23 +1,14 @@
 #include "nodeagent/helpers/disk/disk_queue.h"
 
-#include "lib/base/descriptor.h"
-
 #include <errno.h>
-#include <linux/aio_abi.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/uio.h>
-#include <unistd.h>
 
 enum {
     /* An event names a job by its slot, and a sync by JOBS_MAX plus its file. Should the kernel
      * have no room for a request, that is carried out by a call that waits. */
-    JOBS_MAX = 128,
+    JOBS_MAX = DRIVE_SLOT_COUNT,
     GATHERED_SIZE_MAX = 1 << 20, /* bytes, after which reads do not wait for a submit */
-    HUGE_PAGE_SIZE = 2 << 20,
 };
 
 struct job {
@@ -40,11 +31,8 @@ struct background_sync {
 };
 
 struct disk_queue {
-    aio_context_t context;
-    int event_fd;
-    int fds[STORE_FILE_COUNT];
+    struct disk_drive drive;
     struct store_files direct;
-    uint8_t *ring; /* DISK_QUEUE_SIZE bytes, aligned */
     /* No job overlaps a write that is not done, so the drive may take them in any order. */
     struct job jobs[JOBS_MAX];
     uint64_t first, submitted, end; /* numbers of jobs; they do not wrap */
@@ -52,36 +40,20 @@ struct disk_queue {
     struct background_sync sync;
 };
 
-enum status disk_queue_new(const int fds[STORE_FILE_COUNT], const struct store_files *direct,
-                           struct disk_queue **ret_queue)
+struct disk_queue *disk_queue_new(const struct disk_drive *drive, const struct store_files *direct)
 {
     struct disk_queue *queue = calloc(1, sizeof *queue);
 
-    if (!queue || !(queue->ring = aligned_alloc(HUGE_PAGE_SIZE, DISK_QUEUE_SIZE))) {
-        free(queue);
-        return STATUS_NO_MEMORY;
-    }
-    queue->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (queue->event_fd < 0 || syscall(SYS_io_setup, JOBS_MAX, &queue->context) != 0) {
-        fd_close(&queue->event_fd);
-        free(queue->ring);
-        free(queue);
-        return STATUS_UNSUPPORTED;
-    }
-    /* The kernel pins each page of a request, and hands it to the drive as a segment. */
-    (void)madvise(queue->ring, DISK_QUEUE_SIZE, MADV_HUGEPAGE);
-    memcpy(queue->fds, fds, sizeof queue->fds);
+    ASSERT(queue);
+    queue->drive = *drive;
     queue->direct = *direct;
-    *ret_queue = queue;
-    return STATUS_OK;
+    return queue;
 }
 
 void disk_queue_free(struct disk_queue *queue)
 {
     if (queue) {
-        ASSERT(syscall(SYS_io_destroy, queue->context) == 0);
-        fd_close(&queue->event_fd);
-        free(queue->ring);
+        queue->drive.free(queue->drive.argument);
         free(queue);
     }
 }
@@ -93,7 +65,7 @@ static struct job *job_at(struct disk_queue *queue, uint64_t number)
 
 static uint8_t *data_of(const struct disk_queue *queue, const struct job *job)
 {
-    return queue->ring + job->position % DISK_QUEUE_SIZE;
+    return queue->drive.ring + job->position % queue->drive.ring_size;
 }
 
 static bool overlaps(const struct job *job, enum store_file file, uint64_t offset, size_t size)
@@ -106,7 +78,7 @@ static bool is_owed(const struct job *job)
     return job->is_write && job->state != JOB_DONE;
 }
 
-/* --- the kernel --- */
+/* --- the drive --- */
 
 static bool continues(const struct job *job, const struct job *last)
 {
@@ -115,17 +87,16 @@ static bool continues(const struct job *job, const struct job *last)
 }
 
 /* Makes one request of a job and the later ones that continue it, such as the records of a batch
- * of writes. It uses as many of the pieces as `aio_nbytes` says. */
-static struct iocb request_make(struct disk_queue *queue, uint64_t number, struct iovec *pieces)
+ * of writes. It uses as many of the pieces as `piece_count` says. */
+static struct drive_request request_make(struct disk_queue *queue, uint64_t number,
+                                         struct iovec *pieces)
 {
     struct job *last = job_at(queue, number);
-    struct iocb block = {.aio_data = number % JOBS_MAX,
-                         .aio_lio_opcode = last->is_write ? IOCB_CMD_PWRITEV : IOCB_CMD_PREADV,
-                         .aio_flags = IOCB_FLAG_RESFD,
-                         .aio_resfd = (uint32_t)queue->event_fd,
-                         .aio_fildes = (uint32_t)queue->fds[last->file],
-                         .aio_buf = (uintptr_t)pieces,
-                         .aio_offset = (int64_t)last->offset};
+    struct drive_request request = {.kind = last->is_write ? DRIVE_WRITE : DRIVE_READ,
+                                    .slot = number % JOBS_MAX,
+                                    .file = last->file,
+                                    .offset = last->offset,
+                                    .pieces = pieces};
 
     for (uint64_t i = number + 1; i < queue->end; i++) {
         if (continues(job_at(queue, i), last)) {
@@ -133,10 +104,10 @@ static struct iocb request_make(struct disk_queue *queue, uint64_t number, struc
         }
     }
     for (struct job *job = job_at(queue, number); job; job = job->next) {
-        pieces[block.aio_nbytes++] = (struct iovec){data_of(queue, job), job->size};
+        pieces[request.piece_count++] = (struct iovec){data_of(queue, job), job->size};
         job->state = JOB_AT_DRIVE;
     }
-    return block;
+    return request;
 }
 
 /* result: the bytes that were transferred, or a negative errno. */
@@ -150,52 +121,55 @@ static void request_end(struct job *first, int64_t result)
 
 void disk_queue_submit(struct disk_queue *queue)
 {
-    struct iocb blocks[JOBS_MAX], *list[JOBS_MAX];
+    struct drive_request requests[JOBS_MAX];
     struct iovec pieces[JOBS_MAX];
-    long count = 0, taken;
+    size_t count = 0;
 
     for (size_t used = 0; queue->submitted < queue->end; queue->submitted++) {
         if (job_at(queue, queue->submitted)->state == JOB_GATHERED) {
-            blocks[count] = request_make(queue, queue->submitted, &pieces[used]);
-            used += blocks[count].aio_nbytes;
-            list[count] = &blocks[count];
-            count++;
+            requests[count] = request_make(queue, queue->submitted, &pieces[used]);
+            used += requests[count++].piece_count;
         }
     }
-    taken = count > 0 ? syscall(SYS_io_submit, queue->context, count, list) : 0;
-    for (long i = taken > 0 ? taken : 0; i < count; i++) {
-        request_end(&queue->jobs[blocks[i].aio_data], -EAGAIN);
+    for (size_t i = count > 0 ? queue->drive.submit(queue->drive.argument, requests, count) : 0;
+         i < count; i++) {
+        request_end(&queue->jobs[requests[i].slot], -EAGAIN);
     }
     queue->gathered_size = 0;
 }
 
-static void events_take(struct disk_queue *queue, bool waits)
+/* Returns whether there were any. */
+static bool events_take(struct disk_queue *queue, bool waits)
 {
-    struct io_event events[JOBS_MAX];
-    const long count = syscall(SYS_io_getevents, queue->context, 1L, (long)JOBS_MAX, events,
-                               waits ? NULL : &(struct timespec){0});
+    struct drive_event events[JOBS_MAX];
+    const size_t count = queue->drive.collect(queue->drive.argument, waits, events);
 
-    ASSERT(count >= 0 || errno == EINTR);
-    for (long i = 0; i < count; i++) {
-        if (events[i].data < JOBS_MAX) {
-            request_end(&queue->jobs[events[i].data], events[i].res);
+    for (size_t i = 0; i < count; i++) {
+        if (events[i].slot < JOBS_MAX) {
+            request_end(&queue->jobs[events[i].slot], events[i].result);
             continue;
         }
         queue->sync.at_drive_count--;
-        if (events[i].res != 0) {
-            queue->sync.error = (int)-events[i].res;
-            queue->sync.failed_file = (enum store_file)(events[i].data - JOBS_MAX);
+        if (events[i].result != 0) {
+            queue->sync.error = (int)-events[i].result;
+            queue->sync.failed_file = (enum store_file)(events[i].slot - JOBS_MAX);
         }
     }
+    return count > 0;
 }
 
+static bool is_stalled(const struct disk_queue *queue)
+{
+    return queue->drive.is_stalled(queue->drive.argument);
+}
+
+/* If the drive is stalled, the job stays there and keeps its part of the ring. */
 static void job_wait(struct disk_queue *queue, const struct job *job)
 {
     if (job->state == JOB_GATHERED || job->state == JOB_AT_DRIVE) {
         disk_queue_submit(queue);
     }
-    while (job->state == JOB_AT_DRIVE) {
-        events_take(queue, true);
+    while (job->state == JOB_AT_DRIVE && events_take(queue, true)) {
     }
 }
 
@@ -212,6 +186,9 @@ static enum status job_finish(struct disk_queue *queue, struct job *job)
         disk_queue_submit(queue);
     }
     job_wait(queue, job);
+    if (job->state == JOB_AT_DRIVE) {
+        return STATUS_IO;
+    }
     if (is_owed(job)) {
         TRY(queue->direct.write(queue->direct.argument, job->file, job->offset, data_of(queue, job),
                                 job->size));
@@ -233,16 +210,17 @@ static bool job_fits(struct disk_queue *queue, struct job *job)
     const struct job *last = job_at(queue, queue->end - 1);
     size_t left;
 
-    ASSERT(job->size <= DISK_QUEUE_SIZE / 2);
+    ASSERT(job->size <= queue->drive.ring_size / 2);
     if (queue->first == queue->end) {
         job->position = 0;
         return true;
     }
     job->position = last->position + last->size;
-    left = DISK_QUEUE_SIZE - job->position % DISK_QUEUE_SIZE;
+    left = queue->drive.ring_size - job->position % queue->drive.ring_size;
     job->position += left < job->size ? left : 0;
     return queue->end - queue->first < JOBS_MAX &&
-           job->position + job->size - job_at(queue, queue->first)->position <= DISK_QUEUE_SIZE;
+           job->position + job->size - job_at(queue, queue->first)->position <=
+               queue->drive.ring_size;
 }
 
 static void job_add(struct disk_queue *queue, const struct job *job)
@@ -284,15 +262,20 @@ enum status disk_queue_write(struct disk_queue *queue, enum store_file file, uin
 
 /* --- background syncs --- */
 
-int disk_queue_event_fd(const struct disk_queue *queue)
+int disk_queue_watch(const struct disk_queue *queue, struct pollfd *ret_end)
 {
-    return queue->event_fd;
+    return queue->drive.watch(queue->drive.argument, ret_end);
+}
+
+void disk_queue_rearm(struct disk_queue *queue)
+{
+    queue->drive.rearm(queue->drive.argument);
 }
 
 int disk_queue_sync_error(struct disk_queue *queue, enum store_file *ret_file)
 {
     while (queue->sync.at_drive_count > 0) {
-        events_take(queue, true);
+        (void)events_take(queue, true);
     }
     *ret_file = queue->sync.failed_file;
     return queue->sync.error;
@@ -313,18 +296,19 @@ static enum status sync_submit(struct disk_queue *queue, bool may_wait)
         struct job *job = job_at(queue, i);
 
         if (is_owed(job) && (sync->files & 1U << job->file)) {
-            TRY(may_wait || job->state == JOB_FAILED ? job_finish(queue, job) : STATUS_BUSY);
+            TRY(may_wait || job->state == JOB_FAILED || is_stalled(queue) ? job_finish(queue, job)
+                                                                          : STATUS_BUSY);
         }
     }
+    if (!queue->drive.needs_syncs) {
+        sync->files = 0;
+    }
     for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
-        struct iocb block = {.aio_data = JOBS_MAX + file,
-                             .aio_lio_opcode = IOCB_CMD_FDSYNC,
-                             .aio_flags = IOCB_FLAG_RESFD,
-                             .aio_resfd = (uint32_t)queue->event_fd,
-                             .aio_fildes = (uint32_t)queue->fds[file]};
+        const struct drive_request request = {
+            .kind = DRIVE_SYNC, .slot = JOBS_MAX + file, .file = (enum store_file)file};
 
         if (sync->files & 1U << file) {
-            if (syscall(SYS_io_submit, queue->context, 1L, &(struct iocb *){&block}) != 1) {
+            if (queue->drive.submit(queue->drive.argument, &request, 1) != 1) {
                 return STATUS_UNSUPPORTED;
             }
             sync->files &= ~(1U << file);
@@ -338,7 +322,7 @@ enum status disk_queue_sync_end(struct disk_queue *queue, bool may_wait)
 {
     enum store_file file;
 
-    events_take(queue, false);
+    (void)events_take(queue, false);
     TRY(sync_submit(queue, may_wait));
     if (queue->sync.at_drive_count > 0 && !may_wait) {
         return STATUS_BUSY;
@@ -358,6 +342,26 @@ static bool is_foreseen_as(const struct job *job, enum store_file file, uint64_t
 static bool is_read_in_order(const struct job *job)
 {
     return job->is_wanted && job->file != STORE_FILE_LEAVES;
+}
+
+bool disk_queue_is_reading(struct disk_queue *queue)
+{
+    for (uint64_t i = queue->first; i < queue->end; i++) {
+        const struct job *job = job_at(queue, i);
+
+        if (is_read_in_order(job)) {
+            if (job->state == JOB_AT_DRIVE) {
+                (void)events_take(queue, false);
+            }
+            return job->state == JOB_AT_DRIVE && !is_stalled(queue);
+        }
+    }
+    return false;
+}
+
+size_t disk_queue_read_ahead_size(const struct disk_queue *queue)
+{
+    return queue->drive.ring_size / 4 * 3;
 }
 
 void disk_queue_foresee(struct disk_queue *queue, enum store_file file, uint64_t offset,

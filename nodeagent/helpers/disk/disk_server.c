@@ -116,12 +116,20 @@ static void list_do(const struct disk_server *server, struct disk_list *list)
 /* All disks share this thread, so none is written between the first cut and the last. */
 static enum status cut_all_do(const struct disk_server *server)
 {
-    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+    enum status status = STATUS_OK;
+
+    for (unsigned i = 0; i < SLOT_COUNT && status == STATUS_OK; i++) {
         if (server->slots[i].unit) {
-            TRY(disk_unit_cut(server->slots[i].unit));
+            status = disk_unit_cut_begin(server->slots[i].unit);
         }
     }
-    return STATUS_OK;
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        const enum status ended =
+            server->slots[i].unit ? disk_unit_cut_end(server->slots[i].unit) : STATUS_OK;
+
+        status = status == STATUS_OK ? ended : status;
+    }
+    return status;
 }
 
 static enum status request_do(struct disk_server *server, const struct disk_request *request,
@@ -269,6 +277,9 @@ static enum status turn(struct disk_server *server)
                 timeout_ms = wanted_ms;
             }
         }
+    }
+    if (is_broken(server)) {
+        return STATUS_IO;
     }
     if (poll(ends, 1 + count * DISK_UNIT_END_COUNT, timeout_ms) < 0) {
         return errno == EINTR ? STATUS_OK : STATUS_IO;

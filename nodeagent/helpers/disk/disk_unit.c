@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -41,6 +40,7 @@ struct disk_unit {
     struct disk_copier copier;
     enum disk_copy_state logged_copy;
     struct disk_state cut; /* closed: in which the last copy opens, until the agent has heard it */
+    struct disk_state cutting; /* the same, between the two halves of a cut */
     struct disk_layer *layer;
     struct disk_memory memory;
     struct nbd_link links[LINK_COUNT];
@@ -52,7 +52,8 @@ struct disk_unit {
 
 bool disk_unit_is_broken(const struct disk_unit *unit)
 {
-    return disk_layer_is_broken(unit->layer);
+    return disk_layer_is_broken(unit->layer) ||
+           (unit->files.pool && disk_pool_is_lost(unit->files.pool));
 }
 
 /* --- QEMU --- */
@@ -114,19 +115,32 @@ static bool nbd_is_served(const struct disk_unit *unit, const struct nbd_link *l
            (nbd_session_output(link->session).size > 0 || takes_requests(unit));
 }
 
+/* While a read is at the drive, the thread keeps receiving later requests and beginning theirs. */
+static bool nbd_waits_for_read(const struct disk_unit *unit, const struct nbd_link *link)
+{
+    return unit->files.queue && nbd_session_is_at_foreseen_read(link->session) &&
+           disk_queue_is_reading(unit->files.queue);
+}
+
+static bool nbd_is_ready(const struct disk_unit *unit, const struct nbd_link *link)
+{
+    return nbd_session_can_serve(link->session) && !nbd_waits_for_read(unit, link);
+}
+
 static enum status nbd_batch(struct disk_unit *unit, struct nbd_link *link)
 {
     TRY(nbd_send(link));
     TRY(nbd_receive(link));
     nbd_session_foresee(link->session);
     disk_files_submit(&unit->files);
-    while (takes_requests(unit) && nbd_session_can_serve(link->session)) {
+    while (takes_requests(unit) && nbd_is_ready(unit, link)) {
         TRY(nbd_session_serve(link->session));
     }
     /* Before the replies: what QEMU takes for written outlasts this process. */
     disk_files_submit(&unit->files);
     nbd_session_poll_flush(link->session);
-    return nbd_is_served(unit, link) ? nbd_send(link) : STATUS_BUSY;
+    TRY(nbd_is_served(unit, link) ? nbd_send(link) : STATUS_BUSY);
+    return nbd_waits_for_read(unit, link) ? STATUS_BUSY : STATUS_OK;
 }
 
 static void nbd_serve(struct disk_unit *unit, struct nbd_link *link)
@@ -151,29 +165,40 @@ static struct pollfd nbd_watch(const struct disk_unit *unit, const struct nbd_li
         return (struct pollfd){.fd = -1};
     }
     /* A request that has been received waits only for room for its reply. */
-    if (nbd_session_output(link->session).size > 0 || nbd_session_can_serve(link->session)) {
+    if (nbd_session_output(link->session).size > 0 || nbd_is_ready(unit, link)) {
         return (struct pollfd){.fd = link->fd, .events = POLLOUT};
+    }
+    if (nbd_session_is_full(link->session)) {
+        return (struct pollfd){.fd = -1};
     }
     return (struct pollfd){.fd = link->fd, .events = POLLIN};
 }
 
-static struct pollfd flush_watch(const struct disk_unit *unit)
+static bool waits_for_drive(const struct disk_unit *unit)
 {
     const struct nbd_session *session = unit->links[LINK_DISK].session;
 
-    if (!session || !nbd_session_is_flushing(session)) {
-        return (struct pollfd){.fd = -1};
-    }
-    return (struct pollfd){.fd = disk_files_event_fd(&unit->files), .events = POLLIN};
+    return session && unit->files.queue &&
+           (nbd_session_is_flushing(session) ||
+            (nbd_is_served(unit, &unit->links[LINK_DISK]) && nbd_session_can_serve(session) &&
+             nbd_session_is_at_foreseen_read(session)));
 }
 
-static void flush_step(struct disk_unit *unit, const struct pollfd *end)
+/* Returns the timeout for poll(). */
+static int drive_end_watch(const struct disk_unit *unit, struct pollfd *ret_end)
 {
-    eventfd_t count;
+    if (waits_for_drive(unit)) {
+        return disk_queue_watch(unit->files.queue, ret_end);
+    }
+    /* An idle guest must not go on running over a tccp-rbd that has ended. */
+    *ret_end = (struct pollfd){.fd = unit->files.pool ? unit->files.fds[0] : -1, .events = POLLIN};
+    return -1;
+}
 
+static void drive_step(struct disk_unit *unit, const struct pollfd *end)
+{
     if (end->revents) {
-        (void)eventfd_read(end->fd, &count);
-        nbd_session_poll_flush(unit->links[LINK_DISK].session);
+        disk_queue_rearm(unit->files.queue);
     }
 }
 
@@ -232,16 +257,25 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
         return disk_copier_send(copier, fds[0], request->key);
     }
     disk_layer_settle(unit->layer);
-    return disk_copier_copy(copier, fds);
+    return request->kind == DISK_REQUEST_MARK ? disk_copier_mark(copier, request->number)
+                                              : disk_copier_copy(copier, fds);
 }
 
-enum status disk_unit_cut(struct disk_unit *unit)
+enum status disk_unit_cut_begin(struct disk_unit *unit)
 {
-    struct disk_state state;
-
     if (disk_copier_may_cut(&unit->copier)) {
-        TRY(disk_layer_cut(unit->layer, &state));
-        TRY(disk_copier_cut(&unit->copier));
+        TRY(disk_layer_cut(unit->layer, &unit->cutting));
+        disk_copier_cut_begin(&unit->copier);
+    }
+    return STATUS_OK;
+}
+
+enum status disk_unit_cut_end(struct disk_unit *unit)
+{
+    const struct disk_state state = TAKE(unit->cutting);
+
+    if (state.closed) {
+        TRY(disk_copier_cut_end(&unit->copier));
         unit->cut = state;
     }
     return STATUS_OK;
@@ -249,7 +283,8 @@ enum status disk_unit_cut(struct disk_unit *unit)
 
 static enum status cut_do(struct disk_unit *unit, struct disk_reply *reply)
 {
-    TRY(disk_unit_cut(unit));
+    TRY(disk_unit_cut_begin(unit));
+    TRY(disk_unit_cut_end(unit));
     if (!unit->cut.closed) {
         return STATUS_NOT_READY;
     }
@@ -284,6 +319,7 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
         disk_copier_release(&unit->copier, unit->is_ephemeral ? &reply->state : NULL);
         return STATUS_OK;
     case DISK_REQUEST_COPY:
+    case DISK_REQUEST_MARK:
     case DISK_REQUEST_ADD:
     case DISK_REQUEST_SEND:
     case DISK_REQUEST_RECEIVE:
@@ -322,18 +358,26 @@ bool disk_unit_is_releasing(const struct disk_unit *unit)
 
 void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply)
 {
+    const char *problem = disk_layer_tell_problem(unit->layer);
+
     /* The answer to a question about the memory has that transfer instead. */
     if (reply->copy.state == DISK_COPY_NONE) {
         reply->copy = unit->copier.copy;
     }
-    (void)snprintf(reply->problem, sizeof reply->problem, "%s",
-                   disk_layer_tell_problem(unit->layer));
+    if (*problem && unit->files.pool) {
+        problem = disk_pool_problem(unit->files.pool) ?: problem;
+    }
+    (void)snprintf(reply->problem, sizeof reply->problem, "%s", problem);
 }
 
 /* --- the loop --- */
 
 static void file_error_log(struct disk_unit *unit)
 {
+    if (unit->files.pool && disk_pool_is_lost(unit->files.pool)) {
+        log_event(LOG_ERROR, "disk-pool-lost",
+                  "%s detail=\"tccp-rbd has ended, or another node has fenced it\"", unit->name);
+    }
     if (unit->files.error != 0) {
         log_event(LOG_WARNING, "disk-file-failed", "%s file=%s error=\"%s\"", unit->name,
                   store_file_name(unit->files.failed_file), strerror(TAKE(unit->files.error)));
@@ -382,21 +426,28 @@ static void reclaim_step(struct disk_unit *unit)
 
 int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
 {
+    int drive_ms, timeout_ms;
+
     disk_files_submit(&unit->files);
+    /* The flush may have ended during any call of the store, or have become overdue. */
+    if (unit->links[LINK_DISK].session && !disk_unit_is_broken(unit)) {
+        nbd_session_poll_flush(unit->links[LINK_DISK].session);
+    }
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         ret_ends[i] = nbd_watch(unit, &unit->links[i]);
     }
-    ret_ends[END_FILES] = flush_watch(unit);
+    drive_ms = drive_end_watch(unit, &ret_ends[END_FILES]);
     ret_ends[END_TPM] = disk_tpm_watch(disk_copier_is_behind(&unit->copier) ? NULL : unit->tpm);
-    return reclaim_watch(unit,
-                         disk_memory_watch(&unit->memory,
-                                           disk_copier_watch(&unit->copier, &ret_ends[END_COPY]),
-                                           &ret_ends[END_MEMORY]));
+    timeout_ms =
+        reclaim_watch(unit, disk_memory_watch(&unit->memory,
+                                              disk_copier_watch(&unit->copier, &ret_ends[END_COPY]),
+                                              &ret_ends[END_MEMORY]));
+    return drive_ms >= 0 && (timeout_ms < 0 || drive_ms < timeout_ms) ? drive_ms : timeout_ms;
 }
 
 void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
 {
-    flush_step(unit, &ends[END_FILES]);
+    drive_step(unit, &ends[END_FILES]);
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         if (ends[i].revents) {
             nbd_serve(unit, &unit->links[i]);
@@ -423,7 +474,9 @@ static enum status layer_open(struct disk_unit *unit, const struct disk_request 
     struct nbd_export export;
 
     TRY(disk_layer_setup(setup, &files, initial_variables, &layer, reply));
+    disk_files_overlap(&unit->files);
     export = disk_layer_export(layer);
+    export.read_ahead_size = unit->files.queue ? disk_queue_read_ahead_size(unit->files.queue) : 0;
     TRY(nbd_session_new(&export, &of_disk));
     if (initial_variables.size > 0) {
         export = disk_layer_export_variables(layer);
@@ -446,13 +499,21 @@ enum status disk_unit_new(const struct disk_unit_config *config, const struct di
     }
     (void)snprintf(unit->name, sizeof unit->name, "%s", config->name);
     (void)disk_files_take(&unit->files, fds);
-    status = layer_open(unit, setup, config->initial_variables, reply);
+    status = disk_files_connect(&unit->files);
+    if (status == STATUS_OK) {
+        status = layer_open(unit, setup, config->initial_variables, reply);
+    }
+    if (status != STATUS_OK && status != STATUS_REFUSED && unit->files.pool &&
+        disk_pool_problem(unit->files.pool)) {
+        status = refuse(&reply->refusal, REFUSAL_STORAGE_UNAVAILABLE, "%s",
+                        disk_pool_problem(unit->files.pool));
+    }
     if (status != STATUS_OK) {
         file_error_log(unit);
+        disk_files_disconnect(&unit->files);
         free(unit);
         return status;
     }
-    disk_files_overlap(&unit->files);
     unit->memory = disk_memory_of(unit->layer, fds[STORE_FILE_DATA]);
     unit->links[LINK_DISK].fd = fds[DISK_SETUP_FD_NBD];
     unit->links[LINK_VARIABLES].fd = config->variables_fd;

@@ -36,13 +36,15 @@ WARN_UNUSED enum status disk_unit_end(struct disk_unit *unit);
  */
 WARN_UNUSED enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *request,
                                      const int *fds, struct disk_reply *reply);
-/* Ends its copy if that is in step, and keeps the state for the answer to a cut. */
-WARN_UNUSED enum status disk_unit_cut(struct disk_unit *unit);
+/* These two end its copy if that is in step, and keep the state for the answer to a cut. Between
+ * them only the cuts of other disks may come. The second is due even if the first fails. */
+WARN_UNUSED enum status disk_unit_cut_begin(struct disk_unit *unit);
+WARN_UNUSED enum status disk_unit_cut_end(struct disk_unit *unit);
 /* The answer to its release waits for the disk to arrive. */
 bool disk_unit_is_releasing(const struct disk_unit *unit);
 /* Fills in what every reply tells: the copy and the problem. */
 void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply);
-/* A sync has failed. */
+/* A sync has failed, or the link to its pool is lost. */
 bool disk_unit_is_broken(const struct disk_unit *unit);
 
 /* Hands the drive what has gathered. What poll() is to wait for then, and its timeout. */

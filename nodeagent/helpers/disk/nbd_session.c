@@ -51,8 +51,8 @@ enum {
     TAIL_SIZE = REQUESTS_MAX * REQUEST_HEAD_SIZE,
     INPUT_SIZE = WINDOW_SIZE + REQUEST_HEAD_SIZE + STORE_WRITE_SIZE_MAX + TAIL_SIZE,
     /* How far the export is told ahead, in bytes read or written. */
-    FORESEEN_SIZE_MAX = 3 << 20,
-    ANNOUNCED_SIZE_MAX = 5 << 20,
+    FORESEEN_SIZE_USUAL = 3 << 20,
+    ANNOUNCED_SIZE_EXTRA = 2 << 20,
     /* A background flush takes longer, and pays only if other requests come meanwhile. So many
      * flushes are of that kind after the client has had two requests under way. */
     BACKGROUND_FLUSHES = 8,
@@ -77,6 +77,7 @@ struct nbd_session {
     size_t output_start, output_end; /* of what is still to be sent */
     size_t batch_count, batch_size;
     unsigned background_flushes_left;
+    unsigned lone_reads_left; /* that are still foreseen, as for BACKGROUND_FLUSHES */
     bool is_flushing;
     uint64_t flush_cookie;
 };
@@ -300,7 +301,12 @@ static enum status request_take(struct nbd_session *session, struct view input)
     }
     if (session->is_flushing || session->input_start < session->input_end) {
         session->background_flushes_left = BACKGROUND_FLUSHES;
+        session->lone_reads_left = REQUESTS_MAX;
+    } else {
+        session->lone_reads_left -= session->lone_reads_left > 0;
     }
+    session->announced_count -= session->announced_count > 0;
+    session->foreseen_count -= session->foreseen_count > 0;
     if (goes_to_background(session, &request)) {
         session->background_flushes_left--;
         session->flush_cookie = request.cookie;
@@ -313,15 +319,14 @@ static enum status request_take(struct nbd_session *session, struct view input)
     if (request.command == COMMAND_READ && error == ERROR_NONE) {
         session->output_end += request.size;
     }
-    session->announced_count -= session->announced_count > 0;
-    session->foreseen_count -= session->foreseen_count > 0;
     session->batch_count++;
     /* Any other request is a batch of its own, so that no reply waits for another's sync. */
     session->batch_size += is_ordinary(&session->export, &request) ? request.size : BATCH_SIZE;
     return STATUS_OK;
 }
 
-/* The ordinary requests at the start of the input. The last one's data may not have come yet. */
+/* The ordinary requests and flushes at the start of the input. The last one's data may not have
+ * come yet. */
 static unsigned requests_peek(const struct nbd_session *session, size_t size_max,
                               struct request ret_requests[REQUESTS_MAX])
 {
@@ -332,7 +337,9 @@ static unsigned requests_peek(const struct nbd_session *session, size_t size_max
         struct request *request = &ret_requests[count];
 
         if (request_parse(&reader, request) != STATUS_OK ||
-            !is_ordinary(&session->export, request) || request->size > size_max) {
+            !(is_ordinary(&session->export, request) ||
+              (request->command == COMMAND_FLUSH && request->size == 0)) ||
+            request->size > size_max) {
             break;
         }
         size_max -= request->size;
@@ -345,19 +352,23 @@ void nbd_session_foresee(struct nbd_session *session)
 {
     const struct nbd_export *export = &session->export;
     struct request requests[REQUESTS_MAX];
-    unsigned count = requests_peek(session, ANNOUNCED_SIZE_MAX, requests);
+    const size_t foreseen_size = export->read_ahead_size ?: FORESEEN_SIZE_USUAL;
+    unsigned count = requests_peek(session, foreseen_size + ANNOUNCED_SIZE_EXTRA, requests);
 
-    /* One block with nothing after it has nothing to overlap with. */
-    if (count == 1 && requests[0].size <= STORE_BLOCK_SIZE) {
+    /* One block with nothing after it has nothing to overlap with, unless the client has lately had
+     * several requests under way. */
+    if (count == 1 && requests[0].size <= STORE_BLOCK_SIZE && session->lone_reads_left == 0) {
         return;
     }
     while (export->announce && session->announced_count < count) {
         const struct request *request = &requests[session->announced_count++];
 
-        export->announce(export->argument, request->offset, request->size,
-                         request->command == COMMAND_WRITE);
+        if (request->command != COMMAND_FLUSH) {
+            export->announce(export->argument, request->offset, request->size,
+                             request->command == COMMAND_WRITE);
+        }
     }
-    count = requests_peek(session, FORESEEN_SIZE_MAX, requests);
+    count = requests_peek(session, foreseen_size, requests);
     while (export->foresee && session->foreseen_count < count) {
         const struct request *request = &requests[session->foreseen_count++];
 
@@ -365,6 +376,15 @@ void nbd_session_foresee(struct nbd_session *session)
             export->foresee(export->argument, request->offset, request->size);
         }
     }
+}
+
+bool nbd_session_is_at_foreseen_read(const struct nbd_session *session)
+{
+    struct reader reader = input_reader(session);
+    struct request request;
+
+    return session->foreseen_count > 0 && request_parse(&reader, &request) == STATUS_OK &&
+           request.command == COMMAND_READ;
 }
 
 /* --- the session --- */
@@ -389,6 +409,17 @@ static size_t message_size(const struct nbd_session *session)
            (request_parse(&reader, &request) == STATUS_OK ? data_size(&request) : 0);
 }
 
+static size_t input_limit(const struct nbd_session *session)
+{
+    return max_u64(WINDOW_SIZE, session->input_start + message_size(session) + TAIL_SIZE);
+}
+
+bool nbd_session_is_full(const struct nbd_session *session)
+{
+    return session->input_end - session->input_start > TAIL_SIZE &&
+           session->input_end >= input_limit(session);
+}
+
 uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size)
 {
     const size_t left = session->input_end - session->input_start;
@@ -399,7 +430,7 @@ uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size)
         session->input_start = 0;
         session->input_end = left;
     }
-    end = max_u64(WINDOW_SIZE, session->input_start + message_size(session) + TAIL_SIZE);
+    end = input_limit(session);
     ASSERT(session->input_end <= end && end <= INPUT_SIZE);
     *ret_size = end - session->input_end;
     return session->input + session->input_end;

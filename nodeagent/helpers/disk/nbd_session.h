@@ -33,6 +33,7 @@ struct nbd_export {
      * STATUS_BUSY if `flush_end` is to be called later. */
     enum status (*flush_begin)(void *argument);
     enum status (*flush_end)(void *argument);
+    size_t read_ahead_size; /* bytes of requests that `foresee` is told of; 0: the usual */
 };
 
 struct nbd_session;
@@ -47,8 +48,12 @@ DEFINE_OWN_POINTER(nbd_session, nbd_session_free)
 /* Where the next bytes go, and how many at most. That is 0 only while it has a message. */
 uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size);
 void nbd_session_received(struct nbd_session *session, size_t size);
-/* Tells the export of the reads and writes that wait, of each once, up to any other request. */
+/* Tells the export of the reads and writes that wait, of each once, also beyond flushes. */
 void nbd_session_foresee(struct nbd_session *session);
+/* Whether the next request is a read that the export has been told of. */
+bool nbd_session_is_at_foreseen_read(const struct nbd_session *session);
+/* Whether nothing more can be received before a request has been served. */
+bool nbd_session_is_full(const struct nbd_session *session);
 
 /* Whether a whole message waits, and may join the batch. The next batch begins when all output has
  * been sent. */

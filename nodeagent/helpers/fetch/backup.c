@@ -5,24 +5,19 @@
 #include "lib/disk/store_part.h"
 #include "lib/protocol/disk/backup_layout.h"
 #include "nodeagent/helpers/fetch/store_link.h"
+#include "nodeagent/pool/disk_reader.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { FIRST_FILE_FD = FETCH_BACKUP_CA_FD + 1 };
 
-/* Zeroes follow the end of the file. */
-static enum status file_read_padded(int fd, uint64_t offset, uint8_t *ret_data, size_t size)
+/* --put has only the first of these files, and reads it as a store's first. */
+static enum status reader_open(struct disk_reader **ret_reader)
 {
-    ssize_t count = 0;
-
-    while (size > 0 && (count = pread(fd, ret_data, size, (off_t)offset)) > 0) {
-        ret_data += count;
-        offset += (uint64_t)count;
-        size -= (size_t)count;
-    }
-    memset(ret_data, 0, size);
-    return count < 0 ? STATUS_IO : STATUS_OK;
+    return disk_reader_new(
+        (const int[]){FIRST_FILE_FD, FIRST_FILE_FD + 1, FIRST_FILE_FD + 2, FIRST_FILE_FD + 3},
+        ret_reader);
 }
 
 /* --- the changes of a snapshot --- */
@@ -37,12 +32,6 @@ struct parts_upload {
     struct store_part part;
     uint8_t buffer[STORE_PART_SIZE_MAX];
 };
-
-static enum status snapshot_read(UNUSED void *argument, enum store_file file, uint64_t offset,
-                                 void *ret_data, size_t size)
-{
-    return file_read_padded(FIRST_FILE_FD + (int)file, offset, ret_data, size);
-}
 
 static enum status result_write(const struct parts_upload *upload)
 {
@@ -112,16 +101,19 @@ static const char *archive_of(const char *name)
 static enum status changes_send(struct store_link *link, uint64_t since,
                                 struct refusal *ret_refusal)
 {
-    struct parts_upload *upload = calloc(1, sizeof *upload);
+    OWN(disk_reader) struct disk_reader *reader = NULL;
+    struct parts_upload *upload;
     enum status status;
 
+    TRY(reader_open(&reader));
+    upload = calloc(1, sizeof *upload);
     if (!upload) {
         return STATUS_NO_MEMORY;
     }
     upload->link = link;
     upload->refusal = ret_refusal;
     upload->archive = archive_of(link->order->name);
-    upload->files.read = snapshot_read;
+    upload->files = (struct store_files){.read = disk_reader_read, .argument = reader};
     status = changes_upload(upload, since);
     free(upload);
     return status;
@@ -129,23 +121,24 @@ static enum status changes_send(struct store_link *link, uint64_t since,
 
 /* --- single objects --- */
 
-static enum status input_read(UNUSED void *argument, uint64_t offset, uint8_t *ret_data,
-                              size_t size)
+static enum status input_read(void *argument, uint64_t offset, uint8_t *ret_data, size_t size)
 {
-    return file_read_padded(FIRST_FILE_FD, offset, ret_data, size);
+    return disk_reader_read(argument, STORE_FILE_DATA, offset, ret_data, size);
 }
 
 static enum status input_send(struct store_link *link, struct refusal *ret_refusal)
 {
+    OWN(disk_reader) struct disk_reader *reader = NULL;
     struct stat input;
     bool was_sent;
 
+    TRY(reader_open(&reader));
     if (fstat(FIRST_FILE_FD, &input) != 0) {
         return STATUS_IO;
     }
     link->writes_progress = true;
     return objects_put(link->objects, link->order->name,
-                       &(struct object_source){(uint64_t)input.st_size, input_read, NULL},
+                       &(struct object_source){(uint64_t)input.st_size, input_read, reader},
                        &was_sent, ret_refusal);
 }
 

@@ -3,12 +3,11 @@
 #include "lib/base/arithmetic.h"
 #include "lib/disk/store_archive.h"
 #include "nodeagent/helpers/fetch/store_link.h"
+#include "nodeagent/pool/disk_reader.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 enum { FIRST_FILE_FD = FETCH_INPUT_FD + 1, EXTENT_STEP_COUNT = 4096 };
 
@@ -18,6 +17,7 @@ struct placed_extent {
 };
 
 struct archive_upload {
+    struct disk_reader *reader;
     struct placed_extent *extents;
     size_t count;
     uint64_t size; /* of the archive */
@@ -25,6 +25,7 @@ struct archive_upload {
 
 static void upload_free(struct archive_upload *upload)
 {
+    disk_reader_free(upload->reader);
     free(upload->extents);
 }
 DEFINE_OWN_VALUE(archive_upload, upload_free)
@@ -49,21 +50,15 @@ static enum status extent_add(struct archive_upload *upload, struct store_extent
 
 static enum status extents_find(struct archive_upload *upload, enum store_file file)
 {
-    const off_t block = STORE_ARCHIVE_BLOCK_SIZE;
-    const int fd = FIRST_FILE_FD + (int)file;
-    off_t start, end = 0;
+    struct store_extent extent = {.file = file};
 
-    while ((start = lseek(fd, end, SEEK_DATA)) >= 0) {
-        end = lseek(fd, start, SEEK_HOLE);
-        if (end <= start) {
-            return STATUS_IO;
+    for (;;) {
+        TRY(disk_reader_next(upload->reader, &extent));
+        if (extent.size == 0) {
+            return STATUS_OK;
         }
-        start -= start % block;
-        end += (block - end % block) % block;
-        TRY(extent_add(upload,
-                       (struct store_extent){file, (uint64_t)start, (uint64_t)(end - start)}));
+        TRY(extent_add(upload, extent));
     }
-    return errno == ENXIO ? STATUS_OK : STATUS_IO;
 }
 
 /* position: beyond the magic. */
@@ -85,7 +80,6 @@ static ssize_t piece_read(const struct archive_upload *upload, uint64_t position
 {
     uint8_t head[STORE_ARCHIVE_HEAD_SIZE];
     const struct placed_extent *placed;
-    ssize_t count;
 
     if (position < STORE_ARCHIVE_MAGIC_SIZE) {
         size = min_u64(size, STORE_ARCHIVE_MAGIC_SIZE - position);
@@ -102,13 +96,10 @@ static ssize_t piece_read(const struct archive_upload *upload, uint64_t position
     }
     position -= sizeof head;
     size = min_u64(size, placed->extent.size - position);
-    count = pread(FIRST_FILE_FD + (int)placed->extent.file, data, size,
-                  (off_t)(placed->extent.offset + position));
-    if (count == 0) { /* The file ends within its last block. */
-        memset(data, 0, size);
-        return (ssize_t)size;
-    }
-    return count;
+    return disk_reader_read(upload->reader, placed->extent.file, placed->extent.offset + position,
+                            data, size) == STATUS_OK
+               ? (ssize_t)size
+               : -1;
 }
 
 static enum status archive_read(void *argument, uint64_t offset, uint8_t *ret_data, size_t size)
@@ -129,8 +120,10 @@ static enum status archive_read(void *argument, uint64_t offset, uint8_t *ret_da
 static enum status archive_send(struct archive_upload *upload, struct store_link *link,
                                 struct refusal *ret_refusal)
 {
+    const int fds[] = {FIRST_FILE_FD, FIRST_FILE_FD + 1, FIRST_FILE_FD + 2, FIRST_FILE_FD + 3};
     bool was_sent;
 
+    TRY(disk_reader_new(fds, &upload->reader));
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         TRY(extents_find(upload, (enum store_file)i));
     }

@@ -116,6 +116,7 @@
     X(DISK_ATTACHED, "disk-attached", RESTS_GENERATION, BY_CUSTOMER)                               \
     X(DISK_MOVE_REQUESTED, "disk-move-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
     X(DISK_MOVE_ENDED, "disk-move-ended", 0, 0)                                                    \
+    X(DISKS_MOVED_TO_POOL, "disks-moved-to-pool", RESTS_GENERATION, BY_CUSTOMER)                   \
     X(ATTACH_FAILED, "attach-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                    \
     X(DISK_DETACHED, "disk-detached", RESTS_GENERATION, BY_CUSTOMER)                               \
     X(DETACH_REQUESTED, "detach-requested", RESTS_GENERATION, BY_CUSTOMER)                         \
@@ -647,6 +648,7 @@ struct command {
             uint64_t memory_size;            /* VM_RESIZED; likewise */
             struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
             struct disk_state found;         /* DISK_ACCEPTED; closed: VM_STOPPED */
+            uint64_t move_number;            /* DISKS_MOVED_TO_POOL */
             uint64_t disk_size;              /* DISK_RESIZED, DISK_ADDED; bytes */
             struct core_name snapshot;       /* SNAPSHOT_REQUESTED, _DELETED, _RESTORED */
             uint64_t snapshot_number;        /* SNAPSHOT_ASSIGNED, _TAKEN, _FAILED; DISK_TIDIED */

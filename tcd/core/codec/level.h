@@ -43,6 +43,7 @@ enum {
     LEVEL_DISK_LOCATION = 8,  /* disks follow their newest files after a recovery */
     LEVEL_FAILED_STARTS = 8,  /* an owner can stop an ephemeral VM whose start has failed */
     LEVEL_DISK_MOVES = 8,     /* detached disks move between nodes */
+    LEVEL_POOL_MOVES = 8,     /* local disks move into a Ceph pool */
     LEVEL_LIVE_DETACH = 8,    /* data disks are detached from running VMs */
     LEVEL_VM_LABELS = 8,      /* owners label their VMs */
     LEVEL_VM_BACKUPS = 8,     /* scheduled incremental backups */

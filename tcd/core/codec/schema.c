@@ -788,6 +788,9 @@ BODY(DISK_MOVE_ENDED, disk_move_ended,
     DIGEST(disk_id, vm.disk_id),
     VALUE(disk_generation, vm.disk_generation),
     TEXT(detail, vm.detail));
+BODY(DISKS_MOVED_TO_POOL, disks_moved_to_pool,
+    DIGEST(vm, vm.vm),
+    VALUE(move_number, vm.move_number));
 BODY(ATTACH_FAILED, attach_failed,
     DIGEST(vm, vm.vm),
     DIGEST(disk_id, vm.disk_id),

@@ -9,6 +9,7 @@
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/pool_moves.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
@@ -139,7 +140,7 @@ bool disk_label_is_news(const struct registry *registry, const struct disk_label
         }
     }
     return label->size > disk->size || has_later_writer(disk, label) ||
-           has_later_policy(disk, label);
+           has_later_policy(disk, label) || pool_move_is_forgotten(registry, disk, label);
 }
 
 enum refusal_code disk_found(struct registry *registry, const struct command *command)
@@ -165,6 +166,9 @@ enum refusal_code disk_found(struct registry *registry, const struct command *co
     }
     if (has_later_policy(disk, label)) {
         disk->vm->forgotten_policy_number = label->hardware.policy_number;
+    }
+    if (pool_move_is_forgotten(registry, disk, label)) {
+        pool_move_recall(registry, disk, label);
     }
     disk->may_have_discards |= disk->is_data && label->may_have_discards;
     for (unsigned i = 0; i < label->snapshot_count; i++) {

@@ -114,7 +114,7 @@ static void disk_place(struct registry *registry, struct disk *disk, uint64_t no
 }
 
 /* Losing a disk in this way must not end the search for the VM's own newest files. */
-static void disk_leave_vm(struct registry *registry, struct disk *disk)
+void disk_leave_vm(struct registry *registry, struct disk *disk)
 {
     struct vm *vm = disk->vm;
     const uint64_t missed_generation = vm->missed_generation;

@@ -29,5 +29,7 @@ bool disk_location_is_news(const struct registry *registry, const struct disk *d
 /* --- internal to the core --- */
 
 enum refusal_code disk_location_apply(struct registry *registry, const struct command *command);
+/* Detaches a data disk that a label has shown to lie apart from its VM. */
+void disk_leave_vm(struct registry *registry, struct disk *disk);
 
 #endif

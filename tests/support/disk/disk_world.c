@@ -196,14 +196,23 @@ enum status test_store_wait(struct test_store *store)
 enum status test_store_setup(struct test_store *store, const char *folder, uint64_t size,
                              const struct disk_state *remembered)
 {
+    int files[STORE_FILE_COUNT];
+
+    for (enum store_file file = 0; (int)file < STORE_FILE_COUNT; file++) {
+        files[file] = disk_folder_open(folder, file);
+    }
+    return test_store_setup_with(store, files, size, remembered);
+}
+
+enum status test_store_setup_with(struct test_store *store, const int files[STORE_FILE_COUNT],
+                                  uint64_t size, const struct disk_state *remembered)
+{
     struct disk_setup setup = {.key = store->key, .size = size, .remembered = remembered};
     int ends[2];
 
     nbd_pair(ends);
     setup.nbd_fd = ends[1];
-    for (enum store_file file = 0; (int)file < STORE_FILE_COUNT; file++) {
-        setup.files[file] = disk_folder_open(folder, file);
-    }
+    memcpy(setup.files, files, sizeof setup.files);
     disk_client_setup(store->client, &setup, test_store_on_answer, store);
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         (void)close(setup.files[i]);

@@ -57,6 +57,9 @@ enum status test_store_wait(struct test_store *store);
 
 enum status test_store_setup(struct test_store *store, const char *folder, uint64_t size,
                              const struct disk_state *remembered);
+/* The same with files that are open, or with a link to a pool. It closes them. */
+enum status test_store_setup_with(struct test_store *store, const int files[STORE_FILE_COUNT],
+                                  uint64_t size, const struct disk_state *remembered);
 /* At this sequence and chain. */
 enum status test_store_run(struct test_store *store, struct disk_state state, uint64_t writer,
                            uint64_t size);

@@ -106,12 +106,17 @@ tests_unit_nodeagent_port_test_port_message_LDADD = $(LINK_PORT) $(LINK_TEST)
 UNIT_DISK_SERVER = \
 	tests/unit/nodeagent/disk/test_disk_client \
 	tests/unit/nodeagent/disk/test_disk_filter \
+	tests/unit/nodeagent/disk/test_disk_pool \
+	tests/unit/nodeagent/disk/test_rbd_filter \
 	tests/unit/nodeagent/disk/test_disk_queue \
 	tests/unit/nodeagent/disk/test_nbd_session
 check_PROGRAMS += $(UNIT_DISK_SERVER)
 TESTS += $(UNIT_DISK_SERVER)
 tests_unit_nodeagent_disk_test_disk_client_LDADD = $(LINK_DISK_WORLD)
 tests_unit_nodeagent_disk_test_disk_filter_LDADD = $(LINK_DISK_SERVER) $(LINK_TEST)
+tests_unit_nodeagent_disk_test_disk_pool_LDADD = $(LINK_DISK_SERVER) $(LINK_REGISTRANT) $(LINK_TEST)
+tests_unit_nodeagent_disk_test_rbd_filter_SOURCES = nodeagent/helpers/rbd/rbd_filter.c %D%/disk/test_rbd_filter.c
+tests_unit_nodeagent_disk_test_rbd_filter_LDADD = lib/daemon/libdaemon.a $(SECCOMP_LIBS) $(LINK_BASE) $(LINK_TEST)
 tests_unit_nodeagent_disk_test_disk_queue_LDADD = $(LINK_DISK_WORLD)
 tests_unit_nodeagent_disk_test_nbd_session_LDADD = $(LINK_DISK_WORLD)
 

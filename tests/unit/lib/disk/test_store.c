@@ -989,3 +989,48 @@ TEST(files_of_version_2_are_opened_and_written_on)
         assert_ok(reopen(closed()));
     }
 }
+
+static struct {
+    struct store *store;
+    unsigned fence_count;
+} holder;
+
+/* Another writer has the lock, and one more of its writes arrives just before it is fenced. */
+static enum status lock_against_holder(UNUSED void *argument, bool fences)
+{
+    if (!fences) {
+        return STATUS_BUSY;
+    }
+    holder.fence_count++;
+    memset(the.data, 3, BLOCK);
+    assert_ok(store_write(holder.store, 0, (struct view){the.data, BLOCK}));
+    assert_ok(store_flush(holder.store));
+    store_free(TAKE(holder.store));
+    return STATUS_OK;
+}
+
+TEST(an_outdated_order_fences_nobody_and_a_valid_one_reads_again_after_fencing)
+{
+    struct store_config config = {store_folder_files(&the.folder), VIEW_OF_ARRAY(key),
+                                  .log_size = the.log_size};
+    struct disk_state current;
+
+    config.files.lock = lock_against_holder;
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    config.remembered = closed();
+    assert_ok(reopen(config.remembered));
+    assert_ok(begin(2));
+    assert_ok(put(0, 1, 2));
+    current = flushed();
+    holder.store = TAKE(the.store);
+
+    assert_refused(store_open(&config, &the.store, &the.found, &the.refusal), the.refusal,
+                   REFUSAL_DISK_NEWER);
+    assert_int_equal(holder.fence_count, 0);
+
+    config.remembered = current;
+    assert_ok(store_open(&config, &the.store, &the.found, &the.refusal));
+    assert_int_equal(holder.fence_count, 1);
+    assert_holds(0, 1, 3);
+}

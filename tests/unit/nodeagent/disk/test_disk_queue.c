@@ -2,6 +2,7 @@
  * steps. */
 #include "tests/support/disk/disk_world.h"
 
+#include "nodeagent/helpers/disk/disk_aio.h"
 #include "nodeagent/helpers/disk/disk_files.h"
 
 #include <signal.h>
@@ -42,6 +43,7 @@ static void files_limit(rlim_t size)
 static int world_open(UNUSED void **state)
 {
     struct store_files counted;
+    struct disk_drive drive;
     int fds[STORE_FILE_COUNT];
 
     memset(&world, 0, sizeof world);
@@ -53,7 +55,8 @@ static int world_open(UNUSED void **state)
     }
     counted = world.direct = disk_files_take(&world.files, fds);
     counted.read = counted_read;
-    assert_ok(disk_queue_new(fds, &counted, &world.queue));
+    assert_ok(disk_aio_new(fds, &drive));
+    world.queue = disk_queue_new(&drive, &counted);
     (void)signal(SIGXFSZ, SIG_IGN);
     return 0;
 }
@@ -170,7 +173,7 @@ TEST(what_was_foreseen_is_read_once_and_forgotten_at_a_drain)
 {
     const struct run one = {STORE_FILE_DATA, 0, RUN_MAX}, other = {STORE_FILE_DATA, RUN_MAX, 1};
 
-    for (unsigned i = 0; i < 2 * DISK_QUEUE_SIZE / sizeof world.data; i++) {
+    for (unsigned i = 0; i < 2 * DISK_AIO_RING_SIZE / sizeof world.data; i++) {
         run_foresee(one);
         run_foresee(other);
         assert_reads(one);

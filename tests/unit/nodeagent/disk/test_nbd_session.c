@@ -96,7 +96,7 @@ static int renew(UNUSED void **state)
     memset(&peer, 0, sizeof peer);
     assert_ok(nbd_session_new(&(struct nbd_export){on_read, on_write, on_flush, NULL,
                                                    STORE_SIZE_MAX, BLOCK, on_foresee, on_discard,
-                                                   on_announce, on_flush_begin, on_flush_end},
+                                                   on_announce, on_flush_begin, on_flush_end, 0},
                               &peer.session));
     drain();
     return 0;

@@ -59,7 +59,7 @@ static int set_up(UNUSED void **state)
 {
     (void)snprintf(directory, sizeof directory, "/tmp/tccp-disposal-XXXXXX");
     assert_non_null(mkdtemp(directory));
-    place = (struct disk_place){directory, sha256(view_string("a disk"))};
+    place = (struct disk_place){directory, sha256(view_string("a disk")), NULL};
     recorded = (struct disk_order){.state.writer = ERA_SPAN + 1};
     grounds = (struct disposal_grounds){
         .era = 1, .generation = ERA_SPAN + 3, .lists_deleted_snapshots = true};

@@ -67,7 +67,7 @@ static int set_up(void **state)
     assert_non_null(fixture);
     strcpy(fixture->folder, "/tmp/tccp-disks-XXXXXX");
     assert_non_null(mkdtemp(fixture->folder));
-    fixture->place = (struct disk_place){fixture->folder, sha256(view_string("a VM"))};
+    fixture->place = (struct disk_place){fixture->folder, sha256(view_string("a VM")), NULL};
     fixture->copying.is_cancelled = &fixture->is_cancelled;
     hex_encode(digest_view(&fixture->place.disk), fixture->id);
     assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
@@ -233,7 +233,7 @@ TEST(a_vm_has_one_export_which_is_sparse_and_readable_and_a_failed_one_leaves_no
                       "tail -c 5 2.data | grep -q last && test $(du -sm . | cut -f1) -lt 9 "
                       "&& test \"$(stat -c %a . 2.tree | xargs)\" = '755 644'"));
     assert_missing(fixture, export(fixture, 3));
-    assert_true(holds(fixture, "test ! -e $vm.export"));
+    assert_true(holds(fixture, "cd $vm.export && test -z \"$(ls | grep -v '^2')\""));
     atomic_store(&fixture->is_cancelled, true);
     assert_status(export(fixture, 1), STATUS_CLOSED);
     assert_true(holds(fixture, "test ! -e $vm.export"));

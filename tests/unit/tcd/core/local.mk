@@ -15,6 +15,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_disk_heirs \
 	tests/unit/tcd/core/test_disk_labels \
 	tests/unit/tcd/core/test_disk_moves \
+	tests/unit/tcd/core/test_pool_moves \
 	tests/unit/tcd/core/test_disk_snapshots \
 	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
@@ -53,6 +54,7 @@ tests_unit_tcd_core_test_disk_backups_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_heirs_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_labels_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_moves_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_pool_moves_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_snapshots_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_plan_check_LDADD = $(LINK_CORE_TEST)

@@ -4,6 +4,7 @@
  * kind that shows that it is accepted when none has. The table in tcd/core/codec/command.h is
  * written down here once more, so that taking a version out of it fails.
  */
+#include "tcd/core/disk/pool_moves.h"
 #include "tests/support/base/test.h"
 #include "tests/support/health/health_fixture.h"
 
@@ -113,6 +114,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_DISK_REMOVED] = "",
     [COMMAND_DISK_MOVE_REQUESTED] = "generation",
     [COMMAND_DISK_MOVE_ENDED] = "",
+    [COMMAND_DISKS_MOVED_TO_POOL] = "generation",
     [COMMAND_SECOND_DISK_ERASED] = "registration",
     [COMMAND_DISK_INHERITED] = "registration",
     [COMMAND_DISK_FOUND] = "registration",
@@ -280,6 +282,24 @@ static struct command make_of_disk_move(struct fixture *fixture, enum command_ki
         must(fixture, fixture_disk_command(fixture, COMMAND_DISK_MOVE_REQUESTED, 2, 1, 1));
     }
     return fixture_disk_command(fixture, kind, 2, 1, 1);
+}
+
+static struct command make_of_pool_move(struct fixture *fixture)
+{
+    struct command command;
+
+    fixture_add_guests(fixture);
+    must(fixture, fixture_lasting_launch(fixture, 1, 0));
+    fixture_bring_up(fixture, 1);
+    command = fixture_vm_command_at(fixture, COMMAND_VM_STOPPED, 1, 0);
+    command.vm.cause = STOP_ENDED;
+    must(fixture, command);
+    must(fixture, fixture_storage(fixture, 0, "pool", 0));
+    fixture_upgrade(fixture, 0);
+    command = fixture_vm_command(fixture, COMMAND_DISKS_MOVED_TO_POOL, 1);
+    command.actor = fixture_key_id(FIXTURE_ALICE);
+    command.vm.move_number = pool_move_number(fixture->registry, fixture_vm(fixture, 1));
+    return command;
 }
 
 static struct command make_inheritance(struct fixture *fixture)
@@ -648,6 +668,9 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_DISK_MOVE_REQUESTED:
     case COMMAND_DISK_MOVE_ENDED:
         command = make_of_disk_move(fixture, kind);
+        break;
+    case COMMAND_DISKS_MOVED_TO_POOL:
+        command = make_of_pool_move(fixture);
         break;
     case COMMAND_DISK_INHERITED:
         command = make_inheritance(fixture);

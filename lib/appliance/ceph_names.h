@@ -1,0 +1,18 @@
+/* What nodeagent.conf, a closed host's settings and a site file accept for a Ceph pool. Pure. */
+#ifndef TCCP_APPLIANCE_CEPH_NAMES_H
+#define TCCP_APPLIANCE_CEPH_NAMES_H
+
+#include "lib/base/bytes.h"
+
+enum { CEPH_MONITOR_COUNT_MAX = 9, CEPH_NAME_LENGTH_MAX = 64, CEPH_KEY_LENGTH_MAX = 120 };
+
+/* tccp-rbd may open no file, so it cannot look up a host name. */
+#define CEPH_MONITOR_FORM "an IP address such as 192.0.2.1, 192.0.2.1:3300 or [2001:db8::1]:3300"
+#define CEPH_NAME_FORM "a name of up to 64 letters, digits, dots, dashes and underscores"
+
+bool ceph_monitor_is_valid(const char *text);
+/* Of a pool or a user. */
+bool ceph_name_is_valid(const char *text);
+bool ceph_key_is_valid(struct view text);
+
+#endif

@@ -1,0 +1,181 @@
+#include "nodeagent/helpers/rbd/ceph_client.h"
+
+#include "lib/disk/store_image.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+enum { LIST_COUNT_FIRST = 1024 };
+
+void ceph_client_reply(const struct pool_reply *reply)
+{
+    (void)TEMP_FAILURE_RETRY(send(POOL_SOCKET_FD, reply, sizeof *reply, MSG_NOSIGNAL));
+}
+
+static char *call_data(const struct ceph_client *client)
+{
+    return (char *)client->memory + POOL_RING_SIZE;
+}
+
+/* Settings made here take precedence over those that the monitors send. */
+static int settings_apply(rados_t cluster, const struct pool_login *login)
+{
+    const char *const settings[][2] = {
+        {"mon_host", login->monitors},
+        {"key", login->key},
+        {"keyring", ""},
+        {"admin_socket", ""},
+        {"log_file", ""},
+        {"ms_async_op_threads", "1"},
+        /* A write must be durable when it is answered, because the engine sends no flush. */
+        {"rbd_cache", "false"},
+        {"rbd_plugins", ""},
+        /* The engine has merged its writes already, and the default scheduler delays them. */
+        {"rbd_io_scheduler", "none"},
+        /* librbd's own entry would expire after an hour, and replace that of ceph_lock.c. */
+        {"rbd_blocklist_on_break_lock", "false"},
+    };
+    int result = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(settings) && result == 0; i++) {
+        result = rados_conf_set(cluster, settings[i][0], settings[i][1]);
+    }
+    return result;
+}
+
+int ceph_client_connect(struct ceph_client *client)
+{
+    struct pool_login login;
+    rados_ioctx_t pool;
+    int result;
+
+    memcpy(&login, call_data(client), sizeof login);
+    login.monitors[sizeof login.monitors - 1] = login.pool[sizeof login.pool - 1] = '\0';
+    login.user[sizeof login.user - 1] = login.key[sizeof login.key - 1] = '\0';
+    result = rados_create(&client->cluster, login.user);
+    result = result ?: settings_apply(client->cluster, &login);
+    result = result ?: rados_connect(client->cluster);
+    /* Ceph answers a key that it cannot decode or decrypt in several ways. */
+    if (result == -EPERM || result == -EINVAL || result == -EIO) {
+        return -EACCES;
+    }
+    result = result ?: rados_ioctx_create(client->cluster, login.pool, &pool);
+    if (result == 0) {
+        /* Otherwise a write to a full pool would wait, and look like an outage. */
+        rados_set_pool_full_try(pool);
+        client->pool = pool;
+    }
+    return result;
+}
+
+rbd_image_options_t ceph_client_image_options(void)
+{
+    rbd_image_options_t options;
+
+    rbd_image_options_create(&options);
+    (void)rbd_image_options_set_uint64(options, RBD_IMAGE_OPTION_FORMAT, 2);
+    /* With an object map, removing or rolling back a sparse image takes time only for its data. */
+    (void)rbd_image_options_set_uint64(options, RBD_IMAGE_OPTION_FEATURES,
+                                       RBD_FEATURE_LAYERING | RBD_FEATURE_EXCLUSIVE_LOCK |
+                                           RBD_FEATURE_OBJECT_MAP | RBD_FEATURE_FAST_DIFF);
+    return options;
+}
+
+static int image_create(const struct ceph_client *client, const char *name)
+{
+    rbd_image_options_t options = ceph_client_image_options();
+    const int result = rbd_create4(client->pool, name, store_image_size_for(0), options);
+
+    rbd_image_options_destroy(options);
+    return result;
+}
+
+static int compare_names(const void *left, const void *right)
+{
+    return strcmp(((const rbd_image_spec_t *)left)->name, ((const rbd_image_spec_t *)right)->name);
+}
+
+static int images_list(const struct ceph_client *client, const char *after, uint64_t *ret_count)
+{
+    struct pool_name *names = (struct pool_name *)call_data(client);
+    rbd_image_spec_t *images = NULL;
+    size_t count = LIST_COUNT_FIRST;
+    int result;
+
+    do {
+        free(images);
+        images = calloc(count, sizeof *images);
+        result = images ? rbd_list2(client->pool, images, &count) : -ENOMEM;
+    } while (result == -ERANGE);
+    if (result == 0) {
+        qsort(images, count, sizeof *images, compare_names);
+        for (size_t i = 0; i < count && *ret_count < POOL_NAME_PAGE_COUNT; i++) {
+            if (strcmp(images[i].name, after) > 0 && strlen(images[i].name) < POOL_NAME_SIZE) {
+                (void)snprintf(names[(*ret_count)++].text, POOL_NAME_SIZE, "%s", images[i].name);
+            }
+        }
+        rbd_image_spec_list_cleanup(images, count);
+    }
+    free(images);
+    return result;
+}
+
+static int object_get(const struct ceph_client *client, const char *name, struct pool_reply *reply)
+{
+    rados_read_op_t operation = rados_create_read_op();
+    size_t size = 0;
+    time_t changed_s = 0;
+    int result;
+
+    rados_read_op_stat(operation, NULL, &changed_s, NULL);
+    rados_read_op_read(operation, 0, POOL_CALL_SIZE, call_data(client), &size, NULL);
+    result = rados_read_op_operate(operation, client->pool, name, 0);
+    rados_release_read_op(operation);
+    reply->values[0] = size;
+    reply->values[1] = (uint64_t)changed_s;
+    return result;
+}
+
+static int space_measure(const struct ceph_client *client, struct pool_reply *reply)
+{
+    struct rados_cluster_stat_t figures = {0};
+    const int result = rados_cluster_stat(client->cluster, &figures);
+
+    reply->values[0] = figures.kb << 10;
+    reply->values[1] = figures.kb_avail << 10;
+    return result;
+}
+
+int ceph_client_do(const struct ceph_client *client, const struct pool_request *request,
+                   struct pool_reply *reply)
+{
+    struct pool_name other;
+
+    switch (request->kind) {
+    case POOL_REQUEST_CREATE:
+        return image_create(client, request->name);
+    case POOL_REQUEST_RENAME:
+        (void)snprintf(other.text, sizeof other.text, "%.*s", POOL_NAME_SIZE - 1,
+                       call_data(client));
+        return rbd_rename(client->pool, request->name, other.text);
+    case POOL_REQUEST_REMOVE:
+        return rbd_remove(client->pool, request->name);
+    case POOL_REQUEST_LIST:
+        return images_list(client, request->name, &reply->values[0]);
+    case POOL_REQUEST_GET:
+        return object_get(client, request->name, reply);
+    case POOL_REQUEST_PUT:
+        return request->size > POOL_CALL_SIZE ? -EINVAL
+                                              : rados_write_full(client->pool, request->name,
+                                                                 call_data(client), request->size);
+    case POOL_REQUEST_DELETE:
+        return rados_remove(client->pool, request->name);
+    case POOL_REQUEST_SPACE:
+        return space_measure(client, reply);
+    default: /* a request about the open image, or of a later release */
+        return -EOPNOTSUPP;
+    }
+}

@@ -1,0 +1,135 @@
+#include "nodeagent/pool/disk_reader.h"
+
+#include "nodeagent/pool/pool_link.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* A backup reads the tree's pages one by one, and each would cost a round trip to the pool. */
+enum { WINDOW_SIZE = 256 << 10 };
+
+struct disk_reader {
+    int fds[STORE_FILE_COUNT];
+    struct pool_link *link; /* NULL: the descriptors are files */
+    struct pool_link *own_link;
+    struct read_window {
+        bool is_filled;
+        uint64_t offset;
+        uint8_t data[WINDOW_SIZE];
+    } windows[STORE_FILE_COUNT];
+};
+
+enum status disk_reader_new(const int fds[STORE_FILE_COUNT], struct disk_reader **ret_reader)
+{
+    OWN(disk_reader) struct disk_reader *reader = calloc(1, sizeof *reader);
+
+    if (!reader) {
+        return STATUS_NO_MEMORY;
+    }
+    memcpy(reader->fds, fds, sizeof reader->fds);
+    if (pool_link_is_passed(fds)) {
+        TRY(pool_link_new(fds[0], fds[1], &reader->own_link));
+        reader->link = reader->own_link;
+    }
+    *ret_reader = TAKE(reader);
+    return STATUS_OK;
+}
+
+enum status disk_reader_of_link(struct pool_link *link, struct disk_reader **ret_reader)
+{
+    TRY(disk_reader_new((const int[STORE_FILE_COUNT]){-1, -1, -1, -1}, ret_reader));
+    (*ret_reader)->link = link;
+    return STATUS_OK;
+}
+
+void disk_reader_free(struct disk_reader *reader)
+{
+    if (reader) {
+        pool_link_free(reader->own_link);
+        free(reader);
+    }
+}
+
+/* Zeroes follow the end of the file. */
+static enum status file_read_padded(int fd, uint64_t offset, uint8_t *ret_data, size_t size)
+{
+    ssize_t count = 0;
+
+    while (size > 0 && (count = pread(fd, ret_data, size, (off_t)offset)) > 0) {
+        ret_data += count;
+        offset += (uint64_t)count;
+        size -= (size_t)count;
+    }
+    memset(ret_data, 0, size);
+    return count < 0 ? STATUS_IO : STATUS_OK;
+}
+
+enum status disk_reader_read(void *argument, enum store_file file, uint64_t offset, void *ret_data,
+                             size_t size)
+{
+    struct disk_reader *reader = argument;
+    struct read_window *window = &reader->windows[file];
+    const size_t within = offset % WINDOW_SIZE;
+
+    if (!reader->link) {
+        return file_read_padded(reader->fds[file], offset, ret_data, size);
+    }
+    if (file == STORE_FILE_DATA || within + size > WINDOW_SIZE) {
+        return pool_link_read(reader->link, file, offset, ret_data, size) == 0 ? STATUS_OK
+                                                                               : STATUS_IO;
+    }
+    if (!window->is_filled || window->offset != offset - within) {
+        window->offset = offset - within;
+        window->is_filled =
+            pool_link_read(reader->link, file, window->offset, window->data, WINDOW_SIZE) == 0;
+    }
+    memcpy(ret_data, window->data + within, size);
+    return window->is_filled ? STATUS_OK : STATUS_IO;
+}
+
+static enum status link_find(struct pool_link *link, uint64_t from, struct store_extent *extent)
+{
+    struct pool_request request = {.kind = POOL_REQUEST_FIND, .file = extent->file, .number = from};
+    struct pool_reply reply;
+
+    if (pool_link_call(link, &request, (struct view){0}, POOL_LOCK_PATIENCE_MS, &reply) != 0 ||
+        reply.values[0] < from || reply.values[0] > 2 * STORE_SIZE_MAX ||
+        reply.values[1] > STORE_SIZE_MAX) {
+        return STATUS_IO;
+    }
+    extent->offset = reply.values[0];
+    extent->size = reply.values[1];
+    return STATUS_OK;
+}
+
+static enum status file_find_data(int fd, uint64_t from, struct store_extent *extent)
+{
+    const off_t start = lseek(fd, (off_t)from, SEEK_DATA);
+    off_t end;
+
+    if (start < 0) {
+        extent->size = 0;
+        return errno == ENXIO ? STATUS_OK : STATUS_IO;
+    }
+    end = lseek(fd, start, SEEK_HOLE);
+    extent->offset = (uint64_t)start;
+    extent->size = (uint64_t)(end - start);
+    return end > start ? STATUS_OK : STATUS_IO;
+}
+
+enum status disk_reader_next(struct disk_reader *reader, struct store_extent *extent)
+{
+    const uint64_t from = extent->offset + extent->size;
+    uint64_t end;
+
+    TRY(reader->link ? link_find(reader->link, from, extent)
+                     : file_find_data(reader->fds[extent->file], from, extent));
+    if (extent->size > 0) {
+        end = (extent->offset + extent->size + STORE_BLOCK_SIZE - 1) / STORE_BLOCK_SIZE;
+        extent->offset -= extent->offset % STORE_BLOCK_SIZE;
+        extent->size = end * STORE_BLOCK_SIZE - extent->offset;
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,141 @@
+#include "nodeagent/pool/pool_settings.h"
+
+#include "lib/appliance/ceph_names.h"
+#include "lib/base/descriptor.h"
+#include "lib/base/secret.h"
+#include "lib/base/text.h"
+
+#include <string.h>
+
+#define USER_PREFIX "client."
+
+enum { KEY_FILE_SIZE_MAX = 16 * 1024 };
+
+static enum status monitors_read(const struct config_file *file, struct pool_settings *settings,
+                                 char *ret_error)
+{
+    const size_t count = config_list_size(file, "ceph-monitors");
+    size_t length = 0;
+
+    if (count == 0 || count > CEPH_MONITOR_COUNT_MAX) {
+        return config_error(file, count ? "ceph-monitors" : "ceph-pool", ret_error,
+                            "set ceph-monitors to between 1 and %d addresses from `ceph mon dump`",
+                            CEPH_MONITOR_COUNT_MAX);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const char *monitor = config_list_item(file, "ceph-monitors", i);
+
+        if (!ceph_monitor_is_valid(monitor)) {
+            return config_error(file, "ceph-monitors", ret_error,
+                                "\"%s\" is not " CEPH_MONITOR_FORM, monitor);
+        }
+        length += (size_t)snprintf(settings->monitors + length, sizeof settings->monitors - length,
+                                   i ? ",%s" : "%s", monitor);
+    }
+    return STATUS_OK;
+}
+
+enum status pool_settings_read(const struct config_file *file, struct pool_settings *ret_settings,
+                               char *ret_error)
+{
+    struct pool_settings settings = {.pool = config_string(file, "ceph-pool"),
+                                     .user = config_string(file, "ceph-user"),
+                                     .key_path = config_string(file, "ceph-key-file")};
+
+    *ret_settings = (struct pool_settings){0};
+    if (!*settings.pool) {
+        return config_list_size(file, "ceph-monitors") == 0
+                   ? STATUS_OK
+                   : config_error(file, "ceph-monitors", ret_error, "ceph-pool is missing");
+    }
+    if (view_begins_with(view_string(settings.user), USER_PREFIX)) {
+        settings.user += strlen(USER_PREFIX);
+    }
+    if (!ceph_name_is_valid(settings.pool) || !ceph_name_is_valid(settings.user)) {
+        return config_error(file, ceph_name_is_valid(settings.pool) ? "ceph-user" : "ceph-pool",
+                            ret_error, "not " CEPH_NAME_FORM);
+    }
+    if (settings.key_path[0] != '/') {
+        return config_error(file, "ceph-key-file", ret_error, "not an absolute path");
+    }
+    TRY(monitors_read(file, &settings, ret_error));
+    *ret_settings = settings;
+    return STATUS_OK;
+}
+
+/* --- the key --- */
+
+static struct view blanks_trim(struct view text, const char *blanks)
+{
+    while (text.size > 0 && text.data[0] && strchr(blanks, text.data[0])) {
+        text = (struct view){text.data + 1, text.size - 1};
+    }
+    while (text.size > 0 && text.data[text.size - 1] && strchr(blanks, text.data[text.size - 1])) {
+        text.size--;
+    }
+    return text;
+}
+
+static struct view view_after(struct view text, size_t count)
+{
+    return (struct view){text.data + count, text.size - count};
+}
+
+enum status pool_key_parse(struct view text, const char *user, struct view *ret_key)
+{
+    char section[sizeof "[" USER_PREFIX "]" + CEPH_NAME_LENGTH_MAX];
+    bool is_keyring = false, is_of_user = false;
+
+    (void)snprintf(section, sizeof section, "[" USER_PREFIX "%s]", user);
+    text = view_begins_with(text, "\xef\xbb\xbf") ? view_after(text, 3) : text;
+    while (text.size > 0) {
+        const uint8_t *end = memchr(text.data, '\n', text.size);
+        const size_t length = end ? (size_t)(end - text.data) : text.size;
+        struct view line = blanks_trim((struct view){text.data, length}, " \t\r");
+
+        text = view_after(text, length + (end != NULL));
+        if (view_begins_with(line, "[")) {
+            is_keyring = true;
+            is_of_user = view_equal(line, view_string(section));
+        } else if (is_of_user && view_begins_with(line, "key")) {
+            line = blanks_trim(view_after(line, strlen("key")), " \t");
+            *ret_key = blanks_trim(view_after(line, view_begins_with(line, "=")), " \t\"");
+            return ceph_key_is_valid(*ret_key) ? STATUS_OK : STATUS_MALFORMED;
+        } else if (!is_keyring && ceph_key_is_valid(line)) {
+            *ret_key = line;
+            return STATUS_OK;
+        }
+    }
+    return is_keyring ? STATUS_NOT_FOUND : STATUS_MALFORMED;
+}
+
+enum status pool_settings_login(const struct pool_settings *settings, struct pool_login *ret_login,
+                                struct refusal *ret_refusal)
+{
+    OWN(fd) int fd = fd_open_regular(AT_FDCWD, settings->key_path, O_RDONLY);
+    uint8_t text[KEY_FILE_SIZE_MAX];
+    const ssize_t size = fd < 0 ? -1 : fd_read_all(fd, text, sizeof text);
+    struct view key;
+    enum status status;
+
+    if (size < 0) {
+        return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE,
+                      "the agent cannot read its ceph-key-file: %s", strerror(errno));
+    }
+    *ret_login = (struct pool_login){0};
+    status = pool_key_parse((struct view){text, (size_t)size}, settings->user, &key);
+    if (status == STATUS_OK) {
+        memcpy(ret_login->key, key.data, key.size);
+    }
+    secret_wipe(text, sizeof text);
+    if (status != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE, "the node's ceph-key-file %s",
+                      status == STATUS_NOT_FOUND
+                          ? "is a keyring without the key of its ceph-user"
+                          : "is not the output of `ceph auth get` as ASCII text");
+    }
+    memcpy(ret_login->monitors, settings->monitors, sizeof ret_login->monitors);
+    (void)snprintf(ret_login->pool, sizeof ret_login->pool, "%s", settings->pool);
+    (void)snprintf(ret_login->user, sizeof ret_login->user, "%s", settings->user);
+    return STATUS_OK;
+}
