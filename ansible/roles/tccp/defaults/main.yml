@@ -85,6 +85,11 @@ tccp_export_directory: ""
 # The role marks a directory that is a mount point, and gives it to the user tccp. For any other directory, run it once
 # with `-e tccp_mark_storage=true` while the storage is mounted.
 tccp_mark_storage: false
+# A Ceph pool in the place of a shared directory (docs/operate/ceph.md). The key file is on this machine.
+tccp_ceph_pool: ""
+tccp_ceph_monitors: []
+tccp_ceph_user: ""
+tccp_ceph_key_file: "{{ tccp_directory }}/ceph.key"
 # The uid and gid with which the user tccp is created. Nodes that share a directory need the same one.
 tccp_uid: ""
 

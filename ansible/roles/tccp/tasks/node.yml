@@ -38,6 +38,15 @@
     mode: "0644"
   when: tccp_store_ca | length > 0
 
+- name: Copy the Ceph key
+  ansible.builtin.copy:
+    src: "{{ tccp_ceph_key_file }}"
+    dest: /etc/tccp/ceph.key
+    group: tccp
+    mode: "0640"
+  diff: false
+  when: tccp_ceph_pool | length > 0
+
 - name: Configure the agent
   tccp_config:
     path: /etc/tccp/nodeagent.conf
@@ -50,6 +59,9 @@
       disk-directory: "{{ tccp_disk_directory }}"
       disk-space-mib: "{{ tccp_disk_space_mib }}"
       shared-directory: "{{ tccp_shared_directory }}"
+      ceph-pool: "{{ tccp_ceph_pool }}"
+      ceph-monitors: "{{ tccp_ceph_monitors }}"
+      ceph-user: "{{ tccp_ceph_user }}"
       storage-name: "{{ tccp_storage_name }}"
       export-directory: "{{ tccp_export_directory }}"
       image-cache-mib: "{{ tccp_image_cache_mib }}"

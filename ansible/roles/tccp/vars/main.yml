@@ -1,7 +1,7 @@
 ---
 tccp_package_names:
   member: [tccp-cli, tccp-coordinator]
-  node: [tccp-cli, tccp-nodeagent]
+  node: "{{ ['tccp-cli', 'tccp-nodeagent'] + (['tccp-ceph'] if tccp_ceph_pool else []) }}"
   web: [tccp-cli, tccp-web]
   backup: [tccp-cli]
 # The packages only recommend these.
