@@ -12,6 +12,9 @@
  * qcow2. The last columns are microseconds of CPU time for each request or transaction: of QEMU
  * with LUKS, and of the two programs that serve the store.
  *
+ * bench/ceph runs this with BENCH_CEPH set. The first two disks are then raw RBD images in QEMU's
+ * own driver, one of them with LUKS, and the store lies in the same pool.
+ *
  * The store applies its log later, so up to 32 MiB of a row's writes are paid for by the next row
  * that writes, and below 256 MiB its log still grows: take at least BENCH_MIB=512 for figures to
  * publish. No image lies below the disks.
@@ -20,6 +23,7 @@
 #include "bench/virtio_disk.h"
 #include "tests/support/disk/disk_world.h"
 
+#include "bench/ceph_disks.h"
 #include "lib/crypto/entropy.h"
 #include "lib/image/qcow2.h"
 
@@ -167,6 +171,30 @@ static void image_make(const struct bench *bench, const char *name, bool has_luk
     assert_true(ftruncate(fd, (off_t)size) == 0 && fsync(fd) == 0 && close(fd) == 0);
 }
 
+static void local_disks_make(struct bench *bench, uint64_t size)
+{
+    image_make(bench, "plain", false);
+    image_make(bench, "luks", true);
+    assert_ok(test_store_setup(&bench->store, bench->folder, size, &(struct disk_state){0}));
+    daemon_start(bench, KIND_PLAIN,
+                 "driver=qcow2,cache.direct=on,file.driver=file,file.filename=plain", -1);
+    daemon_start(
+        bench, KIND_LUKS,
+        "driver=qcow2,cache.direct=on,file.driver=file,file.filename=luks,encrypt.format=luks,"
+        "encrypt.key-secret=key",
+        -1);
+}
+
+static void pool_disks_make(struct bench *bench, uint64_t size)
+{
+    int files[STORE_FILE_COUNT];
+
+    ceph_disk_link(files);
+    assert_ok(test_store_setup_with(&bench->store, files, size, &(struct disk_state){0}));
+    daemon_start(bench, KIND_PLAIN, ceph_disk_for_qemu(size, NULL).text, -1);
+    daemon_start(bench, KIND_LUKS, ceph_disk_for_qemu(size, PASSPHRASE).text, -1);
+}
+
 static void disks_open(struct bench *bench)
 {
     const uint64_t size = (uint64_t)bench->mib * MIB;
@@ -179,18 +207,9 @@ static void disks_open(struct bench *bench)
     (void)snprintf(text, sizeof text, "driver=nbd,server.type=fd,server.str=%d", null_fd);
     daemon_start(bench, KIND_NULL, text, null_fd);
     (void)close(null_fd);
-    image_make(bench, "plain", false);
-    image_make(bench, "luks", true);
     test_store_start(store, &bench->loop);
-    assert_ok(test_store_setup(store, bench->folder, size, &(struct disk_state){0}));
+    (getenv("BENCH_CEPH") ? pool_disks_make : local_disks_make)(bench, size);
     assert_ok(test_store_run(store, store->state, 1, size));
-    daemon_start(bench, KIND_PLAIN,
-                 "driver=qcow2,cache.direct=on,file.driver=file,file.filename=plain", -1);
-    daemon_start(
-        bench, KIND_LUKS,
-        "driver=qcow2,cache.direct=on,file.driver=file,file.filename=luks,encrypt.format=luks,"
-        "encrypt.key-secret=key",
-        -1);
     (void)snprintf(text, sizeof text,
                    "driver=qcow2,file.driver=nbd,file.server.type=fd,file.server.str=%d",
                    store->nbd_fd);

@@ -54,8 +54,9 @@ bench_cards_LDADD = $(LINK_PORT_WORLD)
 
 # bench/disk: see its head
 check_PROGRAMS += bench/disk
-bench_disk_SOURCES = %D%/disk.c %D%/null_nbd.c %D%/null_nbd.h %D%/virtio_disk.c %D%/virtio_disk.h
-bench_disk_LDADD = $(LINK_DISK_WORLD)
+bench_disk_SOURCES = %D%/disk.c %D%/null_nbd.c %D%/null_nbd.h %D%/virtio_disk.c %D%/virtio_disk.h \
+	%D%/ceph_disks.c %D%/ceph_disks.h
+bench_disk_LDADD = nodeagent/pool/libpool.a nodeagent/libregistrant.a $(LINK_DISK_WORLD) $(LINK_REGISTRANT)
 
 # bench/disk_copy: see its head
 check_PROGRAMS += bench/disk_copy

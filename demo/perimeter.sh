@@ -195,6 +195,7 @@ END
     {
         printf 'migration-address = "127.0.0.1:%s"\n' "$port"
         [ -n "${perimeter_unshared:-}" ] || printf 'shared-directory = "%s/shared"\n' "$perimeter"
+        [ ! -d "$perimeter/ceph" ] || ceph_node_config
         [ -z "${perimeter_exports:-}" ] || printf 'export-directory = "%s/exports"\n' "$perimeter"
     } >>"$perimeter/$name/nodeagent.conf"
     [ -n "${perimeter_unshared:-}" ] || perimeter_mark "$name" shared || return 1

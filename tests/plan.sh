@@ -5,7 +5,7 @@
 unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
 fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
 # A plain ./check runs these under sanitizers, and does not build or run them a second time without.
-sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store scheduled
+sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store scheduled ceph
     "${unit_tests[@]}")
 # These are the exceptions. They examine their own memory, which a sanitizer changes.
 memory_tests=(test_secrets_in_memory test_store)
@@ -36,8 +36,8 @@ part plain "The coordinator: members, backups and rotation" faults resilience cl
 part rest "Attestation, the client and all other tests"
 part plain "VMs: launch, networks, policies and migration" 'tests/system/*/'{vm_,test_vm_,test_port}'*' guest \
     quarantine console launch migration ephemeral
-part plain "Disks, backups and suspension" disks second_disks suspend backups disk_rescue discard uefi_variables \
-    detached_moves forgotten_disks scheduled scheduled_faults
+part plain "Disks and suspension" disks second_disks suspend disk_rescue discard uefi_variables \
+    detached_moves forgotten_disks
 part plain "Health, tokens and vTPMs" health tokens vtpm vtpm_recovery tests/system/monitoring/alerts.bats
 part plain "Scans of honest guests" health_honest test_scan_honest
 part plain "Kills around shared disks" BATS_LOG_FLAGS='--filter shared' disk_faults suspend_faults
@@ -63,3 +63,5 @@ part plain "Random sequences 151 to 200" TCCP_SEQUENCES=151-200 random_sequences
 part alone "Closed hosts: bonds, mirrors and firmware updates" closed_hardware
 part alone "Closed hosts: a site, and its month" closed_site
 part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
+part plain "Disks on Ceph" ceph ceph_faults ceph_moves quickstart_ceph closed_ceph
+part plain "Backups" backups scheduled scheduled_faults

@@ -164,6 +164,8 @@ TESTS += %D%/disks/second_disks.bats
 TESTS += %D%/disks/detached_moves.bats
 LONG_TESTS += %D%/disks/disk_rescue.bats
 TESTS += %D%/disks/disks.bats
+TESTS += %D%/disks/ceph.bats
+LONG_TESTS += %D%/disks/ceph_faults.bats %D%/disks/ceph_moves.bats %D%/demo/quickstart_ceph.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/disks/storage_marks.bats
 # Export, import and copy.

@@ -12,7 +12,7 @@ from model import BLANK, Model, Step
 
 Choice = TypeVar("Choice")
 
-KINDS = ("closed", "local", "closed", "shared")
+KINDS = ("closed", "local", "closed", "shared", "closed", "local", "pool", "shared")
 NODES = ("n1", "n2")
 VICTIMS: list[Step] = [("member",), ("member",), *product(("host", "agent", "qemu", "disk"), NODES)]
 CHOICE_COUNT = 20

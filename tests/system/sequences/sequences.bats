@@ -5,13 +5,20 @@
 load sequences
 
 @test "a seed gives the same sequence everywhere" {
-    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "72948576 82310" ]
+    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "77295481 82260" ]
 }
 
 @test "shared disks keep their data through kills" {
     "$sequence" shared 'launch v n1; share v admin; add v d; write d 0 1; snapshot v s; upload v e; write v 1 2;
         write d 0 3; interrupt migrate v 100 qemu n2; policy v; suspend v; kill member; write v 2 4; kill host n1;
         drain n2; repair v; upload v f; label v l; detach d'
+}
+
+@test "disks in a Ceph pool keep their data through kills and a recovery" {
+    only_with_all
+    "$sequence" pool 'launch v n1; share v admin; add v d; write d 0 1; backup b; snapshot v s; upload v e; write v 1 2;
+        write d 0 3; interrupt migrate v 100 qemu n2; suspend v; kill member; write v 2 4; kill host n1; upload v f;
+        drain n2; lose; recover b; write v 3 5; import f w; detach d'
 }
 
 @test "a VM that the backup lacks gets its own disks back, and a drain overwrites nothing" {
