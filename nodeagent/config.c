@@ -1,5 +1,6 @@
 #include "nodeagent/config.h"
 
+#include "lib/appliance/ceph_names.h"
 #include "lib/base/typed.h"
 #include "lib/daemon/daemon.h"
 #include "lib/perimeter/memory_text.h"
@@ -22,7 +23,7 @@ static const struct config_key keys[] = {
     {.name = "storage-name", .type = CONFIG_STRING, .default_string = "shared"},
     {.name = "ceph-pool", .type = CONFIG_STRING},
     {.name = "ceph-monitors", .type = CONFIG_STRINGS},
-    {.name = "ceph-user", .type = CONFIG_STRING, .default_string = "tccp"},
+    {.name = "ceph-user", .type = CONFIG_STRING, .default_string = CEPH_USER_DEFAULT},
     {.name = "ceph-key-file", .type = CONFIG_STRING, .default_string = "/etc/tccp/ceph.key"},
     {.name = "disk-directory", .type = CONFIG_STRING},
     {.name = "disk-space-mib", .type = CONFIG_NUMBER, .number_max = UINT32_MAX},

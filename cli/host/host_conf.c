@@ -3,6 +3,7 @@
 #include "cli/common/certificate_files.h"
 #include "cli/common/passphrase.h"
 
+#include "lib/appliance/ceph_names.h"
 #include "lib/appliance/signed_variable.h"
 #include "lib/attest/certificate_list.h"
 #include "lib/base/text.h"
@@ -101,6 +102,27 @@ static enum exit_code certificates_pack(const struct packing *packing, enum host
     return cli_check(packing->cli, "copy the certificates", pem.status);
 }
 
+/* Only the node's key is copied, so other keys in the same keyring stay here. */
+static enum exit_code ceph_key_pack(const struct packing *packing, const char *path)
+{
+    const char *user = config_string(packing->file, "ceph-user");
+    OWN(bytes) struct bytes content = {0};
+    struct view key;
+    enum status status;
+
+    CLI_TRY(file_load(&packing->cli->client, path, setting_rule_of(SETTING_CEPH_KEY_FILE)->max,
+                      &content));
+    status = ceph_key_parse(bytes_view(&content), *user ? user : CEPH_USER_DEFAULT, &key);
+    if (status != STATUS_OK) {
+        return report_key(packing, SETTING_CEPH_KEY_FILE, path,
+                          status == STATUS_NOT_FOUND
+                              ? "is a keyring without the key of ceph-user"
+                              : "is not the output of `ceph auth get` or `ceph auth get-key`");
+    }
+    host_settings_write(packing->record, SETTING_CEPH_KEY_FILE, key);
+    return EXIT_DONE;
+}
+
 static enum exit_code secure_boot_keys_pack(const struct packing *packing, const char *path)
 {
     const struct setting_rule *rule = setting_rule_of(SETTING_SECURE_BOOT_KEYS);
@@ -168,6 +190,9 @@ static enum exit_code value_pack(const struct packing *packing, enum host_settin
     case SETTING_IS_FILE:
         if (setting == SETTING_SECURE_BOOT_KEYS) {
             return secure_boot_keys_pack(packing, path);
+        }
+        if (setting == SETTING_CEPH_KEY_FILE) {
+            return ceph_key_pack(packing, path);
         }
         return setting == SETTING_BUNDLE ? bundle_pack(packing, path)
                                          : certificates_pack(packing, setting, path);

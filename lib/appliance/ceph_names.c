@@ -1,9 +1,11 @@
 #include "lib/appliance/ceph_names.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define CEPH_USER_PREFIX "client."
 #define DIGITS "0123456789"
 #define LETTERS_AND_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" DIGITS
 
@@ -40,7 +42,13 @@ bool ceph_name_is_valid(const char *text)
     return length > 0 && length <= CEPH_NAME_LENGTH_MAX && !text[length];
 }
 
-bool ceph_key_is_valid(struct view text)
+const char *ceph_user_name(const char *text)
+{
+    return view_begins_with(view_string(text), CEPH_USER_PREFIX) ? text + strlen(CEPH_USER_PREFIX)
+                                                                 : text;
+}
+
+static bool key_is_valid(struct view text)
 {
     for (size_t i = 0; i < text.size; i++) {
         if (!text.data[i] || !strchr(LETTERS_AND_DIGITS "+/=", text.data[i])) {
@@ -48,4 +56,48 @@ bool ceph_key_is_valid(struct view text)
         }
     }
     return text.size >= KEY_LENGTH_MIN && text.size <= CEPH_KEY_LENGTH_MAX && text.size % 4 == 0;
+}
+
+static struct view blanks_trim(struct view text, const char *blanks)
+{
+    while (text.size > 0 && text.data[0] && strchr(blanks, text.data[0])) {
+        text = (struct view){text.data + 1, text.size - 1};
+    }
+    while (text.size > 0 && text.data[text.size - 1] && strchr(blanks, text.data[text.size - 1])) {
+        text.size--;
+    }
+    return text;
+}
+
+static struct view view_after(struct view text, size_t count)
+{
+    return (struct view){text.data + count, text.size - count};
+}
+
+enum status ceph_key_parse(struct view text, const char *user, struct view *ret_key)
+{
+    char section[sizeof "[" CEPH_USER_PREFIX "]" + CEPH_NAME_LENGTH_MAX];
+    bool is_keyring = false, is_of_user = false;
+
+    (void)snprintf(section, sizeof section, "[" CEPH_USER_PREFIX "%s]", ceph_user_name(user));
+    text = view_begins_with(text, "\xef\xbb\xbf") ? view_after(text, 3) : text;
+    while (text.size > 0) {
+        const uint8_t *end = memchr(text.data, '\n', text.size);
+        const size_t length = end ? (size_t)(end - text.data) : text.size;
+        struct view line = blanks_trim((struct view){text.data, length}, " \t\r");
+
+        text = view_after(text, length + (end != NULL));
+        if (view_begins_with(line, "[")) {
+            is_keyring = true;
+            is_of_user = view_equal(line, view_string(section));
+        } else if (is_of_user && view_begins_with(line, "key")) {
+            line = blanks_trim(view_after(line, strlen("key")), " \t");
+            *ret_key = blanks_trim(view_after(line, view_begins_with(line, "=")), " \t\"");
+            return key_is_valid(*ret_key) ? STATUS_OK : STATUS_MALFORMED;
+        } else if (!is_keyring && key_is_valid(line)) {
+            *ret_key = line;
+            return STATUS_OK;
+        }
+    }
+    return is_keyring ? STATUS_NOT_FOUND : STATUS_MALFORMED;
 }

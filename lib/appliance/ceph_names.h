@@ -6,6 +6,8 @@
 
 enum { CEPH_MONITOR_COUNT_MAX = 9, CEPH_NAME_LENGTH_MAX = 64, CEPH_KEY_LENGTH_MAX = 120 };
 
+#define CEPH_USER_DEFAULT "tccp"
+
 /* tccp-rbd may open no file, so it cannot look up a host name. */
 #define CEPH_MONITOR_FORM "an IP address such as 192.0.2.1, 192.0.2.1:3300 or [2001:db8::1]:3300"
 #define CEPH_NAME_FORM "a name of up to 64 letters, digits, dots, dashes and underscores"
@@ -13,6 +15,11 @@ enum { CEPH_MONITOR_COUNT_MAX = 9, CEPH_NAME_LENGTH_MAX = 64, CEPH_KEY_LENGTH_MA
 bool ceph_monitor_is_valid(const char *text);
 /* Of a pool or a user. */
 bool ceph_name_is_valid(const char *text);
-bool ceph_key_is_valid(struct view text);
+/* Without the prefix "client.", which is optional. */
+const char *ceph_user_name(const char *text);
+
+/* Finds the user's key in the output of `ceph auth get` or `ceph auth get-key`.
+ * STATUS_NOT_FOUND: a keyring has no key for that user. STATUS_MALFORMED. */
+WARN_UNUSED enum status ceph_key_parse(struct view text, const char *user, struct view *ret_key);
 
 #endif

@@ -7,8 +7,6 @@
 
 #include <string.h>
 
-#define USER_PREFIX "client."
-
 enum { KEY_FILE_SIZE_MAX = 16 * 1024 };
 
 static enum status monitors_read(const struct config_file *file, struct pool_settings *settings,
@@ -39,7 +37,7 @@ enum status pool_settings_read(const struct config_file *file, struct pool_setti
                                char *ret_error)
 {
     struct pool_settings settings = {.pool = config_string(file, "ceph-pool"),
-                                     .user = config_string(file, "ceph-user"),
+                                     .user = ceph_user_name(config_string(file, "ceph-user")),
                                      .key_path = config_string(file, "ceph-key-file")};
 
     *ret_settings = (struct pool_settings){0};
@@ -47,9 +45,6 @@ enum status pool_settings_read(const struct config_file *file, struct pool_setti
         return config_list_size(file, "ceph-monitors") == 0
                    ? STATUS_OK
                    : config_error(file, "ceph-monitors", ret_error, "ceph-pool is missing");
-    }
-    if (view_begins_with(view_string(settings.user), USER_PREFIX)) {
-        settings.user += strlen(USER_PREFIX);
     }
     if (!ceph_name_is_valid(settings.pool) || !ceph_name_is_valid(settings.user)) {
         return config_error(file, ceph_name_is_valid(settings.pool) ? "ceph-user" : "ceph-pool",
@@ -61,52 +56,6 @@ enum status pool_settings_read(const struct config_file *file, struct pool_setti
     TRY(monitors_read(file, &settings, ret_error));
     *ret_settings = settings;
     return STATUS_OK;
-}
-
-/* --- the key --- */
-
-static struct view blanks_trim(struct view text, const char *blanks)
-{
-    while (text.size > 0 && text.data[0] && strchr(blanks, text.data[0])) {
-        text = (struct view){text.data + 1, text.size - 1};
-    }
-    while (text.size > 0 && text.data[text.size - 1] && strchr(blanks, text.data[text.size - 1])) {
-        text.size--;
-    }
-    return text;
-}
-
-static struct view view_after(struct view text, size_t count)
-{
-    return (struct view){text.data + count, text.size - count};
-}
-
-enum status pool_key_parse(struct view text, const char *user, struct view *ret_key)
-{
-    char section[sizeof "[" USER_PREFIX "]" + CEPH_NAME_LENGTH_MAX];
-    bool is_keyring = false, is_of_user = false;
-
-    (void)snprintf(section, sizeof section, "[" USER_PREFIX "%s]", user);
-    text = view_begins_with(text, "\xef\xbb\xbf") ? view_after(text, 3) : text;
-    while (text.size > 0) {
-        const uint8_t *end = memchr(text.data, '\n', text.size);
-        const size_t length = end ? (size_t)(end - text.data) : text.size;
-        struct view line = blanks_trim((struct view){text.data, length}, " \t\r");
-
-        text = view_after(text, length + (end != NULL));
-        if (view_begins_with(line, "[")) {
-            is_keyring = true;
-            is_of_user = view_equal(line, view_string(section));
-        } else if (is_of_user && view_begins_with(line, "key")) {
-            line = blanks_trim(view_after(line, strlen("key")), " \t");
-            *ret_key = blanks_trim(view_after(line, view_begins_with(line, "=")), " \t\"");
-            return ceph_key_is_valid(*ret_key) ? STATUS_OK : STATUS_MALFORMED;
-        } else if (!is_keyring && ceph_key_is_valid(line)) {
-            *ret_key = line;
-            return STATUS_OK;
-        }
-    }
-    return is_keyring ? STATUS_NOT_FOUND : STATUS_MALFORMED;
 }
 
 enum status pool_settings_login(const struct pool_settings *settings, struct pool_login *ret_login,
@@ -123,7 +72,7 @@ enum status pool_settings_login(const struct pool_settings *settings, struct poo
                       "the agent cannot read its ceph-key-file: %s", strerror(errno));
     }
     *ret_login = (struct pool_login){0};
-    status = pool_key_parse((struct view){text, (size_t)size}, settings->user, &key);
+    status = ceph_key_parse((struct view){text, (size_t)size}, settings->user, &key);
     if (status == STATUS_OK) {
         memcpy(ret_login->key, key.data, key.size);
     }

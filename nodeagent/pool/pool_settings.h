@@ -16,10 +16,6 @@ struct pool_settings {
 WARN_UNUSED enum status pool_settings_read(const struct config_file *file,
                                            struct pool_settings *ret_settings, char *ret_error);
 
-/* Finds the user's key in the output of `ceph auth get` or `ceph auth get-key`. Pure.
- * STATUS_NOT_FOUND: a keyring has no key for that user. STATUS_MALFORMED. */
-WARN_UNUSED enum status pool_key_parse(struct view text, const char *user, struct view *ret_key);
-
 /* Reads the key anew each time, so that it can be replaced without a restart. Refusals:
  * STORAGE_UNAVAILABLE. */
 WARN_UNUSED enum status pool_settings_login(const struct pool_settings *settings,

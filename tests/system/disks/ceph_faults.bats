@@ -133,7 +133,7 @@ status_names() {
     row=$(committed db)
     [ "$(customer vm backup create db --wait -o json | jq '.kind == "increment" and .size < 2097152')" = true ]
     customer vm backup restore db --out restored
-    customer vm import restored --name restored --wait
+    customer vm import restored --name restored --user-data user-data --wait
     boots_with restored "$row"
     customer vm stop restored --force --wait
     customer vm delete restored --yes --erase-now
@@ -163,7 +163,7 @@ uses_less_than() {
     customer vm stop db --wait
     customer vm snapshot create db cold
     customer vm export db backup --snapshot cold
-    customer vm import backup --name copy --wait
+    customer vm import backup --name copy --user-data user-data --wait
     boots_with copy "$row"
     customer vm stop copy --force --wait
 }

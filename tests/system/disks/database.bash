@@ -74,10 +74,10 @@ boots_with() {
     eventually 120 n1 n2 -- log_has "$1" '^db: .* at boot'
     line=$(customer vm log "$1" | grep -a '^db: .* at boot')
     echo "$line; committed were $2"
-    [[ $line =~ ^db:\ ok\ ([0-9]+)\|([0-9]+)\ at ]]
+    [[ $line =~ ^db:\ ok\ ([0-9]+)\|([0-9]+)\ at ]] || return
     rows=${BASH_REMATCH[1]}
-    [ "$rows" = "${BASH_REMATCH[2]}" ]
-    [ "$rows" -ge "$2" ]
+    [ "$rows" = "${BASH_REMATCH[2]}" ] || return
+    [ "$rows" -ge "$2" ] || return
     goes_on "$1"
 }
 

@@ -2,6 +2,7 @@
  * one is tested with real Ceph, in tests/system/disks/ceph*.bats. */
 #include "tests/support/base/test.h"
 
+#include "lib/appliance/ceph_names.h"
 #include "lib/disk/store_image.h"
 #include "nodeagent/helpers/disk/disk_pool.h"
 #include "nodeagent/pool/pool_link.h"
@@ -171,10 +172,10 @@ TEST(the_key_is_found_in_every_form_that_ceph_prints)
     struct view key;
 
     for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-        assert_ok(pool_key_parse(view_string(files[i]), "tccp", &key));
+        assert_ok(ceph_key_parse(view_string(files[i]), "tccp", &key));
         assert_true(view_equal(key, view_string(KEY)));
     }
-    assert_int_equal(pool_key_parse(view_string("[client.admin]\nkey = " KEY), "tccp", &key),
+    assert_int_equal(ceph_key_parse(view_string("[client.admin]\nkey = " KEY), "tccp", &key),
                      STATUS_NOT_FOUND);
-    assert_int_equal(pool_key_parse(view_string("secret"), "tccp", &key), STATUS_MALFORMED);
+    assert_int_equal(ceph_key_parse(view_string("secret"), "tccp", &key), STATUS_MALFORMED);
 }
