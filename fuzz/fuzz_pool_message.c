@@ -3,6 +3,7 @@
 #include "lib/appliance/ceph_names.h"
 #include "lib/disk/store_image.h"
 #include "nodeagent/disk/label_file.h"
+#include "nodeagent/pool/pool_message.h"
 
 #include <string.h>
 
