@@ -108,6 +108,7 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/helpers/disk/disk_unit.c %D%/helpers/disk/disk_unit.h \
 	%D%/helpers/disk/disk_variables.c %D%/helpers/disk/disk_variables.h \
 	%D%/helpers/disk/disk_memory.c %D%/helpers/disk/disk_memory.h \
+	%D%/helpers/disk/failed_reads.c %D%/helpers/disk/failed_reads.h \
 	%D%/helpers/disk/nbd_session.c %D%/helpers/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/pool/libpool.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
 	lib/disk/libdisk.a lib/daemon/libdaemon.a $(LINK_IMAGE) $(SECCOMP_LIBS)

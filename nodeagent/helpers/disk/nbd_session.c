@@ -1,6 +1,7 @@
 #include "nodeagent/helpers/disk/nbd_session.h"
 
 #include "lib/base/arithmetic.h"
+#include "nodeagent/helpers/disk/failed_reads.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -80,6 +81,7 @@ struct nbd_session {
     unsigned lone_reads_left; /* that are still foreseen, as for BACKGROUND_FLUSHES */
     bool is_flushing;
     uint64_t flush_cookie;
+    struct failed_reads failed_reads;
 };
 
 /* Big-endian, in `size` bytes. No writer: a reply has its place, in front of its data. */
@@ -223,9 +225,10 @@ static bool is_ordinary(const struct nbd_export *export, const struct request *r
 }
 
 /* Returns the error for the client. */
-static uint32_t request_do(const struct nbd_export *export, const struct request *request,
+static uint32_t request_do(struct nbd_session *session, const struct request *request,
                            struct view data, uint8_t *ret_data)
 {
+    const struct nbd_export *export = &session->export;
     const bool is_write = request->command == COMMAND_WRITE;
     const bool is_read = request->command == COMMAND_READ;
     const bool is_trim = request->command == COMMAND_TRIM && export->discard;
@@ -244,7 +247,14 @@ static uint32_t request_do(const struct nbd_export *export, const struct request
         return is_write ? ERROR_ENOSPC : ERROR_EINVAL;
     }
     if (is_read) {
-        return error_of(export->read(export->argument, request->offset, ret_data, request->size));
+        status = export->read(export->argument, request->offset, ret_data, request->size);
+        failed_reads_note(&session->failed_reads, request->offset, request->size,
+                          status != STATUS_OK);
+        return error_of(status);
+    }
+    if (is_write &&
+        failed_reads_refuse_write(&session->failed_reads, request->offset, request->size)) {
+        return ERROR_EIO;
     }
     status = is_trim ? export->discard(export->argument, request->offset, request->size)
                      : export->write(export->argument, request->offset, data);
@@ -313,7 +323,7 @@ static enum status request_take(struct nbd_session *session, struct view input)
         flush_outcome_take(session, session->export.flush_begin(session->export.argument));
         return STATUS_OK;
     }
-    error = request_do(&session->export, &request, reader_rest(&reader),
+    error = request_do(session, &request, reader_rest(&reader),
                        session->output + session->output_end + REPLY_HEAD_SIZE);
     reply_put(session, error, request.cookie);
     if (request.command == COMMAND_READ && error == ERROR_NONE) {
@@ -504,6 +514,7 @@ enum status nbd_session_new(const struct nbd_export *export, struct nbd_session 
         return STATUS_NO_MEMORY;
     }
     session->export = *export;
+    failed_reads_init(&session->failed_reads, export->block_size);
     put(session, MAGIC_GREETING, 8);
     put(session, MAGIC_OPTION, 8);
     put(session, HANDSHAKE_FIXED_NEWSTYLE | HANDSHAKE_NO_ZEROES, 2);
@@ -514,6 +525,7 @@ enum status nbd_session_new(const struct nbd_export *export, struct nbd_session 
 void nbd_session_free(struct nbd_session *session)
 {
     if (session) {
+        failed_reads_free(&session->failed_reads);
         free(session->input);
         free(session->output);
         free(session);

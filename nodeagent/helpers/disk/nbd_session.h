@@ -4,7 +4,8 @@
  *
  * It carries out requests in the order in which they came, and in batches: many are received at
  * once, and their replies are sent together. Its buffers are fixed, so a client that stops
- * anywhere, or does not read, costs its caller no waiting and no memory.
+ * anywhere, or does not read, costs its caller no waiting and no memory. It refuses the write that
+ * follows a failed read of the same block (failed_reads.h).
  */
 #ifndef TCCP_NODEAGENT_DISK_NBD_SESSION_H
 #define TCCP_NODEAGENT_DISK_NBD_SESSION_H

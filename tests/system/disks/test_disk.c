@@ -186,6 +186,18 @@ TEST(files_of_another_state_are_refused_by_name)
     assert_block(store, AT, 1);
 }
 
+/* Returns its offset. */
+static off_t last_logged_block(const struct fixture *fixture, int log, uint8_t ret_data[BLOCK])
+{
+    off_t last = file_size(fixture, STORE_FILE_LOG);
+
+    do {
+        last -= BLOCK;
+        assert_int_equal(pread(log, ret_data, BLOCK, last), BLOCK);
+    } while (view_is_zero((struct view){ret_data, BLOCK}));
+    return last;
+}
+
 TEST(a_changed_block_is_an_error_with_a_cause_and_costs_no_other)
 {
     struct fixture *fixture = *state;
@@ -197,11 +209,7 @@ TEST(a_changed_block_is_an_error_with_a_cause_and_costs_no_other)
     assert_int_equal(fill(store, AT, BLOCK, 1), 0);
     assert_int_equal(fill(store, AT + BLOCK, BLOCK, 2), 0);
     assert_ok(test_store_note(store));
-    last = file_size(fixture, STORE_FILE_LOG);
-    do {
-        last -= BLOCK;
-        assert_int_equal(pread(log, data, BLOCK, last), BLOCK);
-    } while (view_is_zero(VIEW_OF_ARRAY(data)));
+    last = last_logged_block(fixture, log, data);
     assert_int_equal(pwrite(log, noise, BLOCK, last), BLOCK);
     assert_int_equal(test_store_ask(store, NBD_READ, AT + BLOCK, noise, BLOCK), EIO);
     assert_block(store, AT, 1);
@@ -489,6 +497,35 @@ TEST(qemu_finds_an_empty_qcow2_and_later_what_it_wrote)
                      0);
     (void)snprintf(line, sizeof line, "! grep -qr AAAAAAAAAAAAAAAA '%s'", fixture->folder);
     assert_int_equal(system(line), 0);
+}
+
+TEST(qemu_cannot_write_a_sector_while_the_rest_of_its_block_is_unreadable)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+    const int log = disk_folder_open(fixture->folder, STORE_FILE_LOG);
+    uint8_t data[BLOCK], noise[BLOCK] = {1};
+    off_t last;
+    int written;
+
+    assert_ok(test_store_setup(store, fixture->folder, SIZE, &untaken));
+    assert_ok(test_store_run(store, untaken, 1, SIZE));
+    assert_int_equal(test_store_shell(store, "qemu-io --image-opts $IMAGE -c 'write -qP 65 0 64k' "
+                                             "-c flush -c 'write -qP 66 4k 4k'"),
+                     0);
+    assert_ok(test_store_release(store));
+    last = last_logged_block(fixture, log, data);
+    assert_ok(reopen(fixture, store->state));
+    assert_ok(test_store_run(store, store->state, 2, SIZE));
+    assert_int_equal(pwrite(log, noise, BLOCK, last), BLOCK);
+    written = test_store_shell(store, "qemu-io --image-opts $IMAGE -c 'write -qP 67 4k 512' >&2");
+    assert_int_equal(pwrite(log, data, BLOCK, last), BLOCK);
+    assert_ok(test_store_release(store));
+    assert_ok(reopen(fixture, store->state));
+    assert_int_equal(test_store_shell(store, "qemu-io --image-opts $IMAGE -c 'read -qP 66 4k 4k'"),
+                     0);
+    assert_int_not_equal(written, 0);
+    (void)close(log);
 }
 
 TEST(the_largest_disk_is_served_to_its_end)

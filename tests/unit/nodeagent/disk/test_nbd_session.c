@@ -307,10 +307,27 @@ TEST(fua_flushes_and_a_failure_has_its_errno_and_no_data)
     assert_int_equal(ask(NBD_READ, STORE_SIZE_MAX - BLOCK, BLOCK), 0);
     assert_true(peer.output[16] == 7 && peer.output[16 + BLOCK - 1] == 7);
     peer.status = STATUS_UNTRUSTED;
-    assert_int_equal(ask(NBD_READ, 0, BLOCK), EIO);
+    assert_int_equal(ask(NBD_READ, BLOCK, BLOCK), EIO);
     assert_int_equal(ask(NBD_FLUSH, 0, 0), EIO);
     peer.status = STATUS_FULL;
     assert_int_equal(ask(NBD_WRITE | NBD_FUA, 0, BLOCK), ENOSPC);
     peer.status = STATUS_DENIED;
     assert_int_equal(ask(NBD_WRITE, 0, BLOCK), EPERM);
+}
+
+TEST(a_failed_read_refuses_one_write_of_its_block_unless_it_is_read_first)
+{
+    assert_ok(say(nbd_client_greeting()));
+    peer.status = STATUS_IO;
+    assert_int_equal(ask(NBD_READ, BLOCK, BLOCK), EIO);
+    assert_int_equal(ask(NBD_READ, 4 * BLOCK, 2 * BLOCK), EIO);
+    assert_int_equal(ask(NBD_READ, 8 * BLOCK, BLOCK), EIO);
+    peer.status = STATUS_OK;
+    assert_int_equal(ask(NBD_WRITE, 2 * BLOCK, 2 * BLOCK), 0);
+    assert_int_equal(ask(NBD_WRITE, 0, 2 * BLOCK), EIO);
+    assert_string_equal(peer.calls, "");
+    assert_int_equal(ask(NBD_WRITE, 0, 2 * BLOCK), 0);
+    assert_int_equal(ask(NBD_WRITE, 4 * BLOCK, 2 * BLOCK), EIO);
+    assert_int_equal(ask(NBD_READ, 8 * BLOCK, BLOCK), 0);
+    assert_int_equal(ask(NBD_WRITE, 8 * BLOCK, BLOCK), 0);
 }
