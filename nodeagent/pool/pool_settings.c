@@ -9,6 +9,15 @@
 
 enum { KEY_FILE_SIZE_MAX = 16 * 1024 };
 
+/* At an unusual port Ceph would try both of its protocols. The wrong one never answers, so a
+ * rejected key would look like an outage. */
+static const char *protocol_prefix(const char *monitor)
+{
+    const char *port = strrchr(monitor, ':');
+
+    return port && !strchr(port, ']') && strcmp(port, ":6789") != 0 ? "v2:" : "";
+}
+
 static enum status monitors_read(const struct config_file *file, struct pool_settings *settings,
                                  char *ret_error)
 {
@@ -28,7 +37,7 @@ static enum status monitors_read(const struct config_file *file, struct pool_set
                                 "\"%s\" is not " CEPH_MONITOR_FORM, monitor);
         }
         length += (size_t)snprintf(settings->monitors + length, sizeof settings->monitors - length,
-                                   i ? ",%s" : "%s", monitor);
+                                   "%s%s%s", i ? "," : "", protocol_prefix(monitor), monitor);
     }
     return STATUS_OK;
 }

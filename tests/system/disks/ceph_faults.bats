@@ -180,7 +180,7 @@ uses_less_than() {
 
     image=$(vm_id db)
     customer vm delete db --yes
-    eventually 30 n1 n2 -- pool_holds "deleted.0.$image"
+    eventually 30 n1 n2 -- pool rbd info "deleted.0.$image"
     customer vm disk copies | grep deleted
     customer vm rescue --from-nodes db --image image --out rescued
     customer vm import rescued --name rescued --user-data user-data --wait

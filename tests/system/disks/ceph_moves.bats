@@ -44,6 +44,10 @@ has_copies() {
     [ "$(customer vm disk copies "$1" -o json | jq -r '[.[].status] | sort | join(" ")')" = "$2" ]
 }
 
+pool_is_full() {
+    ceph_tool ceph osd dump | grep -q '^pool.*,full'
+}
+
 @test "a move says what it needs: a stopped VM, and a node with a pool" {
     launch db --may-migrate --vtpm
     customer vm disk add db extra 8M --wait
@@ -69,11 +73,11 @@ has_copies() {
     ceph_start
     pool_connect
     ceph_full_at 0.0001
-    eventually 60 osd0 -- refute timeout 3 rados --conf ceph/ceph.conf --pool tccp put probe image/vm.key
+    eventually 60 osd0 -- pool_is_full
     run ! customer vm disk move db --timeout 40s
     echo "$output"
     ceph_full_at 0.95
-    eventually 60 osd0 -- timeout 3 rados --conf ceph/ceph.conf --pool tccp put probe early.has
+    eventually 60 osd0 -- refute pool_is_full
     pool_is_usable
     customer vm disk move db 3>&- &
     client=$!
