@@ -64,6 +64,7 @@ static enum status serve_all(struct nbd_session *session)
 {
     do {
         nbd_session_foresee(session);
+        (void)nbd_session_overtake_reads(session);
         while (nbd_session_can_serve(session)) {
             TRY(nbd_session_serve(session));
         }

@@ -127,13 +127,20 @@ static bool nbd_is_ready(const struct disk_unit *unit, const struct nbd_link *li
     return nbd_session_can_serve(link->session) && !nbd_waits_for_read(unit, link);
 }
 
+/* Writes and flushes need not wait for a read that is at the drive. */
+static bool nbd_finds_request(const struct disk_unit *unit, struct nbd_link *link)
+{
+    return (!nbd_waits_for_read(unit, link) || nbd_session_overtake_reads(link->session)) &&
+           nbd_session_can_serve(link->session);
+}
+
 static enum status nbd_batch(struct disk_unit *unit, struct nbd_link *link)
 {
     TRY(nbd_send(link));
     TRY(nbd_receive(link));
     nbd_session_foresee(link->session);
     disk_files_submit(&unit->files);
-    while (takes_requests(unit) && nbd_is_ready(unit, link)) {
+    while (takes_requests(unit) && nbd_finds_request(unit, link)) {
         TRY(nbd_session_serve(link->session));
     }
     /* Before the replies: what QEMU takes for written outlasts this process. */

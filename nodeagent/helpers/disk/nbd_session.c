@@ -54,6 +54,8 @@ enum {
     /* How far the export is told ahead, in bytes read or written. */
     FORESEEN_SIZE_USUAL = 3 << 20,
     ANNOUNCED_SIZE_EXTRA = 2 << 20,
+    /* A request overtakes others by being moved in the input, which pays only for a small one. */
+    OVERTAKING_SIZE_MAX = REQUEST_HEAD_SIZE + (64 << 10),
     /* A background flush takes longer, and pays only if other requests come meanwhile. So many
      * flushes are of that kind after the client has had two requests under way. */
     BACKGROUND_FLUSHES = 8,
@@ -395,6 +397,31 @@ bool nbd_session_is_at_foreseen_read(const struct nbd_session *session)
 
     return session->foreseen_count > 0 && request_parse(&reader, &request) == STATUS_OK &&
            request.command == COMMAND_READ;
+}
+
+bool nbd_session_overtake_reads(struct nbd_session *session)
+{
+    uint8_t *first = session->input + session->input_start, heads[TAIL_SIZE];
+    struct request requests[REQUESTS_MAX];
+    const unsigned count = requests_peek(session, SIZE_MAX, requests);
+    size_t read_count = 0, heads_size, size;
+
+    while (read_count < count && requests[read_count].command == COMMAND_READ) {
+        read_count++;
+    }
+    /* The counts of announced and foreseen requests stay right only for a change within them. */
+    if (read_count == 0 || read_count >= min_u64(count, session->foreseen_count)) {
+        return false;
+    }
+    heads_size = read_count * REQUEST_HEAD_SIZE;
+    size = REQUEST_HEAD_SIZE + data_size(&requests[read_count]);
+    if (size > OVERTAKING_SIZE_MAX || heads_size + size > input_reader(session).left) {
+        return false;
+    }
+    memcpy(heads, first, heads_size);
+    memmove(first, first + heads_size, size);
+    memcpy(first + size, heads, heads_size);
+    return true;
 }
 
 /* --- the session --- */

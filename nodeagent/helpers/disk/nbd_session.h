@@ -2,8 +2,8 @@
  * SANS-IO. The server's side of one NBD connection: fixed newstyle, one export of any name, simple
  * replies; read, write, trim, flush and FUA. The client is QEMU, and may say anything.
  *
- * It carries out requests in the order in which they came, and in batches: many are received at
- * once, and their replies are sent together. Its buffers are fixed, so a client that stops
+ * Unless told otherwise, it carries out requests in the order in which they came. Many are received
+ * at once, and their replies are sent together. Its buffers are fixed, so a client that stops
  * anywhere, or does not read, costs its caller no waiting and no memory. It refuses the write that
  * follows a failed read of the same block (failed_reads.h).
  */
@@ -53,6 +53,9 @@ void nbd_session_received(struct nbd_session *session, size_t size);
 void nbd_session_foresee(struct nbd_session *session);
 /* Whether the next request is a read that the export has been told of. */
 bool nbd_session_is_at_foreseen_read(const struct nbd_session *session);
+/* Puts the small write or the flush that follows the first reads before them, if one has been
+ * received whole and foreseen. Returns whether it did. */
+bool nbd_session_overtake_reads(struct nbd_session *session);
 /* Whether nothing more can be received before a request has been served. */
 bool nbd_session_is_full(const struct nbd_session *session);
 

@@ -191,6 +191,30 @@ TEST(reads_are_foreseen_once_and_within_a_bound)
     assert_string_equal(batch(), "4r");
 }
 
+TEST(small_writes_and_flushes_can_overtake_reads_which_keep_their_order)
+{
+    assert_ok(say(nbd_client_greeting()));
+    arrive(NBD_READ, 1, BLOCK);
+    arrive(NBD_READ, 2, 2 * BLOCK);
+    arrive(NBD_WRITE, 3, BLOCK);
+    arrive(NBD_WRITE, 4, 32 * BLOCK);
+    assert_false(nbd_session_overtake_reads(peer.session));
+    nbd_session_foresee(peer.session);
+    assert_true(nbd_session_overtake_reads(peer.session));
+    assert_ok(nbd_session_serve(peer.session));
+    assert_string_equal(peer.calls, "RRWW12w");
+    assert_false(nbd_session_overtake_reads(peer.session));
+    assert_ok(nbd_session_serve(peer.session));
+    assert_int_equal(nbd_session_output(peer.session).size, 2 * 16 + BLOCK);
+    assert_string_equal(batch(), "rw");
+
+    arrive(NBD_READ, 1, BLOCK);
+    arrive(NBD_FLUSH, 0, 0);
+    nbd_session_foresee(peer.session);
+    assert_true(nbd_session_overtake_reads(peer.session));
+    assert_string_equal(batch(), "br");
+}
+
 TEST(no_reply_waits_for_the_sync_of_another_request)
 {
     const uint32_t commands[] = {NBD_READ,  NBD_WRITE, NBD_READ,
