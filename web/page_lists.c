@@ -165,7 +165,7 @@ static void node_cells(struct writer *out, const struct web_snapshot *snapshot,
                      : "its drive has failed");
     }
     if (node->n_unmarked) {
-        note_add(note, "%s is not mounted or not marked", node->unmarked[0]);
+        note_add(note, "%s is down, not mounted or not marked", node->unmarked[0]);
     }
     if (node->ek_needs_decision) {
         note_add(note, "its EK certificate ends at %s", time_show(node->ek_not_after_s).text);

@@ -434,7 +434,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",
-        [OBJECTION_UNMARKED] = "with storage that is not mounted or not marked",
+        [OBJECTION_UNMARKED] = "with storage that is down, not mounted or not marked",
         [OBJECTION_LEFTOVER] = PHRASE_DISK_COPY_REMAINS,
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",

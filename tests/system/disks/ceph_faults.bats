@@ -201,8 +201,13 @@ uses_less_than() {
     customer vm stop offline --force --wait
 }
 
+# As root, the check would need the packages' user.
+doctor_says() {
+    unshare --map-user=1 "$programs/nodeagent/nodeagent" --config="$perimeter/n2/nodeagent.conf" --check | grep "$1"
+}
+
 @test "a node says what is wrong with its key, its pool or its mark" {
-    cp ceph/tccp.key right.key
+    refute doctor_says storage-unmarked
     ceph-authtool --gen-print-key >ceph/tccp.key
     process_signal n2 -HUP
     eventually 60 n2 -- perimeter_logged n2 "does not accept the node's ceph-user and key"
@@ -210,6 +215,7 @@ uses_less_than() {
     pool_is_usable
     pool rados rm tccp-storage.shared
     eventually 60 n2 -- perimeter_logged n2 'lacks its mark, the object tccp-storage.shared'
+    doctor_says 'rados --pool tccp create tccp-storage.shared'
     pool rados create tccp-storage.shared
     pool_is_usable
     sed -i 's/^ceph-pool = .*/ceph-pool = "other"/' n2/nodeagent.conf
