@@ -14,7 +14,7 @@ static const struct column columns[] = {
     {"WRITES", "sequence", 0},
     {"FILE SIZE", "file_size", COLUMN_WIDE | COLUMN_BYTES},
     {"CHANGED", "changed_at", 0},
-    {"PLACE", "place", COLUMN_WIDE},
+    {"PLACE", "place", 0},
     {"NODE", "node", 0},
     {"STORAGE", "storage", COLUMN_WIDE},
     {"CUSTOMER", "customer_name", COLUMN_WIDE},

@@ -78,7 +78,8 @@ enum status pool_settings_login(const struct pool_settings *settings, struct poo
 
     if (size < 0) {
         return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE,
-                      "the agent cannot read its ceph-key-file: %s", strerror(errno));
+                      "the agent cannot read its ceph-key-file %s: %s", settings->key_path,
+                      strerror(errno));
     }
     *ret_login = (struct pool_login){0};
     status = ceph_key_parse((struct view){text, (size_t)size}, settings->user, &key);

@@ -52,6 +52,20 @@ static enum exit_code downloads_add(const struct client_context *client,
     return EXIT_DONE;
 }
 
+/* `vm disk move` leaves local files behind, which hold nothing that the pool lacks. */
+static bool has_moved_on(const struct disk_copies *copies, const struct known_copy *local)
+{
+    for (size_t i = 0; i < copies->count && !local->is_shared; i++) {
+        const struct known_copy *copy = &copies->items[i];
+
+        if (copy->is_shared && digest_equal(&copy->stored.disk, &local->stored.disk) &&
+            !stored_copy_is_later(&local->stored, &copy->stored)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum exit_code downloads_choose(const struct client_context *client,
                                        struct downloads *downloads,
                                        const struct disk_copies *copies, const char *word)
@@ -59,9 +73,12 @@ static enum exit_code downloads_choose(const struct client_context *client,
     bool is_found = false;
 
     for (size_t i = 0; i < copies->count; i++) {
-        if (known_copy_matches(&copies->items[i], word)) {
+        const struct known_copy *copy = &copies->items[i];
+
+        if (known_copy_has_id(copy, word) ||
+            (known_copy_matches(copy, word) && !has_moved_on(copies, copy))) {
             is_found = true;
-            CLIENT_TRY(downloads_add(client, downloads, &copies->items[i]));
+            CLIENT_TRY(downloads_add(client, downloads, copy));
         }
     }
     return is_found ? EXIT_DONE

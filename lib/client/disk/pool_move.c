@@ -60,7 +60,7 @@ static enum exit_code local_files_discard(struct client_session *session, const 
 {
     OWN(disk_copies) struct disk_copies copies = {0};
 
-    CLIENT_TRY(disk_copies_list(session, &copies));
+    CLIENT_TRY(disk_copies_list_quietly(session, &copies));
     for (size_t i = 0; i < copies.count; i++) {
         const struct known_copy *copy = &copies.items[i];
 

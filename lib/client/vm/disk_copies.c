@@ -118,6 +118,11 @@ enum exit_code disk_copies_list_if_known(struct client_session *session, struct 
     return all_list(session, true, copies);
 }
 
+enum exit_code disk_copies_list_quietly(struct client_session *session, struct disk_copies *copies)
+{
+    return pages_ask(session, false, false, copies);
+}
+
 enum exit_code disk_copies_list_forgotten(struct client_session *session,
                                           struct disk_copies *copies)
 {

@@ -28,6 +28,8 @@ enum exit_code disk_copies_list(struct client_session *session, struct disk_copi
 /* The same, but it finds nothing if the members are of an earlier release. */
 enum exit_code disk_copies_list_if_known(struct client_session *session,
                                          struct disk_copies *copies);
+/* Like the first, but it does not warn. */
+enum exit_code disk_copies_list_quietly(struct client_session *session, struct disk_copies *copies);
 /* Lists only what a recovery has forgotten, and does not warn. It is cheap enough for each launch,
  * and finds nothing if the members are of an earlier release. */
 enum exit_code disk_copies_list_forgotten(struct client_session *session,

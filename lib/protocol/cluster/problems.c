@@ -404,9 +404,10 @@ static void look_at_nodes(const struct finder *finder)
     }
     if (status->nodes_unmarked) {
         tell(finder, PROBLEM_NODES_UNMARKED, "",
-             "for operators, `tccpctl node list` names the keys in nodeagent.conf; mount that "
-             "directory, and only if it is new, run `nodeagent --mark-storage PATH` as the agent's "
-             "user; for a Ceph pool, `tccpctl doctor` on the node or its log says what is wrong",
+             "for operators, `tccpctl node list` names the keys in nodeagent.conf, with "
+             "shared-directory for a pool too; for a pool, the node's log has the cause; "
+             "mount a directory, and only if it is new, run `nodeagent --mark-storage PATH` as the "
+             "agent's user",
              "nodes cannot use their Ceph pool, or have storage that is not mounted or not marked "
              "(%u)",
              status->nodes_unmarked);
@@ -509,8 +510,8 @@ static void look_at_disks(const struct finder *finder)
     }
     if (status->vms_disk_waiting) {
         tell(finder, PROBLEM_VMS_DISK_WAITING, "",
-             "`tccpctl vm list` says why; if a directory is full, they resume as soon as an "
-             "operator frees some space",
+             "`tccpctl vm list` says why; they resume as soon as their storage has space and "
+             "answers again",
              "guests are paused and wait for their disks (%u)", status->vms_disk_waiting);
     }
     if (status->vms_waiting_for_node) {

@@ -29,11 +29,12 @@ const char *pool_move_obstacle(const struct registry *registry, const struct vm 
     const struct node *node = node_find(registry, vm->disk.node);
     const char *obstacle = NULL;
 
-    if (!vm->policy.may_migrate) {
-        return "its policy forbids other nodes: run `tccpctl vm policy set NAME --may-migrate`";
-    }
     if (vm->state != VM_STOPPED || recovery_doubts(registry, vm)) {
-        return "it is not stopped: run `tccpctl vm stop NAME --wait`";
+        return "it is not stopped: use `tccpctl vm stop` or `vm suspend` first";
+    }
+    if (!vm->policy.may_migrate) {
+        return "its policy forbids other nodes: allow them with --may-migrate of `tccpctl vm "
+               "policy set`";
     }
     if (!node || !disk_is_in_reach(&vm->disk, node)) {
         return "its node is not in service: ask the operator to bring it back";

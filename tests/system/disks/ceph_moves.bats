@@ -129,3 +129,12 @@ pool_is_full() {
     boots_with db "$(<rows.last)"
     customer vm rescue --from-nodes later --image image --out rescued
 }
+
+@test "a rescue of a moved VM takes the disks from the pool, and not the local files that the move left" {
+    committed db >rows.last
+    customer vm stop db --force --wait
+    customer vm delete db --yes
+    customer vm rescue --from-nodes db --image image --out moved
+    customer vm import moved --name moved --user-data user-data --wait
+    boots_with moved "$(<rows.last)"
+}
