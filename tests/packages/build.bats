@@ -10,6 +10,6 @@ load packages
     pkg_config_hide cmocka
     env -C tccp -u MAKEFLAGS -u MAKELEVEL dpkg-buildpackage --no-sign --compression-level=1 >log 2>&1 ||
         { tail -n 30 log; false; }
-    ls tccp-{coordinator,nodeagent,cli,web,placement}_"$("$TOP_BUILDDIR/cli/tccpctl" version -o name)"_amd64.deb
+    ls tccp-{coordinator,nodeagent,ceph,cli,web,placement}_"$("$TOP_BUILDDIR/cli/tccpctl" version -o name)"_amd64.deb
     lintian --allow-root --tag-display-limit 0 --fail-on error,warning ./*.changes
 }

@@ -112,7 +112,7 @@ END
     run inside ': >asked; echo $$ >launcher.pid
         coproc qemu-system-x86_64 -machine none -display none -qmp stdio
         read -r _ <&"${COPROC[0]}"
-        dpkg --no-triggers --remove tccp-nodeagent || exit'
+        dpkg --no-triggers --ignore-depends=tccp-nodeagent --remove tccp-nodeagent || exit'
     rm "$root/run/launcher.pid"
     [ "$status" = 1 ]
     [[ $output == *"VMs are running on this node"* ]]
@@ -124,7 +124,7 @@ END
 
     inside "for file in $kept; do install -D /etc/passwd \$file; done"
     inside 'touch /etc/tccp/tccp-placement.conf'
-    inside 'dpkg --no-triggers --purge tccp-{web,placement,cli,coordinator,nodeagent}'
+    inside 'dpkg --no-triggers --purge tccp-{web,placement,cli,coordinator,ceph,nodeagent}'
     inside "for file in $kept; do test -s \$file; done"
     [ ! -e "$root/usr/sbin/tcd" ]
     refute compgen -G "$root/etc/tccp/*.conf"

@@ -66,6 +66,19 @@ line_of() {
     [ ! -e db.key ]
 }
 
+@test "the nodes' Ceph pool needs all its settings, and the key of its user" {
+    local pool='s|^\[nodes\]|&\nceph-pool = "tccp"\nceph-monitors = {"192.0.2.21"}|'
+    local key='s|^bridges|ceph-key-file = "ceph.key"\n&|'
+
+    files_make
+    refused "$pool" ceph-key-file
+    printf '[client.admin]\n\tkey = %s\n' "$(head -c 28 /dev/urandom | base64)" >ceph.key
+    refused "$pool; $key" 'is a keyring without the key of ceph-user'
+    sed -i s/admin/tccp/ ceph.key
+    run ! tccpctl site apply site.conf
+    [[ $output == *'../tccp/appliance/build'* ]]
+}
+
 @test "a site file from another editor is read alike, and a failed step is named" {
     sed 's/$/\r/; s/^\[node n1\]/  [ Node n1 ] # a comment/' example.conf | iconv -t UTF-16 >site.conf
     run -4 tccpctl site apply site.conf --no-passphrase
