@@ -192,7 +192,7 @@ perimeter_signed() {
     )
     script=$output
     [ "$(completed vm di)" = disk ]
-    [ "$(completed vm disk '')" = "list add attach detach remove resize accept copies discard" ]
+    [ "$(completed vm disk '')" = "list add attach detach remove resize move accept copies discard" ]
     [ "$(completed vm snapshot '')" = "create list restore cancel-restore delete" ]
     [ "$(completed vm launch image --e)" = --ephemeral ]
     [ "$(completed vm create image --wat)" = --watchdog ]
