@@ -19,7 +19,7 @@ static struct pool_image image_of_copy(const struct stored_copy *copy)
     return (struct pool_image){copy->disk, copy->area, copy->number};
 }
 
-/* The keys are written anew whenever a VM takes the disk or gives it up. */
+/* The keys are rewritten whenever a VM takes the disk or gives it up. */
 static int copy_identify(struct pool_session *session, struct stored_copy *copy)
 {
     const struct pool_image image = image_of_copy(copy);

@@ -40,7 +40,7 @@ struct image_order {
     struct view overlay_key;   /* text; not for one that exists */
     bool has_ephemeral_store;  /* The disk engine gets new files without names in `folder`. */
     bool skips_kernel;         /* The VM boots another image. */
-    const char *disk_folder;   /* of a disk that lasts; NULL: it is ephemeral, or in the pool */
+    const char *disk_folder;   /* NULL if the disk is ephemeral, or is in the pool */
     struct ceph_pool *disk_pool;
     enum disk_opening disk_opening;
     uint64_t move_generation; /* of the migration that will fill the new files; 0: none */

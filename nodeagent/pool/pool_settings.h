@@ -16,7 +16,7 @@ struct pool_settings {
 WARN_UNUSED enum status pool_settings_read(const struct config_file *file,
                                            struct pool_settings *ret_settings, char *ret_error);
 
-/* Reads the key anew each time, so that it can be replaced without a restart. Refusals:
+/* Reads the key file each time, so that it can be replaced without a restart. Refusals:
  * STORAGE_UNAVAILABLE. */
 WARN_UNUSED enum status pool_settings_login(const struct pool_settings *settings,
                                             struct pool_login *ret_login,

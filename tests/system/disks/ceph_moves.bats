@@ -84,7 +84,7 @@ pool_is_full() {
     eventually 60 n1 -- refute pool_holds ''
     pkill -KILL -P "$(process_pid n1)" -x nodeagent
     pkill -KILL -P "$client" || true # It may have ended.
-    wait "$client" || true
+    wait "$client" || true # It has finished or was killed, and the next test has to succeed after either.
 }
 
 @test "a suspended VM moves with its data disk, snapshots and vTPM, and its local files are discarded" {
