@@ -370,6 +370,7 @@ static void nodes_write(struct exposition *out, const Tccp__NodesReply *nodes)
     for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
         free_ratio_write(out, nodes, storage_role_key(role));
     }
+    free_ratio_write(out, nodes, STORAGE_POOL_KEY);
 }
 
 static void networks_write(struct exposition *out, const Tccp__NetworksReply *reply)

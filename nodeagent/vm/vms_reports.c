@@ -211,6 +211,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     if (vms->config.shared_folder || vms->config.pool) {
         host.storage = protobuf_string(vms->config.storage_name);
     }
+    host.has_pool = vms->config.pool != NULL;
     host.disk_space = vms->config.disk_space;
     host.unmarked = storage_watch_unmarked(vms->config.storage);
     host.drive = drive_watch_condition(vms->config.drives);

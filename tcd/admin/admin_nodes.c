@@ -115,7 +115,7 @@ static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool wi
     item->unmarked = item->traits + item->n_traits;
     for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
         if (host->unmarked & 1U << role) {
-            item->unmarked[item->n_unmarked++] = protobuf_string(storage_role_key(role));
+            item->unmarked[item->n_unmarked++] = protobuf_string(storage_key(role, host->has_pool));
         }
     }
     item->networks = item->unmarked + item->n_unmarked;
@@ -131,8 +131,8 @@ struct space_messages {
     Tccp__NodeSpace messages[STORAGE_ROLE_COUNT], *pointers[STORAGE_ROLE_COUNT];
 };
 
-static void fill_space(const struct admin *admin, Tccp__NodeStatus *item, bool only_low,
-                       struct space_messages *parts)
+static void fill_space(const struct admin *admin, Tccp__NodeStatus *item, const struct node *node,
+                       bool only_low, struct space_messages *parts)
 {
     const struct storage_space space = node_server_space(admin->node_server, item->registration_id);
 
@@ -141,7 +141,7 @@ static void fill_space(const struct admin *admin, Tccp__NodeStatus *item, bool o
         Tccp__NodeSpace *message = &parts->messages[role];
 
         tccp__node_space__init(message);
-        message->directory = protobuf_string(storage_role_key(role));
+        message->directory = protobuf_string(storage_key(role, node->host.has_pool));
         message->size = space.directories[role].size;
         message->free = space.directories[role].free;
         message->low = directory_space_is_low(&space.directories[role]);
@@ -192,7 +192,8 @@ void admin_nodes_list(struct admin_call *call)
 
         fill_node(admin, &items[i], node, (Tccp__Attribute *)attributes.items + used,
                   (Tccp__Attribute **)attributes.pointers + used);
-        fill_space(admin, &items[i], node_count > ALL_SPACE_NODE_COUNT_MAX, spaces.pointers[i]);
+        fill_space(admin, &items[i], node, node_count > ALL_SPACE_NODE_COUNT_MAX,
+                   spaces.pointers[i]);
         used += node->attribute_count;
         fill_guests(&items[i], node, network_count > 0, (char **)names.items + named);
         named +=
@@ -293,7 +294,7 @@ void admin_node_get(struct admin_call *call)
     fill_node(admin, &status, node, attributes, pointers);
     fill_guests(&status, node, true, names);
     status.cpu = protobuf_data(node->host.cpu.description);
-    fill_space(admin, &status, false, &space);
+    fill_space(admin, &status, node, false, &space);
     detail.status = &status;
     detail.detail = protobuf_string(node->detail);
     detail.finding = fill_finding(&finding, &node->finding);

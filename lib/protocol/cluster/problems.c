@@ -404,8 +404,8 @@ static void look_at_nodes(const struct finder *finder)
     }
     if (status->nodes_unmarked) {
         tell(finder, PROBLEM_NODES_UNMARKED, "",
-             "for operators, `tccpctl node list` names the keys in nodeagent.conf, with "
-             "shared-directory for a pool too; for a pool, the node's log has the cause; "
+             "for operators, `tccpctl node list` names the keys in nodeagent.conf; "
+             "for a pool, the node's log has the cause; "
              "mount a directory, and only if it is new, run `nodeagent --mark-storage PATH` as the "
              "agent's user",
              "nodes cannot use their Ceph pool, or have storage that is not mounted or not marked "

@@ -77,7 +77,7 @@ static bool host_is_empty(const void *part)
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
            !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
            !host->health_version && !host->unmarked && !host->vtpm && !host->checks_cpu &&
-           !host->drive && !host->version[0] && !host->commit[0];
+           !host->drive && !host->has_pool && !host->version[0] && !host->commit[0];
 }
 
 static bool lost_is_empty(const void *lost)
@@ -230,6 +230,7 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(vtpm, vtpm),
     VALUE(health_version, health_version),
     VALUE(checks_cpu, checks_cpu),
+    VALUE(has_pool, has_pool),
     TEXT(version, version),
     TEXT(commit, commit),
     VALUE_IN(drive, drive, 0, DRIVE_CONDITION_COUNT - 1),

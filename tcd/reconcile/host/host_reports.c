@@ -92,7 +92,7 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            known->second_disks == host->second_disks && known->disk_backups == host->disk_backups &&
            known->health_version == host->health_version && known->unmarked == host->unmarked &&
            known->drive == host->drive && known->vtpm == host->vtpm &&
-           known->checks_cpu == host->checks_cpu &&
+           known->checks_cpu == host->checks_cpu && known->has_pool == host->has_pool &&
            view_equal(known->cpu.description, host->cpu.description) &&
            strcmp(known->version, host->version) == 0 && strcmp(known->commit, host->commit) == 0 &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
@@ -125,6 +125,7 @@ static struct host_resources at_level(struct host_resources host, uint32_t level
     }
     host.second_disks &= level >= LEVEL_SECOND_DISKS;
     host.vtpm &= level >= LEVEL_VTPM;
+    host.has_pool &= level >= LEVEL_POOL_MOVES;
     host.disk_backups &= level >= LEVEL_DISK_BACKUPS;
     return host;
 }
@@ -176,6 +177,7 @@ static void handle_capabilities(const Tccp__HostReport *message, struct host_res
     host->disk_space = message->disk_space;
     host->second_disks = message->second_disks;
     host->vtpm = message->vtpm;
+    host->has_pool = message->has_pool;
     host->disk_backups = message->disk_backups;
     host->health_version = message->health_version;
     host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
