@@ -139,6 +139,9 @@ static enum exit_code list_of_all(const struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_disk_list(session, option_is_set(cli, "all"), row_add,
                              &(struct disk_table){cli, list}));
+    if (value_count(list) == 0) {
+        note(cli, "there are no data disks; `tccpctl vm disk list VM` shows a VM's boot disk");
+    }
     return output_list(cli, list, columns);
 }
 

@@ -214,7 +214,7 @@ enum refusal_cause {
     X(TOMBSTONE, "tombstone", FAILED, ASKER,                                                       \
       "this VM was deleted; its ticket cannot be used again", "seal a new ticket")                 \
     X(NO_PLACEMENT, "no-placement", FAILED, ASKER, "no node can run the VM",                       \
-      "ask for less, or try again when there is such a node")                                      \
+      "try again when there is such a node; if nodes only lack room, ask for less")                \
     X(LIMIT, "limit", FAILED, BUSY, "a limit of the coordinator is reached", "")                   \
     X(MEMBERS_FULL, "members-full", FAILED, BUSY, "the coordinator's disks are nearly full",       \
       "an operator has to free some space; `tccpctl status` says where and how")                   \

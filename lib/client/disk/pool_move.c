@@ -28,6 +28,7 @@ static enum exit_code move_drive(struct client_session *session, const Tccp__VmS
             return EXIT_DONE;
         }
         progress_update(progress, session, response->done->copied_size, response->done->copy_size);
+        progress_note_stall(progress, session);
         uv_sleep(PAUSE_MS);
     }
 }

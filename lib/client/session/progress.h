@@ -8,6 +8,8 @@
 struct progress {
     uint64_t copied_size;
     const struct client_context *shown_in;
+    uint64_t stalled_since_ms; /* 0 until progress_note_stall() looks after an advance */
+    bool has_noted_stall;
 };
 
 /* The size 0 means that nothing is being copied. Progress restarts a timeout that is not fixed. */
@@ -17,6 +19,8 @@ void progress_update(struct progress *progress, struct client_session *session,
 void progress_update_line(struct progress *progress, struct client_session *session,
                           uint64_t copied_size, const char *line);
 void progress_hide(struct progress *progress);
+/* For a loop that polls a node. It says once that nothing has advanced for a while. */
+void progress_note_stall(struct progress *progress, struct client_session *session);
 
 /* When a copy will end, at the rate so far. Begins with zeroes. Times count from the wait's start.
  */

@@ -55,6 +55,7 @@ static enum exit_code pages_ask(struct client_session *session, bool only_forgot
                                 bool is_optional, struct disk_copies *copies)
 {
     static const char what[] = "list the copies of disks";
+    struct progress progress = {0};
     uint64_t begun_ms = 0;
 
     for (;;) {
@@ -76,6 +77,7 @@ static enum exit_code pages_ask(struct client_session *session, bool only_forgot
         CLIENT_TRY(client_check(session_context(session), what,
                                 page_append(copies, response->disk_copies)));
         if (response->disk_copies->is_pending) {
+            progress_note_stall(&progress, session);
             uv_sleep(POLL_MS);
         } else if (!response->disk_copies->has_more) {
             return EXIT_DONE;

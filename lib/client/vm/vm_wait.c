@@ -40,7 +40,7 @@ struct sight {
     struct progress progress;
     uint64_t copied_size, copy_size;
     struct copy_forecast forecast;
-    bool lacks_image;  /* Its node waits for the server that has the image. */
+    bool is_blocked;   /* Its node waits for the image's server, or for storage. */
     bool is_switching; /* a migration is about to end */
 };
 
@@ -58,7 +58,8 @@ static void sight_update(const struct client_context *client, const struct vm_wa
                          const Tccp__VmStatus *vm, struct sight *sight)
 {
     bool is_new = strcmp(sight->state, vm_state_word(vm)) != 0;
-    const bool lacks_image = strcmp(vm->cause, CAUSE_IMAGE_UNAVAILABLE) == 0;
+    const bool is_blocked = strcmp(vm->cause, CAUSE_IMAGE_UNAVAILABLE) == 0 ||
+                            wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_WAITS_FOR_DISK;
     struct phrase remark;
     const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
 
@@ -67,11 +68,11 @@ static void sight_update(const struct client_context *client, const struct vm_wa
     }
     (void)snprintf(sight->state, sizeof sight->state, "%s", vm_state_word(vm));
     (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *detail ? ": " : "", detail);
-    if ((is_new && client->is_watched) || (lacks_image && !sight->lacks_image)) {
+    if ((is_new && client->is_watched) || (is_blocked && !sight->is_blocked)) {
         progress_hide(&sight->progress);
         client_note(client, "%s is %s%s", wait->subject->name, sight->state, sight->detail);
     }
-    sight->lacks_image = lacks_image;
+    sight->is_blocked = is_blocked;
 }
 
 static void progress_show(struct client_session *session, const Tccp__VmStatus *vm,
