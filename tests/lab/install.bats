@@ -155,6 +155,28 @@ web_sees_all_members() {
     operator vm migrate web --node n2 --wait
 }
 
+@test "the playbook connects the nodes to a Ceph pool, and a VM migrates with its disk there" {
+    local node
+
+    # shellcheck disable=SC2016  # for the shell in the lab
+    lab_shell '. "$1/demo/processes.sh"; . "$1/demo/ceph.sh"
+        perimeter=$desk run=$desk/run ceph_address=10.77.0.1 ceph_start' "$TOP_SRCDIR"
+    cp "$desk/ceph/tccp.key" "$site/ceph.key"
+    mkdir -p "$site/group_vars"
+    printf '%s\n' 'tccp_ceph_pool: tccp' "tccp_ceph_monitors: ['$(<"$desk/ceph/monitor")']" 'tccp_shared_directory: ""' \
+        >"$site/group_vars/tccp_nodes.yml"
+    carol vm stop web --wait --timeout 5m
+    play site.yml --limit tccp_nodes
+    for node in n1 n2; do
+        wait_until 60 holds '.storage == "shared" and (.unmarked | length) == 0' node get $node
+        lab in $node tccpctl doctor
+    done
+    carol vm launch web --name pooled --may-migrate --wait --timeout 5m
+    [ "$(lab run rbd --conf "$desk/ceph/ceph.conf" ls tccp)" = "$(carol vm get pooled -o json | jq -r .vm)" ]
+    operator vm migrate pooled --wait
+    wait_until 300 guest_counts_above pooled "$(guest_count pooled)"
+}
+
 @test "a removed customer loses the login at the image store" {
     local key_id
 

@@ -54,6 +54,7 @@ status_names() {
     disk_has db '.condition == "waits-for-disk"'
     eventually 60 n1 -- status_names 'Ceph pool'
     eventually 60 n2 -- perimeter_logged n2 'storage-unavailable key=ceph-pool'
+    eventually 60 n2 -- node_has n2 '.unmarked == ["ceph-pool"]'
     ceph_daemon_start osd 0
     eventually 120 n1 -- disk_has db '.condition == null'
     goes_on db
@@ -166,6 +167,19 @@ uses_less_than() {
     customer vm import backup --name copy --user-data user-data --wait
     boots_with copy "$row"
     customer vm stop copy --force --wait
+}
+
+@test "a record of the last writer that names a whole host, or is no address, fences nobody" {
+    local before holder
+
+    before=$(fenced_clients)
+    for holder in 127.0.0.1:0/0 '127.0.0.1:0/7", "expire": "1'; do
+        printf %s "$holder" | pool rados put "$(vm_id db).holder" -
+        run ! customer vm start db --wait --timeout 10s
+        [ "$(fenced_clients)" = "$before" ]
+        customer vm stop db --force --wait --if-needed
+    done
+    pool rados rm "$(vm_id db).holder"
 }
 
 @test "an image with a cache is refused, because its writes would not be durable" {

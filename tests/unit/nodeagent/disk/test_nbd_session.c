@@ -2,6 +2,7 @@
 #include "tests/support/disk/disk_world.h"
 
 #include "lib/base/arithmetic.h"
+#include "nodeagent/helpers/disk/failed_reads.h"
 #include "nodeagent/helpers/disk/nbd_session.h"
 
 #include <errno.h>
@@ -354,4 +355,20 @@ TEST(a_failed_read_refuses_one_write_of_its_block_unless_it_is_read_first)
     assert_int_equal(ask(NBD_WRITE, 4 * BLOCK, 2 * BLOCK), EIO);
     assert_int_equal(ask(NBD_READ, 8 * BLOCK, BLOCK), 0);
     assert_int_equal(ask(NBD_WRITE, 8 * BLOCK, BLOCK), 0);
+}
+
+TEST(more_failed_reads_than_can_be_recorded_refuse_every_write)
+{
+    const uint64_t elsewhere = (uint64_t)(FAILED_READS_BLOCK_COUNT_MAX + 1) * BLOCK;
+    struct failed_reads reads;
+
+    failed_reads_init(&reads, BLOCK);
+    for (uint64_t block = 0; block < FAILED_READS_BLOCK_COUNT_MAX; block++) {
+        failed_reads_note(&reads, block * BLOCK, BLOCK, true);
+    }
+    assert_false(failed_reads_refuse_write(&reads, elsewhere, BLOCK));
+    failed_reads_note(&reads, elsewhere, BLOCK, true);
+    assert_true(failed_reads_refuse_write(&reads, elsewhere, BLOCK));
+    assert_true(failed_reads_refuse_write(&reads, elsewhere, BLOCK));
+    failed_reads_free(&reads);
 }
