@@ -108,8 +108,8 @@ static enum exit_code parent_make(const struct client_context *client, struct do
     return EXIT_DONE;
 }
 
-enum exit_code backup_rescue_from_nodes(const struct rescue_request *request,
-                                        struct backup_result *ret_result)
+static enum exit_code rescue_try(const struct rescue_request *request, bool *ret_has_changed,
+                                 struct backup_result *ret_result)
 {
     const struct client_context *client = session_context(request->session);
     OWN(disk_copies) struct disk_copies copies = {0};
@@ -134,10 +134,27 @@ enum exit_code backup_rescue_from_nodes(const struct rescue_request *request,
         CLIENT_TRY(path_in(client, downloads.parent, hex_digest(&copy->stored.disk).text,
                            downloads.directories[i]));
         CLIENT_TRY(folder_make(client, directories[i]));
-        CLIENT_TRY(known_copy_download(request->session, copy, request->snapshot, directories[i]));
+        CLIENT_TRY(known_copy_download(request->session, copy, request->snapshot, directories[i],
+                                       ret_has_changed));
     }
     local.accepts_older |= request->snapshot != 0;
     local.disks = directories;
     local.disk_count = downloads.count;
     return backup_rescue(client, &local, ret_result);
+}
+
+/* Just after a deletion, a node may move the disk to its deleted ones while it is downloaded. */
+enum exit_code backup_rescue_from_nodes(const struct rescue_request *request,
+                                        struct backup_result *ret_result)
+{
+    bool has_changed = false;
+    const enum exit_code result = rescue_try(request, &has_changed, ret_result);
+
+    if (!has_changed) {
+        return result;
+    }
+    client_note(session_context(request->session),
+                "the copy has changed, so the download starts again");
+    session_restart_timeout(request->session);
+    return rescue_try(request, NULL, ret_result);
 }

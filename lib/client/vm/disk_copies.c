@@ -168,6 +168,7 @@ struct copy_download {
     unsigned snapshot;
     struct progress progress;
     uint64_t size;
+    bool *has_changed; /* may be NULL */
 };
 
 /* A new leader knows no copies until it is asked for the list. */
@@ -203,10 +204,15 @@ static enum exit_code piece_ask(struct copy_download *download, Tccp__DiskCopyRe
         }
         refusal = *session_refusal_said(session);
         progress_hide(&download->progress);
-        if (code == REFUSAL_NOT_FOUND || code == REFUSAL_DISK_UNREACHABLE) {
+        if (code == REFUSAL_NOT_FOUND || code == REFUSAL_DISK_UNREACHABLE ||
+            code == REFUSAL_WRONG_STATE) {
             CLIENT_TRY(copy_may_return(download, &may_return));
+            if (!may_return && download->has_changed) {
+                *download->has_changed = true;
+                return EXIT_FAILED;
+            }
         }
-        if (!may_return) {
+        if (!may_return || code == REFUSAL_WRONG_STATE) {
             return client_refuse_with(session_context(session), what, &refusal, list_hint)
                        ?: EXIT_FAILED;
         }
@@ -264,11 +270,12 @@ static enum exit_code file_download(struct copy_download *download, unsigned fil
 }
 
 enum exit_code known_copy_download(struct client_session *session, const struct known_copy *copy,
-                                   unsigned snapshot, const char *directory)
+                                   unsigned snapshot, const char *directory, bool *ret_has_changed)
 {
     struct copy_download download = {.session = session, .copy = copy, .snapshot = snapshot};
     enum exit_code exit_code = EXIT_DONE;
 
+    download.has_changed = ret_has_changed;
     client_note(session_context(session), "downloading %s ...", known_copy_title(copy).text);
     session_wait_for_members(session);
     vm_wait_patiently(session);

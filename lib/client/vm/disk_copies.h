@@ -44,9 +44,10 @@ struct phrase known_copy_title(const struct known_copy *copy);
 
 /* Writes the copy's encrypted files into an empty directory, and does not verify them. It waits out
  * a change of leader and a restart of the node. `snapshot` is 0 for the disk itself, 1 for its
- * newest snapshot, and so on. */
+ * newest snapshot, and so on.
+ * If ret_has_changed is not NULL, a copy that is no longer listed sets it, and is not reported. */
 enum exit_code known_copy_download(struct client_session *session, const struct known_copy *copy,
-                                   unsigned snapshot, const char *directory);
+                                   unsigned snapshot, const char *directory, bool *ret_has_changed);
 /* Has the node move the copy among its deleted disks. */
 enum exit_code known_copy_discard(struct client_session *session, const struct known_copy *copy);
 

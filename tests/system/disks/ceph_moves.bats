@@ -44,6 +44,10 @@ has_copies() {
     [ "$(customer vm disk copies "$1" -o json | jq -r '[.[].status] | sort | join(" ")')" = "$2" ]
 }
 
+image_is_deleted() {
+    pool rbd ls | grep '^deleted\.'
+}
+
 pool_is_full() {
     ceph_tool ceph osd dump | grep -q '^pool.*,full'
 }
@@ -131,10 +135,22 @@ pool_is_full() {
 }
 
 @test "a rescue of a moved VM takes the disks from the pool, and not the local files that the move left" {
+    local addresses rescue
+
     committed db >rows.last
     customer vm stop db --force --wait
+    # The rescue is held between its listing and its download, while the node renames the deleted image.
+    mapfile -t addresses < <(perimeter_addresses)
+    HOME=$perimeter strace -o trace -e trace=mkdir -e inject=mkdir:signal=STOP:when=1 "$programs/cli/tccpctl" \
+        "${addresses[@]}" --perimeter "$(<id)" --identity carol.key \
+        vm rescue --from-nodes db --image image --out moved 2>rescue.log 3>&- &
+    rescue=$!
+    eventually 60 n1 -- grep -s 'stopped by SIGSTOP' trace
     customer vm delete db --yes
-    customer vm rescue --from-nodes db --image image --out moved
+    eventually 60 n1 n2 -- image_is_deleted
+    pkill -CONT -P "$rescue"
+    wait "$rescue" || { cat rescue.log && false; }
+    grep 'starts again' rescue.log
     customer vm import moved --name moved --user-data user-data --wait
     boots_with moved "$(<rows.last)"
 }
