@@ -8,8 +8,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     OWN(vm_file) struct vm_file file = {.name = ""};
+    OWN(vm_file) struct vm_file template = {.name = ""};
     char error[CONFIG_ERROR_SIZE] = "";
 
+    if (vm_template_parse("/site/a.vm", (struct view){data, size}, &template, error) == STATUS_OK) {
+        ASSERT(!*template.name && template.disk_count == 0 && template.owner_count == 0);
+    }
     if (vm_file_parse("/site/a.vm", (struct view){data, size}, &file, error) != STATUS_OK) {
         ASSERT(view_begins_with(view_string(error), "/site/a.vm:") && !strchr(error, '\n'));
         return 0;

@@ -24,6 +24,9 @@ enum { FILE_KEY_COUNT_MAX = ARRAY_SIZE(own_keys) + OPTION_COUNT_MAX };
 
 /* These options describe one run of `vm launch`, and not the VM. */
 static const char *const run_options[] = {"again", "dry-run", NULL};
+/* A request to tccp-ec2 decides these, or an instance cannot have them. */
+static const char *const instance_keys[] = {"allow", "disk", "ephemeral", "former-name", "hostname",
+                                            "label", "name", "owner",     "state",       NULL};
 
 struct vm_file_reader {
     const char *path;
@@ -64,7 +67,7 @@ static bool key_is_list(const char *key)
     return policy_key_is_list(key) || strcmp(key, "leave-out") == 0;
 }
 
-static size_t keys_make(struct config_key ret_keys[FILE_KEY_COUNT_MAX])
+static size_t keys_make(bool is_template, struct config_key ret_keys[FILE_KEY_COUNT_MAX])
 {
     size_t count = ARRAY_SIZE(own_keys);
 
@@ -79,7 +82,7 @@ static size_t keys_make(struct config_key ret_keys[FILE_KEY_COUNT_MAX])
                 .type = is_list          ? CONFIG_STRINGS
                         : spec->argument ? CONFIG_STRING
                                          : CONFIG_FLAG,
-                .is_required = strcmp(spec->name, "name") == 0,
+                .is_required = !is_template && strcmp(spec->name, "name") == 0,
                 .may_hold_secret =
                     strcmp(spec->name, "location") == 0 || strcmp(spec->name, "require") == 0,
             };
@@ -308,11 +311,23 @@ static enum status own_keys_read(const struct vm_file_reader *reader)
     return STATUS_OK;
 }
 
-enum status vm_file_parse(const char *path, struct view text, struct vm_file *ret_file,
-                          char *ret_error)
+static enum status template_key_check(const struct vm_file_reader *reader,
+                                      const struct config_key *key)
+{
+    const bool is_given = key->type == CONFIG_STRINGS ? config_has_list(reader->config, key->name)
+                                                      : config_has(reader->config, key->name);
+
+    return is_given && is_among(key->name, instance_keys)
+               ? config_error(reader->config, key->name, reader->error,
+                              "an image of tccp-ec2 cannot have this key: remove the line")
+               : STATUS_OK;
+}
+
+static enum status file_parse(const char *path, struct view text, bool is_template,
+                              struct vm_file *ret_file, char *ret_error)
 {
     struct config_key keys[FILE_KEY_COUNT_MAX];
-    const size_t key_count = keys_make(keys);
+    const size_t key_count = keys_make(is_template, keys);
     OWN(config_file) struct config_file *config = NULL;
     OWN(vm_file) struct vm_file file = {.name = ""};
     struct vm_file_reader reader = {.path = path, .file = &file, .error = ret_error};
@@ -324,6 +339,10 @@ enum status vm_file_parse(const char *path, struct view text, struct vm_file *re
     }
     TRY(config_file_parse(path, text, keys, key_count, &config, ret_error));
     reader.config = config;
+    for (size_t i = 0; is_template && i < key_count; i++) {
+        TRY(template_key_check(&reader, &keys[i]));
+    }
+    TRY(is_template ? option_append(&reader, "name", "unnamed") : STATUS_OK);
     TRY(own_keys_read(&reader));
     TRY(labels_read(&reader));
     for (size_t i = ARRAY_SIZE(own_keys); i < key_count; i++) {
@@ -331,6 +350,18 @@ enum status vm_file_parse(const char *path, struct view text, struct vm_file *re
     }
     *ret_file = TAKE(file);
     return STATUS_OK;
+}
+
+enum status vm_file_parse(const char *path, struct view text, struct vm_file *ret_file,
+                          char *ret_error)
+{
+    return file_parse(path, text, false, ret_file, ret_error);
+}
+
+enum status vm_template_parse(const char *path, struct view text, struct vm_file *ret_file,
+                              char *ret_error)
+{
+    return file_parse(path, text, true, ret_file, ret_error);
 }
 
 static enum exit_code owners_load(const struct cli *cli, struct vm_file *file)

@@ -49,6 +49,9 @@ DEFINE_OWN_VALUE(vm_file, vm_file_free)
  * ret_error (CONFIG_ERROR_SIZE) holds one line that starts with `path`. */
 WARN_UNUSED enum status vm_file_parse(const char *path, struct view text, struct vm_file *ret_file,
                                       char *ret_error);
+/* The same for an image of tccp-ec2, which has no name. The caller names the VM later. */
+WARN_UNUSED enum status vm_template_parse(const char *path, struct view text,
+                                          struct vm_file *ret_file, char *ret_error);
 
 enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file);
 
