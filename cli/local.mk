@@ -198,3 +198,43 @@ man1_MANS = cli/tccpctl.1
 CLEANFILES += $(man1_MANS)
 cli/tccpctl.1: cli/tccpctl$(EXEEXT)
 	$(AM_V_GEN)cli/tccpctl$(EXEEXT) help --man >$@.new && mv $@.new $@
+
+# tccp-ec2. Only its server needs libmicrohttpd.
+LINK_EC2 = cli/libec2.a $(LINK_CLI)
+noinst_LIBRARIES += cli/libec2.a
+cli_libec2_a_SOURCES = \
+	%D%/ec2/wire/error.c %D%/ec2/wire/error.h \
+	%D%/ec2/wire/form.c %D%/ec2/wire/form.h \
+	%D%/ec2/wire/listing.c %D%/ec2/wire/listing.h \
+	%D%/ec2/wire/signature.c %D%/ec2/wire/signature.h \
+	%D%/ec2/wire/xml.c %D%/ec2/wire/xml.h \
+	%D%/ec2/model/instance_types.c %D%/ec2/model/instance_types.h \
+	%D%/ec2/model/labels.c %D%/ec2/model/labels.h \
+	%D%/ec2/model/plan.c %D%/ec2/model/plan.h \
+	%D%/ec2/model/records.c %D%/ec2/model/records.h \
+	%D%/ec2/model/rules.c %D%/ec2/model/rules.h \
+	%D%/ec2/service/adopt.c %D%/ec2/service/adopt.h \
+	%D%/ec2/service/cloud.c %D%/ec2/service/cloud.h \
+	%D%/ec2/service/images.c %D%/ec2/service/images.h \
+	%D%/ec2/service/keeper.c %D%/ec2/service/keeper.h \
+	%D%/ec2/service/steps.c %D%/ec2/service/steps.h \
+	%D%/ec2/service/store.c %D%/ec2/service/store.h \
+	%D%/ec2/actions/actions.c %D%/ec2/actions/actions.h \
+	%D%/ec2/actions/call.c %D%/ec2/actions/call.h \
+	%D%/ec2/actions/catalog.c %D%/ec2/actions/catalog.h \
+	%D%/ec2/actions/group_rules.c %D%/ec2/actions/group_rules.h \
+	%D%/ec2/actions/groups.c %D%/ec2/actions/groups.h \
+	%D%/ec2/actions/instance_attributes.c %D%/ec2/actions/instance_attributes.h \
+	%D%/ec2/actions/instance_power.c %D%/ec2/actions/instance_power.h \
+	%D%/ec2/actions/instances.c %D%/ec2/actions/instances.h \
+	%D%/ec2/actions/key_pairs.c %D%/ec2/actions/key_pairs.h \
+	%D%/ec2/actions/run_instances.c %D%/ec2/actions/run_instances.h \
+	%D%/ec2/actions/tags.c %D%/ec2/actions/tags.h \
+	%D%/ec2/actions/volumes.c %D%/ec2/actions/volumes.h \
+	%D%/ec2/service/site.h
+if HAVE_MICROHTTPD
+bin_PROGRAMS += cli/tccp-ec2
+endif
+cli_tccp_ec2_SOURCES = %D%/ec2/main.c %D%/ec2/options.c %D%/ec2/options.h %D%/ec2/server.c %D%/ec2/server.h
+cli_tccp_ec2_CFLAGS = $(AM_CFLAGS) $(MICROHTTPD_CFLAGS)
+cli_tccp_ec2_LDADD = $(VERSION_STAMP) $(LINK_EC2) $(MICROHTTPD_LIBS)

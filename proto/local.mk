@@ -4,6 +4,7 @@ PROTO_SCHEMAS = \
 	proto/approval.proto \
 	proto/command.proto \
 	proto/console.proto \
+	proto/ec2.proto \
 	proto/health.proto \
 	proto/host.proto \
 	proto/member.proto \

@@ -11,7 +11,7 @@ nodeagent/host nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nod
 lib/client/base lib/client/session lib/client/image lib/client/vm lib/client/disk lib/client/store lib/client/launch
 lib/client/backup
 cli/common cli/policy cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm cli/backup cli/apply
-cli/audit cli/tenant cli/node cli/cluster cli/host cli/site cli/doctor"
+cli/audit cli/tenant cli/node cli/cluster cli/host cli/site cli/doctor cli/ec2"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.
 HELPERS=nodeagent/helpers
 PROGRAMS="tcd nodeagent cli web appliance"
@@ -30,7 +30,7 @@ lz4.h         lib/profile/ tests/
 lzma.h        lib/profile/ tests/
 zlib.h        lib/profile/ cli/vm/user_data.c tests/
 zstd.h        lib/profile/ tests/
-microhttpd.h  web/server.c
+microhttpd.h  web/server.c cli/ec2/server.c
 libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
 rbd/          nodeagent/helpers/rbd/

@@ -1,0 +1,114 @@
+#include "cli/ec2/actions/actions.h"
+
+#include "cli/ec2/actions/catalog.h"
+#include "cli/ec2/actions/group_rules.h"
+#include "cli/ec2/actions/groups.h"
+#include "cli/ec2/actions/instance_attributes.h"
+#include "cli/ec2/actions/instance_power.h"
+#include "cli/ec2/actions/instances.h"
+#include "cli/ec2/actions/key_pairs.h"
+#include "cli/ec2/actions/run_instances.h"
+#include "cli/ec2/actions/tags.h"
+#include "cli/ec2/actions/volumes.h"
+
+#include "lib/transport/timer.h"
+
+#include <stdio.h>
+
+static const struct ec2_action {
+    const char *name;
+    enum status (*run)(struct ec2_call *call);
+} actions[] = {
+    {"AttachVolume", ec2_attach_volume},
+    {"AuthorizeSecurityGroupEgress", ec2_authorize_security_group_egress},
+    {"AuthorizeSecurityGroupIngress", ec2_authorize_security_group_ingress},
+    {"CreateSecurityGroup", ec2_create_security_group},
+    {"CreateTags", ec2_create_tags},
+    {"CreateVolume", ec2_create_volume},
+    {"DeleteKeyPair", ec2_delete_key_pair},
+    {"DeleteSecurityGroup", ec2_delete_security_group},
+    {"DeleteTags", ec2_delete_tags},
+    {"DeleteVolume", ec2_delete_volume},
+    {"DescribeAddresses", ec2_describe_addresses},
+    {"DescribeAvailabilityZones", ec2_describe_availability_zones},
+    {"DescribeImages", ec2_describe_images},
+    {"DescribeInstanceAttribute", ec2_describe_instance_attribute},
+    {"DescribeInstanceStatus", ec2_describe_instance_status},
+    {"DescribeInstanceTypes", ec2_describe_instance_types},
+    {"DescribeInstances", ec2_describe_instances},
+    {"DescribeKeyPairs", ec2_describe_key_pairs},
+    {"DescribeNetworkInterfaces", ec2_describe_network_interfaces},
+    {"DescribeRegions", ec2_describe_regions},
+    {"DescribeSecurityGroupRules", ec2_describe_security_group_rules},
+    {"DescribeSecurityGroups", ec2_describe_security_groups},
+    {"DescribeSubnets", ec2_describe_subnets},
+    {"DescribeTags", ec2_describe_tags},
+    {"DescribeVolumes", ec2_describe_volumes},
+    {"DescribeVpcs", ec2_describe_vpcs},
+    {"DetachVolume", ec2_detach_volume},
+    {"GetCallerIdentity", ec2_get_caller_identity},
+    {"GetConsoleOutput", ec2_get_console_output},
+    {"ImportKeyPair", ec2_import_key_pair},
+    {"ModifyInstanceAttribute", ec2_modify_instance_attribute},
+    {"ModifyNetworkInterfaceAttribute", ec2_modify_network_interface_attribute},
+    {"ModifyVolume", ec2_modify_volume},
+    {"RebootInstances", ec2_reboot_instances},
+    {"RevokeSecurityGroupEgress", ec2_revoke_security_group_egress},
+    {"RevokeSecurityGroupIngress", ec2_revoke_security_group_ingress},
+    {"RunInstances", ec2_run_instances},
+    {"StartInstances", ec2_start_instances},
+    {"StopInstances", ec2_stop_instances},
+    {"TerminateInstances", ec2_terminate_instances},
+};
+
+static enum status action_find(const char *name, struct ec2_error *error,
+                               const struct ec2_action **ret_action)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(actions); i++) {
+        if (strcmp(actions[i].name, name) == 0) {
+            *ret_action = &actions[i];
+            return STATUS_OK;
+        }
+    }
+    return ec2_fail(error, "InvalidAction", "tccp-ec2 does not support the action %.100s.%s", name,
+                    strcmp(name, "CreateKeyPair") == 0
+                        ? " Create the key with ssh-keygen, and use ImportKeyPair."
+                        : "");
+}
+
+static void ec2_call_cleanup(struct ec2_call *call)
+{
+    ec2_cloud_close(&call->cloud);
+    ec2_snapshot_release(call->snapshot);
+}
+
+enum status ec2_action_run(const struct ec2_site *site, struct ec2_keeper *keeper, struct view body,
+                           const char *request_id, struct writer *xml, struct ec2_error *error)
+{
+    OWN(ec2_form) struct ec2_form *form = NULL;
+    OWN(ec2_call)
+    struct ec2_call call = {.site = site,
+                            .keeper = keeper,
+                            .xml = xml,
+                            .error = error,
+                            .snapshot = ec2_snapshot_take(site->store),
+                            .cloud = {.site = site, .error = error},
+                            .listing.xml = xml,
+                            .begun_ms = time_boot_ms()};
+    const struct ec2_action *action;
+
+    TRY(ec2_form_parse(body, error, &form));
+    call.in.form = form;
+    TRY(action_find(ec2_required(call.in, "Action"), error, &action));
+    (void)ec2_text(call.in, "Version");
+    call.is_dry_run = ec2_flag(call.in, "DryRun");
+    (void)snprintf(call.zone, sizeof call.zone, "%sa", site->region);
+    writer_format(xml, "<%sResponse xmlns=\"http://ec2.amazonaws.com/doc/2016-11-15/\">",
+                  action->name);
+    ec2_xml_text(xml, "requestId", request_id);
+    TRY(action->run(&call));
+    writer_format(xml, "</%sResponse>\n", action->name);
+    return xml->status == STATUS_OK
+               ? STATUS_OK
+               : ec2_fail(error, "ResponseTooLarge", "The response is too large. Use MaxResults.");
+}

@@ -1,0 +1,13 @@
+/* The table of actions. Each writes the content of its response, or fails with an error. */
+#ifndef TCCP_CLI_EC2_ACTIONS_H
+#define TCCP_CLI_EC2_ACTIONS_H
+
+#include "cli/ec2/service/keeper.h"
+
+/* Carries out an authenticated request, and writes the whole response if it succeeds. It blocks,
+ * and many threads may call it at once. */
+WARN_UNUSED enum status ec2_action_run(const struct ec2_site *site, struct ec2_keeper *keeper,
+                                       struct view body, const char *request_id, struct writer *xml,
+                                       struct ec2_error *error);
+
+#endif

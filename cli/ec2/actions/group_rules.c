@@ -1,0 +1,251 @@
+#include "cli/ec2/actions/group_rules.h"
+
+#include "cli/ec2/actions/groups.h"
+#include "cli/ec2/actions/tags.h"
+#include "cli/ec2/model/plan.h"
+#include "cli/ec2/model/rules.h"
+
+#include <strings.h>
+
+enum { LIST_LENGTH_MAX = 64, PAUSE_MS = 50 };
+
+struct rule_edit {
+    struct ec2_call *call;
+    Tccp__Ec2Records *records;
+    Tccp__Ec2Rule rule; /* the one that is being read */
+    bool adds;
+    size_t count;
+};
+
+static bool is_affected(const Tccp__Ec2Record *record, const char *id)
+{
+    const Tccp__Ec2Instance *instance = record->instance;
+
+    return !instance->terminates &&
+           (strcmp(record->id, id) == 0 ||
+            ec2_strings_have(instance->n_group_ids, instance->group_ids, id));
+}
+
+/* Sets *ret_late to an instance whose VM has other rules, or to NULL. */
+static enum status late_instances_wake(struct ec2_call *call, const char *id, const char **ret_late)
+{
+    const Tccp__Ec2Records *records = call->snapshot->records;
+    const Tccp__Ec2Record *record;
+
+    *ret_late = NULL;
+    TRY(ec2_cloud_list_vms(&call->cloud, NULL));
+    for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
+        if (is_affected(record, id) &&
+            ec2_steps_due(records, record, ec2_cloud_vm(&call->cloud, record), now_s()) &
+                1U << EC2_STEP_ALLOW) {
+            ec2_keeper_wake(call->keeper, record->id);
+            *ret_late = record->id;
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status ec2_rules_commit(struct ec2_call *call, struct ec2_change *change, struct ec2_id id)
+{
+    const Tccp__Ec2Record *record;
+    struct firewall firewall;
+    bool is_patient = true;
+    const char *late;
+
+    for (size_t cursor = 0; (record = ec2_record_next(change->records, EC2_INSTANCE, &cursor));) {
+        if (is_affected(record, id.text)) {
+            TRY(ec2_instance_firewall(change->records, record, &firewall, call->error));
+        }
+    }
+    TRY(ec2_call_commit(call, change));
+    for (;;) {
+        TRY(late_instances_wake(call, id.text, &late));
+        if (!late) {
+            ec2_xml_flag(call->xml, "return", true);
+            return STATUS_OK;
+        }
+        if (!is_patient) {
+            return ec2_fail(call->error, EC2_UNAVAILABLE,
+                            "The change is stored, but %s does not have it yet. The endpoint keeps "
+                            "trying, and logs why it fails.",
+                            late);
+        }
+        is_patient = ec2_call_wait(call, PAUSE_MS);
+    }
+}
+
+static enum status ports_read(struct rule_edit *edit, struct ec2_fields fields)
+{
+    static const struct {
+        const char *name, *alias;
+        bool has_ports;
+    } protocols[] = {{"tcp", "6", true},
+                     {"udp", "17", true},
+                     {"icmp", "1", false},
+                     {"icmpv6", "58", false},
+                     {"-1", "all", false}};
+    const char *given = ec2_required(fields, "IpProtocol");
+    const int32_t from = (int32_t)ec2_number(fields, "FromPort", -1, UINT16_MAX, -1);
+    const int32_t to = (int32_t)ec2_number(fields, "ToPort", -1, UINT16_MAX, -1);
+
+    for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
+        if (strcasecmp(given, protocols[i].name) != 0 && strcmp(given, protocols[i].alias) != 0) {
+            continue;
+        }
+        if (protocols[i].has_ports && (from < 0 || to < from || to == 0)) {
+            return ec2_fail(edit->call->error, EC2_INVALID,
+                            "FromPort and ToPort have to be a range of ports up to 65535.");
+        }
+        if (protocols[i].name[0] == 'i' && from != -1) {
+            return ec2_fail(edit->call->error, EC2_UNSUPPORTED,
+                            "TCCP cannot tell types of ICMP apart. Use -1 as the ports.");
+        }
+        edit->rule.protocol = protobuf_string(protocols[i].name);
+        edit->rule.from_port = protocols[i].has_ports ? from : -1;
+        edit->rule.to_port = protocols[i].has_ports ? to : -1;
+        return STATUS_OK;
+    }
+    return ec2_fail(
+        edit->call->error, EC2_UNSUPPORTED,
+        "tccp-ec2 does not support the protocol '%.100s'. It supports: tcp udp icmp icmpv6 -1",
+        given);
+}
+
+static enum status rule_apply(struct rule_edit *edit, const Tccp__Ec2Rule *rule)
+{
+    struct ec2_call *call = edit->call;
+    Tccp__Ec2Record *record = ec2_rule_find(edit->records, rule);
+
+    edit->count++;
+    if (edit->adds == (record != NULL)) {
+        return ec2_fail(call->error,
+                        record ? "InvalidPermission.Duplicate" : "InvalidPermission.NotFound",
+                        "The group %s such a rule for %s.",
+                        record ? "already has" : "does not have", rule->cidr);
+    }
+    if (record) {
+        ec2_record_remove(edit->records, record);
+        return STATUS_OK;
+    }
+    record = ec2_record_add(edit->records, ec2_id_make("sgr-", ec2_id_seed()).text, &rule->base,
+                            now_s());
+    TRY(ec2_tags_apply(call, record));
+    ec2_xml_open(call->xml, "item");
+    ec2_rule_write(&call->listing, record);
+    ec2_xml_close(call->xml, "item");
+    return STATUS_OK;
+}
+
+static enum status range_read(struct rule_edit *edit, struct ec2_fields fields, bool is_ip6)
+{
+    const char *given = ec2_required(fields, is_ip6 ? "CidrIpv6" : "CidrIp");
+    Tccp__Ec2Rule rule = edit->rule;
+    struct ip_prefix prefix;
+    struct ip_text cidr;
+
+    if (!ip_prefix_parse(view_string(given), &prefix) ||
+        (prefix.address.size == IP6_SIZE) != is_ip6) {
+        return ec2_fail(edit->call->error, EC2_INVALID,
+                        "'%.100s' is not a range of IPv%d addresses.", given, is_ip6 ? 6 : 4);
+    }
+    if (strcmp(rule.protocol, is_ip6 ? "icmp" : "icmpv6") == 0) {
+        return ec2_fail(edit->call->error, EC2_INVALID,
+                        "Use icmp with IPv4, and icmpv6 with IPv6.");
+    }
+    prefix.address = ip_prefix_base(&prefix);
+    cidr = ip_prefix_show(&prefix);
+    rule.cidr = cidr.text;
+    rule.description = protobuf_string(ec2_line(fields, "Description"));
+    return rule_apply(edit, &rule);
+}
+
+static enum status permission_read(struct rule_edit *edit, struct ec2_fields fields)
+{
+    const size_t ip4_count = ec2_count(fields, "IpRanges", LIST_LENGTH_MAX);
+    const size_t ip6_count = ec2_count(fields, "Ipv6Ranges", LIST_LENGTH_MAX);
+
+    if (ec2_count(fields, "Groups", LIST_LENGTH_MAX) > 0 ||
+        ec2_count(fields, "PrefixListIds", LIST_LENGTH_MAX) > 0) {
+        return ec2_fail(edit->call->error, EC2_UNSUPPORTED,
+                        "A rule cannot name a group or a prefix list. Use a range of addresses.");
+    }
+    TRY(ports_read(edit, fields));
+    for (size_t i = 0; i < ip4_count; i++) {
+        TRY(range_read(edit, ec2_item(fields, "IpRanges", i), false));
+    }
+    for (size_t i = 0; i < ip6_count; i++) {
+        TRY(range_read(edit, ec2_item(fields, "Ipv6Ranges", i), true));
+    }
+    return STATUS_OK;
+}
+
+static enum status rule_ids_read(struct rule_edit *edit)
+{
+    struct ec2_call *call = edit->call;
+    const size_t count = ec2_count(call->in, "SecurityGroupRuleId", LIST_LENGTH_MAX);
+
+    for (size_t i = 0; i < count; i++) {
+        Tccp__Ec2Record *record;
+
+        TRY(ec2_call_find(call, edit->records, EC2_RULE,
+                          ec2_text_at(call->in, "SecurityGroupRuleId", i), &record));
+        if (strcmp(record->rule->group_id, edit->rule.group_id) != 0 ||
+            record->rule->is_egress != edit->rule.is_egress) {
+            return ec2_fail(call->error, "InvalidSecurityGroupRuleId.NotFound",
+                            "%s belongs to another group or direction.", record->id);
+        }
+        TRY(rule_apply(edit, record->rule));
+    }
+    return STATUS_OK;
+}
+
+static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress)
+{
+    const size_t count = ec2_count(call->in, "IpPermissions", LIST_LENGTH_MAX);
+    struct rule_edit edit = {.call = call, .rule = TCCP__EC2_RULE__INIT, .adds = adds};
+    OWN(ec2_change) struct ec2_change change = {0};
+    Tccp__Ec2Record *group;
+
+    /* Without the coordinator, the request fails before it has changed anything. */
+    TRY(ec2_cloud_list_networks(&call->cloud));
+    change = ec2_change_begin(call->site->store);
+    TRY(ec2_group_read(call, change.records, &group));
+    edit.records = change.records;
+    edit.rule.group_id = group->id;
+    edit.rule.is_egress = is_egress;
+    ec2_tags_expect(call, "security-group-rule");
+    ec2_xml_open(call->xml, "securityGroupRuleSet");
+    for (size_t i = 0; i < count; i++) {
+        TRY(permission_read(&edit, ec2_item(call->in, "IpPermissions", i)));
+    }
+    TRY(adds ? STATUS_OK : rule_ids_read(&edit));
+    if (ec2_text(call->in, "CidrIp")) {
+        TRY(ports_read(&edit, call->in));
+        TRY(range_read(&edit, call->in, false));
+    }
+    ec2_xml_close(call->xml, "securityGroupRuleSet");
+    if (edit.count == 0) {
+        return ec2_fail(call->error, "MissingParameter", "A rule needs a range of addresses.");
+    }
+    return ec2_rules_commit(call, &change, ec2_id_derive("sg-", group->id));
+}
+
+enum status ec2_authorize_security_group_egress(struct ec2_call *call)
+{
+    return rules_change(call, true, true);
+}
+
+enum status ec2_authorize_security_group_ingress(struct ec2_call *call)
+{
+    return rules_change(call, true, false);
+}
+
+enum status ec2_revoke_security_group_egress(struct ec2_call *call)
+{
+    return rules_change(call, false, true);
+}
+
+enum status ec2_revoke_security_group_ingress(struct ec2_call *call)
+{
+    return rules_change(call, false, false);
+}

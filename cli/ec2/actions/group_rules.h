@@ -1,0 +1,17 @@
+/* Changes to the rules of security groups. */
+#ifndef TCCP_CLI_EC2_GROUP_RULES_H
+#define TCCP_CLI_EC2_GROUP_RULES_H
+
+#include "cli/ec2/actions/call.h"
+
+enum status ec2_authorize_security_group_egress(struct ec2_call *call);
+enum status ec2_authorize_security_group_ingress(struct ec2_call *call);
+enum status ec2_revoke_security_group_egress(struct ec2_call *call);
+enum status ec2_revoke_security_group_ingress(struct ec2_call *call);
+
+/* Commits a change to a group or to an instance's groups, whose id this is. It fails if TCCP cannot
+ * enforce the result, and returns when the coordinator has the new rules of all affected VMs. */
+WARN_UNUSED enum status ec2_rules_commit(struct ec2_call *call, struct ec2_change *change,
+                                         struct ec2_id id);
+
+#endif

@@ -1,0 +1,276 @@
+#include "cli/ec2/actions/run_instances.h"
+
+#include "cli/ec2/actions/catalog.h"
+#include "cli/ec2/actions/groups.h"
+#include "cli/ec2/actions/instances.h"
+#include "cli/ec2/actions/tags.h"
+#include "cli/ec2/actions/volumes.h"
+#include "cli/ec2/model/instance_types.h"
+#include "cli/ec2/model/rules.h"
+#include "cli/ec2/service/images.h"
+
+#include "lib/client/vm/owned_labels.h"
+
+#include <stdio.h>
+
+enum { RUN_COUNT_MAX = 50, PAUSE_MS = 5 };
+
+struct run_request {
+    struct ec2_call *call;
+    struct ec2_fields nic;
+    struct bytes user_data;
+    struct digest image;
+    char network[NAME_LENGTH_MAX + 1];
+    Tccp__Ec2Instance instance; /* These two are copied for each instance, and own nothing. */
+    Tccp__Ec2Volume boot_volume;
+    size_t min_count, max_count, count;
+    struct ec2_id ids[RUN_COUNT_MAX];
+};
+
+static void run_request_cleanup(struct run_request *run)
+{
+    wiped_bytes_cleanup(&run->user_data);
+}
+
+/* Clients send these whether their users want them or not. Only what is true anyway is accepted. */
+static void defaults_read(struct run_request *run)
+{
+    const struct ec2_fields in = run->call->in;
+
+    (void)ec2_choice(in, "CreditSpecification.CpuCredits", "standard unlimited");
+    (void)ec2_choice(in, "EbsOptimized", "false");
+    (void)ec2_choice(in, "EnclaveOptions.Enabled", "false");
+    (void)ec2_choice(in, "HibernationOptions.Configured", "false");
+    (void)ec2_choice(in, "InstanceInitiatedShutdownBehavior", "stop");
+    (void)ec2_choice(in, "Monitoring.Enabled", "false");
+    (void)ec2_choice(in, "Placement.AvailabilityZone", run->call->zone);
+    (void)ec2_choice(in, "Placement.Tenancy", "default");
+    (void)ec2_count(in, "NetworkInterface", 1);
+    (void)ec2_choice(run->nic, "AssociatePublicIpAddress", "false");
+    (void)ec2_choice(run->nic, "DeleteOnTermination", "true");
+    (void)ec2_choice(run->nic, "DeviceIndex", "0");
+}
+
+static void boot_volume_read(struct run_request *run)
+{
+    const struct ec2_fields mapping = ec2_item(run->call->in, "BlockDeviceMapping", 0);
+
+    if (ec2_count(run->call->in, "BlockDeviceMapping", 1) > 0) {
+        (void)ec2_required(mapping, "DeviceName");
+    }
+    (void)ec2_choice(mapping, "DeviceName", EC2_ROOT_DEVICE);
+    (void)ec2_choice(mapping, "Ebs.DeleteOnTermination", "true");
+    /* Every disk is encrypted. */
+    (void)ec2_flag(mapping, "Ebs.Encrypted");
+    run->boot_volume.type = protobuf_string(ec2_choice(mapping, "Ebs.VolumeType", EC2_VOLUME_TYPES)
+                                                ?: EC2_DEFAULT_VOLUME_TYPE);
+    run->boot_volume.size_gib = ec2_size_gib_read(mapping, "Ebs.VolumeSize");
+    run->boot_volume.is_boot = true;
+    run->boot_volume.attached_at_s = now_s();
+    run->instance.disk_size = run->boot_volume.size_gib << 30;
+}
+
+static enum status parameters_read(struct run_request *run)
+{
+    const struct ec2_fields in = run->call->in;
+    Tccp__Ec2Instance *instance = &run->instance;
+
+    defaults_read(run);
+    boot_volume_read(run);
+    ec2_tags_expect(run->call, "instance volume");
+    run->min_count = (size_t)ec2_number(in, "MinCount", 1, RUN_COUNT_MAX, 1);
+    run->max_count = (size_t)ec2_number(in, "MaxCount", (int64_t)run->min_count, RUN_COUNT_MAX,
+                                        (int64_t)run->min_count);
+    run->user_data = ec2_base64(in, "UserData", BOOT_USER_DATA_SIZE_MAX);
+    instance->user_data = protobuf_data(bytes_view(&run->user_data));
+    instance->has_user_data = run->user_data.size > 0;
+    instance->image_id = protobuf_string(ec2_required(in, "ImageId"));
+    instance->type = protobuf_string(ec2_text(in, "InstanceType") ?: EC2_DEFAULT_TYPE);
+    instance->key_name = protobuf_string(ec2_line(in, "KeyName"));
+    instance->disables_termination = ec2_flag(in, "DisableApiTermination");
+    instance->disables_stop = ec2_flag(in, "DisableApiStop");
+    return ec2_type_check(run->call, instance->type);
+}
+
+static enum status image_read(struct run_request *run, const char *subnet_id)
+{
+    struct ec2_call *call = run->call;
+    OWN(vm_file) struct vm_file file = {.name = ""};
+    const struct vm_launch_request *request = &file.input.request;
+    const struct vm_settings *settings = &request->spec.settings;
+    const enum exit_code result = ec2_image_open(
+        ec2_cloud_cli(&call->cloud), call->site->image_directory, run->instance.image_id, &file);
+    const char *network;
+
+    if (result == EXIT_NOT_FOUND) {
+        return ec2_fail(call->error, "InvalidAMIID.NotFound", "%s", call->cloud.failure.text);
+    }
+    TRY(ec2_cloud_check(&call->cloud, result));
+    run->image = file.source.image.image;
+    run->instance.image = protobuf_data(digest_view(&run->image));
+    run->instance.needs_host_profile = request->proof_demand != PROFILE_OPTIONAL;
+    TRY(ec2_network_choose(call, subnet_id,
+                           settings->network_count > 0 ? settings->networks[0] : NULL, &network));
+    (void)snprintf(run->network, sizeof run->network, "%s", network);
+    run->instance.network = run->network;
+    return ec2_cloud_check(&call->cloud, owned_labels_require_level(call->cloud.session));
+}
+
+static enum status instance_add(struct run_request *run, Tccp__Ec2Records *records)
+{
+    struct ec2_call *call = run->call;
+    const struct ec2_id id = ec2_id_make("i-", ec2_id_seed());
+    Tccp__Ec2Record *record = ec2_record_add(records, id.text, &run->instance.base, now_s());
+    Tccp__Ec2Instance *instance = record->instance;
+    const Tccp__Ec2Record *key_pair = ec2_record_named(records, EC2_KEY_PAIR, instance->key_name);
+    const Tccp__Ec2Record *default_group = ec2_record_named(records, EC2_GROUP, EC2_DEFAULT_GROUP);
+    struct firewall firewall;
+
+    run->ids[run->count++] = id;
+    if (*instance->key_name && !key_pair) {
+        return ec2_fail(call->error, "InvalidKeyPair.NotFound",
+                        "The key pair '%s' does not exist. ImportKeyPair adds one.",
+                        instance->key_name);
+    }
+    ec2_string_set(&instance->ssh_key, key_pair ? key_pair->key_pair->public_key : "");
+    TRY(ec2_groups_assign(call, records, call->in, "SecurityGroupId", instance));
+    TRY(ec2_groups_assign(call, records, call->in, "SecurityGroup", instance));
+    TRY(ec2_groups_assign(call, records, run->nic, "SecurityGroupId", instance));
+    if (instance->n_group_ids == 0 && default_group) {
+        ec2_strings_add(&instance->n_group_ids, &instance->group_ids, default_group->id);
+    }
+    TRY(ec2_instance_firewall(records, record, &firewall, call->error));
+    ec2_token_store(call, record);
+    TRY(ec2_tags_apply(call, record));
+    return ec2_tags_apply(call, ec2_record_add(records, ec2_id_derive("vol-", id.text).text,
+                                               &run->boot_volume.base, now_s()));
+}
+
+static void retry_collect(struct run_request *run, const Tccp__Ec2Records *records)
+{
+    const Tccp__Ec2Record *record;
+
+    for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
+        if (run->count < RUN_COUNT_MAX && ec2_token_matches(run->call, record)) {
+            run->ids[run->count++] = ec2_id_derive("i-", record->id);
+        }
+    }
+}
+
+/* A retry must succeed even if the image, the key pair or a group has gone meanwhile. */
+static enum status instances_store(struct run_request *run)
+{
+    struct ec2_call *call = run->call;
+    const char *subnet_id = ec2_text(run->nic, "SubnetId") ?: ec2_text(call->in, "SubnetId");
+    OWN(ec2_change) struct ec2_change change = {0};
+    bool is_retry;
+
+    TRY(ec2_token_check(call, call->snapshot->records, EC2_INSTANCE, &is_retry));
+    TRY(is_retry ? STATUS_OK : image_read(run, subnet_id));
+    change = ec2_change_begin(call->site->store);
+    if (!is_retry) {
+        TRY(ec2_token_check(call, change.records, EC2_INSTANCE, &is_retry));
+    }
+    if (is_retry) {
+        retry_collect(run, change.records);
+        ec2_call_renew(call);
+        return STATUS_OK;
+    }
+    while (run->count < run->max_count) {
+        TRY(instance_add(run, change.records));
+    }
+    return ec2_call_commit(call, &change);
+}
+
+static const Tccp__Ec2Record *instance_at(const struct run_request *run,
+                                          const Tccp__Ec2Records *records, size_t index)
+{
+    return ec2_record_find(records, EC2_INSTANCE, run->ids[index].text);
+}
+
+static const Tccp__Ec2Failure *launch_failure_of(const Tccp__Ec2Record *record)
+{
+    return record->instance->vm.len == 0 ? record->instance->failure : NULL;
+}
+
+/* The coordinator accepts or refuses a launch long before the VM runs, and clients expect to hear
+ * of a refusal. Only the upload of an image outlasts this wait. */
+static void launches_await(const struct run_request *run)
+{
+    for (size_t i = 0; i < run->count; i++) {
+        ec2_keeper_wake(run->call->keeper, run->ids[i].text);
+    }
+    for (size_t i = 0; i < run->count;) {
+        const Tccp__Ec2Record *record = instance_at(run, run->call->snapshot->records, i);
+
+        if (!record || record->instance->vm.len > 0 || record->instance->terminates) {
+            i++;
+        } else if (!ec2_call_wait(run->call, PAUSE_MS)) {
+            return;
+        }
+    }
+}
+
+/* If fewer than MinCount could be launched, the others are terminated and the request fails. */
+static enum status minimum_check(const struct run_request *run)
+{
+    struct ec2_call *call = run->call;
+    OWN(ec2_change) struct ec2_change change = {0};
+    const Tccp__Ec2Failure *failure = NULL;
+    size_t failed_count = 0;
+
+    for (size_t i = 0; i < run->count; i++) {
+        const Tccp__Ec2Record *record = instance_at(run, call->snapshot->records, i);
+
+        if (record && launch_failure_of(record)) {
+            failure = launch_failure_of(record);
+            failed_count++;
+        }
+    }
+    if (!failure || run->max_count - failed_count >= run->min_count) {
+        return STATUS_OK;
+    }
+    change = ec2_change_begin(call->site->store);
+    for (size_t i = 0; i < run->count; i++) {
+        const Tccp__Ec2Record *record = instance_at(run, change.records, i);
+
+        if (record) {
+            record->instance->terminates = true;
+        }
+    }
+    TRY(ec2_change_commit(&change, call->error));
+    for (size_t i = 0; i < run->count; i++) {
+        ec2_keeper_wake(call->keeper, run->ids[i].text);
+    }
+    return ec2_fail(call->error, failure->code, "%s", failure->message);
+}
+
+enum status ec2_run_instances(struct ec2_call *call)
+{
+    OWN(run_request)
+    struct run_request run = {.call = call,
+                              .nic = ec2_item(call->in, "NetworkInterface", 0),
+                              .instance = TCCP__EC2_INSTANCE__INIT,
+                              .boot_volume = TCCP__EC2_VOLUME__INIT};
+
+    TRY(parameters_read(&run));
+    TRY(instances_store(&run));
+    launches_await(&run);
+    TRY(minimum_check(&run));
+    TRY(ec2_cloud_list_vms(&call->cloud,
+                           run.count == 1 ? instance_at(&run, call->snapshot->records, 0) : NULL));
+    ec2_xml_text(call->xml, "reservationId", ec2_id_derive("r-", run.ids[0].text).text);
+    ec2_xml_text(call->xml, "ownerId", EC2_ACCOUNT);
+    ec2_xml_open(call->xml, "instancesSet");
+    for (size_t i = 0; i < run.count; i++) {
+        const Tccp__Ec2Record *record = instance_at(&run, call->snapshot->records, i);
+
+        if (record && !launch_failure_of(record)) {
+            ec2_xml_open(call->xml, "item");
+            ec2_instance_write(call, record);
+            ec2_xml_close(call->xml, "item");
+        }
+    }
+    ec2_xml_close(call->xml, "instancesSet");
+    return STATUS_OK;
+}

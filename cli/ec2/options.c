@@ -1,0 +1,187 @@
+#include "cli/ec2/options.h"
+
+#include "cli/common/vm_command.h"
+
+#include "lib/client/base/files.h"
+#include "lib/settings/user_key.h"
+
+#include "config.h"
+
+#include <argp.h>
+
+#define LISTEN_DEFAULT "127.0.0.1:8773"
+#define REGION_DEFAULT "us-east-1"
+
+enum { GROUP_ENDPOINT = 1, GROUP_CLIENT, GRACE_DEFAULT_S = 60, REGION_LENGTH_MAX = 32 };
+enum {
+    OPTION_IMAGES = 256,
+    OPTION_ENV,
+    OPTION_LISTEN,
+    OPTION_NETWORK,
+    OPTION_REGION,
+    OPTION_GRACE,
+    OPTION_STATE,
+    OPTION_ADOPT,
+    OPTION_NEW_CREDENTIALS,
+    OPTION_VERBOSE,
+    OPTION_CONTEXT,
+    OPTION_ADDR,
+    OPTION_PERIMETER,
+    OPTION_IDENTITY,
+    OPTION_PASSPHRASE_FILE,
+    OPTION_END,
+};
+
+const char *argp_program_version = "tccp-ec2 " PACKAGE_VERSION;
+
+static const struct argp_option option_table[] = {
+    {"images", OPTION_IMAGES, "DIR", 0, "the directory whose files NAME.vm are the AMIs",
+     GROUP_ENDPOINT},
+    {"env", OPTION_ENV, "FILE", 0, "write the endpoint's URL, region and credentials to this file",
+     GROUP_ENDPOINT},
+    {"listen", OPTION_LISTEN, "ADDRESS", 0, "a loopback address (default: " LISTEN_DEFAULT ")",
+     GROUP_ENDPOINT},
+    {"network", OPTION_NETWORK, "NAME", 0,
+     "the default subnet (default: the perimeter's only network)", GROUP_ENDPOINT},
+    {"region", OPTION_REGION, "NAME", 0, "the region's name (default: " REGION_DEFAULT ")",
+     GROUP_ENDPOINT},
+    {"grace", OPTION_GRACE, "DURATION", 0, "how long a guest has to shut down (default: 1m)",
+     GROUP_ENDPOINT},
+    {"state", OPTION_STATE, "FILE", 0, "the state file (default: in ~/.local/state/tccp/ec2)",
+     GROUP_ENDPOINT},
+    {"adopt", OPTION_ADOPT, NULL, 0, "if the state file is lost, rebuild it from the VMs",
+     GROUP_ENDPOINT},
+    {"new-credentials", OPTION_NEW_CREDENTIALS, NULL, 0, "replace the access key and its secret",
+     GROUP_ENDPOINT},
+    {"verbose", OPTION_VERBOSE, NULL, 0, "also log each request that fails", GROUP_ENDPOINT},
+    {"context", OPTION_CONTEXT, "NAME", 0, "use this context of tccpctl", GROUP_CLIENT},
+    {"addr", OPTION_ADDR, "ADDRESS", 0, "a member's address; may be repeated", GROUP_CLIENT},
+    {"perimeter", OPTION_PERIMETER, "ID", 0, "the pinned perimeter id", GROUP_CLIENT},
+    {"identity", OPTION_IDENTITY, "FILE", 0, "your private key", GROUP_CLIENT},
+    {"passphrase-file", OPTION_PASSPHRASE_FILE, "FILE", 0,
+     "read the key's passphrase from this file", GROUP_CLIENT},
+    {.doc = "As for tccpctl, whose settings apply:", .group = GROUP_CLIENT},
+    {0},
+};
+
+/* The last value of each option: "" for a switch, and NULL if it is not given. */
+struct ec2_arguments {
+    const char *values[OPTION_END - OPTION_IMAGES];
+    struct user_settings *settings;
+};
+
+static const char *given(const struct ec2_arguments *arguments, int key)
+{
+    return arguments->values[key - OPTION_IMAGES];
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): argp dictates the signature. */
+static error_t on_argument(int key, char *value, struct argp_state *state)
+{
+    struct ec2_arguments *arguments = state->input;
+    struct user_settings *settings = arguments->settings;
+
+    if (key == ARGP_KEY_END &&
+        (!given(arguments, OPTION_IMAGES) || !given(arguments, OPTION_ENV))) {
+        argp_error(state, "--images and --env are needed");
+    }
+    if (key < OPTION_IMAGES || key >= OPTION_END) {
+        return ARGP_ERR_UNKNOWN;
+    }
+    arguments->values[key - OPTION_IMAGES] = value ?: "";
+    if (key == OPTION_ADDR && settings->address_count == ADDRESS_OPTION_COUNT_MAX) {
+        argp_error(state, "more than %d addresses", ADDRESS_OPTION_COUNT_MAX);
+    } else if (key == OPTION_ADDR) {
+        settings->addresses[settings->address_count++] = value;
+    }
+    return 0;
+}
+
+static enum exit_code endpoint_read(const struct ec2_arguments *arguments, struct ec2_site *site)
+{
+    const char *grace = given(arguments, OPTION_GRACE),
+               *region = given(arguments, OPTION_REGION) ?: REGION_DEFAULT;
+    uint64_t grace_s = GRACE_DEFAULT_S;
+    struct typed_fault fault;
+
+    if (grace && !typed_duration(grace, 0, VM_GRACE_MAX_S, &grace_s, &fault)) {
+        return report_usage(&site->cli, "--grace %s", fault.text);
+    }
+    if (!*region || strlen(region) > REGION_LENGTH_MAX ||
+        region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0') {
+        return report_usage(&site->cli, "--region takes a name such as " REGION_DEFAULT);
+    }
+    site->region = region;
+    site->grace_ms = grace_s * 1000;
+    site->image_directory = given(arguments, OPTION_IMAGES);
+    site->default_network = given(arguments, OPTION_NETWORK);
+    return site->default_network
+               ? typed_check(&site->cli, "--network", TYPED_NAME, site->default_network)
+               : EXIT_DONE;
+}
+
+static enum exit_code identity_read(const struct ec2_arguments *arguments, struct ec2_site *site,
+                                    struct digest *ret_perimeter_id)
+{
+    struct user_settings *settings = &site->settings;
+    struct address_list addresses;
+
+    settings->perimeter = given(arguments, OPTION_PERIMETER);
+    settings->identity = given(arguments, OPTION_IDENTITY);
+    settings->passphrase_file = given(arguments, OPTION_PASSPHRASE_FILE);
+    CLI_TRY(user_context_read(settings->client, given(arguments, OPTION_CONTEXT), &settings->file));
+    site->cli.context = settings->file;
+    CLI_TRY(user_perimeter_id(settings, ret_perimeter_id));
+    CLI_TRY(user_addresses(settings, &addresses));
+    if (!address_list_needs_identity(&addresses) || !user_identity(settings)) {
+        return report(
+            &site->cli, EXIT_USAGE, "set them as for tccpctl; `tccpctl config` shows them",
+            "the endpoint needs a customer's identity, and the members' network addresses");
+    }
+    return user_key_load(settings, user_identity(settings), &settings->unlocked_key);
+}
+
+/* Each customer of each perimeter has a file of their own. */
+static enum exit_code state_path_find(const struct ec2_site *site, const char *named,
+                                      struct ec2_options *options)
+{
+    const struct digest key_id = sha256(private_key_spki(site->settings.unlocked_key));
+    const struct phrase name =
+        phrase_of("ec2/%s-%s", hex_short(digest_view(&options->perimeter_id)).text,
+                  hex_short(digest_view(&key_id)).text);
+
+    if (named) {
+        return path_extend(&site->cli.client, named, "", options->state_path);
+    }
+    return client_state_path(&site->cli.client, name.text, options->state_path)
+               ? EXIT_DONE
+               : report_usage(&site->cli, "there is no home directory, so --state is needed");
+}
+
+enum exit_code ec2_options_read(int argc, char **argv, struct ec2_site *site,
+                                struct ec2_options *ret_options)
+{
+    struct ec2_arguments arguments = {.settings = &site->settings};
+    const struct argp argp = {
+        .options = option_table,
+        .parser = on_argument,
+        .args_doc = "--images DIR --env FILE",
+        .doc =
+            "Serves a subset of the EC2 API on this machine, so that awscli, Terraform and Ansible "
+            "can run your VMs in a TCCP perimeter.",
+    };
+
+    arguments_refuse_secrets(argc, argv);
+    (void)argp_parse(&argp, argc, argv, 0, NULL, &arguments);
+    *ret_options = (struct ec2_options){
+        .env_path = given(&arguments, OPTION_ENV),
+        .listen = given(&arguments, OPTION_LISTEN) ?: LISTEN_DEFAULT,
+        .adopts = given(&arguments, OPTION_ADOPT),
+        .renews_credentials = given(&arguments, OPTION_NEW_CREDENTIALS),
+        .is_verbose = given(&arguments, OPTION_VERBOSE),
+    };
+    site->settings.client = &site->cli.client;
+    CLI_TRY(endpoint_read(&arguments, site));
+    CLI_TRY(identity_read(&arguments, site, &ret_options->perimeter_id));
+    return state_path_find(site, given(&arguments, OPTION_STATE), ret_options);
+}

@@ -1,0 +1,185 @@
+#include "cli/ec2/service/keeper.h"
+
+#include "cli/ec2/service/steps.h"
+
+#include "lib/base/arithmetic.h"
+#include "lib/base/log.h"
+#include "lib/base/table.h"
+#include "lib/transport/timer.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <uv.h>
+
+enum {
+    WORKER_COUNT = 12,
+    SCAN_INTERVAL_MS = 5000,
+    TURN_MS = 3000,
+    PAUSE_MIN_MS = 10,
+    PASSED_PER_PAUSE = 16,
+};
+
+struct keeper_entry {
+    struct ec2_id id;
+    bool is_taken, was_woken;
+};
+
+struct ec2_keeper {
+    const struct ec2_site *site;
+    pthread_mutex_t lock;
+    pthread_cond_t has_work;
+    struct table queue; /* of entries, the oldest first */
+};
+
+void ec2_keeper_wake(struct ec2_keeper *keeper, const char *instance_id)
+{
+    const struct ec2_id id = ec2_id_derive("i-", instance_id);
+    struct keeper_entry *entry;
+
+    pthread_mutex_lock(&keeper->lock);
+    entry = table_find(&keeper->queue, &id);
+    if (!entry) {
+        entry = calloc(1, sizeof *entry);
+        ASSERT(entry);
+        entry->id = id;
+        table_insert(&keeper->queue, entry);
+    }
+    entry->was_woken = true;
+    pthread_cond_signal(&keeper->has_work);
+    pthread_mutex_unlock(&keeper->lock);
+}
+
+static struct keeper_entry *entry_take(struct ec2_keeper *keeper)
+{
+    struct keeper_entry *entry;
+    size_t cursor = 0;
+
+    pthread_mutex_lock(&keeper->lock);
+    while (!(entry = table_next(&keeper->queue, &cursor)) || entry->is_taken) {
+        if (!entry) {
+            pthread_cond_wait(&keeper->has_work, &keeper->lock);
+            cursor = 0;
+        }
+    }
+    entry->is_taken = true;
+    entry->was_woken = false;
+    pthread_mutex_unlock(&keeper->lock);
+    return entry;
+}
+
+static void entry_return(struct ec2_keeper *keeper, struct keeper_entry *entry, bool has_more)
+{
+    pthread_mutex_lock(&keeper->lock);
+    (void)table_remove(&keeper->queue, &entry->id);
+    entry->is_taken = false;
+    if (has_more || entry->was_woken) {
+        table_insert(&keeper->queue, entry);
+    } else {
+        free(entry);
+    }
+    pthread_mutex_unlock(&keeper->lock);
+}
+
+static void failure_log(const char *id, struct ec2_error *error)
+{
+    log_event(LOG_WARNING, "step-failed", "instance=%s code=%s detail=\"%s\"", id, error->code,
+              error->message);
+    *error = (struct ec2_error){.code = ""};
+}
+
+/* Returns whether steps remain. One that has failed is left to the next scan. */
+static bool turn_take(const struct ec2_site *site, const char *id)
+{
+    struct ec2_error error = {.code = ""};
+    OWN(ec2_cloud) struct ec2_cloud cloud = {.site = site, .error = &error};
+    const uint64_t begun_ms = time_boot_ms();
+    unsigned failed = 0;
+
+    while (time_boot_ms() - begun_ms < TURN_MS) {
+        OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(site->store);
+        struct ec2_task task = {&cloud, snapshot->records,
+                                ec2_record_find(snapshot->records, EC2_INSTANCE, id), NULL};
+        enum ec2_step step;
+        unsigned due;
+
+        if (!task.instance) {
+            return false;
+        }
+        if (ec2_cloud_list_vms(&cloud, task.instance) != STATUS_OK) {
+            failure_log(id, &error);
+            return false;
+        }
+        task.vm = ec2_cloud_candidate(&cloud, task.instance);
+        due = ec2_steps_due(task.records, task.instance, task.vm, now_s()) & ~failed;
+        if (due == 0) {
+            return false;
+        }
+        step = (enum ec2_step)__builtin_ctz(due);
+        if (step == EC2_STEP_WAIT) {
+            uv_sleep(
+                (unsigned)max_u64(PAUSE_MIN_MS, (time_boot_ms() - begun_ms) / PASSED_PER_PAUSE));
+        } else if (ec2_step_run(&task, step) != STATUS_OK) {
+            failed |= 1U << step;
+            failure_log(id, &error);
+        }
+    }
+    return true;
+}
+
+static void *work(void *argument)
+{
+    struct ec2_keeper *keeper = argument;
+
+    for (;;) {
+        struct keeper_entry *entry = entry_take(keeper);
+
+        entry_return(keeper, entry, turn_take(keeper->site, entry->id.text));
+    }
+    return NULL;
+}
+
+static void scan(struct ec2_keeper *keeper)
+{
+    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(keeper->site->store);
+    struct ec2_error error = {.code = ""};
+    OWN(ec2_cloud) struct ec2_cloud cloud = {.site = keeper->site, .error = &error};
+    size_t cursor = 0;
+    const Tccp__Ec2Record *instance = ec2_record_next(snapshot->records, EC2_INSTANCE, &cursor);
+
+    if (instance && ec2_cloud_list_vms(&cloud, NULL) != STATUS_OK) {
+        log_event(LOG_WARNING, "coordinator-unavailable", "detail=\"%s\"", error.message);
+        return;
+    }
+    for (; instance; instance = ec2_record_next(snapshot->records, EC2_INSTANCE, &cursor)) {
+        if (ec2_steps_due(snapshot->records, instance, ec2_cloud_candidate(&cloud, instance),
+                          now_s()) != 0) {
+            ec2_keeper_wake(keeper, instance->id);
+        }
+    }
+}
+
+static void *watch(void *keeper)
+{
+    for (;;) {
+        scan(keeper);
+        uv_sleep(SCAN_INTERVAL_MS);
+    }
+    return NULL;
+}
+
+struct ec2_keeper *ec2_keeper_start(const struct ec2_site *site)
+{
+    struct ec2_keeper *keeper = malloc(sizeof *keeper);
+    bool has_started = true;
+    pthread_t thread;
+
+    ASSERT(keeper);
+    *keeper = (struct ec2_keeper){
+        .site = site, .lock = PTHREAD_MUTEX_INITIALIZER, .has_work = PTHREAD_COND_INITIALIZER};
+    TABLE_INIT(&keeper->queue, struct keeper_entry, id);
+    for (unsigned i = 0; i <= WORKER_COUNT; i++) {
+        has_started &= pthread_create(&thread, NULL, i < WORKER_COUNT ? work : watch, keeper) == 0;
+    }
+    return has_started ? keeper : NULL;
+}

@@ -1,0 +1,281 @@
+#include "cli/ec2/service/steps.h"
+
+#include "cli/ec2/model/instance_types.h"
+#include "cli/ec2/model/labels.h"
+#include "cli/ec2/model/rules.h"
+#include "cli/ec2/service/images.h"
+
+#include "lib/client/disk/data_disk.h"
+#include "lib/client/launch/launch.h"
+#include "lib/client/vm/owned_labels.h"
+#include "lib/client/vm/vm_change.h"
+
+#include <stdio.h>
+
+/* The record exists, because only a step of the same instance removes it. */
+static Tccp__Ec2Instance *instance_edit(const struct ec2_task *task, struct ec2_change *change)
+{
+    const Tccp__Ec2Record *record;
+
+    *change = ec2_change_begin(task->cloud->site->store);
+    record = ec2_record_find(change->records, EC2_INSTANCE, task->instance->id);
+    ASSERT(record);
+    return record->instance;
+}
+
+static void launch_data_drop(Tccp__Ec2Instance *instance)
+{
+    ec2_string_set(&instance->ssh_key, "");
+    ec2_bytes_set(&instance->user_data, (struct view){0});
+}
+
+static enum status vm_record(const struct ec2_task *task, const struct digest *vm)
+{
+    OWN(ec2_change) struct ec2_change change = {0};
+    Tccp__Ec2Instance *instance = instance_edit(task, &change);
+
+    ec2_bytes_set(&instance->vm, digest_view(vm));
+    launch_data_drop(instance);
+    return ec2_change_commit(&change, task->cloud->error);
+}
+
+/* `failure` is the reason if the launch was refused, and otherwise NULL. */
+static enum status end_record(const struct ec2_task *task, const struct ec2_error *failure)
+{
+    OWN(ec2_change) struct ec2_change change = {0};
+    Tccp__Ec2Instance *instance = instance_edit(task, &change);
+
+    instance->terminates = true;
+    instance->ended_at_s = now_s();
+    ec2_failure_set(&instance->failure, failure ? failure->code : NULL,
+                    failure ? failure->message : NULL);
+    ec2_strings_clear(&instance->n_group_ids, instance->group_ids);
+    ec2_strings_clear(&instance->n_attaching_ids, instance->attaching_ids);
+    launch_data_drop(instance);
+    ec2_record_remove(change.records,
+                      ec2_record_find(change.records, EC2_VOLUME,
+                                      ec2_id_derive("vol-", task->instance->id).text));
+    return ec2_change_commit(&change, task->cloud->error);
+}
+
+static enum status forget(const struct ec2_task *task)
+{
+    OWN(ec2_change) struct ec2_change change = ec2_change_begin(task->cloud->site->store);
+
+    ec2_record_remove(change.records,
+                      ec2_record_find(change.records, EC2_INSTANCE, task->instance->id));
+    return ec2_change_commit(&change, task->cloud->error);
+}
+
+static enum status vm_bind(const struct ec2_task *task)
+{
+    OWN(owned_vm) struct owned_vm owned = {0};
+
+    TRY(ec2_cloud_open_vm(task->cloud, task->vm, &owned));
+    if (strcmp(owned.name, task->instance->id) != 0 ||
+        !view_equal(digest_view(&owned.request.image),
+                    protobuf_view(task->instance->instance->image))) {
+        return ec2_fail(task->cloud->error, "OperationNotPermitted",
+                        "The VM %s was not launched by this endpoint.", task->instance->id);
+    }
+    return vm_record(task, &owned.id);
+}
+
+/* A request sets only these parts. The policy and all else stay as the image's file has them. */
+static enum status spec_complete(const struct ec2_task *task, struct writer *ssh_keys,
+                                 struct vm_spec *spec)
+{
+    const Tccp__Ec2Instance *instance = task->instance->instance;
+    const struct ec2_instance_type *type = ec2_instance_type_find(instance->type);
+    const struct view name_tag = view_string(ec2_tag_get(task->instance, "Name") ?: "");
+
+    writer_view(ssh_keys, spec->boot.ssh_keys);
+    writer_view(ssh_keys, view_string(instance->ssh_key));
+    if (!type || ssh_keys->status != STATUS_OK) {
+        return ec2_fail(task->cloud->error, EC2_INVALID,
+                        type ? "The SSH keys are too large together." : "The type is unknown.");
+    }
+    (void)snprintf(spec->settings.name, sizeof spec->settings.name, "%s", task->instance->id);
+    (void)snprintf(spec->settings.networks[0], sizeof spec->settings.networks[0], "%s",
+                   instance->network);
+    spec->settings.network_count = *instance->network != '\0';
+    spec->machine.vcpu_count = type->vcpu_count;
+    spec->machine.memory_size = (uint64_t)type->memory_mib << 20;
+    spec->disk_size = instance->disk_size ?: spec->disk_size;
+    spec->boot.ssh_keys = (struct view){ssh_keys->data, ssh_keys->size};
+    if (instance->has_user_data) {
+        spec->boot.user_data = protobuf_view(instance->user_data);
+    }
+    if (host_name_is_valid(name_tag)) {
+        spec->boot.host_name = name_tag;
+    }
+    return ec2_instance_firewall(task->records, task->instance, &spec->firewall,
+                                 task->cloud->error);
+}
+
+static enum status launch_send(const struct ec2_task *task)
+{
+    struct ec2_cloud *cloud = task->cloud;
+    const struct cli *cli = ec2_cloud_cli(cloud);
+    OWN(vm_file) struct vm_file file = {.name = ""};
+    OWN(writer) struct writer ssh_keys = writer_new(BOOT_SSH_KEYS_SIZE_MAX);
+    OWN(launch_source) struct launch_source source = {.key_file = NULL};
+    OWN(launch_job)
+    struct launch_job job = {
+        .client = &cli->client, .source = &source, .request = &file.input.request};
+
+    TRY(ec2_cloud_check(cloud, ec2_image_open(cli, cloud->site->image_directory,
+                                              task->instance->instance->image_id, &file)));
+    TRY(spec_complete(task, &ssh_keys, &file.input.request.spec));
+    source.key_file = file.source.key_file;
+    TRY(ec2_cloud_check(cloud, launch_source_open(&cli->client, file.image, &source)));
+    TRY(ec2_cloud_check(cloud, launch_job_prepare(&job)));
+    /* The library would fall back to an ephemeral disk, which a stop discards. */
+    if (job.spec.is_ephemeral) {
+        return ec2_fail(cloud->error, "InvalidAMIID.Unavailable", "%s lacks the image's disk.",
+                        file.image);
+    }
+    TRY(ec2_cloud_check(cloud, launch_perform(cloud->session, &job)));
+    return vm_record(task, &job.record.vm);
+}
+
+static enum status launch(const struct ec2_task *task)
+{
+    struct ec2_cloud *cloud = task->cloud;
+    struct ec2_error failure;
+
+    if (launch_send(task) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    if (ec2_error_is_transient(cloud->error)) {
+        return STATUS_REFUSED;
+    }
+    /* The cause may be an earlier attempt that has succeeded after all. */
+    failure = TAKE(*cloud->error);
+    TRY(ec2_cloud_list_vms(cloud, task->instance));
+    return ec2_cloud_candidate(cloud, task->instance) ? STATUS_OK : end_record(task, &failure);
+}
+
+static enum status prove(const struct ec2_task *task, const char *word)
+{
+    const Tccp__Ec2Failure *former = task->instance->instance->failure;
+    struct ec2_cloud *cloud = task->cloud;
+    struct verified_proof proof;
+    const enum status status = ec2_cloud_check(
+        cloud, client_proof_get(cloud->session, word, false,
+                                task->instance->instance->needs_host_profile ? PROFILE_BY_REQUEST
+                                                                             : PROFILE_OPTIONAL,
+                                (struct digest){{0}}, &proof));
+    OWN(ec2_change) struct ec2_change change = {0};
+    Tccp__Ec2Instance *instance;
+
+    if (status != STATUS_OK && (ec2_error_is_transient(cloud->error) ||
+                                (former && strcmp(former->message, cloud->error->message) == 0))) {
+        return status;
+    }
+    instance = instance_edit(task, &change);
+    instance->proven_generation = status == STATUS_OK ? proof.verdict.report.fields.generation : 0;
+    ec2_failure_set(&instance->failure, status == STATUS_OK ? NULL : "ProofNotVerified",
+                    cloud->error->message);
+    TRY(ec2_change_commit(&change, cloud->error));
+    return status;
+}
+
+static enum status label(const struct ec2_task *task)
+{
+    OWN(owned_vm) struct owned_vm owned = {0};
+    struct vm_labels labels;
+
+    TRY(ec2_cloud_open_vm(task->cloud, task->vm, &owned));
+    ec2_labels_make(task->records, task->instance, task->vm, &labels);
+    return ec2_cloud_check(task->cloud, owned_labels_set(task->cloud->session, &owned, &labels));
+}
+
+static enum status disk_attach(const struct ec2_task *task, const char *word, const char *volume_id)
+{
+    const struct vm_target target = {.word = word, .if_needed = true, .waits = true};
+    const Tccp__Ec2Record *volume = ec2_record_find(task->records, EC2_VOLUME, volume_id);
+    struct ec2_cloud *cloud = task->cloud;
+    OWN(attach_result) struct attach_result result = {0};
+    const Tccp__LastingDisk *disk;
+
+    TRY(ec2_cloud_list_disks(cloud));
+    disk = ec2_cloud_disk(cloud, volume_id);
+    if (disk) {
+        return ec2_cloud_check(cloud, client_disk_attach(cloud->session, &target,
+                                                         ec2_cloud_word(disk->id).text, &result));
+    }
+    if (!volume || volume->volume->was_created) {
+        return ec2_fail(
+            cloud->error, "IncorrectState",
+            "The disk of %s is gone. `tccpctl vm disk copies` shows what is left of it.",
+            volume_id);
+    }
+    return ec2_cloud_check(cloud,
+                           client_disk_add(cloud->session, &target, ec2_disk_name(volume_id).text,
+                                           volume->volume->size_gib << 30, &result));
+}
+
+static enum status attach(const struct ec2_task *task, const char *word)
+{
+    const char *volume_id = task->instance->instance->attaching_ids[0];
+    struct ec2_cloud *cloud = task->cloud;
+    OWN(ec2_change) struct ec2_change change = {0};
+    Tccp__Ec2Instance *instance;
+    const Tccp__Ec2Record *volume;
+    struct ec2_error failure;
+
+    if (disk_attach(task, word, volume_id) != STATUS_OK && ec2_error_is_transient(cloud->error)) {
+        return STATUS_REFUSED;
+    }
+    failure = TAKE(*cloud->error);
+    TRY(ec2_cloud_list_disks(cloud));
+    instance = instance_edit(task, &change);
+    ec2_strings_remove(&instance->n_attaching_ids, instance->attaching_ids, volume_id);
+    volume = ec2_record_find(change.records, EC2_VOLUME, volume_id);
+    if (volume) {
+        volume->volume->was_created |= ec2_cloud_disk(cloud, volume_id) != NULL;
+        ec2_failure_set(&volume->volume->failure, *failure.code ? failure.code : NULL,
+                        failure.message);
+    }
+    return ec2_change_commit(&change, cloud->error);
+}
+
+enum status ec2_step_run(const struct ec2_task *task, enum ec2_step step)
+{
+    const struct hex_digest word = ec2_cloud_word(task->instance->instance->vm);
+    const struct vm_target target = {.word = word.text, .if_needed = true};
+    struct ec2_cloud *cloud = task->cloud;
+    OWN(vm_result) struct vm_result result = {0};
+    struct firewall firewall;
+
+    switch (step) {
+    case EC2_STEP_FORGET:
+        return forget(task);
+    case EC2_STEP_BIND:
+        return vm_bind(task);
+    case EC2_STEP_LAUNCH:
+        return launch(task);
+    case EC2_STEP_STOP:
+        return ec2_cloud_check(
+            cloud, client_vm_stop(cloud->session, &target, cloud->site->grace_ms, &result));
+    case EC2_STEP_DELETE:
+        return ec2_cloud_check(
+            cloud, client_vm_delete(cloud->session, &target,
+                                    &(struct delete_options){.erases_now = false}, &result));
+    case EC2_STEP_FINISH:
+        return end_record(task, NULL);
+    case EC2_STEP_ALLOW:
+        TRY(ec2_instance_firewall(task->records, task->instance, &firewall, cloud->error));
+        return ec2_cloud_check(cloud, client_vm_allow(cloud->session, &target, &firewall, &result));
+    case EC2_STEP_PROVE:
+        return prove(task, word.text);
+    case EC2_STEP_LABEL:
+        return label(task);
+    case EC2_STEP_ATTACH:
+        return attach(task, word.text);
+    case EC2_STEP_WAIT:
+        break;
+    }
+    return STATUS_OK;
+}
