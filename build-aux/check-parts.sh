@@ -115,6 +115,13 @@ prepare_plain()
             left_out+=(image_store_s3)
         fi
     fi
+    if [[ $* == *ec2_tofu* ]]; then
+        if prepare opentofu "$top/build-aux/install-opentofu" "$build/opentofu"; then
+            test_settings+=("TCCP_TOFU=$(tail -n 1 "$logs/opentofu.log")")
+        else
+            left_out+=(ec2_tofu)
+        fi
+    fi
     mapfile -t programs < <(list test-programs)
     prepare build-tests build_tests "$build" "${programs[@]}"
 }

@@ -5,7 +5,7 @@
 unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
 fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
 # A plain ./check runs these under sanitizers, and does not build or run them a second time without.
-sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store scheduled ceph
+sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store scheduled ceph ec2
     "${unit_tests[@]}")
 # These are the exceptions. They examine their own memory, which a sanitizer changes.
 memory_tests=(test_secrets_in_memory test_store)
@@ -65,3 +65,4 @@ part alone "Closed hosts: a site, and its month" closed_site
 part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
 part plain "Disks on Ceph" ceph ceph_faults ceph_moves quickstart_ceph closed_ceph
 part plain "Backups" backups scheduled scheduled_faults
+part plain "The EC2 endpoint" 'tests/system/ec2/*'

@@ -119,6 +119,33 @@ status_is() {
     [ "$(tccpctl vm list -o json | jq length)" = 0 ]
 }
 
+@test "tccp-ec2 runs the demo's image for awscli" {
+    local run=$TCCP_DEV/run id
+
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    # shellcheck disable=SC1091  # made by quickstart
+    . "$TCCP_DEV/customer"
+    cd "$BATS_TEST_TMPDIR"
+    process_start ec2 tccp-ec2 --images "$TCCP_DEV/images" --env ec2.env --state state --listen 127.0.0.1:0 --grace 0s
+    wait_until 30 test -s ec2.env
+    # shellcheck disable=SC1091  # made by tccp-ec2
+    . ./ec2.env
+    id=$(aws_ec2 run-instances --image-id "$(aws_ec2 describe-images --query 'Images[].ImageId')" \
+        --instance-type t3.small --query 'Instances[].InstanceId')
+    tccpctl vm proof get "$id" --wait
+    aws_ec2 terminate-instances --instance-ids "$id"
+    wait_until 60 has_no_vm
+    process_end ec2
+}
+
+aws_ec2() {
+    HOME=$PWD /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" --output text --no-cli-pager ec2 "$@"
+}
+
+has_no_vm() {
+    [ "$(tccpctl vm list -o json)" = '[]' ]
+}
+
 @test "store adds an image store, through which a customer launches an image that no node can read" {
     local guest=$TOP_BUILDDIR/guest/demo
 

@@ -1,0 +1,75 @@
+#!/usr/bin/env bats
+# packaging/ec2/main.tf with OpenTofu and the AWS provider, which build-aux/install-opentofu has put into $TCCP_TOFU.
+# The tests of this file build on each other: they change one deployment.
+# network: its own
+
+load ec2
+
+setup_file() {
+    [ -x "${TCCP_TOFU:-}/bin/tofu" ] || skip "it needs OpenTofu"
+    ec2_cloud_begin 863000
+    mkdir site
+    # conda-forge installs the provider under the name of Terraform's registry.
+    sed 's|"hashicorp/aws"|"registry.terraform.io/hashicorp/aws"|' "$TOP_SRCDIR/packaging/ec2/main.tf" >site/main.tf
+    printf '%s\n' 'image = "demo"' 'instance_type = "t2.nano"' 'public_key_file = "../id_ed25519.pub"' >site/terraform.tfvars
+    tofu init -plugin-dir "$TCCP_TOFU/plugins"
+}
+
+tofu() {
+    client "$TCCP_TOFU/bin/tofu" -chdir=site "$1" -no-color "${@:2}"
+}
+
+# applies [OPTION...]: a second run then has nothing to do.
+applies() {
+    tofu apply -auto-approve -concise "$@"
+    tofu plan -detailed-exitcode "$@"
+}
+
+instance() {
+    tofu output -json instances | jq -r 'keys[0]'
+}
+
+data_disk() {
+    tccpctl vm disk list -o json | jq -r ".[0].$1"
+}
+
+@test "apply creates an instance with its key, group and volume, and a second run changes nothing" {
+    applies
+    vm_has "$(instance)" '.state == "running" and (.second_disks | length) == 1 and (.allow | contains("tcp/80"))'
+}
+
+@test "a resize, a larger volume and other ports keep the instance" {
+    local before
+
+    before=$(instance)
+    applies -var instance_type=t2.micro -var volume_gib=2 -var 'ports=[443]'
+    vm_has "$before" '.state == "running" and .memory_size == 1073741824 and .allow == "tcp/443@0.0.0.0/0"'
+    [ "$(data_disk size)" = 2147483648 ]
+}
+
+@test "a replacement on another node keeps its volume" {
+    local before disk node
+
+    before=$(instance) disk=$(data_disk disk_id)
+    node=$(perimeter_json .node vm get "$before")
+    perimeter_ctl node cordon "$node"
+    cp images/demo.vm images/next.vm
+    applies -var image=next -var volume_gib=2
+    perimeter_ctl node uncordon "$node"
+    [ "$(instance)" != "$before" ]
+    [ "$(data_disk disk_id) $(data_disk name)" = "$disk $(instance)" ]
+}
+
+@test "a default destroy detaches the volume from the running guest, and leaves nothing" {
+    tofu destroy -auto-approve
+    vm_count_is 0
+    [ "$(tccpctl vm disk list -o json)" = '[]' ]
+    [ "$(get groupName DescribeSecurityGroups)" = default ]
+}
+
+@test "ten instances are created at once, and destroyed" {
+    applies -var instance_count=10
+    vm_count_is 10
+    tofu destroy -auto-approve
+    vm_count_is 0
+}
