@@ -2,6 +2,8 @@
 SYSTEMD_UNITS = packaging/systemd/tcd.service packaging/systemd/nodeagent.service packaging/systemd/tccp-launcher.service
 noinst_DATA = $(SYSTEMD_UNITS)
 systemdunitdir = $(prefix)/lib/systemd/system
+USER_UNITS =
+userunitdir = $(prefix)/lib/systemd/user
 sysusersdir = $(prefix)/lib/sysusers.d
 dist_sysusers_DATA = packaging/systemd/tccp.sysusers.conf
 sysctldir = $(prefix)/lib/sysctl.d
@@ -12,6 +14,8 @@ if HAVE_MICROHTTPD
 SYSTEMD_UNITS += packaging/systemd/tccp-web.service
 dist_sysusers_DATA += packaging/systemd/tccp-web.sysusers.conf
 dist_man_MANS += docs/man/tccp-web.1 docs/man/tccp-web.conf.5
+USER_UNITS += packaging/systemd/tccp-ec2.service
+dist_man_MANS += docs/man/tccp-ec2.1
 endif
 
 dist_sbin_SCRIPTS = placement/tccp-placement
@@ -33,6 +37,9 @@ install-data-hook: cli/tccpctl$(EXEEXT)
 	umask 022 && $(MKDIR_P) '$(DESTDIR)$(systemdunitdir)' && for unit in $(SYSTEMD_UNITS); do \
 		$(fill_in_unit) $(top_srcdir)/$$unit.in >'$(DESTDIR)$(systemdunitdir)'/$${unit##*/} || exit; \
 	done
+	umask 022 && for unit in $(USER_UNITS); do $(MKDIR_P) '$(DESTDIR)$(userunitdir)' && \
+		$(fill_in_unit) $(top_srcdir)/$$unit.in >'$(DESTDIR)$(userunitdir)'/$${unit##*/} || exit; \
+	done
 	for page in $(notdir $(dist_man_MANS)); do \
 		sed -E -i -e 's,/usr/sbin/(tcd|nodeagent|tccp),$(sbindir)/\1,g' -e 's,/usr/bin/tccp,$(bindir)/tccp,g' \
 			-e 's,/usr/share/tccp,$(pkgdatadir),g' '$(DESTDIR)$(mandir)'/man$${page##*.}/$$page || exit; \
@@ -43,6 +50,7 @@ install-data-hook: cli/tccpctl$(EXEEXT)
 	done
 
 uninstall-local:
+	for unit in $(notdir $(USER_UNITS)); do rm -f '$(DESTDIR)$(userunitdir)'/$$unit; done
 	for unit in $(notdir $(SYSTEMD_UNITS)); do rm -f '$(DESTDIR)$(systemdunitdir)'/$$unit; done
 	for entry in $(COMPLETIONS); do rm -f '$(DESTDIR)$(datadir)'/$${entry#*:}; done
 
