@@ -84,8 +84,7 @@ enum exit_code ec2_server_listen(const struct client_context *client, const char
     }
     ret_address->port =
         ntohs(bound.any.sa_family == AF_INET ? bound.ip4.sin_port : bound.ip6.sin6_port);
-    *ret_socket = fd;
-    fd = -1;
+    *ret_socket = fd_take(&fd);
     return EXIT_DONE;
 }
 

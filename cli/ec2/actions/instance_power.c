@@ -47,6 +47,12 @@ static enum ec2_state state_after(enum power_verb verb, const struct power_targe
     return state;
 }
 
+/* A stop keeps a lost VM from restarting, but would discard the memory of a suspended one. */
+static bool needs_stop(const struct power_target *target)
+{
+    return target->vm && !vm_is_in(target->vm, WIRE_VM_STOPPED) && !vm_is_being_saved(target->vm);
+}
+
 static enum status hold_check(struct ec2_call *call, const Tccp__VmStatus *vm)
 {
     OWN(owned_vm) struct owned_vm owned = {0};
@@ -75,7 +81,8 @@ static enum status target_check(struct ec2_call *call, enum power_verb verb,
                         "%s is protected. Turn off its attribute %s first.", id,
                         verb == POWER_STOP ? "disableApiStop" : "disableApiTermination");
     }
-    if (verb == POWER_TERMINATE || (verb == POWER_STOP && state == EC2_STOPPED) ||
+    if (verb == POWER_TERMINATE ||
+        (verb == POWER_STOP && state == EC2_STOPPED && !needs_stop(target)) ||
         (verb == POWER_START && state == EC2_PENDING)) {
         return STATUS_OK;
     }
@@ -104,10 +111,7 @@ static enum status target_change(struct ec2_call *call, enum power_verb verb, ui
         exit_code = client_vm_start(session, &vm, &(struct start_options){0}, &result);
     } else if (verb == POWER_REBOOT) {
         exit_code = client_vm_reboot(session, &vm, grace_ms, &result);
-    } else if (verb == POWER_STOP && target->vm && !vm_is_in(target->vm, WIRE_VM_STOPPED) &&
-               !vm_is_being_saved(target->vm) &&
-               (!vm_has_ended(target->vm) || target->vm->restart_pending)) {
-        /* A stop would discard the memory of a suspended VM, so that is left as it is. */
+    } else if (verb == POWER_STOP && needs_stop(target)) {
         exit_code = client_vm_stop(session, &vm, grace_ms, &result);
     }
     ec2_keeper_wake(call->keeper, target->record->id);

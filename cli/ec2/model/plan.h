@@ -2,8 +2,8 @@
  * Compares an instance's record with its VM: what clients are told, and what is left to do. Pure.
  *
  * Invariants:
- * - An instance is running only if the proof of its VM's current run has been verified. A migration
- *   or a pause keeps that state, and the VM is proved again afterwards.
+ * - An instance is running only if the proof of its VM's current run has been verified. A pause, or
+ *   the copying phase of a migration, keeps that state. The VM is proved again afterwards.
  * - An instance that has had a VM is never launched again, even if the coordinator forgets the VM.
  * - Only a request terminates an instance. No step starts a VM that has stopped.
  * - Each step is derived from the present state alone, so a restart at any point loses nothing.

@@ -8,14 +8,15 @@
 #include "lib/transport/timer.h"
 
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <uv.h>
 
 enum {
     WORKER_COUNT = 12,
     SCAN_INTERVAL_MS = 5000,
     TURN_MS = 3000,
+    TURN_STEP_COUNT_MAX = 16,
     PAUSE_MIN_MS = 10,
     PASSED_PER_PAUSE = 16,
 };
@@ -27,7 +28,7 @@ struct keeper_entry {
 
 struct ec2_keeper {
     const struct ec2_site *site;
-    pthread_mutex_t lock;
+    pthread_mutex_t lock, launch_lock;
     pthread_cond_t has_work;
     struct table queue; /* of entries, the oldest first */
 };
@@ -88,13 +89,36 @@ static void failure_log(const char *id, struct ec2_error *error)
     *error = (struct ec2_error){.code = ""};
 }
 
-/* Returns whether steps remain. One that has failed is left to the next scan. */
-static bool turn_take(const struct ec2_site *site, const char *id)
+/* Launches run one at a time, so that an image is uploaded once, and uploads cannot occupy all
+ * workers. A launch that does not get its turn soon stays due. */
+static enum status step_run(struct ec2_keeper *keeper, const struct ec2_task *task,
+                            enum ec2_step step)
 {
+    struct timespec deadline;
+    enum status status;
+
+    if (step != EC2_STEP_LAUNCH) {
+        return ec2_step_run(task, step);
+    }
+    (void)clock_gettime(CLOCK_REALTIME, &deadline);
+    deadline.tv_sec++;
+    if (pthread_mutex_timedlock(&keeper->launch_lock, &deadline) != 0) {
+        return STATUS_OK;
+    }
+    status = ec2_step_run(task, step);
+    pthread_mutex_unlock(&keeper->launch_lock);
+    return status;
+}
+
+/* Returns whether steps remain. One that has failed is left to the next scan, and so is one that
+ * somebody else keeps undoing. */
+static bool turn_take(struct ec2_keeper *keeper, const char *id)
+{
+    const struct ec2_site *site = keeper->site;
     struct ec2_error error = {.code = ""};
     OWN(ec2_cloud) struct ec2_cloud cloud = {.site = site, .error = &error};
     const uint64_t begun_ms = time_boot_ms();
-    unsigned failed = 0;
+    unsigned failed = 0, step_count = 0;
 
     while (time_boot_ms() - begun_ms < TURN_MS) {
         OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(site->store);
@@ -112,14 +136,15 @@ static bool turn_take(const struct ec2_site *site, const char *id)
         }
         task.vm = ec2_cloud_candidate(&cloud, task.instance);
         due = ec2_steps_due(task.records, task.instance, task.vm, now_s()) & ~failed;
-        if (due == 0) {
+        if (due == 0 || step_count == TURN_STEP_COUNT_MAX) {
             return false;
         }
         step = (enum ec2_step)__builtin_ctz(due);
+        step_count += step != EC2_STEP_WAIT;
         if (step == EC2_STEP_WAIT) {
             uv_sleep(
                 (unsigned)max_u64(PAUSE_MIN_MS, (time_boot_ms() - begun_ms) / PASSED_PER_PAUSE));
-        } else if (ec2_step_run(&task, step) != STATUS_OK) {
+        } else if (step_run(keeper, &task, step) != STATUS_OK) {
             failed |= 1U << step;
             failure_log(id, &error);
         }
@@ -134,7 +159,7 @@ static void *work(void *argument)
     for (;;) {
         struct keeper_entry *entry = entry_take(keeper);
 
-        entry_return(keeper, entry, turn_take(keeper->site, entry->id.text));
+        entry_return(keeper, entry, turn_take(keeper, entry->id.text));
     }
     return NULL;
 }
@@ -175,8 +200,10 @@ struct ec2_keeper *ec2_keeper_start(const struct ec2_site *site)
     pthread_t thread;
 
     ASSERT(keeper);
-    *keeper = (struct ec2_keeper){
-        .site = site, .lock = PTHREAD_MUTEX_INITIALIZER, .has_work = PTHREAD_COND_INITIALIZER};
+    *keeper = (struct ec2_keeper){.site = site,
+                                  .lock = PTHREAD_MUTEX_INITIALIZER,
+                                  .launch_lock = PTHREAD_MUTEX_INITIALIZER,
+                                  .has_work = PTHREAD_COND_INITIALIZER};
     TABLE_INIT(&keeper->queue, struct keeper_entry, id);
     for (unsigned i = 0; i <= WORKER_COUNT; i++) {
         has_started &= pthread_create(&thread, NULL, i < WORKER_COUNT ? work : watch, keeper) == 0;

@@ -45,7 +45,7 @@ static enum exit_code lock_take(const struct client_context *client, const char 
         return client_fail(client, EXIT_FAILED, "use that one, or stop it first",
                            "another tccp-ec2 is running with the state file %s", path);
     }
-    fd = -1;
+    (void)fd_take(&fd);
     return EXIT_DONE;
 }
 

@@ -20,9 +20,9 @@ struct form_parameter {
 
 struct ec2_form {
     struct ec2_error *error;
-    char *text; /* all names and values */
     size_t text_size, count;
     struct form_parameter parameters[EC2_PARAMETER_COUNT_MAX]; /* sorted by name */
+    char text[];                                               /* all names and values */
 };
 
 struct parameter_name {
@@ -32,10 +32,7 @@ struct parameter_name {
 void ec2_form_free(struct ec2_form *form)
 {
     /* User data may hold secrets. */
-    if (form->text) {
-        explicit_bzero(form->text, form->text_size);
-    }
-    free(form->text);
+    explicit_bzero(form->text, form->text_size);
     free(form);
 }
 
@@ -94,31 +91,42 @@ static int parameter_compare(const void *one, const void *other)
                   ((const struct form_parameter *)other)->name);
 }
 
-enum status ec2_form_parse(struct view body, struct ec2_error *error, struct ec2_form **ret_form)
+static enum status form_decode(struct ec2_form *form, struct view body)
 {
-    OWN(ec2_form) struct ec2_form *form = calloc(1, sizeof *form);
     struct reader reader = reader_of(body);
 
-    if (body.size > EC2_FORM_SIZE_MAX) {
-        return ec2_fail(error, "RequestEntityTooLarge", "A request can have at most %d bytes.",
-                        EC2_FORM_SIZE_MAX);
-    }
-    /* Each terminator but the last takes the place of a separator. */
-    if (!form || !(form->text = malloc(body.size + 1))) {
-        return ec2_fail(error, EC2_INTERNAL, "The endpoint is out of memory.");
-    }
-    form->error = error;
     while (reader.left > 0) {
         TRY(parameter_decode(form, &reader));
     }
     qsort(form->parameters, form->count, sizeof *form->parameters, parameter_compare);
     for (size_t i = 1; i < form->count; i++) {
         if (parameter_compare(&form->parameters[i - 1], &form->parameters[i]) == 0) {
-            return ec2_fail(error, "MalformedQueryString", "The parameter %.100s is given twice.",
-                            form->parameters[i].name);
+            return ec2_fail(form->error, "MalformedQueryString",
+                            "The parameter %.100s is given twice.", form->parameters[i].name);
         }
     }
-    *ret_form = TAKE(form);
+    return STATUS_OK;
+}
+
+enum status ec2_form_parse(struct view body, struct ec2_error *error, struct ec2_form **ret_form)
+{
+    struct ec2_form *form;
+
+    if (body.size > EC2_FORM_SIZE_MAX) {
+        return ec2_fail(error, "RequestEntityTooLarge", "A request can have at most %d bytes.",
+                        EC2_FORM_SIZE_MAX);
+    }
+    /* Each terminator but the last takes the place of a separator. */
+    form = calloc(1, sizeof *form + body.size + 1);
+    if (!form) {
+        return ec2_fail(error, EC2_INTERNAL, "The endpoint is out of memory.");
+    }
+    form->error = error;
+    if (form_decode(form, body) != STATUS_OK) {
+        ec2_form_free(form);
+        return STATUS_REFUSED;
+    }
+    *ret_form = form;
     return STATUS_OK;
 }
 

@@ -140,7 +140,8 @@ bool ec2_item_begin(struct ec2_listing *listing, const char *id, const char *nam
     for (size_t i = 0; i < listing->selector_count; i++) {
         const char *own = listing->selectors[i].is_name ? name : id;
 
-        if (own && strcmp(listing->selectors[i].text, own) == 0) {
+        if ((name || !listing->selectors[i].is_name) &&
+            strcmp(listing->selectors[i].text, own) == 0) {
             is_selected = listing->selectors[i].is_found = true;
         }
     }

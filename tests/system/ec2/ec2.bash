@@ -54,8 +54,9 @@ setup() {
     export TCCP_ADDR TCCP_PERIMETER TCCP_IDENTITY=$perimeter/carol.key HOME=$perimeter PATH=$TOP_BUILDDIR/cli:$PATH
 }
 
+# shellcheck disable=SC2120  # The tests pass options.
 endpoint_start() {
-    process_start ec2 tccp-ec2 --images images --env ec2.env --state ec2.state --grace "${grace:-1s}" --verbose "$@"
+    process_start ec2 tccp-ec2 --images images --env ec2.env --state ec2.state --grace 1s --verbose "$@"
     eventually 30 ec2 -- curl -s --noproxy '*' -o /dev/null http://127.0.0.1:8773/
 }
 

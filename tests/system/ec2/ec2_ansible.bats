@@ -11,7 +11,7 @@ setup_file() {
 
 example() {
     client ansible-playbook "$TOP_SRCDIR/ansible/examples/ec2.yml" -e image=demo -e instance_type=t2.nano \
-        -e "public_key_file=$perimeter/id_ed25519.pub" "$@" >play.log 2>&1 || { cat play.log && return 1; }
+        -e "public_key_file=$PWD/id_ed25519.pub" "$@" >play.log 2>&1 || { cat play.log && return 1; }
 }
 
 module() {

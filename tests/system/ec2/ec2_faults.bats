@@ -34,17 +34,17 @@ endpoint_restart() {
 
 # A launch writes the state file, then its launch record and its requests, and then each result.
 @test "killed at each write of a launch, it launches once for a token, and forgets no VM" {
-    local image step id count=0 kill_count=0
+    local image step id first count=0 kill_count=0
 
     image=ImageId=$(image_id blank)
     for step in fsync:{1..8} write:{2,4,6,8,10,12,14,16}; do
         endpoint_doom "${step%:*}" "${step#*:}"
         # The request fails if the kill comes before its answer.
-        id=$(get instanceId RunInstances "$image" InstanceType=t2.nano "ClientToken=$step") || id=
+        first=$(get instanceId RunInstances "$image" InstanceType=t2.nano "ClientToken=$step") || first=
         endpoint_restart
-        echo "$step: the first answer was '$id'"
-        [[ $(get instanceId RunInstances "$image" InstanceType=t2.nano "ClientToken=$step") == ${id:-i-*} ]]
-        id=$(get instanceId DescribeInstances Filter.1.Name=client-token "Filter.1.Value.1=$step")
+        id=$(get instanceId RunInstances "$image" InstanceType=t2.nano "ClientToken=$step")
+        echo "$step: '$first', and then $id"
+        [ "${first:-$id}" = "$id" ]
         becomes "$id" running
         vm_count_is 1
         [ "$(tccpctl vm list --all -o json | jq length)" = $((++count)) ]
