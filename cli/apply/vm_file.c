@@ -319,7 +319,8 @@ static enum status template_key_check(const struct vm_file_reader *reader,
 
     return is_given && is_among(key->name, instance_keys)
                ? config_error(reader->config, key->name, reader->error,
-                              "an image of tccp-ec2 cannot have this key: remove the line")
+                              "an image of tccp-ec2 cannot have this key; requests set its "
+                              "security groups, tags and volumes")
                : STATUS_OK;
 }
 

@@ -22,7 +22,9 @@ static enum exit_code images_check(const struct ec2_site *site)
 {
     struct ec2_images images;
 
-    CLI_TRY(ec2_images_list(&site->cli, site->image_directory, &images));
+    if (ec2_images_list(&site->cli, site->image_directory, &images) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
     if (images.count == 0) {
         client_warn(&site->cli.client, "no-images",
                     "%s has no file NAME.vm yet; one needs only the line image = \"DIR\"",
@@ -58,7 +60,7 @@ static enum exit_code state_prepare(const struct ec2_site *site, const struct ec
     if ((is_new && ec2_records_begin(&cloud, options->adopts, change.records) != STATUS_OK) ||
         ec2_change_commit(&change, &error) != STATUS_OK) {
         return report(&site->cli, ec2_error_is_transient(&error) ? EXIT_NOT_READY : EXIT_FAILED, "",
-                      "cannot write %s: %s", options->state_path, error.message);
+                      "%s: %s", options->state_path, error.message);
     }
     return EXIT_DONE;
 }

@@ -117,12 +117,14 @@ enum status ec2_network_choose(struct ec2_call *call, const char *subnet_id, con
                                const char **ret_network)
 {
     const Tccp__NetworksReply *reply;
+    const char *wanted;
 
     TRY(ec2_cloud_list_networks(&call->cloud));
     reply = call->cloud.networks->networks;
-    if (!subnet_id) {
-        *ret_network = preferred ?: default_network(call) ?: "";
-        return **ret_network || reply->n_networks == 0
+    wanted = subnet_id ? NULL : preferred ?: default_network(call);
+    if (!subnet_id && !wanted) {
+        *ret_network = "";
+        return reply->n_networks == 0
                    ? STATUS_OK
                    : ec2_fail(call->error, "MissingInput",
                               "There are several networks. Name a subnet, set `network` in the "
@@ -130,12 +132,19 @@ enum status ec2_network_choose(struct ec2_call *call, const char *subnet_id, con
     }
     for (size_t i = 0; i < reply->n_networks; i++) {
         *ret_network = reply->networks[i]->settings->name;
-        if (strcmp(ec2_subnet_id(*ret_network).text, subnet_id) == 0) {
+        if (strcmp(ec2_subnet_id(*ret_network).text, subnet_id ?: ec2_subnet_id(wanted).text) ==
+            0) {
             return STATUS_OK;
         }
     }
-    return ec2_fail(call->error, "InvalidSubnetID.NotFound", "The subnet '%.100s' does not exist.",
-                    subnet_id);
+    return subnet_id
+               ? ec2_fail(call->error, "InvalidSubnetID.NotFound",
+                          "The subnet '%.100s' does not exist. DescribeSubnets lists their ids.",
+                          subnet_id)
+               : ec2_fail(call->error, "InvalidSubnetID.NotFound",
+                          "%s names the network %s, which `tccpctl network list` does not show.",
+                          preferred ? "The image's file" : "The endpoint's option --network",
+                          wanted);
 }
 
 static int network_compare(const void *one, const void *other)
@@ -217,6 +226,23 @@ enum status ec2_describe_vpcs(struct ec2_call *call)
         ec2_item_end(listing);
     }
     return ec2_listing_close(listing);
+}
+
+/* The VPC has no name server and no metrics. */
+enum status ec2_describe_vpc_attribute(struct ec2_call *call)
+{
+    const char *name = ec2_required(call->in, "Attribute");
+
+    (void)ec2_choice(call->in, "Attribute",
+                     "enableDnsHostnames enableDnsSupport enableNetworkAddressUsageMetrics");
+    (void)ec2_required(call->in, "VpcId");
+    (void)ec2_choice(call->in, "VpcId", EC2_VPC);
+    TRY(ec2_call_proceed(call));
+    ec2_xml_text(call->xml, "vpcId", EC2_VPC);
+    ec2_xml_open(call->xml, name);
+    ec2_xml_flag(call->xml, "value", false);
+    ec2_xml_close(call->xml, name);
+    return STATUS_OK;
 }
 
 enum status ec2_describe_availability_zones(struct ec2_call *call)

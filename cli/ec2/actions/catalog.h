@@ -10,6 +10,7 @@ enum status ec2_describe_images(struct ec2_call *call);
 enum status ec2_describe_instance_types(struct ec2_call *call);
 enum status ec2_describe_regions(struct ec2_call *call);
 enum status ec2_describe_subnets(struct ec2_call *call);
+enum status ec2_describe_vpc_attribute(struct ec2_call *call);
 enum status ec2_describe_vpcs(struct ec2_call *call);
 enum status ec2_get_caller_identity(struct ec2_call *call);
 

@@ -13,6 +13,8 @@ struct rule_edit {
     struct ec2_call *call;
     Tccp__Ec2Records *records;
     Tccp__Ec2Rule rule; /* the one that is being read */
+    const char *ip4_parameter;
+    Tccp__Ec2Record *replaced; /* by the next rule, if it is not NULL */
     bool adds;
     size_t count;
 };
@@ -111,12 +113,25 @@ static enum status ports_read(struct rule_edit *edit, struct ec2_fields fields)
         given);
 }
 
+static void rule_replace(Tccp__Ec2Rule *rule, const Tccp__Ec2Rule *other)
+{
+    ec2_string_set(&rule->protocol, other->protocol);
+    ec2_string_set(&rule->cidr, other->cidr);
+    ec2_string_set(&rule->description, other->description);
+    rule->from_port = other->from_port;
+    rule->to_port = other->to_port;
+}
+
 static enum status rule_apply(struct rule_edit *edit, const Tccp__Ec2Rule *rule)
 {
     struct ec2_call *call = edit->call;
     Tccp__Ec2Record *record = ec2_rule_find(edit->records, rule);
 
     edit->count++;
+    if (edit->replaced && (!record || record == edit->replaced)) {
+        rule_replace(edit->replaced->rule, rule);
+        return STATUS_OK;
+    }
     if (edit->adds == (record != NULL)) {
         return ec2_fail(call->error,
                         record ? "InvalidPermission.Duplicate" : "InvalidPermission.NotFound",
@@ -138,7 +153,7 @@ static enum status rule_apply(struct rule_edit *edit, const Tccp__Ec2Rule *rule)
 
 static enum status range_read(struct rule_edit *edit, struct ec2_fields fields, bool is_ip6)
 {
-    const char *given = ec2_required(fields, is_ip6 ? "CidrIpv6" : "CidrIp");
+    const char *given = ec2_required(fields, is_ip6 ? "CidrIpv6" : edit->ip4_parameter);
     Tccp__Ec2Rule rule = edit->rule;
     struct ip_prefix prefix;
     struct ip_text cidr;
@@ -199,19 +214,28 @@ static enum status rule_ids_read(struct rule_edit *edit)
     return STATUS_OK;
 }
 
-static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress)
+static enum status edit_begin(struct rule_edit *edit, struct ec2_change *change)
 {
-    const size_t count = ec2_count(call->in, "IpPermissions", LIST_LENGTH_MAX);
-    struct rule_edit edit = {.call = call, .rule = TCCP__EC2_RULE__INIT, .adds = adds};
-    OWN(ec2_change) struct ec2_change change = {0};
+    struct ec2_call *call = edit->call;
     Tccp__Ec2Record *group;
 
     /* Without the coordinator, the request fails before it has changed anything. */
     TRY(ec2_cloud_list_networks(&call->cloud));
-    change = ec2_change_begin(call->site->store);
-    TRY(ec2_group_read(call, change.records, &group));
-    edit.records = change.records;
-    edit.rule.group_id = group->id;
+    *change = ec2_change_begin(call->site->store);
+    TRY(ec2_group_read(call, change->records, &group));
+    edit->records = change->records;
+    tccp__ec2_rule__init(&edit->rule);
+    edit->rule.group_id = group->id;
+    return STATUS_OK;
+}
+
+static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress)
+{
+    const size_t count = ec2_count(call->in, "IpPermissions", LIST_LENGTH_MAX);
+    struct rule_edit edit = {.call = call, .ip4_parameter = "CidrIp", .adds = adds};
+    OWN(ec2_change) struct ec2_change change = {0};
+
+    TRY(edit_begin(&edit, &change));
     edit.rule.is_egress = is_egress;
     ec2_tags_expect(call, "security-group-rule");
     ec2_xml_open(call->xml, "securityGroupRuleSet");
@@ -227,7 +251,31 @@ static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress
     if (edit.count == 0) {
         return ec2_fail(call->error, "MissingParameter", "A rule needs a range of addresses.");
     }
-    return ec2_rules_commit(call, &change, ec2_id_derive("sg-", group->id));
+    return ec2_rules_commit(call, &change, ec2_id_derive("sg-", edit.rule.group_id));
+}
+
+enum status ec2_modify_security_group_rules(struct ec2_call *call)
+{
+    const size_t count = ec2_count(call->in, "SecurityGroupRule", LIST_LENGTH_MAX);
+    struct rule_edit edit = {.call = call, .ip4_parameter = "CidrIpv4", .adds = true};
+    OWN(ec2_change) struct ec2_change change = {0};
+
+    TRY(edit_begin(&edit, &change));
+    for (size_t i = 0; i < count; i++) {
+        const struct ec2_fields item = ec2_item(call->in, "SecurityGroupRule", i);
+        const struct ec2_fields fields = ec2_member(item, "SecurityGroupRule");
+
+        TRY(ec2_call_find(call, change.records, EC2_RULE, ec2_required(item, "SecurityGroupRuleId"),
+                          &edit.replaced));
+        if (strcmp(edit.replaced->rule->group_id, edit.rule.group_id) != 0) {
+            return ec2_fail(call->error, "InvalidSecurityGroupRuleId.NotFound",
+                            "%s belongs to another group.", edit.replaced->id);
+        }
+        edit.rule.is_egress = edit.replaced->rule->is_egress;
+        TRY(ports_read(&edit, fields));
+        TRY(range_read(&edit, fields, ec2_text(fields, "CidrIpv6") != NULL));
+    }
+    return ec2_rules_commit(call, &change, ec2_id_derive("sg-", edit.rule.group_id));
 }
 
 enum status ec2_authorize_security_group_egress(struct ec2_call *call)

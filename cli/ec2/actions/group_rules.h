@@ -6,6 +6,7 @@
 
 enum status ec2_authorize_security_group_egress(struct ec2_call *call);
 enum status ec2_authorize_security_group_ingress(struct ec2_call *call);
+enum status ec2_modify_security_group_rules(struct ec2_call *call);
 enum status ec2_revoke_security_group_egress(struct ec2_call *call);
 enum status ec2_revoke_security_group_ingress(struct ec2_call *call);
 

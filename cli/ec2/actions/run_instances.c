@@ -13,7 +13,7 @@
 
 #include <stdio.h>
 
-enum { RUN_COUNT_MAX = 50, PAUSE_MS = 5 };
+enum { RUN_COUNT_MAX = 50, MAPPING_COUNT_MAX = 64, PAUSE_MS = 5 };
 
 struct run_request {
     struct ec2_call *call;
@@ -54,11 +54,14 @@ static void defaults_read(struct run_request *run)
 static void boot_volume_read(struct run_request *run)
 {
     const struct ec2_fields mapping = ec2_item(run->call->in, "BlockDeviceMapping", 0);
+    const size_t count = ec2_count(run->call->in, "BlockDeviceMapping", MAPPING_COUNT_MAX);
 
-    if (ec2_count(run->call->in, "BlockDeviceMapping", 1) > 0) {
-        (void)ec2_required(mapping, "DeviceName");
+    if (count > 1 ||
+        (count == 1 && strcmp(ec2_required(mapping, "DeviceName"), EC2_ROOT_DEVICE) != 0)) {
+        ec2_error_set(run->call->error, EC2_UNSUPPORTED,
+                      "BlockDeviceMapping can describe only the root device " EC2_ROOT_DEVICE
+                      ". Add other volumes with CreateVolume and AttachVolume.");
     }
-    (void)ec2_choice(mapping, "DeviceName", EC2_ROOT_DEVICE);
     (void)ec2_choice(mapping, "Ebs.DeleteOnTermination", "true");
     /* Every disk is encrypted. */
     (void)ec2_flag(mapping, "Ebs.Encrypted");
@@ -103,7 +106,8 @@ static enum status image_read(struct run_request *run, const char *subnet_id)
     const char *network;
 
     if (result == EXIT_NOT_FOUND) {
-        return ec2_fail(call->error, "InvalidAMIID.NotFound", "%s", call->cloud.failure.text);
+        return ec2_fail(call->error, "InvalidAMIID.NotFound", "%s; %s", call->cloud.failure.text,
+                        call->cloud.failure.hint);
     }
     TRY(ec2_cloud_check(&call->cloud, result));
     run->image = file.source.image.image;

@@ -355,6 +355,36 @@ static enum status disk_grow(struct ec2_call *call, const struct volume_view *vi
                                                             size_gib << 30, &result));
 }
 
+/* A modification is complete when its request is answered. */
+static void modification_write(struct ec2_listing *listing, const Tccp__Ec2Record *record)
+{
+    ec2_field(listing, "volumeId", "volume-id", record->id);
+    ec2_field(listing, "modificationState", "modification-state", "completed");
+    ec2_xml_number(listing->xml, "progress", 100);
+    ec2_xml_time(listing->xml, "startTime", record->volume->modified_at_s);
+    ec2_xml_number(listing->xml, "targetSize", (int64_t)record->volume->size_gib);
+    ec2_xml_text(listing->xml, "targetVolumeType", record->volume->type);
+}
+
+enum status ec2_describe_volumes_modifications(struct ec2_call *call)
+{
+    static const struct ec2_listing_kind kind = {"volumeModificationSet", "VolumeId", NULL,
+                                                 "InvalidVolumeModification.NotFound",
+                                                 "modification-state volume-id"};
+    const Tccp__Ec2Record *record;
+
+    TRY(ec2_call_list(call, &kind));
+    for (size_t cursor = 0;
+         (record = ec2_record_next(call->snapshot->records, EC2_VOLUME, &cursor));) {
+        if (record->volume->modified_at_s != 0 &&
+            ec2_item_begin(&call->listing, record->id, NULL)) {
+            modification_write(&call->listing, record);
+            ec2_item_end(&call->listing);
+        }
+    }
+    return ec2_listing_close(&call->listing);
+}
+
 enum status ec2_modify_volume(struct ec2_call *call)
 {
     const char *type = ec2_choice(call->in, "VolumeType", EC2_VOLUME_TYPES);
@@ -370,12 +400,9 @@ enum status ec2_modify_volume(struct ec2_call *call)
     TRY(ec2_call_find(call, change.records, EC2_VOLUME, view.record->id, &record));
     record->volume->size_gib = size_gib;
     ec2_string_set(&record->volume->type, type ?: record->volume->type);
+    record->volume->modified_at_s = now_s();
     ec2_xml_open(call->xml, "volumeModification");
-    ec2_xml_text(call->xml, "volumeId", record->id);
-    ec2_xml_text(call->xml, "modificationState", "completed");
-    ec2_xml_number(call->xml, "originalSize", (int64_t)view.size_gib);
-    ec2_xml_number(call->xml, "targetSize", (int64_t)size_gib);
-    ec2_xml_text(call->xml, "targetVolumeType", record->volume->type);
+    modification_write(&call->listing, record);
     ec2_xml_close(call->xml, "volumeModification");
     return ec2_call_commit(call, &change);
 }

@@ -15,6 +15,7 @@ enum status ec2_attach_volume(struct ec2_call *call);
 enum status ec2_create_volume(struct ec2_call *call);
 enum status ec2_delete_volume(struct ec2_call *call);
 enum status ec2_describe_volumes(struct ec2_call *call);
+enum status ec2_describe_volumes_modifications(struct ec2_call *call);
 enum status ec2_detach_volume(struct ec2_call *call);
 enum status ec2_modify_volume(struct ec2_call *call);
 

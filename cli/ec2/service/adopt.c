@@ -104,7 +104,7 @@ enum status ec2_records_begin(struct ec2_cloud *cloud, bool may_adopt, Tccp__Ec2
         const Tccp__LastingDisk *disk = cloud->disks->disks->disks[i];
 
         if (is_volume(cloud, disk)) {
-            TRY(adoption_check(cloud, may_adopt, disk->name));
+            TRY(adoption_check(cloud, may_adopt, ec2_id_derive("vol-", disk->name).text));
             (void)volume_add(records, disk->name);
         }
     }

@@ -123,6 +123,6 @@ enum exit_code ec2_image_open(const struct cli *cli, const char *directory, cons
         memset(file, 0, sizeof *file);
     }
     return result
-               ?: report(cli, EXIT_NOT_FOUND, "DescribeImages lists them",
-                         "no file in %s is the image '%.100s'", directory, id);
+               ?: report(cli, EXIT_NOT_FOUND, "DescribeImages lists the ids",
+                         "no file in %s has the image id '%.100s'", directory, id);
 }

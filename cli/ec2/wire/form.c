@@ -194,13 +194,21 @@ const char *ec2_text(struct ec2_fields fields, const char *name)
     return parameter->value;
 }
 
+struct ec2_fields ec2_member(struct ec2_fields fields, const char *name)
+{
+    struct ec2_fields member = {.form = fields.form};
+
+    ASSERT(snprintf(member.prefix, sizeof member.prefix, "%s", name_in(fields, name).text) <
+           (int)sizeof member.prefix);
+    return member;
+}
+
 struct ec2_fields ec2_item(struct ec2_fields fields, const char *name, size_t index)
 {
-    struct ec2_fields item = {.form = fields.form};
+    char number[24];
 
-    ASSERT(snprintf(item.prefix, sizeof item.prefix, "%s.%zu", name_in(fields, name).text,
-                    index + 1) < (int)sizeof item.prefix);
-    return item;
+    (void)snprintf(number, sizeof number, "%zu", index + 1);
+    return ec2_member(ec2_member(fields, name), number);
 }
 
 static bool item_exists(struct ec2_fields item)

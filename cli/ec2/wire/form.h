@@ -38,6 +38,8 @@ struct ec2_fields {
 size_t ec2_count(struct ec2_fields fields, const char *name, size_t max);
 /* The members of a list's item. The index counts from 0. */
 struct ec2_fields ec2_item(struct ec2_fields fields, const char *name, size_t index);
+/* The members of a structure. */
+struct ec2_fields ec2_member(struct ec2_fields fields, const char *name);
 /* An item of a list of strings. */
 const char *ec2_text_at(struct ec2_fields fields, const char *name, size_t index);
 

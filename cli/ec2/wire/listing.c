@@ -58,8 +58,9 @@ static enum status filter_read(struct ec2_listing *listing, struct ec2_fields it
 
     if (!ec2_words_have(listing->kind->filters, filter_tag_key(name) ? "tag-key" : name)) {
         return ec2_fail(listing->error, EC2_INVALID,
-                        "tccp-ec2 does not support the filter '%.100s' here. It supports: %s", name,
-                        listing->kind->filters);
+                        "tccp-ec2 does not support the filter '%.100s' here. It supports: %s%s",
+                        name, listing->kind->filters,
+                        ec2_words_have(listing->kind->filters, "tag-key") ? " tag:KEY" : "");
     }
     if (count == 0 || listing->value_count + count > ARRAY_SIZE(listing->values)) {
         return ec2_fail(listing->error, EC2_INVALID,

@@ -73,6 +73,8 @@ console_has() {
     fails_with InvalidParameterValue RunInstances "$image" Monitoring.Enabled=true | grep Monitoring.Enabled
     fails_with InvalidKeyPair.NotFound RunInstances "$image" KeyName=nobody
     fails_with InvalidAMIID.NotFound RunInstances ImageId=ami-0
+    fails_with InvalidSubnetID.NotFound RunInstances "$image" SubnetId=lan
+    fails_with UnsupportedOperation RunInstances "$image" BlockDeviceMapping.1.DeviceName=/dev/sdb
     fails_with InsufficientInstanceCapacity RunInstances "$image" InstanceType=r5.4xlarge
     fails_with InvalidParameterValue DescribeInstances Filter.1.Name=platform Filter.1.Value.1=x | grep "'platform'"
     fails_with UnknownParameter TerminateInstances "InstanceId.1=$(<web)" Now=true

@@ -67,6 +67,44 @@ data_disk() {
     [ "$(get groupName DescribeSecurityGroups)" = default ]
 }
 
+@test "the default VPC, a separate rule, the boot volume and user data change in place" {
+    local before
+
+    cat >site/more.tf <<'END'
+variable "step" { default = 1 }
+data "aws_vpc" "default" { default = true }
+data "aws_subnet" "lan" { tags = { Name = "lan" } }
+resource "aws_security_group" "more" { vpc_id = data.aws_vpc.default.id }
+resource "aws_vpc_security_group_egress_rule" "more" {
+  security_group_id = aws_security_group.more.id
+  ip_protocol       = "-1"
+  cidr_ipv4         = "0.0.0.0/0"
+}
+resource "aws_vpc_security_group_ingress_rule" "more" {
+  security_group_id = aws_security_group.more.id
+  ip_protocol       = "udp"
+  from_port         = var.step
+  to_port           = var.step
+  cidr_ipv4         = data.aws_subnet.lan.cidr_block
+}
+resource "aws_instance" "more" {
+  ami                    = data.aws_ami.web.id
+  instance_type          = var.instance_type
+  subnet_id              = data.aws_subnet.lan.id
+  vpc_security_group_ids = [aws_security_group.more.id]
+  user_data              = "step ${var.step}"
+  root_block_device { volume_size = var.step }
+  depends_on = [aws_vpc_security_group_egress_rule.more]
+}
+END
+    applies -var instance_count=0
+    before=$(tccpctl vm list -o name)
+    applies -var instance_count=0 -var step=2
+    vm_has "$before" '.state == "running" and .disk_size == 2147483648 and .allow == "udp/2@10.9.0.0/24"'
+    tofu destroy -auto-approve
+    rm site/more.tf
+}
+
 @test "ten instances are created at once, and destroyed" {
     applies -var instance_count=10
     vm_count_is 10
