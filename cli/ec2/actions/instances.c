@@ -6,6 +6,8 @@
 
 #define INSTANCE_NOT_FOUND "InvalidInstanceID.NotFound"
 
+enum { PROOF_WAIT_MS = 1000, PAUSE_MS = 5 };
+
 static const char *text_or_null(const char *text)
 {
     return *text ? text : NULL;
@@ -182,17 +184,45 @@ void ec2_instance_write(struct ec2_call *call, const Tccp__Ec2Record *record)
     ec2_tags_write(listing, record);
 }
 
-/* Clients poll one instance at a time, and that needs only its VM. */
-static enum status instances_list(struct ec2_call *call, const struct ec2_listing_kind *kind)
+/* NULL unless the request names exactly one instance. */
+static const Tccp__Ec2Record *only_instance(const struct ec2_call *call)
 {
     const struct ec2_listing *listing = &call->listing;
 
+    return listing->selector_count != 1
+               ? NULL
+               : ec2_record_find(call->snapshot->records, EC2_INSTANCE,
+                                 ec2_id_derive("i-", listing->selectors[0].text).text);
+}
+
+/* A waiter that sees "pending" sleeps for many seconds, although the proof is usually about to
+ * come. */
+static enum status proof_await(struct ec2_call *call, const Tccp__Ec2Record *record)
+{
+    const uint64_t generation = record->instance->proven_generation;
+
+    if (record->instance->failure ||
+        state_observe(call, record, ec2_cloud_vm(&call->cloud, record)) != EC2_PENDING) {
+        return STATUS_OK;
+    }
+    for (unsigned waited_ms = 0;
+         waited_ms < PROOF_WAIT_MS && record && record->instance->proven_generation == generation;
+         waited_ms += PAUSE_MS) {
+        (void)ec2_call_wait(call, PAUSE_MS);
+        record = only_instance(call);
+    }
+    return ec2_cloud_list_vms(&call->cloud, record);
+}
+
+/* Clients poll one instance at a time, and that needs only its VM. */
+static enum status instances_list(struct ec2_call *call, const struct ec2_listing_kind *kind)
+{
+    const Tccp__Ec2Record *record;
+
     TRY(ec2_call_list(call, kind));
-    return ec2_cloud_list_vms(
-        &call->cloud, listing->selector_count != 1
-                          ? NULL
-                          : ec2_record_find(call->snapshot->records, EC2_INSTANCE,
-                                            ec2_id_derive("i-", listing->selectors[0].text).text));
+    record = only_instance(call);
+    TRY(ec2_cloud_list_vms(&call->cloud, record));
+    return record ? proof_await(call, record) : STATUS_OK;
 }
 
 enum status ec2_describe_instances(struct ec2_call *call)
