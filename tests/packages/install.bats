@@ -137,7 +137,7 @@ END
 
     env -u MAKEFLAGS make -s -C "$TOP_BUILDDIR" install DESTDIR="$stage" prefix=/opt/cloud
     cd "$stage/opt/cloud"
-    run grep -rhoE '/[a-z/]*bin/(tcd|nodeagent|tccp[a-z-]*)' lib/systemd share/man
+    run grep -rhoE '/[a-z/]*bin/(tcd|nodeagent|tccp[a-z0-9-]*)' lib/systemd share/man
     [ "${#lines[@]}" -ge 8 ]
     for path in "${lines[@]}"; do
         [ -x "$stage$path" ]

@@ -149,7 +149,7 @@ pool_is_full() {
     customer vm delete db --yes
     eventually 60 n1 n2 -- image_is_deleted
     pkill -CONT -P "$rescue"
-    wait "$rescue" || { cat rescue.log && false; }
+    wait "$rescue" || { cat rescue.log; return 1; }
     grep 'starts again' rescue.log
     customer vm import moved --name moved --user-data user-data --wait
     boots_with moved "$(<rows.last)"
