@@ -135,7 +135,7 @@ closed_on()
 {
     local name=$1 socket=$perimeter/$1.tpm memory=512M devices
 
-    [[ " $nodes " != *" $name "* ]] || memory=768M
+    [[ " $nodes " != *" $name "* ]] || memory=${closed_node_memory:-768M}
     mapfile -t devices < <(closed_devices "$name")
     [ "${closed_iommu:-on}" = off ] || devices+=(-device intel-iommu)
     closed_clear "$name"

@@ -65,4 +65,4 @@ part alone "Closed hosts: a site, and its month" closed_site
 part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
 part plain "Disks on Ceph" ceph ceph_faults ceph_moves quickstart_ceph closed_ceph
 part plain "Backups" backups scheduled scheduled_faults
-part plain "The EC2 endpoint" 'tests/system/ec2/*'
+part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2

@@ -98,7 +98,7 @@ static enum status ports_read(struct rule_edit *edit, struct ec2_fields fields)
             return ec2_fail(edit->call->error, EC2_INVALID,
                             "FromPort and ToPort have to be a range of ports up to 65535.");
         }
-        if (protocols[i].name[0] == 'i' && from != -1) {
+        if (protocols[i].name[0] == 'i' && (from != -1 || to != -1)) {
             return ec2_fail(edit->call->error, EC2_UNSUPPORTED,
                             "TCCP cannot tell types of ICMP apart. Use -1 as the ports.");
         }

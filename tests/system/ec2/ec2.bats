@@ -20,6 +20,10 @@ page_is_filtered() {
     [ $status = 28 ]
 }
 
+kept_count_is() {
+    tccpctl vm disk copies -o json | jq -e "map(select(.status == \"deleted\")) | length == $1"
+}
+
 console_has() {
     get output GetConsoleOutput "InstanceId=$(<web)" | base64 -d | grep -a "$1"
 }
@@ -88,7 +92,7 @@ console_has() {
 @test "boto3 takes instances and a volume through their lives, with tags, filters and pages" {
     client python3 "$BATS_TEST_DIRNAME/life_cycle.py"
     vm_count_is 1
-    tccpctl vm disk copies -o json | jq -e 'map(select(.status == "deleted")) | length == 3'
+    eventually 30 n1 n2 -- kept_count_is 3
 }
 
 @test "the image's policy applies whatever the request says, and a VM that the endpoint did not launch is invisible" {
@@ -128,11 +132,17 @@ console_has() {
     rm ec2.state
     run -1 tccp-ec2 --images images --env ec2.env --state ec2.state
     [[ $output == *--adopt* ]]
-    endpoint_start --adopt
+    endpoint_start --adopt --grace 1h
     becomes "$(<web)" running
     [ "$(get keyName DescribeInstances Filter.1.Name=tag:Name Filter.1.Value.1=web)" = mine ]
     [ "$(get device DescribeVolumes "VolumeId.1=$volume")" = /dev/sdf ]
     vm_has "$(<web)" '.allow == "udp/1-53@0.0.0.0/0"'
     api DetachVolume "VolumeId=$volume"
     vm_has "$(<web)" '.state == "running" and .second_disks == []'
+}
+
+@test "a termination lets the guest shut down, and keeps its disk for a rescue" {
+    api TerminateInstances "InstanceId.1=$(<web)"
+    becomes "$(<web)" terminated
+    eventually 30 n1 n2 -- kept_count_is 5
 }
