@@ -10,11 +10,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct ec2_credentials credentials = {"KEY", "secret", "us-east-1"};
-    char *text = size > 0 ? strndup((const char *)data, size) : strdup(""), *rest = text, *line;
+    char *text = calloc(1, size + 1), *rest = text, *line;
     struct ec2_request request = {.header_count = 0};
     struct ec2_error error = {.code = ""};
 
     ASSERT(text);
+    if (size > 0) {
+        memcpy(text, data, size);
+    }
     while (request.header_count < EC2_HEADER_COUNT_MAX && (line = strsep(&rest, "\n")) && *line) {
         const char *name = strsep(&line, ":");
 

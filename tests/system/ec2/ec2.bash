@@ -54,8 +54,14 @@ setup() {
     export TCCP_ADDR TCCP_PERIMETER TCCP_IDENTITY=$perimeter/carol.key HOME=$perimeter PATH=$TOP_BUILDDIR/cli:$PATH
 }
 
+# A killed process looks ended while its other threads still hold its lock and its socket.
+endpoint_is_gone() {
+    flock --nonblock ec2.state.lock true && [ -z "$(ss -Hltn 'sport = 8773')" ]
+}
+
 # shellcheck disable=SC2120  # The tests pass options.
 endpoint_start() {
+    eventually 30 ec2 -- endpoint_is_gone
     process_start ec2 tccp-ec2 --images images --env ec2.env --state ec2.state --grace 1s --verbose "$@"
     eventually 30 ec2 -- curl -s --noproxy '*' -o /dev/null http://127.0.0.1:8773/
 }
