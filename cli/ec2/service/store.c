@@ -66,7 +66,7 @@ static enum exit_code records_load(const struct client_context *client, const ch
     *records = ec2_records_parse(bytes_view(&bytes));
     if (!*records) {
         return client_fail(client, EXIT_FAILED,
-                           "restore it from a backup, or move it away and pass --adopt",
+                           "move it away, and pass --adopt to rebuild it from the VMs",
                            "%s is damaged, or is not a state file of this release", path);
     }
     return view_equal(protobuf_view((*records)->perimeter), digest_view(perimeter_id))
