@@ -190,7 +190,11 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_tpm.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
-cli_tccpctl_SOURCES = %D%/main.c
+cli_tccpctl_SOURCES = %D%/main.c \
+	%D%/on_demand/libarchive.c %D%/on_demand/libcurl.c \
+	%D%/on_demand/on_demand.c %D%/on_demand/on_demand.h
+cli_tccpctl_CFLAGS = $(AM_CFLAGS) $(ARCHIVE_CFLAGS) $(CURL_CFLAGS)
+cli_tccpctl_LDFLAGS = $(AM_LDFLAGS) -Wl,--as-needed
 cli_tccpctl_LDADD = $(VERSION_STAMP) $(LINK_CLI)
 
 # The man page is the program's own word.

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/prctl.h>
 
 enum { SECRET_HEAP_SIZE = 64 * 1024 };
 
@@ -268,6 +269,8 @@ int main(int argc, char **argv)
 
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGXFSZ, SIG_IGN); /* The write fails then, and what was begun is removed. */
+    /* Neither a core dump nor another program of the user gets the keys that this process opens. */
+    (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     /* Where memory may not be locked, keys lie in ordinary memory and are wiped all the same. */
     (void)!secret_heap_start(SECRET_HEAP_SIZE);
     cli_connect_terminal(&cli);

@@ -11,7 +11,7 @@ nodeagent/host nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nod
 lib/client/base lib/client/session lib/client/image lib/client/vm lib/client/disk lib/client/store lib/client/launch
 lib/client/backup
 cli/common cli/policy cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm cli/backup cli/apply
-cli/audit cli/tenant cli/node cli/cluster cli/host cli/site cli/doctor cli/ec2"
+cli/audit cli/tenant cli/node cli/cluster cli/host cli/site cli/doctor cli/ec2 cli/on_demand"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.
 HELPERS=nodeagent/helpers
 PROGRAMS="tcd nodeagent cli web appliance"
@@ -34,7 +34,7 @@ microhttpd.h  web/server.c cli/ec2/server.c
 libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
 rbd/          nodeagent/helpers/rbd/
-curl/         lib/objects/ nodeagent/helpers/fetch/
+curl/         lib/objects/ nodeagent/helpers/fetch/ cli/on_demand/
 uv.h          lib/client/ lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ web/ appliance/host/ tests/ bench/
 openssl/ssl.h lib/transport/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/transport/ tests/ fuzz/ bench/
