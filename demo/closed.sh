@@ -95,14 +95,20 @@ closed_enter()
     . "$perimeter/settings"
 }
 
+# closed_commands HEADING [PAGE]: prints the commands under that heading.
+closed_commands()
+{
+    awk -v heading="$1" '
+        /^```/ { is_code = $0 == "```sh"; next }
+        /^##+ / { is_wanted = substr($0, length($1) + 2) == heading }
+        is_code && is_wanted' "$TOP_SRCDIR/docs/operate/${2:-closed-hosts.md}"
+}
+
 closed_guide()
 {
     local commands
 
-    commands=$(awk -v heading="$1" '
-        /^```/ { is_code = $0 == "```sh"; next }
-        /^##+ / { is_wanted = substr($0, length($1) + 2) == heading }
-        is_code && is_wanted' "$TOP_SRCDIR/docs/operate/${2:-closed-hosts.md}")
+    commands=$(closed_commands "$@")
     [ -n "$commands" ] || return 1
     # shellcheck disable=SC2016  # for that shell
     bash -eo pipefail -c '. "$0"; set -x; eval "$1"; set +x

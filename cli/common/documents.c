@@ -198,6 +198,16 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
     return cli_check_either(cli, phrase_of("read %s", path).text, status, &refusal);
 }
 
+enum exit_code manifest_file_load_signed(const struct cli *cli, const char *path,
+                                         struct manifest_file *ret_file)
+{
+    CLI_TRY(manifest_file_load(cli, path, ret_file));
+    return ret_file->document
+               ? EXIT_DONE
+               : report(cli, EXIT_UNTRUSTED, "sign it first, with `tccpctl ete sign`",
+                        "cannot verify %s: it is a text without signatures", path);
+}
+
 PRINTF_LIKE(2, 3) static void step_add(struct value *steps, const char *format, ...)
 {
     char step[4 * PATH_MAX];

@@ -34,6 +34,9 @@ void manifest_file_free(struct manifest_file *file);
 DEFINE_OWN_VALUE(manifest_file, manifest_file_free)
 enum exit_code manifest_file_load(const struct cli *cli, const char *path,
                                   struct manifest_file *ret_file);
+/* The same, but it refuses a text. */
+enum exit_code manifest_file_load_signed(const struct cli *cli, const char *path,
+                                         struct manifest_file *ret_file);
 
 /* What brings a text that was edited into force, a command each; each holder signs with a KEY of
  * his own. `set`: the file of a reference set that the text names anew, or NULL. */

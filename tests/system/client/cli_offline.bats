@@ -2,8 +2,10 @@
 # tccpctl without a coordinator: the ETE's folder, signing, endorsing, succession, verification; what it refuses, with
 # which exit code, and what it says in JSON.
 
-# shellcheck source=tests/support/tracing.sh
-. "$TOP_SRCDIR/tests/support/tracing.sh"
+# shellcheck source=tests/support/claims.sh
+. "$TOP_SRCDIR/tests/support/claims.sh"
+# shellcheck source=demo/processes.sh
+. "$TOP_SRCDIR/demo/processes.sh"
 
 setup() {
     folder=$(mktemp -d)
@@ -550,6 +552,16 @@ perimeter_signed() {
     [ "$(json '.endorsed')" = true ]
 }
 
+@test "a bundle can stand in for its signed manifest, which a site does not keep" {
+    perimeter_signed
+    t perimeter bundle first --manifest ete/manifest-1.signed
+    t perimeter bundle second --root ete/perimeter.root --manifest first
+    expect 0
+    cmp first second
+    t perimeter bundle third --manifest ete/manifest-1.txt
+    expect 3
+}
+
 @test "a second seed for one epoch is refused" {
     perimeter_signed
     "$request" make ak ete/manifest-1.signed tc1 1 seed-a ete/request-a
@@ -849,4 +861,30 @@ compute_make() {
     expect 1
     contains "$errors" "--others-until"
     cmp before.txt "$text"
+}
+
+@test "the client starts without libcurl and libarchive, and names a missing one when it needs it" {
+    libraries=$(ldd "$tccpctl")
+    refute grep -E 'libcurl|libarchive' <<<"$libraries"
+    : >libarchive.so.13
+    LD_LIBRARY_PATH=$PWD t version
+    expect 0
+    LD_LIBRARY_PATH=$PWD t support report.tar.gz
+    expect 1
+    contains "$errors" "install the package that contains libarchive.so.13"
+}
+
+@test "another program of its user cannot read the client's memory" {
+    local as=() client
+
+    # Root may read every process. The other user may be unable to enter the build directory.
+    [ "$(id -u)" != 0 ] || as=(setpriv --reuid 65534 --regid 65534 --clear-groups)
+    HOME=/nonexistent XDG_CONFIG_HOME='' "${as[@]}" /proc/self/fd/9 status --addr unix:/nonexistent --wait --timeout 60s \
+        9<"$tccpctl" >/dev/null 2>&1 3>&- &
+    client=$!
+    is_closed() {
+        [ "$(cat "/proc/$client/comm")" = 9 ] && ! "${as[@]}" cat "/proc/$client/environ" >/dev/null
+    }
+    wait_until 10 is_closed
+    kill $client
 }
