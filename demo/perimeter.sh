@@ -34,9 +34,6 @@
 perimeter_lease_usual=5s # Where the caller sets no $perimeter_lease.
 
 printf -v perimeter_pcr_zero '0%.0s' {1..64}
-# jq 1.6 takes ten times as long to start as gojq, and the tests ask thousands of questions.
-perimeter_jq=jq
-! hash gojq 2>/dev/null || perimeter_jq=gojq
 tccpctl=(env -u TCCP_ADDR -u TCCP_PERIMETER -u TCCP_IDENTITY -u TCCP_CONTEXT)
 
 perimeter_tool()
@@ -374,7 +371,7 @@ perimeter_json()
     local filter=$1
 
     shift
-    perimeter_ctl "$@" -o json --timeout 5s 2>/dev/null | "$perimeter_jq" -r "$filter" 2>/dev/null
+    perimeter_ctl "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null
 }
 
 # The same of one member, over its local socket: perimeter_local_json NAME FILTER ARGUMENTS...
@@ -383,7 +380,7 @@ perimeter_local_json()
     local name=$1 filter=$2
 
     shift 2
-    perimeter_local "$name" "$@" -o json --timeout 5s 2>/dev/null | "$perimeter_jq" -r "$filter" 2>/dev/null
+    perimeter_local "$name" "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null
 }
 
 # Extends a PCR of a host's TPM, as software that was not meant to run there would.

@@ -202,3 +202,12 @@ free_ports()
     printf '%s\n' "$turn" >"$counter"
     [ "$count" = 0 ]
 )
+
+# jq 1.6 takes ten times as long to start as gojq, and the tests ask thousands of questions. gojq prints an object's keys
+# in sorted order. The manual's commands run in shells of their own, and so still get jq.
+if hash gojq 2>/dev/null; then
+    jq()
+    {
+        gojq "$@"
+    }
+fi

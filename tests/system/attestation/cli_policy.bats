@@ -5,6 +5,8 @@
 
 # shellcheck source=tests/support/tracing.sh
 . "$TOP_SRCDIR/tests/support/tracing.sh"
+# shellcheck source=demo/processes.sh
+. "$TOP_SRCDIR/demo/processes.sh"
 
 setup_file() {
     evidence=$BATS_FILE_TMPDIR/evidence

@@ -112,7 +112,7 @@ restored_digest()
 # schedule NAME FILTER
 schedule()
 {
-    customer vm backup schedule "$1" -q -o json | "$perimeter_jq" -r "$2"
+    customer vm backup schedule "$1" -q -o json | jq -r "$2"
 }
 
 schedule_has()
@@ -123,12 +123,12 @@ schedule_has()
 # back_up NAME [OPTION...]: prints its kind, and leaves its description in made.json.
 back_up()
 {
-    customer vm backup create "$@" --wait -o json >made.json && "$perimeter_jq" -r .kind made.json
+    customer vm backup create "$@" --wait -o json >made.json && jq -r .kind made.json
 }
 
 kinds_are()
 {
-    [ "$(customer vm backup list "$1" -o json | "$perimeter_jq" -r 'map(.kind) | join(" ")')" = "$2" ]
+    [ "$(customer vm backup list "$1" -o json | jq -r 'map(.kind) | join(" ")')" = "$2" ]
 }
 
 # directory_of NAME: where its backups lie on the server.

@@ -4,6 +4,8 @@
 
 # shellcheck source=tests/support/tracing.sh
 . "$TOP_SRCDIR/tests/support/tracing.sh"
+# shellcheck source=demo/processes.sh
+. "$TOP_SRCDIR/demo/processes.sh"
 
 # One member for all tests of the file: starting it takes longer than asking it.
 setup_file() {

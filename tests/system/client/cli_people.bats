@@ -3,6 +3,8 @@
 
 # shellcheck source=tests/support/tracing.sh
 . "$TOP_SRCDIR/tests/support/tracing.sh"
+# shellcheck source=demo/processes.sh
+. "$TOP_SRCDIR/demo/processes.sh"
 
 setup() {
     bats_require_minimum_version 1.5.0

@@ -143,7 +143,7 @@ agent_restart() {
 
 @test "a dry run says how many nodes would do and why, names none, and leaves nothing" {
     run -0 --separate-stderr customer vm launch image --name web --require memory-isolation --dry-run -o json
-    [ "$(jq -c . <<<"$output")" = '[{"node_count":2,"would_do":true,"reason":null}]' ]
+    jq -e '. == [{node_count: 2, would_do: true, reason: null}]' <<<"$output"
     run -1 customer vm launch image --name web --require hardware-tpm --dry-run
     [[ $output == *"2 "*" no "*"policy"* && $output != *n1* ]]
     run -1 customer vm launch image --name web --require secure-boot

@@ -4,6 +4,8 @@
 setup() {
     # shellcheck source=tests/support/claims.sh
     . "$TOP_SRCDIR/tests/support/claims.sh"
+    # shellcheck source=demo/processes.sh
+    . "$TOP_SRCDIR/demo/processes.sh"
     folder=$(mktemp -d)
     cd "$folder" || return
     export HOME=$folder XDG_STATE_HOME=$folder/state XDG_CONFIG_HOME=$folder/config
