@@ -2,7 +2,7 @@
 # The programs of a release beside those of today: an upgrade of members, nodes and clients, one after the other, in
 # which nobody halts and nothing is lost. The release is $TCCP_RELEASE, or the last line of tests/support/releases.
 # The tests of this file build on each other: one perimeter and its VMs live through all of them. The VM web migrates;
-# db stays on n1 with local disks, if the release has them.
+# db stays on n1 with local disks, and asleep is suspended there, if the release has these features.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -79,6 +79,11 @@ needs_root() {
 needs_disks_and_health() {
     needs_root
     [ "$release_level" -ge 6 ] || skip "release $release has no persistent disks and no health checks"
+}
+
+needs_suspension() {
+    needs_root
+    [ "$release_level" -ge 7 ] || skip "release $release cannot suspend a VM"
 }
 
 level_is() {
@@ -189,6 +194,14 @@ snapshots_are() {
     eventually 60 n1 tc1 -- is_healthy db --out old.health
 }
 
+@test "the release suspends a VM" {
+    needs_suspension
+    programs=$last
+    customer vm launch old-image --name asleep --node n1 --wait --timeout 60s
+    guest_says asleep "count 2"
+    customer vm suspend asleep --wait --timeout 60s
+}
+
 @test "a member of today leads those of the release, and none of them halts" {
     upgrade tc1
     eventually 60 tc1 tc2 tc3 -- leads tc1
@@ -251,7 +264,7 @@ snapshots_are() {
     agent_is n1 "$today"
     pkill -KILL -P "$(process_pid n1)" -x agent
     all_have_new_grants() {
-        [ "$(perimeter_json 'all(.generation > 1 and .state == "running")' vm list)" = true ]
+        [ "$(perimeter_json 'map(select(.name != "asleep")) | all(.generation > 1 and .state == "running")' vm list)" = true ]
     }
     eventually 60 n1 tc1 -- all_have_new_grants
     [ "$(perimeter_qemus n1)" = "$qemus" ]
@@ -296,6 +309,19 @@ snapshots_are() {
     # Without the restore it would be the third.
     guest_says db "this is boot 2."
     eventually 60 n1 tc1 -- is_healthy db --out new.health
+}
+
+@test "the VM that the release suspended resumes without a boot" {
+    needs_suspension
+    customer vm resume asleep --wait --timeout 60s
+    counts_on() {
+        [ "$(customer vm log asleep | grep -a 'count [0-9]' | tail -n 1)" != "$1" ]
+    }
+    eventually 60 n1 -- counts_on "$(customer vm log asleep | grep -a 'count [0-9]' | tail -n 1)"
+    # After a boot, the guest would announce the count that it finds on its disk.
+    customer vm log asleep >asleep.log
+    refute grep -a 'counting from [1-9]' asleep.log
+    customer vm stop asleep --force --wait
 }
 
 @test "a shared disk that the release created moves to a node of today, and keeps its data" {
