@@ -275,7 +275,7 @@ const struct cli_command vm_backup_commands[] = {
      "The new VM has its own key, addresses and SSH host key. It inherits neither the user "
      "data nor the other owners. It gets new data disks with the names and contents of those in "
      "the backup.\n"
-     "Both owners of the exported VM can import the backup. Any other identity names its signer "
+     "The owners of the exported VM can import the backup. Any other identity names its signer "
      "with --signed-by.\n"
      "DIR becomes the VM's image and is uploaded to the image store. If there is no image "
      "store, DIR must remain accessible to the nodes for as long as any of the VM's disks "

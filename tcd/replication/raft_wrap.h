@@ -12,7 +12,7 @@
  * None changes what is on the disk, or when an entry counts as written. Each goes when the oldest
  * libraft that configure accepts does the same itself (docs/libraft/README.md).
  *
- * raft_inbox.c wraps a fourth function in the same way, to correct a fault.
+ * raft_inbox.c wraps two more functions in the same way, to correct faults.
  */
 #ifndef TCCP_TCD_RAFT_WRAP_H
 #define TCCP_TCD_RAFT_WRAP_H
