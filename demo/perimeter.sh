@@ -295,7 +295,7 @@ perimeter_guest_count()
 {
     local pid memory
 
-    pid=$(perimeter_qemus "$1" | head -n 1)
+    pid=$(perimeter_qemus "$1" | sed -n 1p)
     [ -n "$pid" ] || return 1
     # QEMU may end meanwhile.
     memory=$(find -L "/proc/$pid/fd" -maxdepth 1 -type f -size $((96 << 20))c -print -quit 2>/dev/null || true)
@@ -351,7 +351,7 @@ perimeter_bootstrap()
 {
     local first root=(--root "$perimeter/ete/perimeter.root") key
 
-    first=$(perimeter_names member | head -n 1)
+    first=$(perimeter_names member | sed -n 1p)
     perimeter_step perimeter_local "$first" cluster bootstrap --out "$perimeter/request" --wait || return 1
     for key in 2 3; do
         perimeter_step perimeter_tool ete endorse "$perimeter/request" "${root[@]}" --yes \

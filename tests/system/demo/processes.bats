@@ -84,3 +84,7 @@ teardown() {
     ports=$(for ((i = 0; i < 4; i++)); do TOP_BUILDDIR=$BATS_TEST_TMPDIR free_ports 100 & done)
     [ "$(sort -u <<<"$ports" | wc -l)" = 400 ]
 }
+
+@test "the demo ends no pipeline with a reader that quits early, because SIGPIPE would then end it at random" {
+    refute grep -nE '[^|]\| *(head |grep -[a-zA-Z]*[qm])' "$TOP_SRCDIR/quickstart" "$TOP_SRCDIR"/demo/*.sh
+}

@@ -83,7 +83,7 @@ holds "quickstart installs its packages and builds without a warning" in_root '.
 # shellcheck disable=SC2016  # for the inner shell
 holds "Debian 13 has every package that the tests need" in_root '
     for names in $(sed -n "s/^\(store\|test\)  *\([^ ]*\).*/\2/p" build-aux/packages); do
-        apt-cache madison "${names##*|}" | grep -q . || { echo "no package is called ${names##*|}"; exit 1; }
+        apt-cache madison "${names##*|}" | grep . >/dev/null || { echo "no package is called ${names##*|}"; exit 1; }
     done'
 holds "quickstart passes, and stops what it started" in_root --net \
     'ip link set lo up; ./quickstart; ./quickstart status; ./quickstart stop'
