@@ -209,3 +209,20 @@ END
         [[ $output == *$'\nok 1 passes\nnot ok a sanitizer found an error'* ]]
     done
 }
+
+@test "the lint's cache holds only files that have passed, and notices a change in a header" {
+    export LINT_CACHE=$PWD/cache LINT_TOP=$PWD LINT_SETTINGS=any
+    mkdir cache
+    cp "$TOP_SRCDIR/.clang-tidy" .
+    echo '#define DIVISOR 1' >divisor.h
+    printf '%s\n' '#include "divisor.h"' 'int part(int whole) { int divisor = DIVISOR; return whole / divisor; }' >part.c
+    "$TOP_SRCDIR/build-aux/lint-c" part.c
+    program bin/clang-tidy <<<'exit 9'
+    PATH=$PWD/bin:$PATH "$TOP_SRCDIR/build-aux/lint-c" part.c
+    LINT_SETTINGS=other PATH=$PWD/bin:$PATH run -9 "$TOP_SRCDIR/build-aux/lint-c" part.c
+    echo '#define DIVISOR 0' >divisor.h
+    for _ in first second; do
+        run -1 "$TOP_SRCDIR/build-aux/lint-c" part.c
+        [[ $output == *'Division by zero'* ]]
+    done
+}
