@@ -248,8 +248,8 @@ snapshots_are() {
     [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = "$latest_level" ]
     run -1 perimeter_ctl cluster raise-level
     grep -q "the latest" <<<"$output"
-    # What was launched before counts, too.
-    [ "$(id -u)" != 0 ] || [ "$(customer quota list -o json | jq '.[0].vms.used')" = "$(perimeter_qemus n1 | wc -l)" ]
+    # What was launched before counts, too, even if it is suspended.
+    [ "$(id -u)" != 0 ] || [ "$(customer quota list -o json | jq '.[0].vms.used')" = "$(perimeter_json length vm list)" ]
     changes_are_made
     nobody_halted
     nodes_kept_their_leases
