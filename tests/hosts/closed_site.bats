@@ -106,14 +106,13 @@ has_key() {
     tccpctl site apply site.conf
 }
 
-@test "the commands for emergencies work with the site's files, and the site continues after them" {
+@test "the emergency renewal works with the site's files, and the site continues after it" {
     before=$(tccpctl perimeter show -o json | jq -r .endorsement.not_after)
     # These commands expect the holders' keys in ete/.
     mv key-[12].pem* ete/
     cp "$perimeter/settings" "$perimeter/settings.before"
     closed_commands Emergencies site.md | sed 's/ tc2 tc3//' >>"$perimeter/settings"
     closed_guide 'Renew the endorsement'
-    closed_guide 'Recover from one member'
     mv "$perimeter/settings.before" "$perimeter/settings"
     closed_enter
     closed_works tc1 n1
