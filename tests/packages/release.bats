@@ -13,7 +13,8 @@ setup_file() {
     cd "$BATS_FILE_TMPDIR" || return
     mkdir repository
     "$TOP_SRCDIR/build-aux/copy-sources" "$TOP_SRCDIR" repository
-    echo unknown >repository/build-aux/archive-commit
+    # The copy names this tree's commit, but the repository has its own.
+    : >repository/build-aux/archive-commit
     git -C repository init -q
     git -C repository add .
     git -C repository -c user.name=test -c user.email=test@example.org commit -q -m sources
