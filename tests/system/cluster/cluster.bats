@@ -31,6 +31,11 @@ setup() {
     load_support
 }
 
+# A node whose agent was killed stays live until its lease ends, so that state alone shows nothing.
+is_registered_after() {
+    [ "$(perimeter_json .registration node get "$1")" -gt "$2" ] && node_is "$1" live
+}
+
 @test "members that waited while the first founded the cluster join it, each with an id of its own" {
     eventually 20 tc1 tc2 tc3 -- cluster_is_whole
     [ "$(perimeter_json '[.[].raft_id] | sort | map(tostring) | join(" ")' cluster members)" = "1 2 3" ]
@@ -82,8 +87,7 @@ setup() {
     before=$(perimeter_json .registration node get n2)
     swtpm_reset "$perimeter/tpm/n2"
     perimeter_start n2
-    eventually 15 n2 tc1 -- node_is n2 live
-    [ "$(perimeter_json .registration node get n2)" -gt "$before" ]
+    eventually 15 n2 tc1 -- is_registered_after n2 "$before"
 }
 
 @test "an agent that was killed registers again, with new keys" {
@@ -93,8 +97,7 @@ setup() {
     process_signal n1 -KILL
     process_end n1
     perimeter_start n1
-    eventually 15 n1 tc1 -- node_is n1 live
-    [ "$(perimeter_json .registration node get n1)" -gt "$before" ]
+    eventually 15 n1 tc1 -- is_registered_after n1 "$before"
 }
 
 @test "a TPM that is reset under a running agent costs it its lease until it registers again" {
@@ -102,8 +105,7 @@ setup() {
 
     before=$(perimeter_json .registration node get n1)
     swtpm_reset "$perimeter/tpm/n1"
-    newer() { [ "$(perimeter_json .registration node get n1)" -gt "$before" ] && node_is n1 live; }
-    eventually 30 n1 tc1 -- newer
+    eventually 30 n1 tc1 -- is_registered_after n1 "$before"
 }
 
 @test "the leader is killed: another one leads, no answered change is lost, no node loses its lease" {

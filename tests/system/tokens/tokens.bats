@@ -183,7 +183,7 @@ metric_exceeds() {
     [ "$(claim "$token" .iss)" = "$(cat id)" ]
     [ "$(claim "$token" .tccp.vm)" = "$(vm_id web)" ]
     [ "$(claim "$token" '[.aud, .eat_nonce, .exp - .iat]')" = '["https://a.example/b","c29tZS1ub25jZQ",300]' ]
-    [ "$(claim "$token" .tccp.healthy)" = '{"startup-integrity":true,"runtime-integrity":true}' ]
+    [ "$(claim "$token" '.tccp.healthy == {"startup-integrity": true, "runtime-integrity": true}')" = true ]
     refute claim "$(forged "$token")" .
     eventually 20 web -- metric_exceeds 0 tokens_total issued
 }
