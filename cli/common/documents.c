@@ -174,6 +174,18 @@ static Tccp__SignedDocument *document_of(struct view content, bool *ret_is_bundl
     return document;
 }
 
+enum exit_code signed_manifest_load(const struct cli *cli, const char *path,
+                                    Tccp__SignedDocument **ret_document)
+{
+    OWN(bytes) struct bytes content = {0};
+    bool is_bundle = false;
+
+    CLI_TRY(file_load(&cli->client, path, BUNDLE_SIZE_MAX, &content));
+    *ret_document = document_of(bytes_view(&content), &is_bundle);
+    /* If it is neither, the ordinary reader says why. */
+    return *ret_document ? EXIT_DONE : signed_document_load(cli, path, ret_document);
+}
+
 enum exit_code manifest_file_load(const struct cli *cli, const char *path,
                                   struct manifest_file *ret_file)
 {
@@ -196,16 +208,6 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
                                                : bytes_view(&compiled),
                             &ret_file->manifest, &refusal);
     return cli_check_either(cli, phrase_of("read %s", path).text, status, &refusal);
-}
-
-enum exit_code manifest_file_load_signed(const struct cli *cli, const char *path,
-                                         struct manifest_file *ret_file)
-{
-    CLI_TRY(manifest_file_load(cli, path, ret_file));
-    return ret_file->document
-               ? EXIT_DONE
-               : report(cli, EXIT_UNTRUSTED, "sign it first, with `tccpctl ete sign`",
-                        "cannot verify %s: it is a text without signatures", path);
 }
 
 PRINTF_LIKE(2, 3) static void step_add(struct value *steps, const char *format, ...)

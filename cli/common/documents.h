@@ -34,9 +34,6 @@ void manifest_file_free(struct manifest_file *file);
 DEFINE_OWN_VALUE(manifest_file, manifest_file_free)
 enum exit_code manifest_file_load(const struct cli *cli, const char *path,
                                   struct manifest_file *ret_file);
-/* The same, but it refuses a text. */
-enum exit_code manifest_file_load_signed(const struct cli *cli, const char *path,
-                                         struct manifest_file *ret_file);
 
 /* What brings a text that was edited into force, a command each; each holder signs with a KEY of
  * his own. `set`: the file of a reference set that the text names anew, or NULL. */
@@ -47,6 +44,9 @@ enum exit_code signed_document_load(const struct cli *cli, const char *path,
 /* The same, but it also accepts signatures that are locked to a TPM (lib/perimeter/tpm_lock.h). */
 enum exit_code signed_document_load_locked(const struct cli *cli, const char *path,
                                            Tccp__SignedDocument **ret_document);
+/* Reads a signed manifest, which may also be inside a bundle. It is not verified. */
+enum exit_code signed_manifest_load(const struct cli *cli, const char *path,
+                                    Tccp__SignedDocument **ret_document);
 bool signed_document_is_locked(const Tccp__SignedDocument *document);
 
 /* Adds what a manifest says in short to an answer. */

@@ -88,6 +88,14 @@ enum exit_code perimeter_verify(struct cli *cli)
 
 /* --- perimeter bundle --- */
 
+static enum exit_code optional_document(const struct cli *cli, const char *option,
+                                        Tccp__SignedDocument **ret_document)
+{
+    const char *path = option_value(cli, option);
+
+    return path ? signed_document_load(cli, path, ret_document) : EXIT_DONE;
+}
+
 static enum exit_code bundle_write(const struct cli *cli, const struct root_files *files,
                                    const Tccp__PerimeterBundle *message)
 {
@@ -118,24 +126,21 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
 static enum exit_code perimeter_bundle(struct cli *cli)
 {
     OWN(root_files) struct root_files files = {.path = ""};
-    OWN(manifest_file) struct manifest_file manifest = {.manifest = NULL};
+    OWN(signed_document) Tccp__SignedDocument *manifest = NULL;
     OWN(signed_document) Tccp__SignedDocument *endorsement = NULL;
     Tccp__PerimeterBundle message = TCCP__PERIMETER_BUNDLE__INIT;
-    const char *endorsement_path = option_value(cli, "endorsement");
     const char *manifest_path = option_value(cli, "manifest");
 
     if (!manifest_path) {
         return report_usage(cli, "--manifest is missing: the signed manifest");
     }
     CLI_TRY(root_files_load(cli, manifest_path, &files));
-    CLI_TRY(manifest_file_load_signed(cli, manifest_path, &manifest));
-    if (endorsement_path) {
-        CLI_TRY(signed_document_load(cli, endorsement_path, &endorsement));
-    }
+    CLI_TRY(signed_manifest_load(cli, manifest_path, &manifest));
+    CLI_TRY(optional_document(cli, "endorsement", &endorsement));
     message.root = protobuf_data(bytes_view(&files.root_bytes));
     message.successions = files.successions;
     message.n_successions = files.succession_count;
-    message.manifest = manifest.document;
+    message.manifest = manifest;
     message.endorsement = endorsement;
     return bundle_write(cli, &files, &message);
 }

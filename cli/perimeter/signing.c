@@ -49,8 +49,12 @@ enum exit_code signing_manifest(const struct cli *cli, const struct signing *sig
     if (!path) {
         return report_usage(cli, "--manifest is missing: the signed manifest of this epoch");
     }
-    CLI_TRY(manifest_file_load_signed(cli, path, &file));
+    CLI_TRY(manifest_file_load(cli, path, &file));
     (void)snprintf(what, sizeof what, "verify %s", path);
+    if (!file.document) {
+        return report(cli, EXIT_UNTRUSTED, "sign it first, with `tccpctl ete sign`",
+                      "cannot %s: it is a text without signatures", what);
+    }
     status =
         manifest_check(file.document,
                        &(struct manifest_expectation){

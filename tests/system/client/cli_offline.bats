@@ -558,8 +558,9 @@ perimeter_signed() {
     t perimeter bundle second --root ete/perimeter.root --manifest first
     expect 0
     cmp first second
-    t perimeter bundle third --manifest ete/manifest-1.txt
-    expect 3
+    t perimeter bundle third --manifest ete/manifest-1.txt -o json
+    expect 1
+    [ "$(error_code)" = malformed ]
 }
 
 @test "a second seed for one epoch is refused" {
