@@ -113,4 +113,5 @@ include tests/fault/local.mk
 include tests/system/local.mk
 include tests/simulation/local.mk
 include tests/property/local.mk
+include tests/replay/local.mk
 include tests/protocol/local.mk

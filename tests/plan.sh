@@ -25,7 +25,7 @@ upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_
 #   fuzz       libFuzzer runs each target for a minute
 #   lint       build-aux/lint
 part lint "Linters, with their full analysis"
-part plain "Unit tests, rules, models and simulation" tests/{simulation,formal,fault,rules}/'*' "${unit_tests[@]}"
+part plain "Unit tests, rules, models and simulation" tests/{simulation,replay,formal,fault,rules}/'*' "${unit_tests[@]}"
 part sanitized "Unit tests under sanitizers" "${unit_tests[@]}"
 part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster cluster_backup nodeagent image_store \
     backups scheduled vtpm tokens

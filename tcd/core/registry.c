@@ -100,6 +100,12 @@ enum refusal_code state_refuse_as(struct registry *registry, const struct refusa
     return state_refuse(registry, refusal->code, "%s", refusal->detail);
 }
 
+const char *registry_wording(const struct registry *registry, uint32_t level, const char *former,
+                             const char *current)
+{
+    return registry->level < level ? former : current;
+}
+
 enum refusal_code state_refuse_node(struct registry *registry, enum refusal_code code,
                                     const struct node *node, const char *rest)
 {

@@ -59,6 +59,9 @@ enum refusal_code registry_apply(struct registry *registry, const struct command
  * field or a result asks for it (docs/internals/protocol.md, section 11).
  */
 uint32_t registry_level(const struct registry *registry);
+/* Returns `former` below the level, and `current` from it on. */
+const char *registry_wording(const struct registry *registry, uint32_t level, const char *former,
+                             const char *current);
 /* Does all of the command exist at the level in use? Else it is refused with LEVEL, and no leader
  * proposes it. LEVEL_RAISED is of the level that it brings. */
 bool registry_has_level_of(const struct registry *registry, const struct command *command);

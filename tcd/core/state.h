@@ -80,7 +80,11 @@ struct registry {
         }                                                                                          \
     } while (0)
 
-/* Fills the outcome's detail; returns the code. */
+/*
+ * Fills the outcome's detail; returns the code. The detail enters the audit log, which must be the
+ * same on members of all releases. So the wording of a released refusal can change only with a new
+ * command level, through registry_wording().
+ */
 PRINTF_LIKE(3, 4)
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,
                                const char *format, ...);

@@ -381,8 +381,9 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
     const uint64_t grace_s = command->vm.grace_ms / 1000;
 
     if (!vm_is_owned_by(vm, &command->actor)) {
-        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
-                            "only its administrator lets it go on");
+        return state_refuse(
+            registry, REFUSAL_NOT_AUTHORIZED, "only %s lets it go on",
+            registry_wording(registry, LEVEL_OWNER_LISTS, "an owner", "its administrator"));
     }
     /* During a grace period, this command gives it another end. */
     if (!is_suspended && !health_has_grace(vm, registry->time_s)) {

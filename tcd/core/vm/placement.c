@@ -414,8 +414,9 @@ static void note_objector(struct objectors *objectors, const struct node *node, 
     }
 }
 
-static void write_objection(struct writer *writer, const struct placement_demand *demand,
-                            enum objection objection, const struct objectors *objectors)
+static void write_objection(struct writer *writer, const struct registry *registry,
+                            const struct placement_demand *demand, enum objection objection,
+                            const struct objectors *objectors)
 {
     static const char *const words[OBJECTION_COUNT] = {
         [OBJECTION_DISK_ELSEWHERE] = "not the node that holds its disk",
@@ -424,7 +425,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_IDLE] = "without a tccp-launcher, and so without VMs",
         [OBJECTION_CORDONED] = "cordoned",
         [OBJECTION_DRIVE] = "with a failed drive",
-        [OBJECTION_RELEASE] = "of a release that is too old for the VM or its disks",
+        [OBJECTION_RELEASE] = "of a release",
         [OBJECTION_SECOND_DISKS] = "of a release without second disks",
         [OBJECTION_DISK_BACKUPS] = "of a release without second disks in backups",
         [OBJECTION_FIRMWARE] = "without the firmware",
@@ -434,7 +435,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",
-        [OBJECTION_UNMARKED] = "with storage that is down, not mounted or not marked",
+        [OBJECTION_UNMARKED] = "with storage that is",
         [OBJECTION_LEFTOVER] = PHRASE_DISK_COPY_REMAINS,
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
@@ -448,6 +449,14 @@ static void write_objection(struct writer *writer, const struct placement_demand
         writer_format(writer, " (%" PRIu64 " MiB at most)", objectors->most_left >> 20);
     } else if (objection == OBJECTION_STORAGE) {
         writer_format(writer, " %s", demand->storage);
+    } else if (objection == OBJECTION_RELEASE) {
+        writer_format(writer, " %s",
+                      registry_wording(registry, LEVEL_SUSPEND,
+                                       "without networks, consoles and boot data",
+                                       "that is too old for the VM or its disks"));
+    } else if (objection == OBJECTION_UNMARKED) {
+        writer_format(writer, " %snot mounted or not marked",
+                      registry_wording(registry, LEVEL_POOL_MOVES, "", "down, "));
     } else if (objection == OBJECTION_FIRMWARE) {
         writer_format(writer, " %s", guest_firmware_name(demand->platform.firmware));
     } else if (objection == OBJECTION_CPU_LEVEL) {
@@ -512,7 +521,7 @@ void placement_survey(const struct registry *registry, const struct placement_de
         OWN(writer) struct writer writer = writer_new(CORE_DETAIL_LENGTH_MAX);
 
         if (i != OBJECTION_NONE && objectors[i].count > 0) {
-            write_objection(&writer, demand, (enum objection)i, &objectors[i]);
+            write_objection(&writer, registry, demand, (enum objection)i, &objectors[i]);
         }
         ret_groups[i].count = objectors[i].count;
         text_of(&writer, sizeof ret_groups[i].reason, ret_groups[i].reason);
@@ -531,7 +540,7 @@ struct placement_reasons placement_reasons(const struct registry *registry,
     find_objectors(registry, demand, only, besides, objectors);
     for (unsigned i = OBJECTION_COUNT - 1; i > OBJECTION_NONE; i--) {
         if (objectors[i].count > 0) {
-            write_objection(&writer, demand, (enum objection)i, &objectors[i]);
+            write_objection(&writer, registry, demand, (enum objection)i, &objectors[i]);
             write_objectors(&writer, &objectors[i], names_nodes);
         }
     }

@@ -15,8 +15,8 @@
  * all numbers, which would lock the other one out. */
 enum { NUMBER_STEP_MAX = 1 << 16 };
 
-static enum status check_rights(const struct vm *vm, const struct command *command,
-                                struct refusal *ret_refusal)
+static enum status check_rights(const struct registry *registry, const struct vm *vm,
+                                const struct command *command, struct refusal *ret_refusal)
 {
     const struct new_policy *change = &command->policy_changed;
     const uint64_t number = vm_policy_number_max(vm);
@@ -31,8 +31,9 @@ static enum status check_rights(const struct vm *vm, const struct command *comma
                       number);
     }
     if (!vm_is_owned_by(vm, &command->actor)) {
-        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,
-                      "only an administrator changes a VM's policy");
+        return refuse(
+            ret_refusal, REFUSAL_NOT_AUTHORIZED, "only %s changes a VM's policy",
+            registry_wording(registry, LEVEL_OWNER_LISTS, "an owner", "an administrator"));
     }
     if (!digest_equal(&command->actor, &vm->customer) &&
         (strcmp(change->name.text, vm->name.text) != 0 ||
@@ -112,7 +113,7 @@ static enum status check_change(const struct registry *registry, const struct vm
                                 const struct command *command, const struct card_plan *plan,
                                 struct refusal *ret_refusal)
 {
-    TRY(check_rights(vm, command, ret_refusal));
+    TRY(check_rights(registry, vm, command, ret_refusal));
     TRY(account_check_change(registry, vm, &command->policy_changed, ret_refusal));
     TRY(check_spread(registry, vm, command->policy_changed.policy.spread, ret_refusal));
     /* Sharing a VM opens neither owner's reserved networks to the other. */

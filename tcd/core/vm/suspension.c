@@ -104,7 +104,8 @@ static enum refusal_code check_request(struct registry *registry, const struct v
     if (!vm->policy.may_suspend && !vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(
             registry, REFUSAL_NOT_AUTHORIZED,
-            "its policy lacks may-suspend, so only its administrator can suspend it");
+            "its policy lacks may-suspend, so only %s can suspend it",
+            registry_wording(registry, LEVEL_OWNER_LISTS, "an owner", "its administrator"));
     }
     if (vm->stop_requested || vm->guest.reboot_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is being %s",

@@ -164,8 +164,9 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
                             "the coordinator's recovery has forgotten it");
     }
     if (health_holds(vm) && !vm_is_owned_by(vm, &command->actor)) {
-        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
-                            "it is held for its health: only its administrator starts it");
+        return state_refuse(
+            registry, REFUSAL_NOT_AUTHORIZED, "it is held for its health: only %s starts it",
+            registry_wording(registry, LEVEL_OWNER_LISTS, "an owner", "its administrator"));
     }
     if (vm_was_cut_off(vm) && !vm->policy.may_restart &&
         (registry_level(registry) < 2 || !vm_is_owned_by(vm, &command->actor))) {

@@ -194,10 +194,13 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
 
     if (recovery_doubts(registry, vm) && kind != COMMAND_VM_LOCATED &&
         kind != COMMAND_VM_STOP_REQUESTED && kind != COMMAND_VM_ALLOWED) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "the coordinator was recovered, and still looks for the VM: try again "
-                            "when every node has reported, or when the leases of absent nodes, "
-                            "even revoked ones, and the VM's --after time have run out");
+        return state_refuse(
+            registry, REFUSAL_WRONG_STATE,
+            "the coordinator was recovered, and still looks for the VM%s",
+            registry_wording(
+                registry, LEVEL_DISK_LOCATION, "",
+                ": try again when every node has reported, or when the leases of absent "
+                "nodes, even revoked ones, and the VM's --after time have run out"));
     }
     TRY_VERDICT(suspension_check_command(registry, vm, kind));
     TRY_VERDICT(rescue_run_check_command(registry, vm, kind));
