@@ -15,7 +15,7 @@ const struct node_file node_files[] = {
     {NODE_FILE_PROGRAM, "tccp-launcher", "when the node starts"},
     {NODE_FILE_PROGRAM, "tccp-port", "when a node with networks starts"},
     {NODE_FILE_PROGRAM, "tccp-fetch", "when the node starts"},
-    {NODE_FILE_PROGRAM, "tccp-disk", "when the first VM with a persistent disk starts"},
+    {NODE_FILE_PROGRAM, "tccp-disk", FIRST_VM},
     {NODE_FILE_PROGRAM, "tccp-monitor", "when a customer first checks a VM's health"},
     {NODE_FILE_PROGRAM, "tccp-tpm", FIRST_VTPM},
     {NODE_FILE_OPTION, "tccp-rbd", "when a node with a Ceph pool starts"},
