@@ -58,7 +58,8 @@ static enum exit_code changed(struct site_pass *pass)
 
 static bool asks_for_next_epoch(const struct site_pass *pass)
 {
-    return pass->is_founded && pass->bundle->manifest->epoch < site_epoch(pass->site);
+    return pass->is_founded && pass->bundle &&
+           pass->bundle->manifest->epoch < site_epoch(pass->site);
 }
 
 static enum exit_code perimeter_read(struct site_pass *pass)
@@ -218,7 +219,8 @@ static enum exit_code manifest_settle(struct site_pass *pass)
     if (!manifest && in_force && next.version == in_force->version + 1) {
         CLI_TRY(manifest_matches(pass, in_force, in_force, &matches));
         if (matches) {
-            return EXIT_DONE;
+            /* A coordinator that was recovered from a backup lacks the sets of later manifests. */
+            return pass->is_founded ? site_policy_upload(pass->site, &pass->policy) : EXIT_DONE;
         }
     }
     if (manifest) {
@@ -286,10 +288,7 @@ static enum exit_code found(struct site_pass *pass)
     }
     CLI_TRY(site_run(site, "user enroll" SITE_PATIENTLY));
     CLI_TRY(site_run(site, "perimeter apply --closed " SITE_SIGNED ".closed --yes" SITE_PATIENTLY));
-    for (size_t i = 0; i < pass->policy.node_policies.count; i++) {
-        CLI_TRY(
-            site_run(site, "policy upload %s" SITE_PATIENTLY, pass->policy.node_policies.items[i]));
-    }
+    CLI_TRY(site_policy_upload(site, &pass->policy));
     CLI_TRY(site_remember(site, "founded", "yes"));
     site_approval_discard();
     return changed(pass);

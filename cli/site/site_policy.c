@@ -134,6 +134,14 @@ static enum exit_code member_policy_make(const struct site *site, const struct s
     return policy_predict(site, &step, ret_path);
 }
 
+enum exit_code site_policy_upload(const struct site *site, const struct site_policy *policy)
+{
+    for (size_t i = 0; i < policy->node_policies.count; i++) {
+        CLI_TRY(site_run(site, "policy upload %s" SITE_PATIENTLY, policy->node_policies.items[i]));
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code site_policy_make(const struct site *site, const struct site_hosts *hosts,
                                 struct site_policy *ret_policy)
 {

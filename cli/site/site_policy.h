@@ -27,6 +27,9 @@ DEFINE_OWN_VALUE(site_policy, site_policy_free)
 enum exit_code site_policy_make(const struct site *site, const struct site_hosts *hosts,
                                 struct site_policy *ret_policy);
 
+/* Uploads the nodes' reference sets, except for those that the coordinator has. */
+enum exit_code site_policy_upload(const struct site *site, const struct site_policy *policy);
+
 /* Combines the draft with what the site file cannot say, which stays as in `in_force`:
  * known hosts' entries, auditors, and nodes with other policies. `in_force` may be NULL. The result
  * has the version and dates of `like`. */

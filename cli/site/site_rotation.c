@@ -84,9 +84,7 @@ static enum exit_code policies_upload(const struct site *site, const struct site
     if (strcmp(site_recall("uploaded-for-epoch").text, epoch.text) == 0) {
         return EXIT_DONE;
     }
-    for (size_t i = 0; i < policy->node_policies.count; i++) {
-        CLI_TRY(site_run(site, "policy upload %s" SITE_PATIENTLY, policy->node_policies.items[i]));
-    }
+    CLI_TRY(site_policy_upload(site, policy));
     return site_remember(site, "uploaded-for-epoch", epoch.text);
 }
 

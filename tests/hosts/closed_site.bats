@@ -59,6 +59,7 @@ has_key() {
     run -0 tccpctl site apply site.conf
     [ ! -e approval ]
     [ "$(tccpctl perimeter show -o json | jq .version)" = 1 ]
+    tccpctl cluster backup first.backup --wait --timeout 5m
 }
 
 @test "a key holder signs nothing without their own build, or with a different one" {
@@ -106,16 +107,33 @@ has_key() {
     tccpctl site apply site.conf
 }
 
+# emergency HEADING: runs that procedure after the page's preparation for emergencies.
+emergency() {
+    cp "$perimeter/settings" "$perimeter/settings.before"
+    closed_commands Emergencies site.md | sed 's/ tc2 tc3//' >>"$perimeter/settings"
+    closed_guide "$1"
+    mv "$perimeter/settings.before" "$perimeter/settings"
+    closed_enter
+}
+
 @test "the emergency renewal works with the site's files, and the site continues after it" {
     before=$(tccpctl perimeter show -o json | jq -r .endorsement.not_after)
     # These commands expect the holders' keys in ete/.
     mv key-[12].pem* ete/
-    cp "$perimeter/settings" "$perimeter/settings.before"
-    closed_commands Emergencies site.md | sed 's/ tc2 tc3//' >>"$perimeter/settings"
-    closed_guide 'Renew the endorsement'
-    mv "$perimeter/settings.before" "$perimeter/settings"
-    closed_enter
+    emergency 'Renew the endorsement'
     closed_works tc1 n1
     [[ $(tccpctl perimeter show -o json | jq -r .endorsement.not_after) > "$before" ]]
     tccpctl site apply site.conf
+}
+
+@test "a wiped member is recovered from a backup that is older than the manifest, and the site continues" {
+    tccpctl host wipe tc1 --yes --timeout 15m
+    [ "$(tccpctl cluster status --addr relay:tc1 --wait --timeout 5m -o json | jq -r .phase)" = empty ]
+    cp first.backup state/coordinator.backup
+    emergency 'Recover from a backup'
+    tccpctl perimeter apply --closed state/manifest.signed.closed --yes --wait --timeout 5m
+    tccpctl site apply site.conf --wait
+    closed_works tc1 n1
+    closed_launch later
+    closed_proof_says_yes later
 }
