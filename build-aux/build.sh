@@ -5,6 +5,9 @@
 # shellcheck disable=SC2034  # for the callers, which share one build directory
 BUILD_CFLAGS='-O2 -g1'
 
+# A miss in the cache then costs no second run of the preprocessor. This needs the compiler's option -MD.
+export CCACHE_DEPEND=1
+
 # The compiler, through ccache where there is one.
 build_compiler()
 {

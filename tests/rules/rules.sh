@@ -593,7 +593,7 @@ rule_no_assertion_is_ignored()
         while read -r file; do
             [[ $(head -n 1 "$top/$file") != '#!'*python* ]] || continue
             shfmt --to-json --filename "$file" <"$top/$file"
-        done 2>&3 | jq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3
+        done 2>&3 | gojq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3
 } 3>&1
 
 rule_scripts_pass_shellcheck()
