@@ -125,6 +125,7 @@ set_mirror() {
 serviced() {
     local command
 
+    : >"$run/service.log"
     tccpctl host service "$@" --yes --timeout "${closed_patience_s}s" >"$run/service.log" 2>&1 3>&- &
     command=$!
     wait_until "$closed_patience_s" grep -q 'powering off\|^tccpctl:' "$run/service.log"

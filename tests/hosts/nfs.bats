@@ -99,7 +99,7 @@ has_ended_or_passed() {
     perimeter_sign
     perimeter_ctl perimeter apply "$perimeter/manifest.signed" --yes
     for name in n1 n2; do
-        eventually 90 tc1 -- node_is $name live
+        eventually 90 tc1 -- perimeter_node_serves $name
         host_shows $name ' accelerator use=kvm '
     done
     customer vm launch "$perimeter/image" --name web --node n1 --location file:///images --may-migrate --after 5s \

@@ -144,6 +144,7 @@ changed_root() {
 @test "a machine that boots the image for which its policy was made is let in by coordinators outside it" {
     boots "$perimeter/good.img"
     eventually 90 host tc1 tc2 tc3 -- node_is host live
+    eventually 20 host -- host_shows host ' registered '
     [ "$(perimeter_json .registration node get host)" = "$(host_field registered registration)" ]
     perimeter_ctl node list | grep -E '^host +good'
     [ "$(host_tried)" = accepted ]
@@ -289,7 +290,7 @@ changed_root() {
     host_software host "$perimeter/vm-software"
     cp "$perimeter/settled.fd" "$perimeter/host/vars.fd"
     boots "$perimeter/good.img"
-    eventually 90 host tc1 tc2 tc3 -- node_is host live
+    eventually 90 host tc1 tc2 tc3 -- perimeter_node_serves host
 }
 
 @test "a policy is learned there before any VM has run, and listing its software measures none of it" {
