@@ -170,8 +170,9 @@ ca_make() {
     build member --nts-server={time.test,192.0.2.1:99} --nts-ca a.der --nts-ca wide | cmp - first
 }
 
+# The libraries of Ceph are 12 MB of the node's image.
 @test "the virtual images keep their size limits" {
-    [ "$(stat -c %s "$images/node.efi")" -le 53000000 ]
+    [ "$(stat -c %s "$images/node.efi")" -le 65000000 ]
     [ "$(stat -c %s "$images/member.efi")" -le 31000000 ]
 }
 
@@ -181,8 +182,8 @@ ca_make() {
     programs_of() { find "$images/$1.root" -type f -perm /111 ! -name '*.so' ! -name '*.so.*' -printf '%f\n' | sort; }
     diff <(programs_of member) <(printf '%s\n' "${common[@]}" tcd | sort)
     diff <(programs_of node) \
-        <(printf '%s\n' "${common[@]}" nodeagent qemu-system-x86_64 swtpm tccp-{disk,fetch,launcher,monitor,port,tpm} |
-            sort)
+        <(printf '%s\n' "${common[@]}" nodeagent qemu-system-x86_64 swtpm \
+            tccp-{disk,fetch,launcher,monitor,port,rbd,tpm} | sort)
     refute grep -rIl '^#!' "$images"/*.root
     [ -z "$(find "$images"/*.root -perm /6000 -o -name '*pstore*')" ]
     [ "$(stat -c %a "$images/node.root/usr/bin/qemu-system-x86_64")" = 711 ]
