@@ -1,5 +1,7 @@
 #include "lib/client/vm/owned_labels.h"
 
+#include "lib/client/vm/vm_state.h"
+
 enum { LABELS_LEVEL = 8 };
 
 /* Labels stay valid after their signer is removed, but only those that the remover has seen. */
@@ -74,8 +76,12 @@ enum exit_code owned_labels_confirm(struct client_session *session, const Tccp__
     CLIENT_TRY(vm_subject_of(session_context(session), "verify the labels", vm, &subject));
     session_restart_timeout(session);
     CLIENT_TRY(vms_ask_about(session, hex_digest(&subject.vm).text, true, &owned.response));
+    /* A VM that was deleted since the list was made has no labels any more. */
+    if (owned.response->vms->n_vms != 1 || vm_is_in(owned.response->vms->vms[0], WIRE_VM_DELETED)) {
+        *ret_are_verified = false;
+        return EXIT_DONE;
+    }
     *ret_are_verified =
-        owned.response->vms->n_vms == 1 &&
         owned_vm_take(session, owned.response->vms->vms[0], &owned, NULL) == STATUS_OK &&
         digest_equal(&owned.id, &subject.vm) &&
         document_verify(&owned, vm->signed_labels, &labels, NULL) == STATUS_OK;

@@ -75,13 +75,28 @@ web() {
     tccpctl vm inventory --label env=prod -o json >inventory.json
     jq -e '.tccp | (.hosts | map_values(.tccp_labels)) == {web: {env: "prod"}} and .children.label_env_prod' inventory.json
     tccpctl vm label canary --replace -o json | jq -e '.changed and .labels == {}'
-    tccpctl vm stop canary --force --wait --yes
-    tccpctl vm delete canary --yes
     web
     applies "" site/web.vm
     web 'label = {}'
     applies label site/web.vm
     vm_has web '.labels == {}'
+}
+
+@test "a VM that is deleted during a list raises no alarm about its labels" {
+    local list
+
+    tccpctl vm label canary env=test
+    tccpctl vm stop canary --force --wait --yes
+    # A new client saves its first file between the list and the verification of the labels. It is held there.
+    XDG_STATE_HOME=$PWD/new-client strace -o trace -e trace=/^rename -e inject=/^rename:signal=STOP:when=1 \
+        tccpctl vm list -o json >list.json 2>list.log 3>&- &
+    list=$!
+    eventually 60 tc1 -- grep -s 'stopped by SIGSTOP' trace
+    tccpctl vm delete canary --yes
+    pkill -CONT -P "$list"
+    wait "$list"
+    jq -e 'map(select(.name == "canary") | [.state, .labels]) == [["stopped", {}]]' list.json
+    refute grep . list.log
 }
 
 @test "what would replace a VM or take a disk away is refused" {
