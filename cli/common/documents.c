@@ -27,7 +27,9 @@ static bool is_text(struct view content)
 {
     static const uint8_t first_field = 0x0a, second_field = 0x12;
 
-    return content.size == 0 || content.data[0] != first_field ||
+    /* A transfer as text puts a carriage return before the first byte. */
+    return content.size == 0 ||
+           (content.data[0] != first_field && !view_begins_with(content, "\r\n")) ||
            !memchr(content.data, second_field, content.size);
 }
 
@@ -200,7 +202,8 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
         ret_file->document = document_of(bytes_view(&content), &ret_file->is_bundle);
         if (!ret_file->document) {
             return report(
-                cli, EXIT_FAILED, "",
+                cli, EXIT_FAILED,
+                content.data[0] == '\r' ? "its line endings were converted: copy it as binary" : "",
                 "%s is not a manifest's text, a signed manifest or a bundle with a manifest", path);
         }
     }

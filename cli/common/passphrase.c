@@ -53,8 +53,9 @@ enum exit_code key_store(const struct cli *cli, const char *path, const struct p
     if (file_exists(path) || file_exists(public_path)) {
         const char *taken = file_exists(path) ? path : public_path;
 
-        errno = EEXIST;
-        return report_errno(cli, "write", taken);
+        return report(cli, EXIT_FAILED,
+                      "tccpctl does not overwrite a key, which may be in use: name another file",
+                      "cannot write %s: %s", taken, strerror(EEXIST));
     }
     if (option_is_set(cli, "no-passphrase")) {
         client_warn(&cli->client, "key-not-encrypted",

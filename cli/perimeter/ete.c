@@ -5,6 +5,7 @@
 #include "cli/perimeter/challenge.h"
 #include "cli/perimeter/ete_backup.h"
 #include "cli/perimeter/perimeter_commands.h"
+#include "cli/perimeter/signing.h"
 #include "cli/perimeter/tpm_review.h"
 
 #include "lib/client/base/files.h"
@@ -102,6 +103,7 @@ static enum exit_code root_make(const struct cli *cli, const struct root_plan *p
             PERIMETER_NAME_SIZE - 1);
     }
     CLI_TRY(file_create(&cli->client, plan->path, 0644, bytes_view(&bytes)));
+    signing_threshold_review(cli, plan->threshold, plan->count);
     note(cli, "Give perimeter.root to each key holder, who checks its keys and threshold with "
               "`tccpctl ete show`. Customers pin the perimeter's id.");
     return root_show(cli, &root, plan->path);
@@ -306,14 +308,14 @@ OPTIONS(ete_succeed_options) = {
     KEY_OPTION,
     ROOT_OPTION,
     {"add", 0, "FILE", "add this public key; repeatable"},
-    {"remove", 0, "ID", "remove the key whose id starts with ID; repeatable"},
+    {"remove", 0, "KEY", "remove this key: a .pub file, or the start of its id; repeatable"},
     {"threshold", 0, "NUMBER", "the number of keys that must sign afterwards"},
     {"out", 0, "FILE",
      "write the succession to this file (default: succession-N.signed beside the root)"},
     OPTIONS_END,
 };
 OPTIONS(ete_check_options) = {
-    {"key", 0, "FILE", "your private key"},
+    {"key", 'k', "FILE", "your private key"},
     ROOT_OPTION,
     OPTIONS_END,
 };
@@ -338,7 +340,8 @@ const struct cli_command ete_commands[] = {
      "Without --holder, the command creates all private keys itself, as DIR/key-N.pem. Use that "
      "only for a trial, because whoever controls this machine can keep them.\n"
      "Example:\n"
-     "  tccpctl ete init ete --name example --holder a.pub --holder b.pub",
+     "  tccpctl ete init ete --name example \\\n"
+     "      --holder a.pub --holder b.pub --holder c.pub",
      ete_init_options, ete_init},
     {"ete", "new-key", "FILE", 1, 1, "create a key for a new key holder",
      "The command writes the private key to FILE and the public key to FILE.pub. Run it on "
@@ -436,7 +439,8 @@ const struct cli_command ete_commands[] = {
     {"ete", "succeed", "", 0, 0, "sign a change of the key holders' keys",
      "The first key holder describes the change with --add, --remove and --threshold. The "
      "others sign the same file, without these options. Each signs with a current key. The "
-     "perimeter's id does not change.\n"
+     "perimeter's id does not change. A key warns before it signs a second succession with the "
+     "same number.\n"
      "Examples:\n"
      "  tccpctl ete succeed --key ete/key-1.pem --add new.pem.pub\n"
      "  tccpctl ete succeed --key ete/key-2.pem",

@@ -59,7 +59,12 @@ static enum exit_code drill(const struct cli *cli, const struct signing *signing
 
     CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
     if (drill_check(signing, bytes_view(&ledger), backup, &refusal) != STATUS_OK) {
-        return report_refusal_with(cli, "rely on this backup", &refusal, HINT_FETCH);
+        const bool is_behind = backup->bundle->root.succession < signing->files.root.succession;
+
+        return report_refusal_with(
+            cli, "rely on this backup", &refusal,
+            is_behind ? "check no backup until your succession is applied, and then " HINT_FETCH
+                      : HINT_FETCH);
     }
     note(cli, "%s is intact, and your key opens its share. It has the state of %s.", path,
          time_show(state_time_s).text);

@@ -62,6 +62,7 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     uint64_t validity_s = longest_s;
     enum status status;
 
+    CLI_TRY(option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s));
     if (file_exists(out_path)) {
         CLI_TRY(signed_document_load_locked(cli, out_path, &present));
         status = endorsement_parse(protobuf_view(present->document), &there, &refusal);
@@ -73,11 +74,14 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
                           "the endorsement in %s has expired", out_path);
         }
         CLI_TRY(leftover_check(cli, signing, present, out_path, &there));
-    } else {
-        if (option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s) !=
-            EXIT_DONE) {
-            return EXIT_USAGE;
+        if (option_is_set(cli, "validity") &&
+            there.not_after_s > now_s() + validity_s + CLOCK_TOLERANCE_S) {
+            client_alert(&cli->client, "validity-ignored",
+                         "the first signer has chosen a later end than your --validity; to choose "
+                         "it yourself, remove %s and sign first",
+                         out_path);
         }
+    } else {
         endorsement.not_before_s = now_s() - CLOCK_TOLERANCE_S;
         endorsement.not_after_s = endorsement.not_before_s + CLOCK_TOLERANCE_S +
                                   (validity_s < longest_s ? validity_s : longest_s);
@@ -96,6 +100,19 @@ static enum exit_code document_limit(struct closed_review *review, uint64_t endo
     bytes_free(document);
     return cli_check(review->cli, "make the endorsement",
                      endorsement_build(&endorsement, document));
+}
+
+static void terms_show(const struct cli *cli, struct view document, const struct manifest *manifest)
+{
+    char perimeter[PERIMETER_ID_TEXT_SIZE];
+    struct endorsement endorsement;
+
+    ASSERT(endorsement_parse(document, &endorsement, NULL) == STATUS_OK);
+    perimeter_id_print(&endorsement.perimeter_id, perimeter);
+    note(cli, "The perimeter is %s, and your manifest has version %" PRIu64 ".", perimeter,
+         manifest->version);
+    note(cli, "The endorsement is valid from %s until %s.",
+         time_show(endorsement.not_before_s).text, time_show(endorsement.not_after_s).text);
 }
 
 static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
@@ -147,6 +164,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     CLI_TRY(document_limit(&review, verdict.endorsed_until_s, so_far != NULL, &document));
     job.document = bytes_view(&document);
     CLI_TRY(confirmations_review(&review, &confirmations));
+    terms_show(cli, job.document, manifest);
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
     note(cli,
@@ -171,6 +189,9 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
         ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT, request->endorsement.epoch, &seed));
     CLI_TRY(confirmations_commit(&confirmations, &review));
     CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
+    if (count < signing->files.root.threshold && !option_is_set(cli, "out")) {
+        note(cli, "The next key holder needs %s beside the request.", out_path);
+    }
     return answer(cli, &review, &job, &verdict, &confirmations, count);
 }
 
@@ -202,6 +223,11 @@ enum exit_code ete_endorse(struct cli *cli)
     (void)snprintf(what, sizeof what, "endorse %s", path);
     status = endorsement_request_check(bytes_view(&bytes), &signing.files.root, manifest, challenge,
                                        &request, &refusal);
+    if (refusal.code == REFUSAL_MALFORMED) {
+        return report_refusal_with(cli, what, &refusal,
+                                   "name the operator's request; the other holders' signatures "
+                                   "are read from REQUEST.endorsement");
+    }
     CLI_TRY(cli_check_either(cli, what, status, &refusal));
     return endorse(cli, &signing, manifest, &request, bytes_view(&bytes), out_path);
 }

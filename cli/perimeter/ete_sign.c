@@ -125,17 +125,62 @@ static enum exit_code changes_find(const struct cli *cli, const struct manifest 
     return cli_check(cli, "compare the manifests", status);
 }
 
-/* A forged --previous would hide a change, such as a new manufacturer's CA. */
+static bool has_ca(const struct manifest *manifest, struct view ca)
+{
+    for (size_t i = 0; manifest && i < manifest->ca_count; i++) {
+        if (view_equal(manifest->cas[i], ca)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Nobody can compare base64, so this shows what `openssl x509` and `user new` print. A CA's name
+ * is left out, because anybody can make a certificate with that name. */
+static void fingerprints_show(const struct cli *cli, const struct manifest *manifest,
+                              const struct manifest *previous)
+{
+    for (size_t i = 0; i < manifest->ca_count; i++) {
+        const struct digest digest = sha256(manifest->cas[i]);
+        char text[3 * SHA256_SIZE + 1];
+
+        if (has_ca(previous, manifest->cas[i])) {
+            continue;
+        }
+        for (size_t k = 0; k < SHA256_SIZE; k++) {
+            (void)snprintf(text + 3 * k, sizeof text - 3 * k, ":%02X", digest.bytes[k]);
+        }
+        note(cli, "A new manufacturer_ca has the SHA-256 fingerprint\n%s", text + 1);
+    }
+    for (size_t i = 0; i < manifest->operator_count; i++) {
+        const struct digest id = sha256(manifest->operators[i].key);
+
+        if (!previous || !manifest_operator_by_key(previous, &id)) {
+            note(cli, "The new key of %s has the id\n%s", manifest->operators[i].name,
+                 hex_digest(&id).text);
+        }
+    }
+}
+
+/* A forged --previous would hide a change, such as a new manufacturer's CA. An outdated one would
+ * hide the return of something that was withdrawn since. */
 static enum exit_code previous_review(const struct cli *cli, const struct signing *signing,
-                                      const struct manifest *previous)
+                                      const struct manifest *previous, uint64_t version)
 {
     OWN(bytes) struct bytes ledger = {0};
+    uint64_t last;
 
     CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
+    last = ledger_highest(bytes_view(&ledger), LEDGER_MANIFEST);
     if (!ledger_has(bytes_view(&ledger), LEDGER_MANIFEST, previous->version, &previous->digest)) {
         client_alert(&cli->client, "previous-unsigned",
                      "this key has not signed the --previous manifest, which could hide "
                      "changes; omit that option to see the whole manifest");
+    } else if (last > previous->version && last != version) {
+        client_alert(&cli->client, "previous-outdated",
+                     "--previous is version %" PRIu64 ", but this key has signed version %" PRIu64
+                     " since, so it could hide changes; give that version instead",
+                     previous->version, last);
     }
     return EXIT_DONE;
 }
@@ -192,6 +237,7 @@ enum exit_code ete_sign(struct cli *cli)
         note(cli, "%s:\n%.*s", previous.manifest ? "Changes" : "The whole manifest",
              (int)changes.size, (const char *)changes.data);
     }
+    fingerprints_show(cli, file.manifest, previous.manifest);
     if (!previous.manifest && option_value(cli, "image")) {
         note(cli,
              "The manifest's `host_profile` lines have no effect, and say `no` for closed hosts "
@@ -209,7 +255,7 @@ enum exit_code ete_sign(struct cli *cli)
         free(text);
     }
     if (previous.manifest) {
-        CLI_TRY(previous_review(cli, &signing, previous.manifest));
+        CLI_TRY(previous_review(cli, &signing, previous.manifest, file.manifest->version));
     }
     review.manifest = file.manifest;
     CLI_TRY(closed_review_run(&review));

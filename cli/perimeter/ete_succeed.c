@@ -1,6 +1,7 @@
 /* `ete succeed`: other keys for the same perimeter, signed by one of those in force. Offline. */
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
+#include "cli/perimeter/ledger.h"
 #include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/signing.h"
 
@@ -8,6 +9,7 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -59,6 +61,17 @@ static enum exit_code key_remove(const struct cli *cli, struct successor *succes
     return EXIT_DONE;
 }
 
+static enum exit_code key_file_remove(const struct cli *cli, struct successor *successor,
+                                      const char *path)
+{
+    OWN(public_key) struct public_key *key = NULL;
+    struct digest id;
+
+    CLI_TRY(public_key_load(&cli->client, path, &key));
+    id = public_key_id(key);
+    return key_remove(cli, successor, hex_digest(&id).text);
+}
+
 static enum exit_code key_add(const struct cli *cli, struct successor *successor, const char *path)
 {
     OWN(public_key) struct public_key *key = NULL;
@@ -91,7 +104,10 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
     CLI_TRY(option_count(cli, "threshold", PERIMETER_KEY_COUNT_MAX, &threshold));
     memcpy(successor.keys, root->keys, sizeof successor.keys);
     for (size_t i = 0; (value = option_value_at(cli, "remove", i)); i++) {
-        CLI_TRY(key_remove(cli, &successor, value));
+        const bool is_id = value[strspn(value, "0123456789abcdefABCDEF")] == '\0';
+
+        CLI_TRY(is_id ? key_remove(cli, &successor, value)
+                      : key_file_remove(cli, &successor, value));
     }
     for (size_t i = 0; (value = option_value_at(cli, "add", i)); i++) {
         CLI_TRY(key_add(cli, &successor, value));
@@ -169,9 +185,27 @@ static enum exit_code describe(const struct cli *cli, const struct signing *sign
     }
     removed_keys_show(cli, root, message);
     value_set(object, "keys", keys);
-    note(cli, "  threshold %u (now %u of %zu)", message->threshold, root->threshold,
-         root->key_count);
+    note(cli, "  threshold %u of %zu (until now %u of %zu)", message->threshold, message->n_keys,
+         root->threshold, root->key_count);
+    signing_threshold_review(cli, message->threshold, message->n_keys);
     tccp__root_succession__free_unpacked(message, NULL);
+    return EXIT_DONE;
+}
+
+static enum exit_code rival_review(const struct cli *cli, const struct signing *signing,
+                                   uint64_t number, const struct digest *digest)
+{
+    OWN(bytes) struct bytes ledger = {0};
+
+    CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
+    if (ledger_has(bytes_view(&ledger), LEDGER_SUCCESSION, number, NULL) &&
+        !ledger_has(bytes_view(&ledger), LEDGER_SUCCESSION, number, digest)) {
+        client_alert(&cli->client, "rival-succession",
+                     "this key has already signed another succession %" PRIu64 ". Sign this one "
+                     "only if that can never be completed. If it is complete, put it beside %s "
+                     "instead: two would let retired keys take over the perimeter",
+                     number, signing->files.path);
+    }
     return EXIT_DONE;
 }
 
@@ -184,6 +218,8 @@ enum exit_code ete_succeed(struct cli *cli)
     struct signing_job job = {.kind = DOCUMENT_SUCCESSION};
     char name[48], path[PATH_MAX];
     const char *out = option_value(cli, "out");
+    struct digest digest;
+    uint64_t number;
     size_t count = 0;
 
     CLI_TRY(signing_begin(cli, &signing));
@@ -196,7 +232,11 @@ enum exit_code ete_succeed(struct cli *cli)
     job.document = bytes_view(&document);
     CLI_TRY(signing_look(cli, &signing, &job, &so_far));
     CLI_TRY(describe(cli, &signing, job.document, object));
+    number = signing.files.root.succession + 1;
+    digest = sha256(job.document);
+    CLI_TRY(rival_review(cli, &signing, number, &digest));
     CLI_TRY(confirm(cli, "Replace the current keys with these"));
+    CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_SUCCESSION, number, &digest));
     CLI_TRY(signing_end(cli, &signing, &job, so_far, &count));
     signing_describe(object, &signing, &job, count);
     if (count >= signing.files.root.threshold) {

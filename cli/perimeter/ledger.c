@@ -24,6 +24,7 @@ static const struct {
     [LEDGER_VERIFIED] = {"verified", NULL, REFUSAL_NONE},
     [LEDGER_PROBE] = {"probe", NULL, REFUSAL_NONE},
     [LEDGER_CONFIRMED] = {"confirmed", NULL, REFUSAL_NONE},
+    [LEDGER_SUCCESSION] = {"succession", NULL, REFUSAL_NONE},
 };
 
 static struct view ledger_line(struct reader *text)

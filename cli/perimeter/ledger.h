@@ -25,6 +25,9 @@ enum ledger_kind {
     LEDGER_PROBE,    /* a probe of `ete verify`, with the EK and AK to which it was locked */
     /* A member that has confirmed a manifest (cli/perimeter/confirmations.h). */
     LEDGER_CONFIRMED,
+    /* A second one of a number is only warned of. A mistaken succession could otherwise never be
+     * corrected, because its number cannot be skipped. */
+    LEDGER_SUCCESSION,
 };
 
 /* The text is empty if the key has no ledger yet. */

@@ -32,7 +32,10 @@ enum exit_code signing_begin(struct cli *cli, struct signing *ret_signing)
 
         (void)!refuse(&refusal, REFUSAL_UNKNOWN_SIGNER, "%s, of the root %s", ret_signing->key_path,
                       ret_signing->files.path);
-        return report_refusal(cli, "sign", &refusal);
+        return report_refusal_with(cli, "sign", &refusal,
+                                   "`tccpctl ete show` lists the current keys. A succession may "
+                                   "have retired yours; a new key needs the complete "
+                                   "succession-N.signed beside the root");
     }
     return EXIT_DONE;
 }
@@ -60,6 +63,11 @@ enum exit_code signing_manifest(const struct cli *cli, const struct signing *sig
                        &(struct manifest_expectation){
                            .root = &signing->files.root, .may_be_same = true, .now_s = now_s()},
                        ret_manifest, &refusal);
+    if (refusal.code == REFUSAL_UNKNOWN_SIGNER && signing->files.root.succession > 0) {
+        return report_refusal_with(cli, what, &refusal,
+                                   "if a retired key has signed it, the current keys first sign "
+                                   "the next version of the manifest");
+    }
     return cli_check_either(cli, what, status, &refusal);
 }
 
@@ -123,13 +131,18 @@ enum exit_code signing_look(const struct cli *cli, const struct signing *signing
     }
     CLI_TRY(signed_document_load_locked(cli, job->out_path, &so_far));
     if (!view_equal(protobuf_view(so_far->document), job->document)) {
-        return report(cli, EXIT_FAILED, "remove it, or give another --out", "%s holds another %s",
+        return report(cli, EXIT_FAILED, "rename it, or give another --out", "%s holds another %s",
                       job->out_path, document_kind_name(job->kind));
     }
     (void)snprintf(what, sizeof what, "add to %s", job->out_path);
     status = clear_signatures_check(signing, job, so_far, &refusal);
     if (status == STATUS_OK && signing_has_key(so_far, &signing->key_id)) {
         status = refuse(&refusal, REFUSAL_DUPLICATE_SIGNER, "%s", signing->key_path);
+        if (job->kind == DOCUMENT_ENDORSEMENT) {
+            return report_refusal_with(cli, what, &refusal,
+                                       "if it is left from an earlier renewal, remove it; "
+                                       "otherwise have another key holder sign it");
+        }
     }
     CLI_TRY(cli_check_either(cli, what, status, &refusal));
     *ret_so_far = TAKE(so_far);
@@ -154,6 +167,21 @@ enum exit_code signing_end(const struct cli *cli, const struct signing *signing,
     CLI_TRY(cli_check(cli, "sign", status));
     *ret_count = (so_far ? so_far->n_signatures : 0) + 1;
     return file_store(&cli->client, job->out_path, 0644, bytes_view(&bytes));
+}
+
+void signing_threshold_review(const struct cli *cli, unsigned threshold, size_t key_count)
+{
+    if (threshold <= key_count / 2) {
+        client_alert(&cli->client, "threshold-low",
+                     "with a threshold of %u of %zu, separate groups of holders can sign "
+                     "documents that contradict each other; choose more than half of the keys",
+                     threshold, key_count);
+    } else if (threshold == key_count) {
+        client_alert(&cli->client, "threshold-high",
+                     "with a threshold of %u of %zu, the loss of one key stops the perimeter for "
+                     "good",
+                     threshold, key_count);
+    }
 }
 
 void signing_describe(struct value *object, const struct signing *signing,

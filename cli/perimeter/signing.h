@@ -49,6 +49,9 @@ enum exit_code signing_end(const struct cli *cli, const struct signing *signing,
 /* Whether one of the signatures names this key. They are not verified. */
 bool signing_has_key(const Tccp__SignedDocument *document, const struct digest *key_id);
 
+/* Warns of a threshold that is unsafe for this number of keys. */
+void signing_threshold_review(const struct cli *cli, unsigned threshold, size_t key_count);
+
 /* Adds file, signatures and threshold to an answer. */
 void signing_describe(struct value *object, const struct signing *signing,
                       const struct signing_job *job, size_t count);

@@ -262,15 +262,18 @@ perimeter_signed() {
     [ ! -e ete ]
     t ete init ete --name test --holder a/key.pem.pub --holder b/key.pem.pub -o json
     expect 0
-    [[ $errors != *warning* ]]
+    [[ $errors != *"were made here"* ]]
+    contains "$errors" "2 of 2, the loss of one key stops the perimeter"
     [ "$(json '"\(.threshold) \(.keys | join(" ")) \(.succession_pin)"')" = "2 $first $second null" ]
     [ "$(ls ete)" = perimeter.root ]
     t ete succeed --root ete/perimeter.root --key a/key.pem --threshold 1 --yes
+    contains "$errors" "1 of 2, separate groups of holders can sign"
     t ete succeed --root ete/perimeter.root --key b/key.pem --yes -o json
     [ "$(json .complete)" = true ]
     t ete init together --name test --no-passphrase -q
     expect 0
     contains "$errors" "warning: all private keys were made here"
+    [[ $errors != *threshold* ]]
 }
 
 @test "ete init refuses impossible numbers and names" {
@@ -385,6 +388,16 @@ perimeter_signed() {
     expect 3
     [ "$(error_code)" = old-version ]
     contains "$errors" "perimeter diff"
+    # Against version 1, the return of the old address would not show.
+    manifest_make 3 1
+    t ete sign ete/manifest-3.txt --previous ete/manifest-1.signed --key ete/key-1.pem
+    contains "$errors" "this key has signed version 2 since"
+    t ete sign ete/manifest-3.txt --previous ete/manifest-2.signed --key ete/key-1.pem
+    [[ $errors != *"could hide"* ]]
+    sed 's/$/\r/' ete/manifest-2.signed >ete/converted
+    t ete sign ete/converted --key ete/key-3.pem --yes
+    expect 1
+    contains "$errors" "its line endings were converted"
 }
 
 @test "before signing, a holder is shown the values that no program can verify" {
@@ -407,6 +420,8 @@ perimeter_signed() {
         for line in "${lines[@]}"; do
             contains "$errors" "+ $line"
         done
+        contains "$errors" "$(openssl x509 -inform der -in ca.der -noout -fingerprint -sha256 | cut -d= -f2)"
+        contains "$errors" "The new key of eve has the id"$'\n'"$new"
         [[ $errors != *"could hide"* ]]
     done
     sed 's/version = 2/version = 1/' ete/manifest-2.txt >forged.txt
@@ -417,7 +432,7 @@ perimeter_signed() {
     t ete succeed --key ete/key-1.pem --add ete/new.pem.pub --threshold 3
     expect 64
     contains "$errors" "+ $new"
-    contains "$errors" "threshold 3 (now 2 of 3)"
+    contains "$errors" "threshold 3 of 4 (until now 2 of 3)"
     [ ! -e ete/succession-1.signed ]
 }
 
@@ -552,6 +567,27 @@ perimeter_signed() {
     [ "$(json '.endorsed')" = true ]
 }
 
+@test "a holder sees an endorsement's dates before signing, and is told which file is wrong" {
+    local endorse=(ete endorse --manifest ete/manifest-1.signed) end
+
+    perimeter_signed
+    "$request" make ak ete/manifest-1.signed tc1 1 seed-a ete/request
+    t "${endorse[@]}" ete/request --key ete/key-1.pem --yes -o json
+    end=$(json .endorsement.not_after)
+    contains "$errors" "needs ete/request.endorsement"
+    t "${endorse[@]}" ete/request --key ete/key-2.pem --validity 7d
+    expect 64
+    contains "$errors" "until $end"
+    contains "$errors" "a later end than your --validity"
+    t "${endorse[@]}" ete/request --key ete/key-2.pem --validity 30d
+    [[ $errors != *--validity* ]]
+    t "${endorse[@]}" ete/request --key ete/key-1.pem --yes
+    expect 3
+    contains "$errors" "left from an earlier renewal"
+    t "${endorse[@]}" ete/request.endorsement --key ete/key-2.pem --yes
+    contains "$errors" "name the operator's request"
+}
+
 @test "a bundle can stand in for its signed manifest, which a site does not keep" {
     perimeter_signed
     t perimeter bundle first --manifest ete/manifest-1.signed
@@ -659,6 +695,11 @@ perimeter_signed() {
     t ete sign ete/manifest-2.txt --key ete/key-1.pem --yes -o json
     expect 3
     [ "$(error_code)" = unknown-signer ]
+    contains "$errors" "may have retired yours"
+    "$request" make ak ete/manifest-1.signed tc1 1 seed-a ete/request
+    t ete endorse ete/request --manifest ete/manifest-1.signed --key ete/key-2.pem --yes
+    expect 3
+    contains "$errors" "first sign the next version"
     for key in 2 4; do
         t ete sign ete/manifest-2.txt --key ete/key-$key.pem --yes
         expect 0
@@ -667,6 +708,19 @@ perimeter_signed() {
     expect 0
     t perimeter verify bundle --perimeter "$id" --allow-unendorsed
     expect 0
+}
+
+@test "a key warns before it signs a second succession with the same number" {
+    perimeter_make
+    t ete succeed --key ete/key-2.pem --remove ete/key-1.pem.pub --yes
+    expect 0
+    contains "$errors" "- $(base64 -d ete/key-1.pem.pub | sha256sum | cut -c -64)"
+    rm ete/succession-1.signed
+    t ete succeed --key ete/key-2.pem --remove ete/key-1.pem.pub
+    [[ $errors != *"another succession"* ]]
+    t ete succeed --key ete/key-2.pem --threshold 3 --yes -q
+    expect 0
+    contains "$errors" "already signed another succession 1"
 }
 
 @test "whoever applies the text instead of the signed file, or asks where no member runs, is told what to do" {
