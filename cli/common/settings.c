@@ -124,7 +124,7 @@ enum exit_code config_run(struct cli *cli)
         {"PERIMETER", "perimeter", 0},
         {"IDENTITY", "identity", 0},
         {"TIMEOUT", "timeout", 0},
-        {"NEEDS HOST PROFILE", "needs_host_profile", COLUMN_WIDE},
+        {"NEEDS HOST PROFILE", "needs_host_profile", 0},
         {"SUCCESSION PIN", "succession_pin", COLUMN_WIDE},
         {NULL, NULL, 0},
     };

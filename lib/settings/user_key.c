@@ -48,8 +48,8 @@ enum exit_code passphrase_ask(const struct client_context *client, const char *p
 
     if (terminal < 0 || tcgetattr(terminal, &usual) != 0) {
         return client_fail(client, EXIT_USAGE, "give --passphrase-file",
-                           "a passphrase is needed, and there "
-                           "is no terminal to ask for it");
+                           "a passphrase is needed, and there is no terminal to ask \"%.*s\"",
+                           (int)(strlen(prompt) - strlen(": ")), prompt);
     }
     CLIENT_TRY(
         client_check(client, "store a passphrase", secret_new(PASSPHRASE_SIZE_MAX + 1, &line)));

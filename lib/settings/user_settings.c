@@ -148,14 +148,14 @@ enum exit_code user_perimeter_id(const struct user_settings *settings, struct di
         return client_fail(
             settings->client, EXIT_USAGE,
             "pass --perimeter tccp1-..., set TCCP_PERIMETER, or set it in the context; "
-            "`tccpctl ete show` prints the id",
+            "get the id from the perimeter's key holders",
             "no perimeter is pinned");
     }
     if (perimeter_id_parse(text, ret_id) != STATUS_OK) {
         return report_setting(
             settings, "perimeter", text == context_string(settings, "perimeter"), text,
             "perimeter id",
-            "an id is tccp1- followed by 52 letters and digits, as `tccpctl ete show` prints it");
+            "an id is tccp1- followed by 52 letters and digits; get it from the key holders");
     }
     return EXIT_DONE;
 }

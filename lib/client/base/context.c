@@ -203,7 +203,7 @@ enum exit_code client_fail_errno(const struct client_context *client, const char
     if (error == EEXIST) {
         hint = "tccpctl does not overwrite it: name another file, or remove this one";
     } else if (error == ENOENT && path[0] == '~') {
-        hint = "the shell has not expanded '~' here: write the full path";
+        hint = "'~' is not expanded here: write the full path";
     } else if (error == ENOENT && strchr(path, '\r')) {
         hint = "the path contains a carriage return: does a script have Windows line endings?";
     }

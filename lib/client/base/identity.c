@@ -26,8 +26,10 @@ enum exit_code identity_locate(const struct client_context *client, const char *
     (void)snprintf(ret_identity->path, sizeof ret_identity->path, "%s", path);
     CLIENT_TRY(path_extend(client, ret_identity->path, ".crt", certificate));
     if (!bare && file_exists(path) && !file_exists(certificate)) {
-        return client_fail(client, EXIT_DENIED, "run `tccpctl user enroll`",
-                           "no certificate was issued for %s yet", path);
+        return client_fail(
+            client, EXIT_DENIED,
+            "run `tccpctl user enroll`, if this is the private key that `tccpctl user new` made",
+            "no certificate was issued for %s yet", path);
     }
     return EXIT_DONE;
 }

@@ -738,6 +738,8 @@ perimeter_signed() {
     t config -o json
     expect 0
     [ "$(json '.addresses[0]')" = unix:/run/tccp/tcd.sock ]
+    t config
+    grep -E '^NEEDS HOST PROFILE +no$' <<<"$output"
     mkdir -p config/tccp
     printf 'addr = {"a:1", "b:2"}\nformat = "json"\n' >config/tccp/config
     t config
