@@ -19,10 +19,8 @@ setup_file() {
     epoch_sign 2
     rotation_begin
     endorse request
-    rotation_complete
+    rotation_complete_with n1 n2
     eventually 60 tc1 -- has_epoch 2 tc1
-    eventually 60 n1 tc1 -- perimeter_node_serves n1
-    eventually 60 n2 tc1 -- perimeter_node_serves n2
     api StopInstances "InstanceId.1=$(<early)" Force=true
     becomes "$(<early)" stopped
     api StartInstances "InstanceId.1=$(<early)"

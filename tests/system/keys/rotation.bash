@@ -22,6 +22,27 @@ rotation_complete()
         --timeout "${patience:-90s}" "$@"
 }
 
+# rotation_complete_with NODE...: also waits for these nodes. Their state cannot tell, because they stay live with their
+# registrations of the old epoch.
+rotation_complete_with()
+{
+    local name
+    local -A before
+
+    for name in "$@"; do
+        before[$name]=$(perimeter_json .registration node get "$name")
+    done
+    rotation_complete || return
+    for name in "$@"; do
+        eventually 90 tc1 "$name" -- node_registered_after "$name" "${before[$name]}" || return
+    done
+}
+
+node_registered_after()
+{
+    [ "$(perimeter_json ".registration > $2" node get "$1")" = true ] && perimeter_node_serves "$1"
+}
+
 # has_epoch EPOCH MEMBER...: they follow a leader in it, and have no other sealed seed.
 has_epoch()
 {

@@ -275,9 +275,7 @@ resume_until_loaded()
     rotation_begin
     perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-1.pem --yes
     perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-2.pem --yes
-    rotation_complete
-    eventually 90 tc1 n1 -- perimeter_node_serves n1
-    eventually 90 tc1 n2 -- perimeter_node_serves n2
+    rotation_complete_with n1 n2
     customer vm resume web --wait
     continues web
 }

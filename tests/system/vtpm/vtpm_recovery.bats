@@ -32,10 +32,8 @@ is_stopped() {
     rotation_begin
     perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-1.pem --yes
     perimeter_tool ete endorse request --manifest manifest.signed --key ete/key-2.pem --yes
-    rotation_complete
+    rotation_complete_with n1 n2
     eventually 60 tc1 tc2 tc3 -- has_epoch 2 tc1 tc2 tc3
-    eventually 60 n1 -- node_is n1 live
-    eventually 60 n2 -- node_is n2 live
     customer vm tpm ca safe >ca-2.pem
     [ "$(verify ca-2.pem safe.rsa.der -o json | jq .epoch)" = 2 ]
     run -3 verify ca.pem safe.rsa.der
