@@ -104,7 +104,7 @@ cli_libcli_a_SOURCES = \
 	%D%/image/image.c %D%/image/image.h \
 	%D%/image/image_platform.c %D%/image/image_platform.h \
 	%D%/image/image_store.c \
-	%D%/net/network.c \
+	%D%/net/network.c %D%/net/network.h \
 	%D%/node/node.c %D%/node/node.h \
 	%D%/node/node_commands.h \
 	%D%/node/node_drain.c %D%/node/node_drain.h \

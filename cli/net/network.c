@@ -1,4 +1,6 @@
 /* `network`: add, list, remove. */
+#include "cli/net/network.h"
+
 #include "cli/common/answer.h"
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
@@ -157,6 +159,23 @@ static enum exit_code lists_take(const struct cli *cli, struct words *dns, struc
     return EXIT_DONE;
 }
 
+static enum exit_code options_take(const struct cli *cli, Tccp__NetworkAdd *add, struct words *dns,
+                                   struct words *customers)
+{
+    CLI_TRY(subnet_take(cli, IP4_SIZE, &add->range, &add->gateway));
+    CLI_TRY(subnet_take(cli, IP6_SIZE, &add->range6, &add->gateway6));
+    CLI_TRY(limits_take(cli, add));
+    return lists_take(cli, dns, customers);
+}
+
+enum exit_code network_options_check(const struct cli *cli)
+{
+    Tccp__NetworkAdd add = TCCP__NETWORK_ADD__INIT;
+    struct words dns = {0}, customers = {0};
+
+    return options_take(cli, &add, &dns, &customers);
+}
+
 static void added_note(const struct cli *cli, const Tccp__NetworkAdd *add)
 {
     if (add->open && add->n_customers == 0) {
@@ -176,10 +195,7 @@ static enum exit_code network_add_run(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct words dns = {0}, customers = {0};
 
-    CLI_TRY(subnet_take(cli, IP4_SIZE, &add.range, &add.gateway));
-    CLI_TRY(subnet_take(cli, IP6_SIZE, &add.range6, &add.gateway6));
-    CLI_TRY(limits_take(cli, &add));
-    CLI_TRY(lists_take(cli, &dns, &customers));
+    CLI_TRY(options_take(cli, &add, &dns, &customers));
     add.name = protobuf_string(argument_at(cli, 0));
     add.dns = dns.pointers;
     add.n_dns = dns.count;

@@ -12,6 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* This record names the perimeter for which images have been built. */
+#define BUILT_FOR "built-for"
+#define HINT_RESTORE "restore it from your copy of the site's directory"
+
 enum { API_PORT = 7440 };
 
 enum exit_code site_wait(struct site *site, const char *code, const char *format, ...)
@@ -104,6 +108,10 @@ static enum exit_code identity_prepare(struct site *site, const char *passphrase
     if (passphrase_path) {
         CLI_TRY(passphrase_of_file(client, passphrase_path, &site->passphrase));
     }
+    if (!file_exists(path) && file_exists(phrase_of("%s.pub", path).text)) {
+        return report(site->cli, EXIT_NOT_FOUND, HINT_RESTORE ", or name your key as `identity`",
+                      "the operator's key %s is missing, but %s.pub exists", path, path);
+    }
     if (!file_exists(path)) {
         note(site->cli, "Creating the operator's key %s.", path);
         site_step_add(&step, "user new %s --out %s",
@@ -128,12 +136,83 @@ static enum exit_code identity_prepare(struct site *site, const char *passphrase
     return EXIT_DONE;
 }
 
+/* Returns the key of the site file that no longer describes the root, or NULL. */
+static const char *root_difference(const struct site *site, const struct perimeter_root *root)
+{
+    const struct config_file *keys = site->file.keys;
+    const size_t count = config_list_size(keys, "key-holders");
+    struct client_failure failure = {0};
+    struct client_context silent = site->cli->client;
+
+    silent.failure = &failure;
+    for (size_t i = 0; i < count; i++) {
+        OWN(public_key) struct public_key *key = NULL;
+        struct digest id;
+
+        /* The root has the keys, so their files may be gone. */
+        if (public_key_load(&silent, config_list_item(keys, "key-holders", i), &key) == EXIT_DONE) {
+            id = public_key_id(key);
+            if (!root_key(root, &id)) {
+                return "key-holders";
+            }
+        }
+    }
+    if (count != root->key_count) {
+        return "key-holders";
+    }
+    if (root->threshold !=
+        (config_has(keys, "threshold") ? config_number(keys, "threshold") : count / 2 + 1)) {
+        return "threshold";
+    }
+    return strcmp(root->name, site_string(site, "name")) != 0 ? "name" : NULL;
+}
+
+/* Starting over would abandon a site that has been founded, so only a new one is offered it. */
+static struct phrase hint_or_start_over(const char *hint)
+{
+    return phrase_of("%s%s", hint,
+                     file_exists(SITE_BUNDLE) ? ""
+                                              : "; to start over instead, remove the directories "
+                                                "ete, state, hosts, images and drives");
+}
+
+static enum exit_code root_compare(const struct site *site, const struct root_files *files)
+{
+    const struct phrase built_for = site_recall(BUILT_FOR);
+    struct perimeter_root first;
+    const char *key;
+
+    if (*built_for.text && strcmp(built_for.text, site->perimeter) != 0) {
+        return report(site->cli, EXIT_FAILED, hint_or_start_over(HINT_RESTORE).text,
+                      SITE_ROOT " is not the root of %s, for which the images were built",
+                      built_for.text);
+    }
+    ASSERT(root_parse(bytes_view(&files->root_bytes), &first, NULL) == STATUS_OK);
+    key = root_difference(site, &first);
+    if (key && !file_exists(SITE_BUNDLE)) {
+        return report(site->cli, EXIT_FAILED, hint_or_start_over("undo that").text,
+                      "`%s` has changed since " SITE_ROOT " was made", key);
+    }
+    if (key && root_difference(site, &files->root)) {
+        client_warn(&site->cli->client, "root-differs",
+                    "a change of `%s` has no effect on the perimeter; key holders change keys and "
+                    "threshold with `tccpctl ete succeed`",
+                    key);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code root_prepare(struct site *site)
 {
     const struct config_file *keys = site->file.keys;
     OWN(root_files) struct root_files root = {.succession_count = 0};
     OWN(site_step) struct site_step step = {0};
 
+    if (!file_exists(SITE_ROOT) && *site_recall(BUILT_FOR).text) {
+        return report(site->cli, EXIT_NOT_FOUND,
+                      hint_or_start_over("get it from a key holder").text,
+                      SITE_ROOT " is missing, and the images work only with that root");
+    }
     if (!file_exists(SITE_ROOT)) {
         site_step_add(&step, "ete init ete --name %s", site_string(site, "name"));
         for (size_t i = 0; i < config_list_size(keys, "key-holders"); i++) {
@@ -153,7 +232,7 @@ static enum exit_code root_prepare(struct site *site)
     CLI_TRY(root_files_load(site->cli, SITE_ROOT, &root));
     site->perimeter_id = root.root.id;
     perimeter_id_print(&root.root.id, site->perimeter);
-    return EXIT_DONE;
+    return root_compare(site, &root);
 }
 
 static enum exit_code signing_key_prepare(const struct site *site)
@@ -164,6 +243,12 @@ static enum exit_code signing_key_prepare(const struct site *site)
 
     if (file_exists(key) || file_exists(certificate)) {
         return EXIT_DONE;
+    }
+    if (*site_recall(BUILT_FOR).text) {
+        return report(site->cli, EXIT_NOT_FOUND, HINT_RESTORE,
+                      "the Secure Boot key %s is missing, and hosts would not boot an image with "
+                      "a new one",
+                      key);
     }
     note(site->cli, "Creating the Secure Boot key %s, and its certificate %s.", key, certificate);
     site_step_add(&step,
@@ -202,9 +287,18 @@ enum exit_code site_images_prepare(const struct site *site)
     if (*site_recall(record.text).text) {
         return EXIT_DONE;
     }
+    if (!file_exists(step.words[0])) {
+        char error[CONFIG_ERROR_SIZE];
+
+        (void)!config_error(site->file.keys, "source", error, "there is no %s", step.words[0]);
+        return report(site->cli, EXIT_NOT_FOUND,
+                      "name a checkout of TCCP, by its full path or relative to the site file",
+                      "%s", error);
+    }
     CLI_TRY(signing_key_prepare(site));
     note(site->cli, "Building the images of version %s.", version);
     CLI_TRY(site_step_run(site->cli, &step, &(struct step_setup){.is_shown = true}));
+    CLI_TRY(site_remember(site, BUILT_FOR, site->perimeter));
     note(site->cli,
          "The key holders build them too, from the same sources:\n  appliance/build --perimeter %s "
          "--version %s %s --out images/%s",

@@ -101,24 +101,30 @@ static enum exit_code perimeter_read(struct site_pass *pass)
 
 static enum exit_code hosts_await(struct site_pass *pass, bool needs_service)
 {
-    struct phrase names = {""};
+    struct phrase names = {""}, advice = {""};
     const struct site_host *first = NULL;
 
     for (size_t i = 0; i < pass->hosts->count; i++) {
         const struct site_host *host = &pass->hosts->items[i];
+        const char *name = host->section->name;
 
+        /* It is not made again unasked, because that would void a drive that was written. */
+        if (site_host_needs_drive(host) && !file_exists(phrase_of("drives/%s.img", name).text)) {
+            advice = phrase_of("; if you deleted drives/%s.img before writing it, remove "
+                               "state/%s.drive to get a new one",
+                               name, name);
+        }
         if (!*host->version || (needs_service && !host->is_serving)) {
             first = first ? first : host;
-            names =
-                phrase_of("%.300s%s%s", names.text, *names.text ? ", " : "", host->section->name);
+            names = phrase_of("%.300s%s%s", names.text, *names.text ? ", " : "", name);
         }
     }
     if (first && site_host_needs_drive(first)) {
         return site_wait(
             pass->site, "drives",
             "write drives/NAME.img to the drive of each of these hosts, and switch it on: %s "
-            "(%s)",
-            names.text, first->text.text);
+            "(%s)%s",
+            names.text, first->text.text, advice.text);
     }
     return first ? site_wait(pass->site, "hosts", "these hosts do not work yet: %s (%s: %s)",
                              names.text, first->section->name, first->text.text)

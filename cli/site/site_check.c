@@ -2,10 +2,10 @@
 
 #include "cli/common/passphrase.h"
 #include "cli/host/host_conf.h"
+#include "cli/net/network.h"
 #include "cli/site/site_hosts.h"
 
 #include "lib/attest/certificate_list.h"
-#include "lib/base/ip_range.h"
 #include "lib/client/base/files.h"
 
 #include <stdio.h>
@@ -117,33 +117,63 @@ static bool is_offered(const struct site_file *file, const char *network)
     return false;
 }
 
-static enum exit_code range_check(const struct site *site, const struct site_section *network,
-                                  const char *key, size_t address_size)
+/* The keys are added one at a time, so that a fault belongs to the last one. */
+static enum exit_code network_check(const struct site *site, const struct site_section *network)
 {
-    struct ip_range range;
-    const char *fault =
-        config_has(network->keys, key)
-            ? ip_range_parse(view_string(config_string(network->keys, key)), address_size, &range)
-            : NULL;
+    struct option_spec specs[OPTION_COUNT_MAX];
+    struct client_failure failure = {0};
+    struct cli cli = *site->cli;
+    const char *key;
 
-    return fault ? report_key(site, network->keys, key, phrase_of("%s", fault)) : EXIT_DONE;
+    cli.client.failure = &failure;
+    cli.option_count = 0;
+    for (size_t i = 0; (key = site_network_key(i)); i++) {
+        if (!config_has(network->keys, key)) {
+            continue;
+        }
+        specs[i] = (struct option_spec){key, 0, "VALUE", ""};
+        cli.options[cli.option_count++] =
+            (struct given_option){&specs[i], config_string(network->keys, key)};
+        if (network_options_check(&cli) != EXIT_DONE) {
+            return report_key(site, network->keys, key, phrase_of("%s", failure.text));
+        }
+    }
+    if (!is_offered(&site->file, network->name)) {
+        client_warn(&site->cli->client, "network-unused",
+                    "no node has the network %s in its `networks`", network->name);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code sector_size_check(const struct site *site, const struct site_section *section)
+{
+    const char *size = config_has(section->keys, "sector-size")
+                           ? config_string(section->keys, "sector-size")
+                           : "512";
+
+    return strcmp(size, "512") == 0 || strcmp(size, "4096") == 0
+               ? EXIT_DONE
+               : report_key(site, section->keys, "sector-size", phrase_of("use 512 or 4096"));
 }
 
 enum exit_code site_check(const struct site *site)
 {
+    size_t member_count = 0;
+
     for (size_t i = 0; i < site->file.section_count; i++) {
         const struct site_section *section = &site->file.sections[i];
 
+        CLI_TRY(section->kind == SITE_SECTION_NETWORK ? network_check(site, section)
+                                                      : sector_size_check(site, section));
         if (site_section_is_host(section)) {
             CLI_TRY(host_check(site, section));
-        } else if (section->kind == SITE_SECTION_NETWORK) {
-            CLI_TRY(range_check(site, section, "range", IP4_SIZE));
-            CLI_TRY(range_check(site, section, "range6", IP6_SIZE));
-            if (!is_offered(&site->file, section->name)) {
-                client_warn(&site->cli->client, "network-unused",
-                            "no node has the network %s in its `networks`", section->name);
-            }
         }
+        member_count += section->kind == SITE_SECTION_MEMBER;
+    }
+    if (member_count < 3 && !file_exists(SITE_BUNDLE)) {
+        client_warn(&site->cli->client, "few-members",
+                    "with fewer than three members, the coordinator stops when one fails, and "
+                    "`site apply` cannot replace the seed");
     }
     return files_check(site);
 }

@@ -112,8 +112,9 @@ static enum exit_code section_begin(const struct cli *cli, const char *path, uns
         if (strcmp(other->name, section.name) == 0 &&
             (other->kind == section.kind ||
              (site_section_is_host(other) && site_section_is_host(&section)))) {
-            return report(cli, EXIT_FAILED, HINT, "%s:%u: [%s] is there twice", path, number,
-                          inside);
+            return report(cli, EXIT_FAILED, HINT, "%s:%u: [%s] %s", path, number, inside,
+                          other->kind == section.kind ? "is there twice"
+                                                      : "has the name of another host");
         }
     }
     if (site->section_count == SITE_SECTION_COUNT_MAX) {

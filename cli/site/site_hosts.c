@@ -138,7 +138,9 @@ enum exit_code site_host_make_drive(const struct site *site, const struct site_s
     if (rename("state/drive.new", path.text) != 0) {
         return report_errno(site->cli, "create", path.text);
     }
-    note(site->cli, "Wrote %s%s.", path.text, *site_recall(record.text).text ? " again" : "");
+    note(site->cli, "Wrote %s%s.", path.text,
+         *site_recall(record.text).text ? " again, with a new host key; the earlier one is void"
+                                        : "");
     return site_remember(site, record.text, inputs.text);
 }
 

@@ -29,6 +29,31 @@ has_key() {
     cp ete/perimeter.root .
 }
 
+@test "a lost root or Secure Boot key is not replaced, and a lost drive image only on request" {
+    mkdir lost
+    mv ete lost/
+    run -4 tccpctl site apply site.conf
+    [[ $output == *'perimeter.root is missing'* ]]
+    tccpctl ete init ete --name other
+    run -1 tccpctl site apply site.conf
+    [[ $output == *'for which the images were built'* ]]
+    rm -r ete
+    mv lost/ete .
+
+    mv db.key db.pem lost/
+    sed 's/^version = .*/version = "2"/' site.conf >next.conf
+    run -4 tccpctl site apply next.conf
+    [[ $output == *'db.key is missing'* ]]
+    mv lost/db.* .
+
+    rm drives/n1.img
+    run -2 tccpctl site apply site.conf
+    [[ $output == *'remove state/n1.drive'* ]]
+    rm state/n1.drive
+    run -2 tccpctl site apply site.conf
+    [ -s drives/n1.img ]
+}
+
 @test "hosts in setup mode enroll the key, and the site is founded after two approvals" {
     # The member still has its vendor's db. The node has no keys at all.
     virt-fw-vars --input /usr/share/OVMF/OVMF_VARS_4M.ms.fd --delete PK --output "$perimeter/tc1.vars"

@@ -45,7 +45,8 @@ line_of() {
     refused 's/^bridges/brigdes/' "site.conf:$(line_of ^bridges): "
     refused 's/^\[node n1\]/[nodes n1]/' "site.conf:$(line_of 'node n1'): a section is"
     refused 's/^\[node n1\]/[node n1/' 'a section is'
-    refused 's/^\[node n1\]/[node tc1]/' 'is there twice'
+    refused 's/^\[node n1\]/[member tc1]/' 'is there twice'
+    refused 's/^\[node n1\]/[node tc1]/' 'has the name of another host'
     refused 's|^version = .*|version = "../1"|' "site.conf:$(line_of ^version): version"
     refused '/^\[member /,+1d' 'no section [member NAME]'
     refused '/^source/d' source
@@ -58,12 +59,32 @@ line_of() {
     refused 's|^bridges.*|bonds = {"bond0=lacp:nic0+nic1"}|; /^networks/d' "site.conf:$(line_of ^bridges): bonds: "
     refused 's|192.0.2.12/24|192.0.2.11/24|' 'tc1 and n1 both have the address 192.0.2.11'
     refused 's|250/24|250|' "site.conf:$(line_of ^range): range: "
+    refused 's|^range|mtu = 12\n&|' "site.conf:$(line_of ^range): mtu: "
+    refused 's|"198.51.100.1"|"10.1.1.1"|' "site.conf:$(line_of '"198.51.100.1"'): gateway: "
+    refused 's|^bridges|sector-size = 4000\n&|' "site.conf:$(line_of ^bridges): sector-size: "
     refused 's|store-ca.pem|typo.pem|' 'cannot open typo.pem'
     refused 's|tpm-ca.pem|carol.key.pub|' "site.conf:$(line_of ^manufacturer-cas): manufacturer-cas: "
     sed 's/network lan/network lam/; s/carol.key.pub/karol.key.pub/' example.conf >site.conf
     run -4 tccpctl site apply site.conf
     [[ $output == *'no node has the network lam'*karol.key.pub* ]]
     [ ! -e db.key ]
+}
+
+@test "a change of the key holders is not ignored, and the hint starts over" {
+    files_make
+    sed '/^\[member tc3\]/,+1d' example.conf >site.conf
+    run -4 tccpctl site apply site.conf --no-passphrase
+    [[ $output == *'fewer than three members'*"site.conf:$(line_of ^source): source: "* ]]
+    refused 's/^name = .*/name = "other"/' 'name` has changed'
+    refused 's/key-3.pem.pub/carol.key.pub/' 'key-holders` has changed'
+    refused 's/, "key-3.pem.pub"//' 'key-holders` has changed'
+    refused '1i threshold = 3' 'threshold` has changed'
+    rm -r ete state hosts
+    run -4 tccpctl site apply site.conf
+    [ "$(tccpctl ete show ete -o json | jq .threshold)" = 3 ]
+    mv operator.key lost
+    run -4 tccpctl site apply site.conf
+    [[ $output == *'operator.key is missing'* ]]
 }
 
 @test "the nodes' Ceph pool needs all its settings, and the key of its user" {
