@@ -16,6 +16,7 @@ rotation_begin()
     perimeter_ctl cluster rotate manifest.signed --out request "$@"
 }
 
+# shellcheck disable=SC2120  # The tests pass options.
 rotation_complete()
 {
     perimeter_ctl cluster rotate manifest.signed --endorsement request.endorsement --yes \
