@@ -62,8 +62,9 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     uint64_t validity_s = longest_s;
     enum status status;
 
-    CLI_TRY(option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s));
     if (file_exists(out_path)) {
+        struct typed_fault fault;
+
         CLI_TRY(signed_document_load_locked(cli, out_path, &present));
         status = endorsement_parse(protobuf_view(present->document), &there, &refusal);
         CLI_TRY(cli_check_either(cli, "add to this endorsement", status, &refusal));
@@ -75,6 +76,7 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
         }
         CLI_TRY(leftover_check(cli, signing, present, out_path, &there));
         if (option_is_set(cli, "validity") &&
+            typed_duration(option_value(cli, "validity"), 1, longest_s, &validity_s, &fault) &&
             there.not_after_s > now_s() + validity_s + CLOCK_TOLERANCE_S) {
             client_alert(&cli->client, "validity-ignored",
                          "the first signer has chosen a later end than your --validity; to choose "
@@ -82,6 +84,10 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
                          out_path);
         }
     } else {
+        if (option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s) !=
+            EXIT_DONE) {
+            return EXIT_USAGE;
+        }
         endorsement.not_before_s = now_s() - CLOCK_TOLERANCE_S;
         endorsement.not_after_s = endorsement.not_before_s + CLOCK_TOLERANCE_S +
                                   (validity_s < longest_s ? validity_s : longest_s);

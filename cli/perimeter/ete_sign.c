@@ -176,10 +176,11 @@ static enum exit_code previous_review(const struct cli *cli, const struct signin
         client_alert(&cli->client, "previous-unsigned",
                      "this key has not signed the --previous manifest, which could hide "
                      "changes; omit that option to see the whole manifest");
-    } else if (last > previous->version && last != version) {
+    } else if (last > previous->version && last < version) {
         client_alert(&cli->client, "previous-outdated",
                      "--previous is version %" PRIu64 ", but this key has signed version %" PRIu64
-                     " since, so it could hide changes; give that version instead",
+                     " since, so it could hide changes; give that version instead, unless it "
+                     "was abandoned",
                      previous->version, last);
     }
     return EXIT_DONE;

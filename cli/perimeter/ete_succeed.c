@@ -61,15 +61,17 @@ static enum exit_code key_remove(const struct cli *cli, struct successor *succes
     return EXIT_DONE;
 }
 
-static enum exit_code key_file_remove(const struct cli *cli, struct successor *successor,
-                                      const char *path)
+static enum exit_code key_file_remove(const struct cli *cli, const struct perimeter_root *root,
+                                      struct successor *successor, const char *path)
 {
     OWN(public_key) struct public_key *key = NULL;
     struct digest id;
 
     CLI_TRY(public_key_load(&cli->client, path, &key));
     id = public_key_id(key);
-    return key_remove(cli, successor, hex_digest(&id).text);
+    return root_key(root, &id) ? key_remove(cli, successor, hex_digest(&id).text)
+                               : report(cli, EXIT_NOT_FOUND, "`tccpctl ete show` lists the keys",
+                                        "%s is not a current key", path);
 }
 
 static enum exit_code key_add(const struct cli *cli, struct successor *successor, const char *path)
@@ -107,7 +109,7 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
         const bool is_id = value[strspn(value, "0123456789abcdefABCDEF")] == '\0';
 
         CLI_TRY(is_id ? key_remove(cli, &successor, value)
-                      : key_file_remove(cli, &successor, value));
+                      : key_file_remove(cli, root, &successor, value));
     }
     for (size_t i = 0; (value = option_value_at(cli, "add", i)); i++) {
         CLI_TRY(key_add(cli, &successor, value));
@@ -209,6 +211,20 @@ static enum exit_code rival_review(const struct cli *cli, const struct signing *
     return EXIT_DONE;
 }
 
+/* The entry only serves a warning, so a key on a read-only medium can still sign. */
+static void succession_note(const struct cli *cli, const struct signing *signing, uint64_t number,
+                            const struct digest *digest)
+{
+    struct client_failure failure = {0};
+    struct cli silent = *cli;
+
+    silent.client.failure = &failure;
+    if (ledger_note(&silent, signing->key_path, LEDGER_SUCCESSION, number, digest) != EXIT_DONE) {
+        client_alert(&cli->client, "ledger-unwritten",
+                     "the ledger will not remember this succession: %s", failure.text);
+    }
+}
+
 enum exit_code ete_succeed(struct cli *cli)
 {
     OWN(signing) struct signing signing = {.key = NULL};
@@ -236,7 +252,7 @@ enum exit_code ete_succeed(struct cli *cli)
     digest = sha256(job.document);
     CLI_TRY(rival_review(cli, &signing, number, &digest));
     CLI_TRY(confirm(cli, "Replace the current keys with these"));
-    CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_SUCCESSION, number, &digest));
+    succession_note(cli, &signing, number, &digest);
     CLI_TRY(signing_end(cli, &signing, &job, so_far, &count));
     signing_describe(object, &signing, &job, count);
     if (count >= signing.files.root.threshold) {

@@ -138,7 +138,8 @@ enum exit_code signing_look(const struct cli *cli, const struct signing *signing
     status = clear_signatures_check(signing, job, so_far, &refusal);
     if (status == STATUS_OK && signing_has_key(so_far, &signing->key_id)) {
         status = refuse(&refusal, REFUSAL_DUPLICATE_SIGNER, "%s", signing->key_path);
-        if (job->kind == DOCUMENT_ENDORSEMENT) {
+        if (job->kind == DOCUMENT_ENDORSEMENT && !option_is_set(cli, "out") &&
+            !option_is_set(cli, "from-backup")) {
             return report_refusal_with(cli, what, &refusal,
                                        "if it is left from an earlier renewal, remove it; "
                                        "otherwise have another key holder sign it");

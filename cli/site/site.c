@@ -97,6 +97,20 @@ enum exit_code site_remember(const struct site *site, const char *name, const ch
 
 /* --- what comes before the hosts --- */
 
+/* Once the key holders have been asked to sign, their ledgers would refuse a second beginning. */
+static bool can_start_over(void)
+{
+    return !*site_recall(SITE_ISSUED_VERSION).text && !file_exists(SITE_BUNDLE);
+}
+
+static struct phrase hint_or_start_over(const char *hint)
+{
+    return phrase_of("%s%s", hint,
+                     can_start_over() ? "; to start over instead, remove " SITE_ROOT
+                                        " and the directories state, hosts, images and drives"
+                                      : "");
+}
+
 static enum exit_code identity_prepare(struct site *site, const char *passphrase_path)
 {
     const char *path = site_string(site, "identity"), *slash = strrchr(path, '/');
@@ -109,7 +123,9 @@ static enum exit_code identity_prepare(struct site *site, const char *passphrase
         CLI_TRY(passphrase_of_file(client, passphrase_path, &site->passphrase));
     }
     if (!file_exists(path) && file_exists(phrase_of("%s.pub", path).text)) {
-        return report(site->cli, EXIT_NOT_FOUND, HINT_RESTORE ", or name your key as `identity`",
+        return report(site->cli, EXIT_NOT_FOUND,
+                      can_start_over() ? "restore it, or remove the .pub file to get a new key"
+                                       : HINT_RESTORE,
                       "the operator's key %s is missing, but %s.pub exists", path, path);
     }
     if (!file_exists(path)) {
@@ -167,15 +183,6 @@ static const char *root_difference(const struct site *site, const struct perimet
     return strcmp(root->name, site_string(site, "name")) != 0 ? "name" : NULL;
 }
 
-/* Starting over would abandon a site that has been founded, so only a new one is offered it. */
-static struct phrase hint_or_start_over(const char *hint)
-{
-    return phrase_of("%s%s", hint,
-                     file_exists(SITE_BUNDLE) ? ""
-                                              : "; to start over instead, remove the directories "
-                                                "ete, state, hosts, images and drives");
-}
-
 static enum exit_code root_compare(const struct site *site, const struct root_files *files)
 {
     const struct phrase built_for = site_recall(BUILT_FOR);
@@ -189,7 +196,7 @@ static enum exit_code root_compare(const struct site *site, const struct root_fi
     }
     ASSERT(root_parse(bytes_view(&files->root_bytes), &first, NULL) == STATUS_OK);
     key = root_difference(site, &first);
-    if (key && !file_exists(SITE_BUNDLE)) {
+    if (key && can_start_over()) {
         return report(site->cli, EXIT_FAILED, hint_or_start_over("undo that").text,
                       "`%s` has changed since " SITE_ROOT " was made", key);
     }
@@ -245,7 +252,7 @@ static enum exit_code signing_key_prepare(const struct site *site)
         return EXIT_DONE;
     }
     if (*site_recall(BUILT_FOR).text) {
-        return report(site->cli, EXIT_NOT_FOUND, HINT_RESTORE,
+        return report(site->cli, EXIT_NOT_FOUND, hint_or_start_over(HINT_RESTORE).text,
                       "the Secure Boot key %s is missing, and hosts would not boot an image with "
                       "a new one",
                       key);

@@ -18,6 +18,8 @@
 
 #define SITE_ROOT "ete/perimeter.root"
 #define SITE_BUNDLE "state/bundle.tccp"
+/* The record of the last manifest that the key holders were asked to sign. */
+#define SITE_ISSUED_VERSION "issued-version"
 /* The options of a command that may have to wait for a host or for the coordinator. */
 #define SITE_PATIENTLY " --wait --timeout 5m"
 

@@ -78,7 +78,7 @@ static enum exit_code issue(const struct site *site, const struct site_policy *p
 
 uint64_t site_approval_next_version(const struct manifest *in_force)
 {
-    const uint64_t issued = strtoull(site_recall("issued-version").text, NULL, 10);
+    const uint64_t issued = strtoull(site_recall(SITE_ISSUED_VERSION).text, NULL, 10);
 
     return MAX(issued, in_force ? in_force->version : 0) + 1;
 }
@@ -93,7 +93,8 @@ enum exit_code site_approval_ask_manifest(const struct site *site, const struct 
 
     CLI_TRY(cli_check(site->cli, "print the manifest", manifest_print(manifest, &text)));
     approval.manifest = protobuf_data(bytes_view(&text));
-    CLI_TRY(site_remember(site, "issued-version", phrase_of("%" PRIu64, manifest->version).text));
+    CLI_TRY(
+        site_remember(site, SITE_ISSUED_VERSION, phrase_of("%" PRIu64, manifest->version).text));
     if (in_force) {
         CLI_TRY(part_load(site, &parts, SITE_BUNDLE, &approval.bundle));
     }

@@ -157,10 +157,10 @@ static enum exit_code hosts_choose(struct launch_job *launch)
     /* A recorded ticket cannot change, so its policy has to satisfy the choice as it is. */
     return client_fail(
         launch->client, EXIT_USAGE,
-        launch->hosts == HOSTS_CLOSED_BY_WISH ? "launch a new VM under another --name"
-                                              : "add --allow-ordinary-hosts, as for the original "
-                                                "launch; a launch under another --name "
-                                                "would be a second VM",
+        launch->hosts == HOSTS_CLOSED_BY_WISH
+            ? "launch a new VM under another --name"
+            : "add --allow-ordinary-hosts if the operator may read the VM; a launch under "
+              "another --name would be a second VM",
         "--again repeats the original launch, which did not require the host profile; "
         "the VM now requires it, because %s",
         host_choice_reason(launch->hosts));

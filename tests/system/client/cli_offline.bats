@@ -721,6 +721,12 @@ perimeter_signed() {
     t ete succeed --key ete/key-2.pem --threshold 3 --yes -q
     expect 0
     contains "$errors" "already signed another succession 1"
+    # With this name, the key's ledger cannot be written, as on a read-only medium.
+    key=ete/$(printf 'k%.0s' {1..247})
+    cp ete/key-3.pem "$key"
+    t ete succeed --key "$key" --yes
+    expect 0
+    contains "$errors" "will not remember"
 }
 
 @test "whoever applies the text instead of the signed file, or asks where no member runs, is told what to do" {

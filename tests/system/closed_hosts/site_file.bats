@@ -79,7 +79,7 @@ line_of() {
     refused 's/key-3.pem.pub/carol.key.pub/' 'key-holders` has changed'
     refused 's/, "key-3.pem.pub"//' 'key-holders` has changed'
     refused '1i threshold = 3' 'threshold` has changed'
-    rm -r ete state hosts
+    rm -r ete/perimeter.root state hosts
     run -4 tccpctl site apply site.conf
     [ "$(tccpctl ete show ete -o json | jq .threshold)" = 3 ]
     mv operator.key lost
