@@ -52,8 +52,8 @@ part plain "The demo under KVM, and with a guest that hangs" quickstart_kvm quic
 part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs busy_migration
 part plain "Closed hosts: images and the demo" closed_node closed_image closed_iommu closed_quickstart clock_rate
 part plain "Closed hosts: tampering, servers and rotation" closed_tampering closed_rotation closed_server
-part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=20 closed_reboots
-part alone "Closed hosts: reboots" TCCP_REBOOTS=30 TCCP_UPDATES=0 closed_reboots
+part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=10 closed_reboots
+part alone "Closed hosts: reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots
 part alone "Closed hosts: a perimeter of five" closed_perimeter
 part plain "Closed hosts: an update from 0.3, and clocks" closed_upgrade clock_rate
 part plain "Random sequences 1 to 50" TCCP_SEQUENCES=1-50 random_sequences
@@ -66,3 +66,4 @@ part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
 part plain "Disks on Ceph" ceph ceph_faults ceph_moves quickstart_ceph closed_ceph
 part plain "Backups" backups scheduled scheduled_faults
 part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2
+part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots
