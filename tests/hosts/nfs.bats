@@ -109,7 +109,7 @@ has_ended_or_passed() {
         perimeter_ctl vm migrate web --node $name --wait --timeout 300s
         eventually 60 tc1 -- has_ended_or_passed $name $(($(round_on $name) + 3))
         refute host_remembers $name 'wrong blocks: 1'
-        refute host_shows $name shared-directory-is-cached
+        host_shows $name 'disk-set-up .* direct=1'
     done
     round=$(round_on n2)
     process_signal n2-qemu -KILL
