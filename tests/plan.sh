@@ -43,7 +43,7 @@ part plain "Scans of honest guests" health_honest test_scan_honest
 part plain "Kills around shared disks" BATS_LOG_FLAGS='--filter shared' disk_faults suspend_faults
 part plain "Kills around local disks" BATS_LOG_FLAGS='--filter local' disk_faults suspend_faults
 part plain "Kills during migrations" migration_faults agent_faults
-part plain "Debian guests" quickstart vtpm_debian apply_playbook cloud_init ssh_keys
+part plain "Debian guests" vtpm_debian apply_playbook cloud_init ssh_keys
 part plain "Other cloud images" ordinary_images
 part plain "Upgrades and packages" test_upgrade_older upgrade ssh_keys_upgrade teams_upgrade 'tests/packages/*'
 part plain "Playbooks in a lab" 'tests/lab/*'
@@ -67,3 +67,4 @@ part plain "Disks on Ceph" ceph ceph_faults ceph_moves quickstart_ceph closed_ce
 part plain "Backups" backups scheduled scheduled_faults
 part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2
 part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots
+part alone "The demo with the image of the README" quickstart

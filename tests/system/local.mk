@@ -100,7 +100,7 @@ tests_system_vtpm_test_vtpm_SOURCES = %D%/vtpm/test_vtpm.c $(VTPM_WORLD)
 tests_system_vtpm_test_vtpm_LDADD = $(LINK_DISK_WORLD)
 TESTS += %D%/vtpm/vtpm.bats
 LONG_TESTS += %D%/vms/ssh_keys.bats %D%/vms/ssh_keys_upgrade.bats %D%/client/teams_upgrade.bats
-tests/system/vms/ssh_keys.log: TEST_LIMIT_S = 2700
+tests/system/vms/ssh_keys.log tests/system/apply/apply_playbook.log: TEST_LIMIT_S = 2700
 LONG_TESTS += %D%/vtpm/vtpm_debian.bats %D%/vtpm/vtpm_recovery.bats
 tests/system/vtpm/vtpm_debian.log: TEST_LIMIT_S = 5400
 
