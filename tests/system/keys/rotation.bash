@@ -28,14 +28,14 @@ rotation_complete()
 rotation_complete_with()
 {
     local name
-    local -A before
+    local -A old_registrations
 
     for name in "$@"; do
-        before[$name]=$(perimeter_json .registration node get "$name")
+        old_registrations[$name]=$(perimeter_json .registration node get "$name")
     done
     rotation_complete || return
     for name in "$@"; do
-        eventually 90 tc1 "$name" -- node_registered_after "$name" "${before[$name]}" || return
+        eventually 90 tc1 "$name" -- node_registered_after "$name" "${old_registrations[$name]}" || return
     done
 }
 
