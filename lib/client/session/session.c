@@ -677,6 +677,7 @@ enum exit_code session_ask(struct client_session *session, enum session_kind kin
         /* A session can last for months, and connects again without reading the files. */
         session->expectation.memory.chain = session->trust.seen.chain;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only an answer gives EXIT_DONE. */
     if ((*ret_response)->kind_case != admin_request_response_kind(request)) {
         return client_fail(session->client, EXIT_FAILED, "",
                            "cannot %s: the coordinator sent an unexpected response", what);
