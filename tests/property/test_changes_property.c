@@ -17,6 +17,7 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/members/conditions.h"
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/vm/guest_fixture.h"
 
@@ -707,7 +708,7 @@ TEST_WITH(a_change_without_a_consequence_leaves_a_leader_and_every_disk_reachabl
         run_seed(test_program.only_seed);
         return;
     }
-    for (uint64_t seed = 1; seed <= (checks_all() ? LONG_SEED_COUNT : SEED_COUNT); seed++) {
+    for (uint64_t seed = 1; seed <= repetitions(SEED_COUNT, LONG_SEED_COUNT); seed++) {
         run_seed(seed);
     }
     /* What never happened was never checked. */

@@ -4,6 +4,7 @@
  * snapshot restores. A failing seed is printed; run it alone with `test_core_property SEED`.
  */
 #include "tests/property/core_model.h"
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/core_fixture.h"
 
@@ -430,7 +431,7 @@ TEST_WITH(core_and_model_agree, NULL, say_seed)
         run_seed(test_program.only_seed);
         return;
     }
-    for (uint64_t seed = 1; seed <= (checks_all() ? ALL_SEED_COUNT : SEED_COUNT); seed++) {
+    for (uint64_t seed = 1; seed <= repetitions(SEED_COUNT, ALL_SEED_COUNT); seed++) {
         run_seed(seed);
     }
     progress = "";

@@ -15,6 +15,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/vm/pending.h"
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/vm/guest_fixture.h"
 
@@ -657,7 +658,7 @@ TEST_WITH(no_word_turns_a_disk_back_and_every_state_can_be_left, NULL, say_seed)
         run_seed(test_program.only_seed);
         return;
     }
-    for (uint64_t seed = 1; seed <= (checks_all() ? LONG_SEED_COUNT : SEED_COUNT); seed++) {
+    for (uint64_t seed = 1; seed <= repetitions(SEED_COUNT, LONG_SEED_COUNT); seed++) {
         run_seed(seed);
     }
     /* What is never accepted was never checked. */

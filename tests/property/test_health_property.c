@@ -7,6 +7,7 @@
  */
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/pending.h"
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/health/health_fixture.h"
 
@@ -206,7 +207,7 @@ static int say_seed(void **state)
 
 TEST_WITH(a_held_vm_never_runs_and_no_vm_is_stuck, NULL, say_seed)
 {
-    const uint64_t only = test_program.only_seed, count = checks_all() ? 4000 : 60;
+    const uint64_t only = test_program.only_seed, count = repetitions(60, 4000);
 
     for (uint64_t seed = only ? only : 1; seed <= (only ? only : count); seed++) {
         struct run run = {.random = seed * 0x9e3779b97f4a7c15U + 1, .limit = 1 + seed % 3};

@@ -5,6 +5,7 @@
  */
 #include "lib/disk/store_changes.h"
 #include "lib/disk/store_part.h"
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/disk/store_folder.h"
 
@@ -221,7 +222,7 @@ DEFINE_OWN_POINTER(world, world_free)
 TEST(the_increments_restore_every_backup)
 {
     const uint64_t only_seed = test_program.only_seed;
-    const uint64_t runs = only_seed ? 1 : checks_all() ? ALL_RUNS : USUAL_RUNS;
+    const uint64_t runs = only_seed ? 1 : repetitions(USUAL_RUNS, ALL_RUNS);
     uint64_t backups = 0, dirty_backups = 0;
 
     for (uint64_t run = 0; run < runs; run++) {

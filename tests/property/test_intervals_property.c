@@ -4,6 +4,7 @@
  * `test_intervals_property SEED`.
  */
 #include "lib/health/run_intervals.h"
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 
 #include <inttypes.h>
@@ -44,7 +45,7 @@ static struct health_findings judged(const struct drawn_guest *guest)
 
 static void for_each_seed(bool (*holds)(struct drawn_guest *guest))
 {
-    const uint64_t only = test_program.only_seed, count = checks_all() ? 100000 : 300;
+    const uint64_t only = test_program.only_seed, count = repetitions(300, 100000);
 
     for (uint64_t seed = only ? only : 1; seed <= (only ? only : count); seed++) {
         struct drawn_guest guest = {.random = seed * 0x9e3779b97f4a7c15U + 1};

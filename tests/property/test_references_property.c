@@ -3,6 +3,7 @@
  * of what it should hold: a list in the order of the uploads' beginnings. A failing seed is
  * printed; run it alone with `test_references_property SEED`.
  */
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/core_fixture.h"
 
@@ -281,7 +282,7 @@ TEST_WITH(core_and_model_agree, NULL, say_seed)
     if (test_program.only_seed != 0) {
         run_seed(test_program.only_seed);
     } else {
-        for (uint64_t seed = 1; seed <= (checks_all() ? ALL_SEED_COUNT : SEED_COUNT); seed++) {
+        for (uint64_t seed = 1; seed <= repetitions(SEED_COUNT, ALL_SEED_COUNT); seed++) {
             run_seed(seed);
         }
     }

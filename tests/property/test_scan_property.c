@@ -1,4 +1,5 @@
 /* A guest that destroys its own structures costs one bounded scan, and gains no health by it. */
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/health/findings_text.h"
 #include "tests/support/health/toy_guest.h"
@@ -28,7 +29,7 @@ static bool is_healthy(const struct scan_result *result)
 
 static void for_each_seed(void (*run)(struct toy_guest *toy))
 {
-    uint64_t only = test_program.only_seed, last = checks_all() ? 3000 : 50;
+    uint64_t only = test_program.only_seed, last = repetitions(50, 3000);
 
     for (seed = only ? only : 1; seed <= (only ? only : last); seed++) {
         struct toy_guest toy;

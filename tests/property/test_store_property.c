@@ -5,6 +5,7 @@
  */
 #include "lib/base/table.h"
 #include "lib/disk/store_format.h"
+#include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
 #include "tests/support/disk/store_folder.h"
 
@@ -839,7 +840,7 @@ TEST(what_was_flushed_is_there_and_what_is_there_was_written)
         run(test_program.only_seed, &counts);
         return;
     }
-    while (counts.cuts < (checks_all() ? ALL_CUTS : USUAL_CUTS)) {
+    while (counts.cuts < repetitions(USUAL_CUTS, ALL_CUTS)) {
         run(counts.runs + 1, &counts);
     }
     printf("# %" PRIu64 " runs, %" PRIu64 " cuts, %" PRIu64 " rounds, %" PRIu64

@@ -4,6 +4,7 @@
  * request handlers, state machine and key release, up to QEMU's command line. Run one seed alone
  * with `test_vm_spec_property SEED`.
  */
+#include "tests/property/repetitions.h"
 #include "tests/unit/tcd/admin/admin_world.h"
 #include "tests/unit/tcd/reconcile/tickets.h"
 
@@ -244,7 +245,7 @@ static const char *launch(const struct vm_spec *spec)
 static void for_each_seed(void (*check)(void))
 {
     const uint64_t only = test_program.only_seed;
-    const uint64_t count = VM_FIELD_COUNT_MAX + (checks_all() ? 1000 : 24);
+    const uint64_t count = VM_FIELD_COUNT_MAX + repetitions(24, 1000);
 
     for (uint64_t seed = only ?: 1; seed <= (only ?: count); seed++) {
         struct image_manifest *image;
