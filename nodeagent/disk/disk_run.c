@@ -242,6 +242,14 @@ static void on_limit_raised(void *argument, const struct disk_answer *answer)
     }
 }
 
+/* A migration has a later generation than the grant. It cannot begin until QEMU has confirmed each
+ * data disk, so one that has just been attached, or that a new agent has found, must not wait. */
+static bool may_grow(const struct attached_disk *disk)
+{
+    return disk->set->order_generation == disk->set->record->granted_generation ||
+           disk->phase == DISK_OPEN || (disk_is_data(disk) && disk->size == 0);
+}
+
 void disk_set_reconcile(struct disk_set *set)
 {
     if (!set || set->record->state != RECORD_RUNNING) {
@@ -250,11 +258,8 @@ void disk_set_reconcile(struct disk_set *set)
     data_disks_advance(set);
     disk_unplug_advance(set);
     for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
-        /* A migration's ticket has a later generation, and waits for a disk that is committed. */
         if (is_to_run(disk) && !disk->is_busy && disk->closing == 0 &&
-            disk->size < disk->order.size &&
-            (set->order_generation == set->record->granted_generation ||
-             disk->phase == DISK_OPEN)) {
+            disk->size < disk->order.size && may_grow(disk)) {
             disk->is_busy = true;
             store_run(disk, on_limit_raised);
         }

@@ -319,6 +319,20 @@ TEST(a_disk_that_is_ejected_unasked_comes_back_without_a_command)
     (void)expect_closing(world, EVENT(DETACH_FAILED), &world->seconds.at[0], 0);
 }
 
+TEST(a_migration_that_is_requested_before_a_new_agent_has_resumed_finds_the_disks_ready)
+{
+    struct agent_world *world = *state;
+
+    (void)agent_world_attach(world, "data");
+    agent_world_start(world);
+    agent_world_replace_agent(world);
+    /* A migration raises the generation, and brings no grant for the source. */
+    world->generation++;
+    agent_world_tell(world);
+    (void)agent_world_expect(world, EVENT(RESUMED));
+    obstacle_await(world, table_find(&world->vms->table, &world->vm->vm), false);
+}
+
 TEST(a_released_disk_is_reported_closed_and_again_by_a_new_agent)
 {
     struct agent_world *world = *state;
