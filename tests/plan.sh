@@ -60,7 +60,7 @@ part plain "Random sequences 1 to 50" TCCP_SEQUENCES=1-50 random_sequences
 part plain "Random sequences 51 to 100" TCCP_SEQUENCES=51-100 random_sequences
 part plain "Random sequences 101 to 150" TCCP_SEQUENCES=101-150 random_sequences
 part plain "Random sequences 151 to 200" TCCP_SEQUENCES=151-200 random_sequences
-part alone "Closed hosts: bonds, mirrors and firmware updates" closed_hardware
+part alone "Closed hosts: bonds, mirrors and new firmware" closed_hardware
 part alone "Closed hosts: a site, and its month" closed_site
 part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
 part plain "Disks on Ceph" ceph ceph_faults ceph_moves quickstart_ceph closed_ceph
