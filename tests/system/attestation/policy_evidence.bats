@@ -69,7 +69,7 @@ node_is_refused() {
     run -4 save n9 unknown
     [ ! -e "$perimeter/unknown" ]
     run -2 save n1 absent
-    [[ $output == *"hint: start its agent"* ]]
+    [[ $output == *"hint: an operator starts its agent"* ]]
     [ ! -e "$perimeter/absent" ]
 }
 
