@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-enum { KEY_COUNT_MAX = 128 };
+enum { KEY_COUNT_MAX = 128, KEY_NAME_SIZE_MAX = 31 };
 
 struct config_file {
     char *path;
@@ -298,22 +298,62 @@ static enum status value_check(const struct config_file *config, const struct co
     return STATUS_OK;
 }
 
-/* libconfuse quotes what it stumbled over, which may be a part of a key or a passphrase. */
+static bool is_assigned_in(const char *line, const char *word, size_t size)
+{
+    for (const char *at = line; (at = memmem(at, strlen(at), word, size)); at++) {
+        if (at[size + strspn(at + size, " +")] == '=') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/*
+ * libconfuse quotes what it stumbled over, which may be any part of a key or a passphrase, and a
+ * part has no shape by which to know it. So its message is repeated only if it quotes nothing,
+ * punctuation, a known key, or a word that is written like a key and is given a value in `line`.
+ */
+static bool is_safe_to_repeat(const struct config_file *config, const char *message,
+                              const char *line)
+{
+    const char *first_quote = strchr(message, '\''), *last_quote = strrchr(message, '\'');
+    const char *word;
+    size_t size;
+
+    if (first_quote == last_quote) {
+        return first_quote == NULL; /* A single quote means that the message was cut short. */
+    }
+    word = first_quote + 1;
+    size = (size_t)(last_quote - word);
+    if (strspn(word, "{}(),=+") == size) {
+        return true;
+    }
+    for (size_t i = 0; i < config->count; i++) {
+        if (strlen(config->keys[i].name) == size && memcmp(config->keys[i].name, word, size) == 0) {
+            return true;
+        }
+    }
+    return size <= KEY_NAME_SIZE_MAX &&
+           (strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789-_.") == size ||
+            strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_") == size) &&
+           is_assigned_in(line, word, size);
+}
+
 static enum status syntax_error(const struct config_file *config, char *text, char *ret_error)
 {
     const char *message = config->parsed->comment ?: " cannot be parsed", *secret;
     const unsigned line = (unsigned)strtoul(message, NULL, 10);
-    const bool has_settings = strchr(text, '=');
 
     for (unsigned i = 1; i < line && strchr(text, '\n'); i++) {
         text = strchr(text, '\n') + 1;
     }
     text[strcspn(text, "\n")] = '\0';
     secret = secret_shape_find(text).what ?: secret_shape_find(message).what;
-    if (secret || (!has_settings && strchr(message, '\''))) {
+    if (secret || !is_safe_to_repeat(config, message, text)) {
         return error_of(STATUS_MALFORMED, config->path, line, ret_error,
                         "expected KEY = \"VALUE\" with a known key%s%s",
-                        secret ? ", but found " : "", secret ?: "");
+                        secret ? ", but found " : ", and quotes around a value with spaces",
+                        secret ?: "");
     }
     (void)snprintf(ret_error, CONFIG_ERROR_SIZE, "%s:%s", config->path, message);
     ret_error[strcspn(ret_error, "\n")] = '\0';

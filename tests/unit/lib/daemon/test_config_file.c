@@ -55,7 +55,10 @@ TEST(every_mistake_is_told_with_file_and_line)
         {"members = \"a\"\nname = \"a\"\nmembers = \"b\"\n", ":3: ", "members is given twice"},
         {"# a\n// b\n/* c\n d */ name = \"a#b\" # x\nnonsense = 1\n", ":5: ", "nonsense"},
         {"name = \"a\"\n/* never\nsize = 3\n", ":2: ", "no end"},
-        {"name = \"a\"\ninclude(\"/etc/passwd\")\n", ":2: ", "include"},
+        {"name = \"a\"\ninclude(\"/etc/passwd\")\n", ":2: ", "a known key"},
+        {"name = \"a\"\nLEASE = 3\n", ":2: ", "LEASE"},
+        {"name \"a\"\n", ":1: ", "missing equal sign after option 'name'"},
+        {"name = my server\n", ":1: ", "quotes around a value with spaces"},
         {"name = a\"\nb\"\nsize = 3\n", ":", ""},
         {"size = 3\nname = \"${HOME}\"\n", ":2: ", "variables"},
         {"name = \"a${HOME:-b}\"\n", ":1: ", "variables"},
@@ -74,6 +77,31 @@ TEST(every_mistake_is_told_with_file_and_line)
         if (strncmp(error, expected, strlen(expected)) != 0 || !strstr(error, mistakes[i].what) ||
             strchr(error, '\n')) {
             fail_msg("%s -> %s", mistakes[i].text, error);
+        }
+    }
+}
+
+TEST(no_part_of_a_pasted_secret_is_repeated)
+{
+    static const struct {
+        const char *text, *part;
+    } pasted[] = {
+        {"name = MIGHAgEAMBMGByqGSM49AgEG\nq7Rt2LmXw0/hKd93+VbN4\n", "q7Rt2LmXw0"},
+        {"name = Zm9v\nq7Rt2LmXw0hKd9==\n", "q7Rt2LmXw0"},
+        {"name = correct horse battery\n", "horse"},
+        {"name = \"a\"\nswordfish\n", "swordfish"},
+        {"name = \"a\"\n\"sword'fish\" = 1\n", "fish"},
+        {"members = {a swordfish}\n", "swordfish"},
+        {"name = \"a\"\n0123456789abcdef0123456789abcdef = 1\n", "abcdef"},
+    };
+    char error[CONFIG_ERROR_SIZE];
+    struct config_file *config;
+
+    for (size_t i = 0; i < ARRAY_SIZE(pasted); i++) {
+        assert_status(read_text(pasted[i].text, strlen(pasted[i].text), &config, error),
+                      STATUS_MALFORMED);
+        if (strstr(error, pasted[i].part) || !strstr(error, "expected KEY")) {
+            fail_msg("%s -> %s", pasted[i].text, error);
         }
     }
 }
