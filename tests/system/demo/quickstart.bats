@@ -107,7 +107,7 @@ status_is() {
     . "$TCCP_DEV/env"
     wait_until 30 status_is '.development and .members == 3 and .nodes_live == 2'
     if [ "$(id -u)" = 0 ]; then
-        wait_until 30 status_is '.vms_running == 1 and .vms_lost == 1 and .vms_changing == 0'
+        wait_until 30 status_is '.vms_running == 1 and .vms_lost == 0 and .vms_changing == 0'
         tccpctl vm list -o wide | grep -q '^demo .*running'
         tccpctl vm migrate demo --wait --timeout 180s
         [ "$(tccpctl vm get demo -o json | jq -r .node)" = n2 ]
@@ -373,4 +373,5 @@ boot_id_is_not() {
 @test "an unknown word is wrong usage" {
     run "$TOP_SRCDIR/quickstart" dance
     [ "$status" = 64 ]
+    [ "${lines[0]}" = "quickstart: unknown argument dance" ]
 }
