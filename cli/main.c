@@ -113,7 +113,9 @@ static enum exit_code report_surplus(const struct cli *cli, const char *word)
                                 character_name(character).text);
         }
     }
-    return report_usage(cli, "%s is one argument too many (an argument with spaces needs quotes)",
+    return report_usage(cli,
+                        "%s is one argument too many (a value needs its --option before it, and "
+                        "an argument with spaces needs quotes)",
                         word);
 }
 

@@ -57,6 +57,8 @@ static const struct column columns[] = {
     {"PANICKED", "panicked_at", COLUMN_WIDE},
     {"HEALTH AT", "health_at", COLUMN_WIDE},
     {"SECOND KEY", "second_key", COLUMN_WIDE},
+    {"CPU VENDOR", "cpu_vendor", COLUMN_WIDE | COLUMN_ALONE},
+    {"CPU FEATURES", "cpu_features", COLUMN_WIDE | COLUMN_ALONE},
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
     {"PERSISTENT", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
     {"AUTHENTICATED", "disk_authenticated", COLUMN_ALONE},

@@ -201,7 +201,7 @@ enum refusal_cause {
     X(UNKNOWN_REQUEST, "unknown-request", FAILED, ASKER,                                           \
       "the outcome of this request is not known any more",                                         \
       "check the state, then decide whether to repeat the request")                                \
-    X(NOT_FOUND, "not-found", NOT_FOUND, ASKER, "it was not found", "")                            \
+    X(NOT_FOUND, "not-found", NOT_FOUND, ASKER, "not found", "")                                   \
     X(ALREADY_EXISTS, "already-exists", FAILED, ASKER, "it exists already", "")                    \
     X(NO_LEASE, "no-lease", FAILED, ASKER, "the node has no live lease", "")                       \
     X(NODE_REVOKED, "node-revoked", FAILED, ASKER, "the node was revoked", "")                     \

@@ -111,6 +111,7 @@ agent_restart()
 @test "neither a migration nor a drain moves a guest to a node that lacks its features" {
     customer vm launch image --name web --node n1 --user-data user-data --may-migrate --wait
     vm_has '.cpu_vendor == "AuthenticAMD" and any(.cpu_features[]; . == "adx")'
+    [[ $(customer vm get web -o wide) == *"CPU VENDOR"*AuthenticAMD*"CPU FEATURES"*adx* ]]
     run -1 customer vm migrate web --node n2 --wait
     [[ $output == *"without the CPU features adx, movbe"*"vm stop web"* ]]
     run ! perimeter_ctl node drain n1 --wait
