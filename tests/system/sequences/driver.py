@@ -159,7 +159,7 @@ class Driver:
         """Boots the same guest as a rescue image, whose own disk takes the name of the boot disk."""
         self.on_start(vm)
         self.owner.power_off(self.ids[vm])
-        self.cloud.customer(f"vm start {self.ids[vm]} --rescue image {WAIT}")
+        self.owner.start_rescue(vm)
         try:
             found = self.cloud.guest(self.ids[vm])
         finally:

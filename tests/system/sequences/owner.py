@@ -131,6 +131,17 @@ class Owner:
         for name in wanted.values():
             self.attach(vm, name)
 
+    def start_rescue(self, vm: str) -> None:
+        try:
+            self.run(f"vm start {self.ids[vm]} --rescue image {WAIT}")
+        except Refused as refusal:
+            # The launches have reserved that image for closed hosts, so a VM of an earlier epoch needs another one.
+            if refusal.code != "not-closed" or self.status(vm)["epoch"] == int(self.cloud.epoch()):
+                raise
+            if not (self.cloud.directory / "unreserved").exists():
+                self.run("image seal guest.raw --out unreserved --vcpu 1 --memory 32M --no-kernel-profile")
+            self.run(f"vm start {self.ids[vm]} --rescue unreserved {WAIT}")
+
     def start(self, vm: str) -> None:
         status = self.status(vm)
         if self.unchecked & self.model.disks_of(vm).keys():

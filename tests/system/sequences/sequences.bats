@@ -30,5 +30,5 @@ load sequences
 @test "closed nodes give back disks that have moved, were deleted, or belong to a lost epoch" {
     "$sequence" closed 'launch v n1; write v 0 1; add v d; write d 0 2; share v admin; backup b; upload v e;
         migrate v; write v 1 3; write d 1 4; share v power; stop v; upload v f; lose; recover b; detach d; remove d;
-        rotate; launch w n1; write w 0 5; write v 2 6; lose; recover b'
+        rotate; repair v; launch w n1; write w 0 5; write v 2 6; lose; recover b'
 }
