@@ -213,20 +213,26 @@ json() {
 @test "a user has sixteen connections at a time, and is told when there are more" {
     local i pids=() key=config/tccp/alice.key
 
+    connect() {
+        openssl s_client -quiet -tls1_3 -alpn tccp-admin/1 -connect "127.0.0.1:$api" -cert "$key.crt" -key "$key" \
+            >/dev/null 2>&1 </dev/null 3>&- &
+    }
+    # A connection is dropped if tccpctl itself has the last place, or if its handshake is late on a busy machine.
+    # So each attempt first replaces those that have ended.
     is_refused() {
+        for ((i = 0; i < 16; i++)); do
+            if ! kill -0 "${pids[i]:-}" 2>/dev/null; then
+                connect
+                pids[i]=$!
+            fi
+        done
         t status -o json
         [ "$code" != 0 ] && [ "$(error_code)" = limit ]
     }
     is_served() { t status && [ "$code" = 0 ]; }
-    # More than that: tccpctl itself may have had a place when the last ones came.
-    for ((i = 0; i < 20; i++)); do
-        openssl s_client -quiet -tls1_3 -alpn tccp-admin/1 -connect "127.0.0.1:$api" -cert "$key.crt" -key "$key" \
-            >/dev/null 2>&1 </dev/null 3>&- &
-        pids+=($!)
-    done
-    wait_until 10 is_refused
+    wait_until 60 is_refused
     kill "${pids[@]}"
-    wait_until 10 is_served
+    wait_until 60 is_served
 }
 
 @test "a change is in the audit log once" {
