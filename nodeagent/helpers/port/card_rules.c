@@ -1,5 +1,5 @@
 /*
- * Chains go to each other and never return, so a frame that no rule accepts meets the policy, drop.
+ * Chains go to each other and return only to the hook, which drops a frame that no rule accepts.
  * A match fails where its field lies beyond the frame's end. Therefore what follows a `drop` never
  * accepts a frame on which that rule could not be tried.
  *
@@ -70,6 +70,15 @@ static void add_hook(const struct rules *rules, const char *name, const char *ho
 {
     ADD(rules, "chain %s {\ntype filter hook %s device \"%s\" priority %d; policy %s;\n", name,
         hook, rules->tap.text, priority, policy);
+}
+
+/* The policy alone would not do: when the kernel creates a chain, its rules take effect before its
+ * policy does. In between, frames that no rule accepts would get the mark and pass. */
+static void add_filter_hook(const struct rules *rules, const char *name, const char *hook,
+                            const char *first_chain)
+{
+    add_hook(rules, name, hook, -502, "drop");
+    ADD(rules, "meta mark set " PASSED "\njump %s\ndrop\n}\n", first_chain);
 }
 
 /* The rule `before`, "this field is an IPv6 address of the card's", `verdict`. Where the
@@ -212,8 +221,7 @@ static void add_from_guest(const struct rules *rules)
 {
     add_from_ip4(rules);
     add_from_ip6(rules);
-    add_hook(rules, "from_guest", "ingress", -502, "drop");
-    ADD(rules, "meta mark set " PASSED "\n" ETHER_FROM " != 0x%s drop\n", rules->mac);
+    ADD(rules, "chain from_any {\n" ETHER_FROM " != 0x%s drop\n", rules->mac);
     /* Addresses at which bridges and switches themselves listen. */
     ADD(rules, "@ll,0,40 0x0180c20000 drop\n");
     ADD(rules, IS_IP4 " %s%s goto from_ip4\n", rules->own4[0] ? "@nh,96,32 0x" : "", rules->own4);
@@ -223,6 +231,7 @@ static void add_from_guest(const struct rules *rules)
     /* How QEMU tells the switches where a guest has moved to. */
     ADD(rules, IS_RARP " @nh,0,64 0x0001080006040003 " ARP_SENDER_MAC " 0x%s accept\n}\n",
         rules->mac);
+    add_filter_hook(rules, "from_guest", "ingress", "from_any");
 }
 
 /* --- to the guest --- */
@@ -309,9 +318,9 @@ static void add_to_guest(const struct rules *rules)
     add_needs(rules);
     add_to_card(rules);
     add_to_group(rules);
-    add_hook(rules, "to_guest", "egress", -502, "drop");
-    ADD(rules, "meta mark set " PASSED "\n" ETHER_TO " 0x%s goto to_card\n", rules->mac);
+    ADD(rules, "chain to_any {\n" ETHER_TO " 0x%s goto to_card\n", rules->mac);
     ADD(rules, "@ll,0,8 & 1 == 1 goto to_group\n}\n");
+    add_filter_hook(rules, "to_guest", "egress", "to_any");
 }
 
 /* --- the tables --- */

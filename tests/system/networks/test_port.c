@@ -224,6 +224,21 @@ TEST(after_a_flush_nothing_passes_until_the_filter_is_back)
     assert_works(vm, wire);
 }
 
+/* That is the state of a filter while the kernel commits the transaction that creates it. */
+TEST(a_filter_whose_policy_is_not_set_yet_passes_no_more)
+{
+    struct port_world *world = *state;
+    const int wire = frames_wire(world);
+    struct test_vm *vm = test_vm_make(world->nodes, test_card(10), "tcp/22");
+
+    test_node_freeze_port(world->nodes);
+    HOST("for chain in from_guest to_guest; do "
+         "nft chain netdev %s $chain '{ policy accept; }' || exit; done",
+         test_vm_name(vm, CARD_FILTER).text);
+    assert_works(vm, wire);
+    assert_int_equal(kill(world->nodes->port, SIGCONT), 0);
+}
+
 TEST(more_vms_than_one_transaction_takes_get_their_filters_back)
 {
     struct port_world *world = *state;
