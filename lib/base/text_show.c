@@ -43,13 +43,3 @@ void writer_format(struct writer *writer, const char *format, ...)
     ASSERT(length >= 0 && (size_t)length < sizeof text);
     writer_view(writer, (struct view){(const uint8_t *)text, (size_t)length});
 }
-
-struct hex_digest hex_digest(const struct digest *digest)
-{
-    struct hex_digest hex = {"nothing"};
-
-    if (digest) {
-        hex_encode(digest_view(digest), hex.text);
-    }
-    return hex;
-}
