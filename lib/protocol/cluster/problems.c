@@ -391,7 +391,7 @@ static void look_at_nodes(const struct finder *finder)
         tell(
             finder, PROBLEM_NODES_DRIVE_FAILED, "",
             "for operators, `tccpctl node list` names them; look for `drive-failed` in `journalctl "
-            "-u nodeagent`" OR_HOST_STATUS,
+            "-u tccp-launcher -u nodeagent`" OR_HOST_STATUS,
             "nodes cannot write to their drives, and are given no VMs (%u)",
             status->nodes_drive_failed);
     }

@@ -156,6 +156,8 @@ mount_points_are_untouched() {
     eventually 60 n1 -- node_has n1 '.drive == "failed"'
     perimeter_logged n1 'drive-failed .*Read-only file system'
     [ "$(perimeter_json '.problems[] | select(.code == "nodes-drive-failed") | .severity' status)" = page ]
+    # The agent of a node with VMs logs under its launcher's unit.
+    [[ $(perimeter_json '.problems[] | select(.code == "nodes-drive-failed") | .next' status) == *'-u tccp-launcher'* ]]
     run -1 customer vm launch image --name doomed --node n1 --ephemeral
     [[ $output == *'cannot take the VM'* ]]
     mount -o remount,bind,rw n1/disk
