@@ -95,6 +95,13 @@ enum exit_code site_remember(const struct site *site, const char *name, const ch
                             view_string(text));
 }
 
+struct phrase site_user_name(const char *key_path)
+{
+    const char *slash = strrchr(key_path, '/'), *file = slash ? slash + 1 : key_path;
+
+    return phrase_of("%.*s", (int)strcspn(file, "."), file);
+}
+
 /* --- what comes before the hosts --- */
 
 /* Once the key holders have been asked to sign, their ledgers would refuse a second beginning. */
@@ -113,8 +120,7 @@ static struct phrase hint_or_start_over(const char *hint)
 
 static enum exit_code identity_prepare(struct site *site, const char *passphrase_path)
 {
-    const char *path = site_string(site, "identity"), *slash = strrchr(path, '/');
-    const char *name = slash ? slash + 1 : path;
+    const char *path = site_string(site, "identity");
     const struct client_context *client = &site->cli->client;
     OWN(site_step) struct site_step step = {0};
     OWN(secret) struct secret pem = {0};
@@ -130,8 +136,7 @@ static enum exit_code identity_prepare(struct site *site, const char *passphrase
     }
     if (!file_exists(path)) {
         note(site->cli, "Creating the operator's key %s.", path);
-        site_step_add(&step, "user new %s --out %s",
-                      phrase_of("%.*s", (int)strcspn(name, "."), name).text, path);
+        site_step_add(&step, "user new %s --out %s", site_user_name(path).text, path);
         if (option_is_set(site->cli, "no-passphrase")) {
             site_step_add(&step, "--no-passphrase");
         }

@@ -45,6 +45,9 @@ static inline uint64_t site_epoch(const struct site *site)
     return config_number(site->file.keys, "members-epoch");
 }
 
+/* A user is named after the file of their key. */
+struct phrase site_user_name(const char *key_path);
+
 /* The epoch for which the members' image of the site's version was built. */
 uint64_t site_images_epoch(const struct site *site);
 

@@ -455,8 +455,7 @@ static enum exit_code tenants_add(const struct site *site)
     }
     for (size_t i = 0; i < config_list_size(site->file.keys, "customers"); i++) {
         const char *path = config_list_item(site->file.keys, "customers", i);
-        const char *file = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
-        const struct phrase name = phrase_of("%.*s", (int)strcspn(file, "."), file);
+        const struct phrase name = site_user_name(path);
         OWN(site_step) struct site_step step = {0};
 
         site_step_add(&step, "user add %s --role customer --public-key %s", name.text, path);

@@ -9,6 +9,7 @@
 #include "lib/client/base/files.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define HINT "see tccp-site.conf(5)"
@@ -22,9 +23,8 @@ static enum exit_code report_key(const struct site *site, const struct config_fi
     return report(site->cli, EXIT_FAILED, HINT, "%s", error);
 }
 
-static enum exit_code files_check(const struct site *site)
+static enum exit_code authorities_check(const struct site *site)
 {
-    static const char *const key_lists[] = {"operators", "customers"};
     const struct config_file *keys = site->file.keys;
 
     for (size_t i = 0; i < config_list_size(keys, "manufacturer-cas"); i++) {
@@ -40,15 +40,90 @@ static enum exit_code files_check(const struct site *site)
                               phrase_of("%s %s", path, certificate_list_error(status)));
         }
     }
-    for (size_t k = 0; k < ARRAY_SIZE(key_lists); k++) {
-        for (size_t i = 0; i < config_list_size(keys, key_lists[k]); i++) {
+    return EXIT_DONE;
+}
+
+struct site_user {
+    const char *list; /* The key of the site file that names this user. */
+    const char *path;
+    struct digest key_id;
+};
+
+static void login_check(const struct site *site, const struct site_user *customer)
+{
+    for (size_t i = 0; i < site->file.section_count; i++) {
+        const struct site_section *member = &site->file.sections[i];
+        const char *directory = member->kind == SITE_SECTION_MEMBER
+                                    ? site_host_string(&site->file, member, "image-store-logins")
+                                    : "";
+        const struct phrase path =
+            phrase_of("%s/%s", directory, hex_digest(&customer->key_id).text);
+
+        if (*directory && !file_exists(path.text)) {
+            client_warn(&site->cli->client, "store-login-missing",
+                        "the customer %s cannot upload images until %s has their login",
+                        site_user_name(customer->path).text, path.text);
+            return;
+        }
+    }
+}
+
+/* A name that exists is not added again, so its second user would be left out without a word. */
+static enum exit_code user_compare(const struct site *site, const struct site_user *user,
+                                   const struct site_user *other)
+{
+    const bool is_same_key = digest_equal(&user->key_id, &other->key_id);
+
+    if (!is_same_key &&
+        strcmp(site_user_name(user->path).text, site_user_name(other->path).text) != 0) {
+        return EXIT_DONE;
+    }
+    return report_key(site, site->file.keys, user->list,
+                      phrase_of("%s and %s %s", other->path, user->path,
+                                is_same_key ? "are the same key, but each user needs their own"
+                                            : "give two users the same name; rename one file"));
+}
+
+/* The array has room for all users, and begins with the operator who runs the command. */
+static enum exit_code users_compare(const struct site *site, struct site_user *users)
+{
+    static const char *const lists[] = {"operators", "customers"};
+    struct site_user *user = users + 1;
+
+    for (size_t k = 0; k < ARRAY_SIZE(lists); k++) {
+        for (size_t i = 0; i < config_list_size(site->file.keys, lists[k]); i++, user++) {
             OWN(public_key) struct public_key *key = NULL;
 
-            CLI_TRY(
-                public_key_load(&site->cli->client, config_list_item(keys, key_lists[k], i), &key));
+            user->list = lists[k];
+            user->path = config_list_item(site->file.keys, lists[k], i);
+            CLI_TRY(public_key_load(&site->cli->client, user->path, &key));
+            user->key_id = public_key_id(key);
+            for (const struct site_user *other = users; other < user; other++) {
+                CLI_TRY(user_compare(site, user, other));
+            }
+            if (strcmp(user->list, "customers") == 0) {
+                login_check(site, user);
+            }
         }
     }
     return EXIT_DONE;
+}
+
+static enum exit_code users_check(const struct site *site)
+{
+    const size_t count = 1 + config_list_size(site->file.keys, "operators") +
+                         config_list_size(site->file.keys, "customers");
+    struct site_user *users = calloc(count, sizeof *users);
+    enum exit_code exit_code;
+
+    if (!users) {
+        return report_status(site->cli, "check the users", STATUS_NO_MEMORY);
+    }
+    users[0] = (struct site_user){"identity", site_string(site, "identity"),
+                                  sha256(private_key_spki(site->key))};
+    exit_code = users_compare(site, users);
+    free(users);
+    return exit_code;
 }
 
 /* The operator has not written the host's configuration, so a fault is shown in the site file. */
@@ -175,5 +250,6 @@ enum exit_code site_check(const struct site *site)
                     "with fewer than three members, the coordinator stops when one fails, and "
                     "`site apply` cannot replace the seed");
     }
-    return files_check(site);
+    CLI_TRY(authorities_check(site));
+    return users_check(site);
 }

@@ -70,6 +70,37 @@ line_of() {
     [ ! -e db.key ]
 }
 
+@test "two users cannot share a key or a name, and a customer without a login is named" {
+    local login
+
+    files_make
+    mkdir other
+    tccpctl user new carol --out other/carol.key --no-passphrase
+    cp other/carol.key.pub other/operator.pub
+    cp carol.key.pub dave.key.pub
+    refused 's|"carol.key.pub"|&, "dave.key.pub"|' \
+        "site.conf:$(line_of ^customers): customers: carol.key.pub and dave.key.pub are the same key"
+    refused '1i operators = {"dave.key.pub"}' 'dave.key.pub and carol.key.pub are the same key'
+    refused 's|carol.key.pub|operator.key.pub|' 'are the same key'
+    refused 's|"carol.key.pub"|&, "other/carol.key.pub"|' 'give two users the same name'
+    refused 's|carol.key.pub|other/operator.pub|' 'give two users the same name'
+    login=store-logins/$(base64 -d carol.key.pub | sha256sum | cut -c -64)
+    run -4 tccpctl site apply example.conf
+    [[ $output == *"carol cannot upload images until $login "* ]]
+    echo carol:secret >"$login"
+    run -4 tccpctl site apply example.conf
+    [[ $output != *'cannot upload'* && $output == *'../tccp/appliance/build'* ]]
+}
+
+@test "a Secure Boot certificate of another key is refused before the build" {
+    files_make
+    sed "s|^source = .*|source = \"$TOP_SRCDIR\"|" example.conf >site.conf
+    cp tpm-ca.pem db.pem
+    openssl genpkey -algorithm ed25519 -out db.key
+    run ! tccpctl site apply site.conf --no-passphrase
+    [[ $output == *"'db.pem' is not the certificate of the key 'db.key'"* ]]
+}
+
 @test "a change of the key holders is not ignored, and the hint starts over" {
     files_make
     sed '/^\[member tc3\]/,+1d' example.conf >site.conf
