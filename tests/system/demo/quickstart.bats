@@ -53,6 +53,18 @@ status_is() {
     tccpctl status -o json | jq -e "$1"
 }
 
+# The commands on standard input are typed at the top of the source tree, where their --out must not exist yet.
+outputs_are_free() {
+    local path
+
+    while read -r _ path; do
+        case $path in
+        dev/* | tccp-dev/*) [ ! -e "$TCCP_DEV/${path#*/}" ] ;;
+        *) [ ! -e "$TOP_SRCDIR/$path" ] ;;
+        esac
+    done < <(grep -o -e '--out [^ ]*')
+}
+
 @test "nothing runs before it was started" {
     run "$TOP_SRCDIR/quickstart" status
     [ "$status" = 1 ]
@@ -83,6 +95,8 @@ status_is() {
         grep -q "^ok An image that was changed after the customer signed it did not start" <<<"$output"
         grep -q "The node reported: .*image-digest" "$details"
     fi
+    outputs_are_free <<<"$output"
+    outputs_are_free <"$TOP_SRCDIR/README.md"
     curl --silent --fail --noproxy '*' "$(sed -n 's/.*Its status page is at //p' <<<"$output")" | grep '>tc3<'
     # The story fits a terminal, and leaves the terms of the field to the details.
     story=$(grep -E '^(ok |[0-9]\. |   )' <<<"$output")
@@ -91,6 +105,12 @@ status_is() {
     run "$TOP_SRCDIR/quickstart" status
     [ "$status" = 0 ]
     [ -n "$(left_over)" ]
+}
+
+@test "on a terminal, a second run asks before it replaces the demo" {
+    run -1 script --quiet --return --command "${TOP_SRCDIR@Q}/quickstart" /dev/null <<<n
+    [[ $output == *'with its VMs, disks and keys'*'the earlier demo is unchanged'* ]]
+    "$TOP_SRCDIR/quickstart" status
 }
 
 @test "the demo's guest boots with its kernel's defenses on" {
@@ -117,6 +137,7 @@ status_is() {
     # shellcheck disable=SC1091  # made by quickstart
     . "$TCCP_DEV/customer"
     [ "$(tccpctl vm list -o json | jq length)" = 0 ]
+    [ -s "${MANPATH%%:*}/man1/tccpctl.1" ]
 }
 
 @test "tccp-ec2 runs the demo's image for awscli" {
@@ -359,6 +380,7 @@ boot_id_is_not() {
 @test "with --verbose the story has its details, and a second run replaces the first" {
     [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "a second run is for ./check --all"
     run -0 "$TOP_SRCDIR/quickstart" --verbose
+    grep -q '^The new demo replaces' <<<"$output"
     grep -A 2 "^ok Node n2 was refused" <<<"$output" | grep -q "(PCR 7"
     grep -q "its PCRs protect nothing" <<<"$output"
     "$TOP_SRCDIR/quickstart" stop
