@@ -174,19 +174,40 @@ static const Tccp__Consequence *first_unaccepted(const struct accepted *accepted
 
 /* --- asking --- */
 
+static enum exit_code ask(const struct cli *cli, struct client_session *session,
+                          const struct reviewed_change *change, Tccp__AdminResponse **ret_response)
+{
+    const bool is_dry_run = option_is_set(cli, "dry-run");
+    enum exit_code exit_code;
+
+    session_keep_refusals(session, change->signatures_hint != NULL);
+    exit_code = session_ask(session, is_dry_run ? SESSION_READ : SESSION_CHANGE, change->what,
+                            is_dry_run ? change->preview : change->request, ret_response);
+    session_keep_refusals(session, false);
+    if (!change->signatures_hint || session_refusal(session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    return session_refusal(session) == REFUSAL_TOO_FEW_SIGNATURES
+               ? report_refusal_with(cli, change->what, session_refusal_said(session),
+                                     change->signatures_hint)
+               : report_refusal(cli, change->what, session_refusal_said(session));
+}
+
 /* If the preview is refused, the request itself is sent all the same: the leader may be too old for
  * previews, and otherwise it refuses the request too, and records that. */
 static enum exit_code preview(const struct cli *cli, struct client_session *session,
                               const struct reviewed_change *change,
                               Tccp__AdminResponse **ret_response)
 {
-    const bool is_dry_run = option_is_set(cli, "dry-run");
     enum exit_code exit_code;
 
-    session_keep_refusals(session, !is_dry_run);
+    if (option_is_set(cli, "dry-run")) {
+        return ask(cli, session, change, ret_response);
+    }
+    session_keep_refusals(session, true);
     exit_code = session_ask(session, SESSION_READ, change->what, change->preview, ret_response);
     session_keep_refusals(session, false);
-    return !is_dry_run && session_refusal(session) != REFUSAL_NONE ? EXIT_DONE : exit_code;
+    return session_refusal(session) != REFUSAL_NONE ? EXIT_DONE : exit_code;
 }
 
 static enum exit_code confirm_effect(const struct cli *cli, const char *question,
@@ -221,7 +242,7 @@ static enum exit_code review(const struct cli *cli, struct client_session *sessi
         CLI_TRY(confirm_effect(cli, change->question, effect));
         session_restart_timeout(session);
     }
-    CLI_TRY(session_ask(session, SESSION_CHANGE, change->what, change->request, &response));
+    CLI_TRY(ask(cli, session, change, &response));
     if (!effect) {
         client_warn(&cli->client, "effect-unknown",
                     "the leader did not report the effect of this change");

@@ -23,6 +23,7 @@ struct reviewed_change {
     Tccp__AdminRequest *preview;
     const struct accepted *accepted; /* NULL: no consequence holds up this change */
     const char *question;            /* to confirm it with; NULL: none is asked */
+    const char *signatures_hint;     /* Replaces the usual hint for too few signatures, or NULL. */
 };
 
 /* Asks for the effect and shows it. Sends the request, unless --dry-run is given or the effect has

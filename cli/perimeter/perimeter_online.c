@@ -188,6 +188,14 @@ static enum exit_code level_await(const struct cli *cli)
     }
 }
 
+static const char *signatures_hint(const struct change *change)
+{
+    return change->succession_count > 0 && !(change->manifest && change->endorsement)
+               ? "a succession is applied together with a manifest and an endorsement by the new "
+                 "keys: `tccpctl perimeter apply SIGNED --endorsement FILE --succession FILE`"
+               : NULL;
+}
+
 enum exit_code perimeter_apply_run(struct cli *cli)
 {
     OWN(change) struct change change = {.manifest = NULL};
@@ -216,5 +224,6 @@ enum exit_code perimeter_apply_run(struct cli *cli)
                                         .request = ADMIN_REQUEST(perimeter_apply, &apply),
                                         .preview = ADMIN_REQUEST(perimeter_preview, &apply),
                                         .accepted = &accepted,
+                                        .signatures_hint = signatures_hint(&change),
                                     });
 }

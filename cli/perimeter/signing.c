@@ -68,6 +68,11 @@ enum exit_code signing_manifest(const struct cli *cli, const struct signing *sig
                                    "if a retired key has signed it, the current keys first sign "
                                    "the next version of the manifest");
     }
+    if (refusal.code == REFUSAL_TOO_FEW_SIGNATURES) {
+        return report_refusal_with(cli, what, &refusal,
+                                   "get the complete file from the holder who signed last, or have "
+                                   "more key holders sign it with `tccpctl ete sign`");
+    }
     return cli_check_either(cli, what, status, &refusal);
 }
 

@@ -653,6 +653,7 @@ perimeter_signed() {
     t ete endorse ete/request --manifest ete/manifest-3.signed --key ete/key-1.pem --yes -o json
     expect 3
     [ "$(error_code)" = too-few-signatures ]
+    contains "$errors" 'the holder who signed last'
     printf 'noise' >ete/request
     # shellcheck disable=SC2086
     t ete endorse ete/request $m

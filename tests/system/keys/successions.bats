@@ -40,12 +40,16 @@ keys_replace() {
 }
 
 succession_apply() {
-    local key
+    local key flag
 
     rm request request.endorsement
     perimeter_ctl cluster request --out request
     for key in 1 2; do
         perimeter_tool -q ete endorse request --manifest manifest.signed --key "ete/key-$key.pem" --yes
+    done
+    for flag in --dry-run --wait; do
+        refused 3 'together with a manifest and an endorsement' \
+            perimeter_ctl perimeter apply manifest.signed --succession "ete/succession-$1.signed" $flag
     done
     perimeter_ctl perimeter apply manifest.signed --endorsement request.endorsement --succession "ete/succession-$1.signed"
 }
