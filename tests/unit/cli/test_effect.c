@@ -31,9 +31,11 @@ static enum exit_code revoke_n1(struct cli *cli)
     Tccp__NodeRevoke message = TCCP__NODE_REVOKE__INIT;
 
     message.node = protobuf_string("n1");
-    return reviewed_change_run(
-        cli, &(struct reviewed_change){"revoke the node", ADMIN_REQUEST(node_revoke, &message),
-                                       ADMIN_REQUEST(node_revoke_preview, &message), NULL, NULL});
+    return reviewed_change_run(cli, &(struct reviewed_change){
+                                        .what = "revoke the node",
+                                        .request = ADMIN_REQUEST(node_revoke, &message),
+                                        .preview = ADMIN_REQUEST(node_revoke_preview, &message),
+                                    });
 }
 
 static void ask_old_leader(bool is_dry_run, struct member *member, struct said *ret_said)
