@@ -46,7 +46,7 @@ struct port_world {
     int home; /* the namespace in which the test runs */
     unsigned node_count, vm_count, fd_count;
     struct test_node nodes[PORT_WORLD_COUNT_MAX]; /* the first is there from the start */
-    struct test_vm vms[PORT_WORLD_COUNT_MAX];
+    struct test_vm vms[4 * PORT_WORLD_COUNT_MAX];
     int fds[8 * PORT_WORLD_COUNT_MAX];
 };
 

@@ -242,19 +242,14 @@ TEST(a_filter_whose_policy_is_not_set_yet_passes_no_more)
 TEST(more_vms_than_one_transaction_takes_get_their_filters_back)
 {
     struct port_world *world = *state;
-    static struct test_vm vms[WIRINGS_AT_ONCE + 1];
 
-    for (uint8_t i = 0; i < ARRAY_SIZE(vms); i++) {
-        vms[i] =
-            (struct test_vm){world->nodes, {test_card(10 + i)}, .card_count = 1, .taps = {-1, -1}};
-        test_vm_ask(&vms[i], "none", 0, false);
+    _Static_assert(WIRINGS_AT_ONCE < sizeof world->vms / sizeof *world->vms, "room for the VMs");
+    for (unsigned i = 0; i <= WIRINGS_AT_ONCE; i++) {
+        test_vm_ask(test_vm_add(world->nodes, test_card((uint8_t)(10 + i))), "none", 0, false);
     }
-    test_vm_wait_for_taps(&vms[WIRINGS_AT_ONCE]);
+    test_vm_wait_for_taps(&world->vms[WIRINGS_AT_ONCE]);
     HOST("nft flush ruleset");
-    HOST_WAIT("[ $(nft list tables | wc -l) = %zu ]", 2 * ARRAY_SIZE(vms));
-    for (size_t i = 0; i < ARRAY_SIZE(vms); i++) {
-        test_vm_end(&vms[i]);
-    }
+    HOST_WAIT("[ $(nft list tables | wc -l) = %u ]", 2 * world->vm_count);
 }
 
 TEST(the_host_sees_no_mark_on_a_guests_frames)

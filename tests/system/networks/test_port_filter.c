@@ -307,18 +307,20 @@ TEST(the_longest_firewall_is_loaded)
     test_vm_wait_for_taps(vm);
 }
 
-/* Deletes the filter's rule of this number, and says which it was. Those for the mark and for a
- * server's UDP have tests of their own, and those that accept all TCP are shortcuts. */
+/* Deletes the filter's rule of this number, and says which it was. Those for the mark, for a
+ * server's UDP and for the time before a hook has its policy have tests of their own. Those that
+ * accept all TCP are shortcuts. */
 static bool rule_take_out(const struct test_vm *vm, unsigned number, char *ret_rule, int size)
 {
-    char command[512];
+    char command[1024];
     FILE *printed;
     bool is_there;
 
     (void)snprintf(
         command, sizeof command,
         "table='netdev %s'; nft -a list table $table | awk '$1 == \"chain\" { chain = $2; "
-        "next } chain && /# handle/ && !/mark set 0x0|sport 53|tcp accept/ && n++ == %u { "
+        "next } chain ~ /^(from|to)_guest$/ && $1 == \"drop\" { next } "
+        "chain && /# handle/ && !/mark set 0x0|sport 53|tcp accept/ && n++ == %u { "
         "print $NF, chain, $0 }' | while read -r handle chain rule; do "
         "nft \"flush set $table peers4; flush set $table peers6; "
         "delete rule $table $chain handle $handle\" && echo \"$chain ${rule%%#*}\"; done",
