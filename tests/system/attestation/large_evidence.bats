@@ -11,6 +11,8 @@ load_support() {
 }
 
 file_count=100000
+# On a busy machine, sending and appraising that log can take longer than the usual lease of the tests.
+perimeter_lease=15s
 ima_log_size_max=$((32 << 20))
 
 setup_file() {

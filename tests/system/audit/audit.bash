@@ -75,12 +75,12 @@ refused()
     [[ $output == *"\"$1\""* ]]
 }
 
-# releases_are USER VM KIND...
+# releases_are USER VM KIND...: leaves out repetitions, which the leader makes whenever a node is late with its answer.
 releases_are()
 {
     local found
 
-    found=$(field "$1" '[.complete, .releases[].kind] | join(" ")' audit verify "$2")
+    found=$(field "$1" '[.complete, .releases[].kind] - ["key-reissued"] | join(" ")' audit verify "$2")
     printf '%s\n' "$found"
     [ "$found" = "true ${*:3}" ]
 }

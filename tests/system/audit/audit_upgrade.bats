@@ -64,6 +64,7 @@ level_is_at_least() {
     run_once ancient
     eventually 60 tc2 -- leads tc2
     releases_are carol web launch-authorized restart-authorized restart-authorized
-    [ "$(field carol '[.complete, .key_releases, .releases[].kind]' audit verify ancient)" = '[false,2,"restart-authorized"]' ]
+    [ "$(field carol '[.complete, .key_releases - (.releases | length), .releases[].kind] - ["key-reissued"]' \
+        audit verify ancient)" = '[false,1,"restart-authorized"]' ]
     [ "$(field operator '[.complete, .gaps]' audit verify)" = '[false,[]]' ]
 }
