@@ -36,7 +36,7 @@ LONG_TESTS += %D%/monitoring/web_browser.bats
 TESTS += %D%/monitoring/events.bats
 TESTS += %D%/monitoring/alert_rules.bats %D%/monitoring/alerts.bats
 # tccpctl without a coordinator.
-TESTS += %D%/client/cli_people.bats %D%/client/secrets.bats
+TESTS += %D%/client/cli_people.bats %D%/client/secrets.bats %D%/client/cli_usage.bats %D%/client/cli_manifest_edit.bats
 TESTS += %D%/client/cli_offline.bats %D%/attestation/cli_policy.bats %D%/attestation/node_software.bats
 check_PROGRAMS += tests/support/tools/request
 tests_support_tools_request_LDADD = $(LINK_PERIMETERTEST)
