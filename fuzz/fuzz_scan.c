@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         (void)toy_guest_scan(&toy);
     }
     toy.is_overdue = data[0] & 16;
+    toy.is_starved = data[0] & 32;
     toy_guest_damage(&toy, (struct view){data + 1, size - 1});
     (void)toy_guest_scan(&toy);
     toy_guest_close(&toy);

@@ -280,7 +280,7 @@ static struct scan_next decide(struct scanner *scanner, const struct scan_guest 
         state.is_imminent |= scanner->constants_looks == SUSPICION_FIRM_LOOKS - 1;
     }
     if (count == SCAN_LOOK_COUNT_MAX) {
-        return conclude(scanner, SUSPICION_END_LATE);
+        return conclude(scanner, guest->is_starved ? SUSPICION_END_EARLY : SUSPICION_END_LATE);
     }
     if (state.is_guilty && !state.is_pressing) {
         return conclude(scanner, SUSPICION_END_GUILTY);
@@ -313,7 +313,7 @@ static struct scan_next look_at_kernel(struct scanner *scanner, const struct gue
         .sighting = &scanner->sighting,
     };
 
-    if (!guest->is_overdue && is_booting(&look)) {
+    if ((!guest->is_overdue || guest->is_starved) && is_booting(&look)) {
         scanner->has_settled = false;
         return end_with(scanner, FOUND_BOOTING);
     }

@@ -45,6 +45,9 @@ struct scan_guest {
     size_t cpu_count;
     /* It has run for so long since its last reset that its kernel's word "booting" is not taken. */
     bool is_overdue;
+    /* Its host has kept one of its CPUs waiting for much of this scan, so how long a state has
+     * lasted says nothing against it. */
+    bool is_starved;
 };
 
 /* What the caller does before the next look. */

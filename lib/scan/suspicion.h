@@ -67,7 +67,7 @@ struct suspicion_state {
 void suspicions_judge(const struct suspicions *suspicions, struct suspicion_state *state);
 
 enum suspicion_end {
-    SUSPICION_END_EARLY,  /* nothing is pending, or the steps are used up */
+    SUSPICION_END_EARLY,  /* nothing is pending, the steps are used up, or the guest was starved */
     SUSPICION_END_GUILTY, /* the guest stands accused anyway */
     SUSPICION_END_LATE,   /* all looks are taken */
 };

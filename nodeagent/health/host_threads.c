@@ -140,6 +140,27 @@ enum status host_threads_read(int folder_fd, const uint64_t *cpu_ids, unsigned c
     return status;
 }
 
+static uint64_t wait_us_of(const struct thread_facts *then, const struct thread_facts *now,
+                           uint64_t window_us)
+{
+    /* The kernel adds up a wait only when it is over. */
+    return now->run_ns == then->run_ns && then->is_runnable && now->is_runnable
+               ? window_us
+               : (now->wait_ns - then->wait_ns) / 1000;
+}
+
+bool host_threads_are_starved(const struct host_threads *before, const struct host_threads *after)
+{
+    const uint64_t window_us = (after->at_ms - before->at_ms) * 1000;
+
+    for (unsigned i = 0; i < after->cpu_count; i++) {
+        if (wait_us_of(&before->cpus[i], &after->cpus[i], window_us) > window_us / 2) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint32_t host_threads_cpu_percent(const struct host_threads *before,
                                   const struct host_threads *after)
 {
@@ -150,10 +171,7 @@ uint32_t host_threads_cpu_percent(const struct host_threads *before,
         const struct thread_facts *then = &before->cpus[i], *now = &after->cpus[i];
 
         run_us += (now->run_ns - then->run_ns) / 1000;
-        /* The kernel adds up a wait only when it is over. */
-        wait_us += now->run_ns == then->run_ns && then->is_runnable && now->is_runnable
-                       ? window_us
-                       : (now->wait_ns - then->wait_ns) / 1000;
+        wait_us += wait_us_of(then, now, window_us);
     }
     return wait_us * 100 <= window_us * CPU_WAIT_PERCENT_MIN
                ? 100

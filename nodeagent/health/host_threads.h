@@ -36,6 +36,10 @@ WARN_UNUSED enum status host_threads_read(int folder_fd, const uint64_t *cpu_ids
 uint32_t host_threads_cpu_percent(const struct host_threads *before,
                                   const struct host_threads *after);
 
+/* PURE. Whether one of the CPUs has waited for more than half of the time between two readings. One
+ * is enough: much of what a kernel frees has to wait until all of its CPUs have run. */
+bool host_threads_are_starved(const struct host_threads *before, const struct host_threads *after);
+
 /* To a disk, by the rule of host_memory.h. */
 WARN_UNUSED enum status host_swaps(bool *ret_swaps);
 

@@ -10,7 +10,7 @@
 
 struct kernel_probe {
     struct probed_vm vm;
-    kernel_probe_on_done on_done;
+    struct kernel_probe_handlers handlers;
     void *argument;
     struct registers *registers;
     struct timer *timer; /* runs as long as a scan does */
@@ -36,7 +36,7 @@ static void finish(struct kernel_probe *probe, const struct scan_result *result)
 {
     timer_stop(probe->timer);
     registers_wipe(probe->registers);
-    probe->on_done(probe->argument, result);
+    probe->handlers.on_done(probe->argument, result);
 }
 
 static void finish_with(struct kernel_probe *probe, enum health_finding finding)
@@ -66,6 +66,15 @@ static void registers_ask(struct kernel_probe *probe)
     }
 }
 
+/* The host counts a thread's wait only when it is over. Each CPU has just had to run for its
+ * registers to be saved, so this is the moment to ask whether the guest was starved. */
+static enum status registers_send(struct kernel_probe *probe, int fd)
+{
+    probe->next.is_starved =
+        probe->next.kind == MONITOR_REGISTERS && probe->handlers.is_starved(probe->argument);
+    return monitor_client_send(probe->monitor, &probe->next, fd);
+}
+
 static void on_saved(void *argument, enum status status, int fd)
 {
     struct kernel_probe *probe = argument;
@@ -75,7 +84,7 @@ static void on_saved(void *argument, enum status status, int fd)
         registers_wipe(probe->registers);
     } else if (status != STATUS_OK && probe->next.kind == MONITOR_SCAN) {
         finish_with(probe, status == STATUS_NOT_READY ? FOUND_NOT_RUNNING : FOUND_NO_REGISTERS);
-    } else if (monitor_client_send(probe->monitor, &probe->next, fd) != STATUS_OK) {
+    } else if (registers_send(probe, fd) != STATUS_OK) {
         monitor_lost(probe, "it takes no request");
     }
 }
@@ -168,18 +177,18 @@ static bool may_stop(void *argument)
 
 DEFINE_OWN_POINTER(kernel_probe, kernel_probe_free)
 
-enum status kernel_probe_new(const struct probed_vm *vm, kernel_probe_on_done on_done,
+enum status kernel_probe_new(const struct probed_vm *vm, struct kernel_probe_handlers handlers,
                              void *argument, struct kernel_probe **ret_probe)
 {
-    static const struct registers_handlers handlers = {may_stop, on_saved};
+    static const struct registers_handlers of_registers = {may_stop, on_saved};
     OWN(kernel_probe) struct kernel_probe *probe = malloc(sizeof *probe);
 
     if (!probe) {
         return STATUS_NO_MEMORY;
     }
-    *probe = (struct kernel_probe){.vm = *vm, .on_done = on_done, .argument = argument};
+    *probe = (struct kernel_probe){.vm = *vm, .handlers = handlers, .argument = argument};
     TRY(timer_new(vm->loop, on_late, probe, &probe->timer));
-    TRY(registers_new(vm->qmp, &handlers, probe, &probe->registers));
+    TRY(registers_new(vm->qmp, &of_registers, probe, &probe->registers));
     *ret_probe = TAKE(probe);
     return STATUS_OK;
 }

@@ -32,11 +32,16 @@ struct probed_vm {
 
 struct kernel_probe;
 
-/* It may free the probe. */
-typedef void (*kernel_probe_on_done)(void *argument, const struct scan_result *result);
+struct kernel_probe_handlers {
+    /* Whether the guest was starved since kernel_probe_scan(); see struct scan_guest. */
+    bool (*is_starved)(void *argument);
+    /* It may free the probe. */
+    void (*on_done)(void *argument, const struct scan_result *result);
+};
 
-WARN_UNUSED enum status kernel_probe_new(const struct probed_vm *vm, kernel_probe_on_done on_done,
-                                         void *argument, struct kernel_probe **ret_probe);
+WARN_UNUSED enum status kernel_probe_new(const struct probed_vm *vm,
+                                         struct kernel_probe_handlers handlers, void *argument,
+                                         struct kernel_probe **ret_probe);
 /* Its monitor ends. NULL is fine. */
 void kernel_probe_free(struct kernel_probe *probe);
 

@@ -21,6 +21,8 @@ enum status monitor_request_encode(const struct monitor_request *request, struct
         writer_u16(&writer, (uint16_t)request->cpu_count);
     } else if (request->kind == MONITOR_SCAN) {
         writer_u8(&writer, request->is_overdue);
+    } else if (request->is_starved) {
+        writer_u8(&writer, true);
     }
     return writer_take(&writer, ret_message);
 }
@@ -38,6 +40,9 @@ enum status monitor_request_parse(struct view message, struct monitor_request *r
         reader_require(&reader, request.cpu_count >= 1 && request.cpu_count <= GUEST_VCPUS_MAX);
     } else if (kind == MONITOR_SCAN) {
         request.is_overdue = reader_bool(&reader);
+    } else if (!reader_done(&reader)) {
+        request.is_starved = reader_bool(&reader);
+        reader_require(&reader, request.is_starved);
     }
     if (!reader_done(&reader)) {
         return STATUS_MALFORMED;

@@ -23,6 +23,7 @@ struct monitor_request {
     uint64_t low_size;  /* SETUP: see struct scan_guest */
     unsigned cpu_count; /* SETUP: 1 to GUEST_VCPUS_MAX */
     bool is_overdue;    /* SCAN: see struct scan_guest */
+    bool is_starved;    /* REGISTERS: likewise. The byte is left out if false, as 0.3 expects. */
 };
 
 enum monitor_answer_kind { MONITOR_WANTS_REGISTERS = 1, MONITOR_RESULT };

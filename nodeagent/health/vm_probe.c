@@ -32,6 +32,7 @@ struct vm_probe {
     int threads_fd;
     struct run_intervals *intervals; /* of each CPU, while they are recorded */
     struct host_threads at_first_switch;
+    struct host_threads at_scan; /* when the scan began; at_ms 0: they could not be read */
     struct health_reading readings[PROPERTY_COUNT];
 };
 
@@ -103,6 +104,15 @@ static void on_scanned(void *argument, const struct scan_result *result)
     cpus_look(probe);
 }
 
+static bool is_starved(void *argument)
+{
+    const struct vm_probe *probe = argument;
+    struct host_threads now;
+
+    return probe->at_scan.at_ms != 0 && threads_read(probe, &now) &&
+           host_threads_are_starved(&probe->at_scan, &now);
+}
+
 static void kernel_look(struct vm_probe *probe)
 {
     enum status status = STATUS_NOT_FOUND;
@@ -113,6 +123,9 @@ static void kernel_look(struct vm_probe *probe)
         status = profile_copy_get(probe->profile, &profile_fd, &why);
     }
     if (status == STATUS_OK) {
+        if (!threads_read(probe, &probe->at_scan)) {
+            probe->at_scan.at_ms = 0;
+        }
         kernel_probe_scan(probe->kernel, profile_fd, probe->is_overdue);
     } else if (status == STATUS_BUSY &&
                time_boot_ms() < probe->host_look_ms + PROBE_PROFILE_WAIT_MS) {
@@ -241,7 +254,8 @@ static void on_inspected(void *argument, const struct launcher_reply *reply)
         find(probe, PROPERTY_MEMORY, FOUND_HOST_UNREADABLE, NULL);
         find(probe, PROPERTY_COVERT, FOUND_HOST_UNREADABLE, NULL);
         look_finish(probe);
-    } else if ((probe->wants[PROPERTY_CPU] || probe->wants[PROPERTY_COVERT]) &&
+    } else if ((probe->wants[PROPERTY_RUNTIME] || probe->wants[PROPERTY_CPU] ||
+                probe->wants[PROPERTY_COVERT]) &&
                probe->cpu_id_count == 0) {
         qmp_execute(probe->vm.qmp, "query-cpus-fast", NULL, -1, COMMAND_TIMEOUT_MS, on_cpus_listed,
                     probe);
@@ -288,7 +302,8 @@ enum status vm_probe_new(const struct probed_vm *vm, struct profile_copy *profil
     probe->on_done = on_done;
     probe->threads_fd = -1;
     TRY(timer_new(vm->loop, on_timer, probe, &probe->timer));
-    TRY(kernel_probe_new(vm, on_scanned, probe, &probe->kernel));
+    TRY(kernel_probe_new(vm, (struct kernel_probe_handlers){is_starved, on_scanned}, probe,
+                         &probe->kernel));
     *ret_probe = TAKE(probe);
     return STATUS_OK;
 }

@@ -104,6 +104,7 @@ static enum status looks_take(struct monitor_server *server)
     struct scan_next next;
 
     scanner_begin(server->scanner);
+    server->guest.is_starved = false;
     server->guest.cpu_count = registers_take(server);
     while (!(next = scanner_look(server->scanner, &server->guest)).is_done) {
         /* An agent that has gone ends the pause. */
@@ -114,6 +115,7 @@ static enum status looks_take(struct monitor_server *server)
         if (next.needs_cpus) {
             TRY(answer_send(server, &(struct monitor_answer){.kind = MONITOR_WANTS_REGISTERS}));
             TRY(request_receive(server, MONITOR_REGISTERS, &request));
+            server->guest.is_starved = request.is_starved;
             server->guest.cpu_count = registers_take(server);
         }
     }

@@ -288,6 +288,20 @@ static void change_module_wholly(void)
     last.undo = module_wholly_back;
 }
 
+static void module_freed_back(void)
+{
+    module_wholly_back();
+    bystander->state = MODULE_STATE_LIVE;
+}
+
+/* An honest module looks like this too, between its removal and the freeing of its memory. */
+static void change_module_freed(void)
+{
+    change_module_wholly();
+    bystander->state = MODULE_STATE_UNFORMED;
+    last.undo = module_freed_back;
+}
+
 static struct task_struct *lurker;
 
 static int lurk(void *unused)
@@ -410,7 +424,8 @@ static void change_none(void)
 #define CHANGE_LIST(X) \
     X(none) X(syscall) X(syscall_switch) X(syscall_entry) X(text) X(table) X(banner) X(sealed) \
     X(constant) X(copy) X(unowned) X(gate) X(lstar) X(gates) X(unprotect) X(module) \
-    X(module_wholly) X(task) X(task_id) X(ftrace) X(ftrace_syscall) X(kprobe) X(tracepoint)
+    X(module_wholly) X(module_freed) X(task) X(task_id) X(ftrace) X(ftrace_syscall) X(kprobe) \
+    X(tracepoint)
 /* clang-format on */
 static const struct {
     const char *name;

@@ -411,7 +411,7 @@ void toy_guest_close(struct toy_guest *toy)
 
 const struct scan_result *toy_guest_scan(struct toy_guest *toy)
 {
-    struct scan_guest guest = {{toy->ram, TOY_RAM_SIZE}, 0, toy->cpus, 0, toy->is_overdue};
+    struct scan_guest guest = {{toy->ram, TOY_RAM_SIZE}, 0, toy->cpus, 0, toy->is_overdue, false};
     unsigned looks = 0, pauses_ms = 0;
 
     toy->register_count = 0;
@@ -425,6 +425,8 @@ const struct scan_result *toy_guest_scan(struct toy_guest *toy)
         ASSERT(++looks <= SCAN_LOOK_COUNT_MAX && pauses_ms <= SCAN_PAUSES_MS_MAX);
         toy->register_count += next.needs_cpus;
         guest.cpu_count = next.needs_cpus ? TOY_CPU_COUNT : 0;
+        /* A monitor learns this only when it asks for the registers again. */
+        guest.is_starved |= toy->is_starved && looks > 1 && next.needs_cpus;
     }
     return scanner_result(toy->scanner);
 }

@@ -31,7 +31,7 @@ struct toy_guest {
     uint64_t top;                   /* physical: the kernel's own table */
     uint64_t tasks[TOY_TASK_COUNT]; /* "init" (1), its child "sh" (2), and a thread of that (3) */
     struct scan_cpu cpus[TOY_CPU_COUNT];
-    bool is_overdue;
+    bool is_overdue, is_starved;
     struct writer parts[KERNEL_PART_COUNT];
     struct kernel_profiles profiles;
     struct scanner *scanner;

@@ -68,6 +68,11 @@ is_healthy() {
     customer vm attest "$1" --property runtime-integrity --wait
 }
 
+# is_found NAME FINDING
+is_found() {
+    ! is_healthy "$1" && last_has "$1" runtime-integrity "any(.findings[]; . == \"$2\")"
+}
+
 qemu_is_frozen() {
     [ "$(process_field "$(perimeter_qemus "$1")" 1)" = T ]
 }
@@ -348,6 +353,28 @@ agent_restart() {
     [ "$status" = 0 ]
     [[ $(customer vm health busy) == *"cpu-availability"*unhealthy*migrate*cpu-starved* ]]
     customer vm stop busy --force --wait
+}
+
+@test "a module that looks as if it were being freed is unknown while the guest is starved, and is then found" {
+    local hogs=() qemu
+
+    only_with_all
+    launch slow
+    eventually 60 n1 -- is_healthy slow
+    in_guest slow 'tamper module_freed && { yes >/dev/null & }'
+    qemu=$(perimeter_qemus n1)
+    taskset -a -p -c 0 "$qemu" >/dev/null
+    for _ in 1 2 3 4; do
+        setsid timeout 120 taskset -c 0 sh -c 'while :; do :; done' 3>&- &
+        hogs+=($!)
+    done
+    run is_healthy slow
+    kill "${hogs[@]}"
+    [ "$status" = 2 ]
+    [[ $output == *unsettled*"bystander, missing in: list sysfs tree"* ]]
+    in_guest slow 'killall yes'
+    eventually 120 n1 -- is_found slow hidden-module
+    customer vm stop slow --force --wait
 }
 
 @test "a covert sender is named to its owner, who is notified, and is then suspended" {

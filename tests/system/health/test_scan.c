@@ -113,6 +113,7 @@ TEST(a_guest_that_boots_is_not_accused)
     X(unprotect, "protection-off: write protection (CR0.WP) of CPU 1; ")                           \
     X(module, "hidden-module: bystander, missing in: list; ")                                      \
     X(module_wholly, "hidden-module: bystander, missing in: list sysfs tree; ")                    \
+    X(module_freed, "hidden-module: bystander, missing in: list sysfs tree; ")                     \
     X(task, "hidden-task: lurker (*), missing in: list tree; ")                                    \
     X(task_id, "hidden-task: lurker (*), missing in: ids; ")                                       \
     X(ftrace, "ftrace-hook: kernel_halt -> module tamper; traced; ")                               \

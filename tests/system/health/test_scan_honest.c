@@ -1,15 +1,17 @@
 /*
  * Honest guests are never accused: 1,000 scans each while the kernel is kept busy with what looks
- * like an attack, and kernels that were booted to patch and map themselves in other ways.
+ * like an attack, as many again with the guest stopped in the middle of that, and kernels that were
+ * booted to patch and map themselves in other ways.
  */
 #include "tests/support/base/test.h"
 #include "tests/support/health/findings_text.h"
 #include "tests/support/health/watched_guest.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { SCAN_COUNT = 1000, TRY_COUNT = 100 };
+enum { SCAN_COUNT = 1000, TRY_COUNT = 100, RUN_MS = 20, SCANS_PER_REAPING = 100 };
 #define OPTIONS "console=ttyS0 quiet loglevel=3 no_timer_check cryptomgr.notests "
 
 static struct watched_guest guest;
@@ -25,7 +27,7 @@ TESTS_HAVE(.after_all = stop);
 /* A guest that is starved in the midst of a change may be unsettled. Nothing else is taken. */
 static const struct scan_result *scan(bool is_traced)
 {
-    const struct scan_result *result = watched_guest_scan(&guest, true);
+    const struct scan_result *result = watched_guest_scan(&guest, !guest.seen.is_starved);
 
     for (unsigned i = 0; i < FOUND_COUNT; i++) {
         if (result->findings.has[i] && i != FOUND_UNSETTLED && !(is_traced && i == FOUND_TRACED)) {
@@ -57,6 +59,18 @@ static void boot(unsigned memory_mib, const char *options)
         "tamper settle && mount -t tracefs none /sys/kernel/tracing && cd /sys/kernel/tracing");
 }
 
+/* The worst that a host can do: wherever its kernel is, the guest does not run during the scan. */
+static void scan_while_stopped(bool is_traced)
+{
+    /* This waits for nothing: it lets the guest reach another state. */
+    (void)poll(NULL, 0, RUN_MS);
+    watched_guest_tell(&guest, "stop");
+    guest.seen.is_starved = true;
+    (void)scan(is_traced);
+    guest.seen.is_starved = false;
+    watched_guest_tell(&guest, "cont");
+}
+
 /* `round` runs again and again in the guest. */
 static void scan_during(const char *round, bool is_traced)
 {
@@ -82,6 +96,11 @@ static void scan_during(const char *round, bool is_traced)
         }
         looks += result->look_count;
         assert_true(!result->has_boot || digest_equal(&result->constants, &first.constants));
+        scan_while_stopped(is_traced);
+        if (i % SCANS_PER_REAPING == 0) {
+            /* The guest's first process reaps orphans only while it waits for a child. */
+            watched_guest_run(&guest, "sh -c :");
+        }
     }
     watched_guest_run(&guest, ": > /run/end; wait $! && tamper settle");
     print_message("# %u scans, %u looks, %u unsettled\n", count, looks, unsettled);

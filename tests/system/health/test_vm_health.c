@@ -235,6 +235,11 @@ static bool may_always_stop(UNUSED void *argument)
     return true;
 }
 
+static bool is_never_starved(UNUSED void *argument)
+{
+    return false;
+}
+
 static void on_scanned(UNUSED void *argument, const struct scan_result *result)
 {
     scanned = (struct scanned){true, *result};
@@ -259,6 +264,7 @@ TEST(a_monitor_that_hangs_is_killed)
                            .cpu_count = 1,
                            .patience_ms = 300,
                            .may_stop = may_always_stop};
+    const struct kernel_probe_handlers handlers = {is_never_starved, on_scanned};
     struct kernel_probe *probe = NULL;
     pid_t pid;
 
@@ -272,7 +278,7 @@ TEST(a_monitor_that_hangs_is_killed)
         if (pid > 0) {
             expect_end(health, pid);
         }
-        assert_ok(kernel_probe_new(&vm, on_scanned, NULL, &probe));
+        assert_ok(kernel_probe_new(&vm, handlers, NULL, &probe));
         has_answered = scan(world, probe)[FOUND_NO_PROFILE];
     }
     pid = health_world_monitor(health);

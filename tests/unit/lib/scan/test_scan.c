@@ -143,6 +143,15 @@ TEST(booting_is_believed_for_a_limited_time)
     assert_finds(HOOKED);
 }
 
+TEST(a_starved_guest_may_boot_for_longer)
+{
+    hook();
+    toy.is_overdue = toy.is_starved = true;
+    assert_finds(HOOKED);
+    toy_put(&toy, toy_symbol(SYMBOL_system_state), 0);
+    assert_finds("booting; ");
+}
+
 TEST(another_kernel_is_unknown)
 {
     memset(toy_at(&toy, TOY_TEXT), 1, (size_t)3 * GUEST_PAGE_SIZE);
@@ -417,6 +426,14 @@ TEST(only_where_the_kernel_makes_code_does_strange_code_get_time_to_go)
     make_writable(TOY_MODULE_CODE);
     assert_finds("writable-code: module toy, at 0xffffffffc0000000; ");
     assert_int_equal(scanner_result(toy.scanner)->look_count, SUSPICION_FIRM_LOOKS);
+}
+
+TEST(a_starved_guest_is_not_accused_of_what_only_needs_time)
+{
+    toy.is_starved = true;
+    toy_map(&toy, toy.top, STRAY, toy_page(&toy), TOY_EXECUTE);
+    toy.cpus[1].lstar = 0;
+    assert_finds("unsettled: at 0xffffffffc0010000; unsettled: a CPU is online and has no entry; ");
 }
 
 TEST(only_an_old_kernel_has_filters_in_no_list_and_writable_trampolines)

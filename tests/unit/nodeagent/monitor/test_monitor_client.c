@@ -92,6 +92,22 @@ TEST(it_cannot_have_its_guest_stopped_without_end)
     assert_false(says(&wants, 0));
 }
 
+TEST(only_a_starved_guest_lengthens_the_request_that_release_0_3_knows)
+{
+    struct monitor_request request = {.kind = MONITOR_REGISTERS};
+    OWN(bytes) struct bytes plain = {0};
+    OWN(bytes) struct bytes starved = {0};
+
+    assert_ok(monitor_request_encode(&request, &plain));
+    assert_int_equal(plain.size, 1);
+    request.is_starved = true;
+    assert_ok(monitor_request_encode(&request, &starved));
+    assert_ok(monitor_request_parse(bytes_view(&plain), &request));
+    assert_false(request.is_starved);
+    assert_ok(monitor_request_parse(bytes_view(&starved), &request));
+    assert_true(request.is_starved);
+}
+
 TEST(it_cannot_accuse_the_host)
 {
     struct monitor_answer answer = nothing_found;

@@ -57,6 +57,19 @@ static uint32_t percent(uint64_t run_ms, uint64_t wait_ms, bool is_runnable)
     return host_threads_cpu_percent(&before, &after);
 }
 
+TEST(a_guest_is_starved_if_any_one_cpu_waits_for_most_of_the_time)
+{
+    const struct host_threads before = {.at_ms = 1000, .cpu_count = 2};
+    struct host_threads after = {.at_ms = 2000, .cpu_count = 2};
+
+    assert_false(host_threads_are_starved(&before, &after));
+    after.cpus[0] = after.cpus[1] = (struct thread_facts){.run_ns = 1, .wait_ns = 400000000};
+    assert_false(host_threads_are_starved(&before, &after));
+    after.cpus[0].wait_ns = 0;
+    after.cpus[1].wait_ns = 600000000;
+    assert_true(host_threads_are_starved(&before, &after));
+}
+
 TEST(only_cpus_that_wait_are_starved)
 {
     assert_int_equal(percent(0, 0, false), 100);
