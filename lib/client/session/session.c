@@ -533,12 +533,14 @@ static enum exit_code certificate_renew(struct client_session *session);
 static void run_until_done(struct client_session *session)
 {
     while (!session->done) {
-        const enum exit_code exit_code =
-            session->needs_renewal ? certificate_renew(session) : EXIT_DONE;
+        enum exit_code exit_code;
 
-        if (exit_code == EXIT_DONE) {
-            (void)uv_run(&session->loop, UV_RUN_ONCE);
-        } else {
+        /* A renewal has a loop of its own. This one runs before each attempt, because the timeout
+         * would otherwise never end for a caller who asks again whenever the renewal fails. */
+        (void)uv_run(&session->loop, session->needs_renewal ? UV_RUN_NOWAIT : UV_RUN_ONCE);
+        exit_code =
+            session->needs_renewal && !session->done ? certificate_renew(session) : EXIT_DONE;
+        if (exit_code != EXIT_DONE) {
             finish(session, exit_code);
         }
     }

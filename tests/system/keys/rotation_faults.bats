@@ -79,6 +79,40 @@ revived() {
     vm_has_survived
 }
 
+has_ended() {
+    ! pid_alive "$1"
+}
+
+# The client needs a certificate of the new epoch then, and no leader can issue one.
+@test "the command keeps its timeout if only the leader survives the switch" {
+    local leading name client status=0
+
+    perimeter_begin
+    perimeter_make 3 1
+    found tc1 tc2 tc3
+    eventually 30 tc1 -- cluster_is_whole
+    leading=$(leader)
+    for name in tc1 tc2 tc3; do
+        [ $name != "$leading" ] || continue
+        process_end $name
+        # Storing the new seed and switching to it take eight syncs.
+        doomed 9 seed-2.sealed perimeter_start $name
+        eventually 30 $name -- cluster_is_whole
+    done
+    epoch_sign 2
+    rotation_begin
+    endorse request
+    patience=10s rotation_complete >rotation.log 2>&1 3>&- &
+    client=$!
+    eventually 60 "$leading" -- has_ended $client
+    wait $client || status=$?
+    cat rotation.log
+    [ $status = 6 ]
+    grep "the new epoch has no leader yet" rotation.log
+    eventually 90 tc1 tc2 tc3 -- revived rotation_complete
+    vm_has_survived
+}
+
 # The leader believes a member's report for three seconds, so a member can die between that report and the commit. The
 # missing reference set holds the rotation up until then.
 rotate_without() {
