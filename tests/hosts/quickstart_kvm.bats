@@ -12,10 +12,12 @@ bats_require_minimum_version 1.5.0
 
 workstation=$TOP_BUILDDIR/tests/hosts/workstation
 
-# as_alice COMMAND: runs a shell command in her copy of the tree.
+# as_alice COMMAND: runs a shell command in her copy of the tree. The limit is kept out here, because the machine's own
+# clock almost stops while a guest spins.
 as_alice() {
-    ssh -n -F none -i "$workstation/key" -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null \
-        -o LogLevel=error -o ConnectTimeout=120 -p 2222 alice@127.0.0.1 "export TCCP_BUILD=\$HOME/build; $1"
+    timeout --foreground --verbose 30m ssh -n -F none -i "$workstation/key" -o BatchMode=yes -o LogLevel=error \
+        -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ConnectTimeout=120 -p 2222 alice@127.0.0.1 \
+        "export TCCP_BUILD=\$HOME/build; $1"
 }
 
 as_owner() {
@@ -36,6 +38,8 @@ setup_file() {
     [ "$(id -u)" = 0 ] || skip "making a Debian root needs root"
     perimeter_begin
     qemu_10_mount
+    "$TOP_SRCDIR/tests/guest/repair-svm" "$qemu_10" "$perimeter/qemu"
+    mount --bind "$perimeter/qemu" "$qemu_10"
     "$TOP_SRCDIR/tests/hosts/build-workstation" "$workstation"
     outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo"
     pack_tree
