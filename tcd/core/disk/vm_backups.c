@@ -4,8 +4,10 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/vms.h"
 
 #include <inttypes.h>
@@ -170,9 +172,25 @@ bool vm_backups_are_overdue(const struct vm *vm, uint64_t now_s)
     return slot_s != BACKUP_NEVER && now_s > slot_s + grace_s;
 }
 
+/* Any node can claim to reach a storage, so that alone does not entitle it to the login. */
+static bool may_get_login(const struct disk *disk, const struct node *node)
+{
+    const struct vm *vm = disk->vm;
+    const bool has_key = !vm_has_ended(vm) && vm->owner.registration == node->registration.id;
+
+    return disk_is_in_reach(disk, node) &&
+           (has_key || placement_allows(node, &vm->policy) == REFUSAL_NONE);
+}
+
+static const struct node *trusted_holder(const struct registry *registry, const struct vm *vm)
+{
+    return disk_find_node(registry, &vm->disk,
+                          vm_disk_is_local(vm) ? vm->disk.node : vm->owner.node, may_get_login);
+}
+
 const struct node *vm_backups_node(const struct registry *registry, const struct vm *vm)
 {
-    const struct node *node = snapshots_holder(registry, &vm->disk, vm->owner.node);
+    const struct node *node = trusted_holder(registry, vm);
 
     return node && guest_format_has(node->host.guest_version, FEATURE_BACKUPS) ? node : NULL;
 }
@@ -207,6 +225,9 @@ const char *vm_backups_obstacle(const struct registry *registry, const struct vm
     }
     if (!snapshots_holder(registry, &vm->disk, vm->owner.node)) {
         return "no trusted node reaches the VM's disks";
+    }
+    if (!trusted_holder(registry, vm)) {
+        return "the VM's policy excludes every node that reaches its disks";
     }
     if (!vm_backups_node(registry, vm)) {
         return "the VM's node runs a release without incremental backups";

@@ -9,6 +9,7 @@
  *   ends the chain, and interrupts the attempt under way.
  * - All disks of a backup show the same instant.
  * - No attempt begins unless the owner who chose the destination still administers the VM.
+ * - Only a node that may run the VM gets the destination's login, or is believed about a backup.
  * - Only whole chains expire, and only if the later chains hold as many backups as are to be kept.
  * - A backup leaves the list before any of its files is removed.
  */

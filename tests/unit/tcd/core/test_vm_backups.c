@@ -111,6 +111,49 @@ TEST(a_node_of_an_earlier_release_gets_no_order)
     assert_verdict(BACKUP(BEGUN), "wrong-state");
 }
 
+static void node_boot(unsigned node, uint32_t traits)
+{
+    struct command command = fixture_registration(&fixture, node);
+
+    command.node_registered.traits = traits;
+    assert_done(command);
+    fixture_upgrade(&fixture, node);
+}
+
+static void run_protected_on(unsigned node)
+{
+    struct command launch;
+
+    node_boot(node, 1U << TRAIT_HOST_PROFILE);
+    launch = fixture_lasting_launch(&fixture, VM, node);
+    launch.launch_authorized.policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    run_by(launch);
+    assert_done(BACKUP(SCHEDULED));
+    assert_ptr_equal(vm_backups_node(fixture.registry, vm()), fixture_node(&fixture, node));
+}
+
+/* The operator can give any ordinary node the name of a pool, and can switch closed nodes off. */
+TEST(an_ordinary_node_that_names_the_pool_gets_no_login_of_a_protected_vm)
+{
+    fixture_upgrade(&fixture, ALSO_SHARING);
+    run_protected_on(SHARING);
+    stop_cleanly();
+    fixture_expire(&fixture, SHARING);
+    assert_null(vm_backups_node(fixture.registry, vm()));
+    assert_says(vm_backups_obstacle(fixture.registry, vm()), "policy");
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+
+    node_boot(ALSO_SHARING, 1U << TRAIT_HOST_PROFILE);
+    assert_ptr_equal(vm_backups_node(fixture.registry, vm()), fixture_node(&fixture, ALSO_SHARING));
+}
+
+TEST(a_node_that_returns_as_an_ordinary_one_gets_no_login_of_a_protected_vm)
+{
+    run_protected_on(ALONE);
+    node_boot(ALONE, 0);
+    assert_null(vm_backups_node(fixture.registry, vm()));
+}
+
 TEST(chains_expire_whole_and_from_their_end)
 {
     static const char *const expected[] = {"F", "Fi", "FiF", "Fi"};
