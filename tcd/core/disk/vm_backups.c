@@ -514,7 +514,7 @@ void vm_backups_note_snapshot(const struct disk *disk, const struct vm_snapshot 
 {
     struct backup_attempt *attempt = &disk->vm->backups.attempt;
 
-    if (vm_backups_own(disk, taken)) {
+    if (vm_backups_own(disk, taken) && !attempt->is_interrupted) {
         attempt->cut_generation = attempt->cut_generation ?: disk->vm->generation;
         attempt->is_interrupted |= attempt->cut_generation != disk->vm->generation;
     }
@@ -524,6 +524,14 @@ void vm_backups_end_chain(struct vm *vm)
 {
     bases_clear(&vm->backups);
     vm->backups.attempt.is_interrupted = vm->backups.attempt.time_s != 0;
+}
+
+/* In the lost history the attempt may have succeeded, and later backups may continue it. Without a
+ * cut, its failure does not remove its files. */
+void vm_backups_doubt(struct vm *vm)
+{
+    vm_backups_end_chain(vm);
+    vm->backups.attempt.cut_generation = 0;
 }
 
 void vm_backups_give_way(struct registry *registry, struct vm *vm)

@@ -11,6 +11,7 @@
  * - No attempt begins unless the owner who chose the destination still administers the VM.
  * - Only a node that may run the VM gets the destination's login, or is believed about a backup.
  * - Only whole chains expire, and only if the later chains hold as many backups as are to be kept.
+ * - A recovery removes nothing: the attempt that it interrupts may have been completed.
  * - A backup leaves the list before any of its files is removed.
  */
 #ifndef TCCP_CORE_VM_BACKUPS_H
@@ -63,6 +64,8 @@ bool vm_backups_reserve_snapshot(const struct disk *disk);
 /* Each of these is a part of another command, which also updates the digest. */
 void vm_backups_note_snapshot(const struct disk *disk, const struct vm_snapshot *taken);
 void vm_backups_end_chain(struct vm *vm);
+/* The state may be older than what the destination holds. */
+void vm_backups_doubt(struct vm *vm);
 /* The VM is to be migrated or suspended, and does not wait for an attempt's snapshots. */
 void vm_backups_give_way(struct registry *registry, struct vm *vm);
 /* Call it while the disk is still attached. */

@@ -264,6 +264,16 @@ TEST(a_recovery_ends_the_chain_and_interrupts_the_attempt)
     assert_non_null(vm_backups_disks(vm()).failure);
 }
 
+TEST(a_recovery_does_not_remove_an_attempt_that_may_have_been_completed)
+{
+    run_scheduled();
+    attempt_begin();
+    snapshot_take();
+    assert_done(fixture_recovery(&fixture));
+    assert_done(BACKUP(FAILED));
+    assert_int_equal(backups()->expired_count, 0);
+}
+
 TEST(a_migration_does_not_wait_for_a_backups_snapshot)
 {
     run_scheduled();
