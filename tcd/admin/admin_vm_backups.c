@@ -29,6 +29,7 @@ void admin_vm_backup_schedule(struct admin_call *call)
                                      .keep = given->keep,
                                      .full_every = given->full_every};
         command.backup.destination = protobuf_view(given->destination);
+        command.backup.keeps_destination = call->request->vm_backup_schedule->keeps_destination;
         if (!message_digest(given->place, &plan->place) || !backup_plan_is_valid(plan) ||
             given->destination.len > BACKUP_DESTINATION_SIZE_MAX) {
             admin_refuse_with(call, REFUSAL_MALFORMED, "the schedule is out of bounds");

@@ -58,13 +58,14 @@ enum exit_code backup_plan_open(struct client_session *session, const struct own
 /* --- the plan --- */
 
 static enum exit_code plan_send(struct client_session *session, const struct digest *vm,
-                                Tccp__VmBackupPlan *plan)
+                                Tccp__VmBackupPlan *plan, bool keeps_destination)
 {
     Tccp__VmBackupSchedule request = TCCP__VM_BACKUP_SCHEDULE__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     request.vm = protobuf_data(digest_view(vm));
     request.plan = plan;
+    request.keeps_destination = keeps_destination;
     session_begin_anew(session);
     return session_ask(session, SESSION_CHANGE, "change the schedule of backups",
                        ADMIN_REQUEST(vm_backup_schedule, &request), &response);
@@ -72,7 +73,7 @@ static enum exit_code plan_send(struct client_session *session, const struct dig
 
 enum exit_code backup_schedule_forget(struct client_session *session, const struct digest *vm)
 {
-    return plan_send(session, vm, NULL);
+    return plan_send(session, vm, NULL, false);
 }
 
 static enum exit_code times_apply(const struct client_context *client,
@@ -181,6 +182,7 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
     OWN(bytes) struct bytes box = {0};
     const Tccp__VmBackups *former;
     struct digest place;
+    bool keeps_destination;
 
     CLIENT_TRY(vm_lasting_check(client, "back up the VM", vm->status));
     CLIENT_TRY(backup_status_ask(session, &vm->id, &response));
@@ -189,7 +191,8 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
         plan = *former->plan;
     }
     CLIENT_TRY(times_apply(client, change, &plan));
-    if (change->bucket || change->to_image_store || !former->plan) {
+    keeps_destination = former->plan && !change->bucket && !change->to_image_store;
+    if (!keeps_destination) {
         CLIENT_TRY(change->bucket ? bucket_choose(client, vm, change->bucket, &place, &box)
                                   : image_store_choose(session, vm, &place));
         plan.place = protobuf_data(digest_view(&place));
@@ -206,7 +209,7 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
     if (!former->plan && vm->status->vtpm) {
         vm_tpm_warn(client, VTPM_NOT_IN_BACKUP);
     }
-    return plan_send(session, &vm->id, &plan);
+    return plan_send(session, &vm->id, &plan, keeps_destination);
 }
 
 /* --- one more --- */

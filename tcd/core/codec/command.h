@@ -681,6 +681,7 @@ struct command {
             struct digest vm;        /* first */
             struct backup_plan plan; /* SCHEDULED */
             struct view destination; /* SCHEDULED */
+            bool keeps_destination;  /* SCHEDULED: neither that nor the plan's place counts */
             bool is_full;            /* REQUESTED; FAILED: the next one has to be */
             uint64_t time_s;         /* MADE, FAILED, REMOVED */
             uint64_t stored_size;    /* MADE, like the bases */

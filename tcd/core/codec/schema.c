@@ -719,7 +719,8 @@ BODY(SNAPSHOTS_REQUESTED, snapshots_requested,
 BODY(VM_BACKUP_SCHEDULED, vm_backup_scheduled,
     DIGEST(vm, backup.vm),
     OPTIONAL_PART(plan, backup.plan, backup_plan, plan_is_empty),
-    VIEW(destination, backup.destination, 0, BACKUP_DESTINATION_SIZE_MAX));
+    VIEW(destination, backup.destination, 0, BACKUP_DESTINATION_SIZE_MAX),
+    VALUE(keeps_destination, backup.keeps_destination));
 BODY(VM_BACKUP_REQUESTED, vm_backup_requested,
     DIGEST(vm, backup.vm),
     VALUE(is_full, backup.is_full));

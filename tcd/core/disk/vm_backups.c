@@ -307,47 +307,80 @@ void vm_backups_forget(struct vm *vm)
 
 /* --- owners --- */
 
-enum refusal_code vm_backups_schedule(struct registry *registry, const struct command *command)
+static void plan_drop(struct registry *registry, struct vm *vm)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    const struct backup_plan *plan = &command->backup.plan;
-    const struct view destination = command->backup.destination;
-    struct vm_backups *backups = &vm->backups;
-    const bool stays = plan->keep != 0 && vm_backups_are_planned(vm) &&
-                       digest_equal(&plan->place, &backups->plan.place) &&
-                       (destination.size == 0) == (backups->destination.size == 0);
-
-    TRY_VERDICT(disks_check_owner(registry, vm, command));
-    if (plan->keep != 0 && !backup_plan_is_valid(plan)) {
-        return state_refuse(registry, REFUSAL_MALFORMED, "the schedule is out of bounds");
-    }
-    /* The place selects the login that nodes get for the image store. */
-    if (plan->keep != 0 && destination.size == 0 && !stays &&
-        !digest_equal(&plan->place, &command->actor)) {
-        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
-                            "that directory of the image store is not the caller's");
-    }
-    if (!stays && vm_backups_are_planned(vm)) {
+    if (vm_backups_are_planned(vm)) {
         all_snapshots_drop(registry, vm);
         vm_backups_forget(vm);
     }
-    if (plan->keep != 0) {
-        if (!stays || backups->plan.interval_s == 0) {
-            backups->planned_at_s = registry->time_s;
+}
+
+/* The list of backups stays if only the login changes. */
+static void destination_set(struct registry *registry, struct vm *vm, const struct command *command)
+{
+    const struct view destination = command->backup.destination;
+    struct vm_backups *backups = &vm->backups;
+
+    if (!digest_equal(&command->backup.plan.place, &backups->plan.place) ||
+        (destination.size == 0) != (backups->destination.size == 0)) {
+        plan_drop(registry, vm);
+        memcpy(backups->name, vm->name.text, sizeof backups->name);
+    }
+    backups->plan.place = command->backup.plan.place;
+    backups->chosen_by = command->actor;
+    bytes_free(&backups->destination);
+    backups->destination = destination.size > 0 ? state_copy(destination) : (struct bytes){0};
+}
+
+static void times_set(const struct registry *registry, struct vm_backups *backups,
+                      struct backup_plan plan)
+{
+    if (backups->plan.interval_s == 0) {
+        backups->planned_at_s = registry->time_s;
+    }
+    plan.place = backups->plan.place;
+    backups->plan = plan;
+    /* The change may be the remedy, so nothing waits for its next try. */
+    backups->failed_at_s = 0;
+    backups->removal_has_failed = false;
+    chains_expire(backups);
+}
+
+static enum refusal_code plan_check(struct registry *registry, const struct vm *vm,
+                                    const struct command *command)
+{
+    const struct backup_plan *plan = &command->backup.plan;
+
+    if (!backup_plan_is_valid(plan)) {
+        return state_refuse(registry, REFUSAL_MALFORMED, "the schedule is out of bounds");
+    }
+    if (command->backup.keeps_destination) {
+        return vm_backups_are_planned(vm)
+                   ? REFUSAL_NONE
+                   : state_refuse(registry, REFUSAL_WRONG_STATE, "its backups have no destination");
+    }
+    /* The place selects the login that nodes get for the image store. */
+    if (command->backup.destination.size == 0 && !digest_equal(&plan->place, &command->actor)) {
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
+                            "that directory of the image store is not the caller's");
+    }
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_backups_schedule(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = vm_of_command(registry, command);
+    struct vm_backups *backups = &vm->backups;
+
+    TRY_VERDICT(disks_check_owner(registry, vm, command));
+    if (command->backup.plan.keep == 0) {
+        plan_drop(registry, vm);
+    } else {
+        TRY_VERDICT(plan_check(registry, vm, command));
+        if (!command->backup.keeps_destination) {
+            destination_set(registry, vm, command);
         }
-        if (!stays) {
-            memcpy(backups->name, vm->name.text, sizeof backups->name);
-        }
-        if (!stays || !view_equal(destination, bytes_view(&backups->destination))) {
-            backups->chosen_by = command->actor;
-        }
-        backups->plan = *plan;
-        bytes_free(&backups->destination);
-        backups->destination = destination.size > 0 ? state_copy(destination) : (struct bytes){0};
-        /* The change may be the remedy, so nothing waits for its next try. */
-        backups->failed_at_s = 0;
-        backups->removal_has_failed = false;
-        chains_expire(backups);
+        times_set(registry, backups, command->backup.plan);
     }
     vm_note_aside(registry, vm);
     audit_number(registry, "interval-s", backups->plan.interval_s);

@@ -97,10 +97,50 @@ TEST(a_former_administrator_receives_no_more_backups)
 
     /* Changing only the schedule does not approve the destination. */
     command.backup.plan.keep++;
+    command.backup.keeps_destination = true;
     assert_done(command);
     assert_verdict(BACKUP(BEGUN), "wrong-state");
     assert_done(BACKUP(SCHEDULED));
     assert_done(BACKUP(BEGUN));
+}
+
+static struct command bucket_schedule(const char *sealed)
+{
+    struct command command = BACKUP(SCHEDULED);
+
+    command.backup.plan.place = fixture_digest(sealed, 0);
+    command.backup.destination = view_string(sealed);
+    return command;
+}
+
+TEST(a_change_of_times_does_not_bring_back_the_destination_that_its_client_has_read)
+{
+    const struct digest bob = fixture_key_id(FIXTURE_BOB), place = fixture_digest("second", 0);
+    struct command times;
+
+    run_scheduled();
+    assert_done(fixture_owners_change(
+        &vm()->disk, (const enum owner_role[]){OWNER_ADMIN, OWNER_ADMIN, OWNER_NONE}));
+    assert_verdict_as(FIXTURE_BOB, bucket_schedule("first"), "none");
+    times = bucket_schedule("first");
+    times.backup.keeps_destination = true;
+    times.backup.plan.keep = 9;
+    assert_verdict_as(FIXTURE_BOB, bucket_schedule("second"), "none");
+    assert_done(times);
+    assert_int_equal(backups()->plan.keep, 9);
+    assert_true(digest_equal(&backups()->chosen_by, &bob));
+    assert_true(digest_equal(&backups()->plan.place, &place));
+    assert_true(view_equal(bytes_view(&backups()->destination), view_string("second")));
+}
+
+TEST(times_alone_make_no_schedule)
+{
+    struct command times;
+
+    run_on(SHARING);
+    times = BACKUP(SCHEDULED);
+    times.backup.keeps_destination = true;
+    assert_verdict(times, "wrong-state");
 }
 
 TEST(a_node_of_an_earlier_release_gets_no_order)
