@@ -444,7 +444,7 @@ struct backup_attempt {
 struct vm_backups {
     struct backup_plan plan;
     struct bytes destination;            /* sealed under K_VM; empty: the image store */
-    struct digest chosen_by;             /* the key id of the owner who set that */
+    struct digest chosen_by;             /* the key id of the owner who set that, or zero */
     char name[CORE_NAME_LENGTH_MAX + 1]; /* of the VM, when it got this destination */
     uint64_t planned_at_s;
     unsigned kept_count, expired_count, base_count;

@@ -217,8 +217,11 @@ const char *vm_backups_obstacle(const struct registry *registry, const struct vm
     /* A former administrator still has the disks' keys, and must not receive what is written now.
      */
     if (!vm_is_owned_by(vm, &vm->backups.chosen_by)) {
-        return "the key that chose the destination no longer administers the VM: choose it again "
-               "with --to";
+        return vm->backups.destination.size > 0
+                   ? "a former administrator may know the bucket's login: revoke it, and give a "
+                     "new one with --to"
+                   : "the key that chose the destination no longer administers the VM: choose it "
+                     "again with --to";
     }
     if (recovery_doubts(registry, vm)) {
         return "the coordinator was recovered, and still looks for the VM";
@@ -565,6 +568,17 @@ void vm_backups_doubt(struct vm *vm)
 {
     vm_backups_end_chain(vm);
     vm->backups.attempt.cut_generation = 0;
+}
+
+/* Every administrator can open the sealed destination, and so may have kept its login. */
+void vm_backups_note_owners(struct vm *vm, const struct owner_table *before)
+{
+    for (unsigned i = 0; i < before->count && vm->backups.destination.size > 0; i++) {
+        if (before->owners[i].role == OWNER_ADMIN &&
+            !vm_is_owned_by(vm, &before->owners[i].key_id)) {
+            vm->backups.chosen_by = (struct digest){{0}};
+        }
+    }
 }
 
 void vm_backups_give_way(struct registry *registry, struct vm *vm)

@@ -9,6 +9,7 @@
  *   ends the chain, and interrupts the attempt under way.
  * - All disks of a backup show the same instant.
  * - No attempt begins unless the owner who chose the destination still administers the VM.
+ *   An own bucket has to be chosen again whenever any administrator leaves.
  * - Only a node that may run the VM gets the destination's login, or is believed about a backup.
  * - Only whole chains expire, and only if the later chains hold as many backups as are to be kept.
  * - A recovery removes nothing: the attempt that it interrupts may have been completed.
@@ -17,6 +18,7 @@
 #ifndef TCCP_CORE_VM_BACKUPS_H
 #define TCCP_CORE_VM_BACKUPS_H
 
+#include "lib/owners/owner_table.h"
 #include "tcd/core/registry.h"
 
 #define BACKUP_NEVER UINT64_MAX
@@ -66,6 +68,8 @@ void vm_backups_note_snapshot(const struct disk *disk, const struct vm_snapshot 
 void vm_backups_end_chain(struct vm *vm);
 /* The state may be older than what the destination holds. */
 void vm_backups_doubt(struct vm *vm);
+/* Call it after the VM's owners have changed. */
+void vm_backups_note_owners(struct vm *vm, const struct owner_table *before);
 /* The VM is to be migrated or suspended, and does not wait for an attempt's snapshots. */
 void vm_backups_give_way(struct registry *registry, struct vm *vm);
 /* Call it while the disk is still attached. */

@@ -6,6 +6,7 @@
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
@@ -160,19 +161,27 @@ static void audit_difference(struct registry *registry, const struct owner_table
     audit_text(registry, "detail", text);
 }
 
-/* A table vouches for a policy change, so it also shows if the state has lost that one. */
-static void policy_number_learn(struct disk *disk, const struct owner_table *table)
+static void vm_follow_table(struct disk *disk, const struct owner_table *before,
+                            const struct owner_table *table)
 {
-    if (!disk->is_data && table->policy_number > vm_policy_number_max(disk->vm)) {
+    if (disk->is_data) {
+        return;
+    }
+    /* A table vouches for a policy change, so it also shows if the state has lost that one. */
+    if (table->policy_number > vm_policy_number_max(disk->vm)) {
         disk->vm->forgotten_policy_number = table->policy_number;
     }
+    vm_backups_note_owners(disk->vm, before);
 }
 
 void owners_recall(struct registry *registry, struct disk *disk, const struct owner_table *table)
 {
-    bytes_free(&disk->owners.table);
+    const struct owner_table before = disk_owner_table(disk);
+    struct bytes former = disk->owners.table;
+
     disk->owners.table = state_copy(table->document);
-    policy_number_learn(disk, table);
+    vm_follow_table(disk, &before, table);
+    bytes_free(&former);
     if (disk->vm) {
         vm_audit(registry, disk->vm);
         digest_touch_vm(registry, disk->vm);
@@ -246,7 +255,7 @@ enum refusal_code owners_change(struct registry *registry, const struct command 
     disk_uncount(registry, disk);
     disk->owners = disk_owners_of(command->owners_changed.list);
     disk_count(registry, disk);
-    policy_number_learn(disk, &table);
+    vm_follow_table(disk, &before, &table);
     disk_note_aside(registry, disk);
     owners_audit(registry, disk);
     audit_difference(registry, &before, &table);

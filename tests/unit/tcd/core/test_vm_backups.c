@@ -133,6 +133,24 @@ TEST(a_change_of_times_does_not_bring_back_the_destination_that_its_client_has_r
     assert_true(view_equal(bytes_view(&backups()->destination), view_string("second")));
 }
 
+TEST(a_bucket_whose_login_a_former_administrator_knows_gets_no_more_backups)
+{
+    run_scheduled();
+    assert_done(bucket_schedule("known to Bob"));
+    assert_done(fixture_owners_change(
+        &vm()->disk, (const enum owner_role[]){OWNER_ADMIN, OWNER_ADMIN, OWNER_POWER}));
+    assert_done(fixture_owners_change(
+        &vm()->disk, (const enum owner_role[]){OWNER_ADMIN, OWNER_ADMIN, OWNER_NONE}));
+    assert_null(vm_backups_obstacle(fixture.registry, vm()));
+    assert_done(fixture_owners_change(
+        &vm()->disk, (const enum owner_role[]){OWNER_ADMIN, OWNER_VIEWER, OWNER_NONE}));
+    fixture_restore(&fixture);
+    assert_says(vm_backups_obstacle(fixture.registry, vm()), "revoke");
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+    assert_done(bucket_schedule("a new login"));
+    assert_done(BACKUP(BEGUN));
+}
+
 TEST(times_alone_make_no_schedule)
 {
     struct command times;
