@@ -52,9 +52,8 @@ void owner_report_warn(const struct owner_report *report)
                      "a former administrator still knows the keys of these VMs and disks, and who "
                      "gets their files can read even what is written later, in snapshots and "
                      "backups too; `tccpctl vm copy` moves a VM to a new key. SSH keys are "
-                     "separate: see `tccpctl vm policy set --help`. Scheduled backups to a bucket "
-                     "stop now: revoke its login, and give `tccpctl vm backup schedule --to` a new "
-                     "one");
+                     "separate: see `tccpctl vm policy set --help`. A VM's backups to a bucket stop "
+                     "too: revoke that login, and set a new one with `tccpctl vm backup schedule`");
     }
 }
 

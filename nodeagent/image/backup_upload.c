@@ -52,6 +52,7 @@ static enum status call_run(struct backup_call *call, const char *mode, const ch
     struct backup_upload *upload = call->upload;
     const struct image_interest interest = {call_lasts, call, &upload->watch};
     OWN(image_store) struct image_store store = {.url = ""};
+    struct download_settings settings = *upload->settings;
     char path[2 * sizeof(struct object_path)];
     struct fetcher_call fetcher = {.name = path,
                                    .mode = mode,
@@ -69,7 +70,11 @@ static enum status call_run(struct backup_call *call, const char *mode, const ch
     if (call->output < 0 || call->inputs[0] < 0 || call->inputs[1] < 0) {
         return STATUS_IO;
     }
-    status = image_source_call(upload->settings, &fetcher, ret_refusal);
+    /* The operator chooses `image-ca`, and could pose as an owner's bucket with it. */
+    if (!upload->order->is_image_store) {
+        settings.ca_path = NULL;
+    }
+    status = image_source_call(&settings, &fetcher, ret_refusal);
     upload->is_outage = call->exit_status == FETCH_UNAVAILABLE;
     transfer_watch_set_reason(&upload->watch, "");
     return call_lasts(call) ? status : STATUS_CLOSED;

@@ -236,6 +236,7 @@ enum status backup_orders_build(const struct reconcile_context *context,
     draft.order.step = step->kind;
     draft.order.store = image_store_to_message(&draft.destination.store, &draft.store_message);
     draft.order.store->ca = protobuf_data(bytes_view(&draft.destination.ca));
+    draft.order.is_image_store = step->vm->backups.destination.size == 0;
     draft.order.directory = draft.directory.text;
     if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD) {
         TRY(upload_describe(logins, &draft));

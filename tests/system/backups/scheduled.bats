@@ -34,6 +34,19 @@ refused_for() {
     schedule_has web '.state == "off" and .destination == null'
 }
 
+# Only the client's system trusts the server here. The nodes know its certificate as their image-ca.
+@test "the operator's CA does not vouch for an owner's bucket" {
+    # shellcheck disable=SC2016  # for the inner shell
+    tccpctl=(unshare --mount sh -c 'mount --bind "$0" /etc/ssl/certs/ca-certificates.crt && exec "$@"'
+        "$perimeter/store/certificate.pem" "${tccpctl[@]}")
+    boots web
+    customer vm backup schedule web --to "${bucket[0]}" --login-file logins/bucket
+    run -1 customer vm backup create web --wait
+    [[ $output == *certificate* ]]
+    refute compgen -G 'store/objects/bucket/web.*'
+    customer vm backup delete web --yes
+}
+
 @test "the node backs up a running VM while no owner is online" {
     boots web
     guest web 'fill 0 20'
