@@ -293,7 +293,7 @@ struct disk {
     uint64_t held_until_s; /* a copy of its last VM that nobody sees may write it so long */
     uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
-    bool shares_name;       /* it was found after a recovery, when another disk had its name */
+    bool shares_name;       /* another disk had its name when it came to this customer */
     bool may_have_discards; /* Then only nodes with FEATURE_DISCARD can open its files. */
     enum disk_hosts hosts;
     uint64_t destination;     /* the node to which it is moving while it is detached; 0: none */

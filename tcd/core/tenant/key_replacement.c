@@ -3,6 +3,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/users.h"
@@ -26,9 +27,9 @@ enum status key_replacement_check(const struct registry *registry, const struct 
     if (!user || user->role != USER_CUSTOMER) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the new key is not a customer's");
     }
-    if (account.used[BOUND_VMS] > 0 || account.second_disk_count > 0) {
-        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "%s already has VMs or disks",
-                      user->name.text);
+    /* It may have data disks: a recovery that forgets the replacement finds later ones there. */
+    if (account.used[BOUND_VMS] > 0) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "%s already has VMs", user->name.text);
     }
     return STATUS_OK;
 }
@@ -80,6 +81,9 @@ static void holdings_move(struct registry *registry, struct key_pair keys)
         if (digest_equal(&disk->customer, keys.old_key)) {
             disk_uncount(registry, disk);
             disk->customer = *keys.new_key;
+            disk->shares_name |=
+                second_disk_reserves_name(disk) &&
+                registry_second_disk_by_name(registry, keys.new_key, disk->name.text) != NULL;
             disk_count(registry, disk);
             digest_touch_second_disk(registry, disk);
         }

@@ -198,6 +198,31 @@ TEST(a_key_is_replaced_only_once_nothing_depends_on_it_alone)
     assert_verdict_as(ALICE, replacement(CAROL), "none");
 }
 
+/* The disk's label names the new key, but the recovered state has not seen the replacement. */
+TEST(a_replacement_is_repeated_although_a_recovery_has_found_a_disk_of_the_new_key)
+{
+    const struct digest carol = fixture_key_id(CAROL);
+    struct command found = fixture_node_command(&fixture, COMMAND_DISK_FOUND, 0);
+
+    fixture_must(&fixture, fixture_disk_command(&fixture, COMMAND_DISK_ADDED, WEB, 0, DATA));
+    disk_label_of(fixture_second_disk(&fixture, DATA), &found.disk_found);
+    found.disk_found.id = fixture_disk_id(DATA + 1);
+    found.disk_found.customer = carol;
+    fixture_must(&fixture, fixture_recovery(&fixture));
+    fixture_register(&fixture, 0);
+    found.rests = fixture_node_command(&fixture, COMMAND_DISK_FOUND, 0).rests;
+    fixture_must(&fixture, found);
+
+    assert_verdict_as(ALICE, owners(OWNER_NONE, OWNER_NONE, OWNER_ADMIN), "none");
+    assert_verdict_as(ALICE,
+                      fixture_owners_change(fixture_second_disk(&fixture, DATA),
+                                            (const enum owner_role[]){0, 0, OWNER_ADMIN}),
+                      "none");
+    assert_verdict_as(ALICE, replacement(CAROL), "none");
+    assert_int_equal(registry_account(fixture.registry, &carol).second_disk_count, 2);
+    assert_true(digest_equal(&web()->customer, &carol));
+}
+
 TEST(the_new_key_has_the_account_and_the_old_one_keeps_the_token_subject)
 {
     const struct digest alice = fixture_key_id(ALICE), carol = fixture_key_id(CAROL);
