@@ -12,16 +12,25 @@
 
 enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature check */
 
-/* The newest verified label of a boot disk whose VM the state does not know. */
-struct orphan_label {
+enum sender { SENDER_CLOSED, SENDER_ORDINARY, SENDER_COUNT };
+
+/* The newest verified labels of a boot disk whose VM the state does not know. Only the VM's policy
+ * will tell whether an ordinary node counts, so its label must not displace a closed node's. */
+struct orphan {
     struct digest disk;
-    uint64_t node, generation;
-    struct bytes label;
+    struct orphan_label {
+        uint64_t node, generation;
+        struct bytes label;
+    } from[SENDER_COUNT];
 };
 
 static void orphan_finalize(void *record, UNUSED enum status status)
 {
-    bytes_free(&((struct orphan_label *)record)->label);
+    struct orphan *orphan = record;
+
+    for (unsigned i = 0; i < SENDER_COUNT; i++) {
+        bytes_free(&orphan->from[i].label);
+    }
 }
 
 struct found_labels {
@@ -39,7 +48,7 @@ struct found_labels *found_labels_new(struct reconcile_context *context, struct 
 
     *labels = (struct found_labels){.context = context, .search = search, .disks = disks};
     labels->orphans =
-        record_map_new(context, RECORD_PER_DISK, sizeof(struct orphan_label), orphan_finalize);
+        record_map_new(context, RECORD_PER_DISK, sizeof(struct orphan), orphan_finalize);
     return labels;
 }
 
@@ -62,24 +71,40 @@ static bool is_credible(const struct registry *registry, const struct node *node
 static enum status orphan_keep(struct found_labels *labels, const struct node *node,
                                const struct disk_label *label, struct view bytes)
 {
-    struct orphan_label *orphan = record_map_get(labels->orphans, &label->id);
+    struct orphan *orphan = record_map_get(labels->orphans, &label->id);
+    struct orphan_label *kept =
+        &orphan->from[node_is_credible(node, true) ? SENDER_CLOSED : SENDER_ORDINARY];
 
-    if (label->generation <= orphan->generation) {
+    if (label->generation <= kept->generation) {
         return STATUS_OK;
     }
-    orphan->node = node->id;
-    orphan->generation = label->generation;
-    bytes_free(&orphan->label);
-    return bytes_copy(bytes, &orphan->label);
+    kept->node = node->id;
+    kept->generation = label->generation;
+    bytes_free(&kept->label);
+    return bytes_copy(bytes, &kept->label);
+}
+
+enum status found_label_verify(const struct reconcile_context *context,
+                               const struct signed_message *message, struct refusal *ret_refusal)
+{
+    const struct authority *authority = context->keyring->authority;
+    const struct view document = bytes_view(&message->document);
+    const struct view signature = bytes_view(&message->signature);
+    OWN(public_key) struct public_key *tc_sign = NULL;
+
+    if (lost_signer_has_signed(context->consensus, SIGNED_DISK_LABEL, document, signature)) {
+        return STATUS_OK;
+    }
+    TRY(public_key_parse(authority_tc_sign_public(authority), &tc_sign));
+    return document_signature_check(SIGNED_DISK_LABEL, authority_scope(authority), document,
+                                    signature, tc_sign, ret_refusal);
 }
 
 static enum status handle_label(struct found_labels *labels, const struct node *node,
                                 struct view bytes, struct refusal *refusal)
 {
     const struct registry *registry = context_registry(labels->context);
-    const struct authority *authority = labels->context->keyring->authority;
     OWN(signed_message) struct signed_message message = {{0}, {0}};
-    OWN(public_key) struct public_key *tc_sign = NULL;
     OWN(command) struct command *command = NULL;
     struct sighting *sighting;
     bool is_new, is_wanted, is_orphan;
@@ -101,13 +126,7 @@ static enum status handle_label(struct found_labels *labels, const struct node *
     if (!is_new && !is_wanted && !is_orphan && !sighting) {
         return STATUS_OK;
     }
-    TRY(public_key_parse(authority_tc_sign_public(authority), &tc_sign));
-    if (!lost_signer_has_signed(labels->context->consensus, SIGNED_DISK_LABEL,
-                                bytes_view(&message.document), bytes_view(&message.signature))) {
-        TRY(document_signature_check(SIGNED_DISK_LABEL, authority_scope(authority),
-                                     bytes_view(&message.document), bytes_view(&message.signature),
-                                     tc_sign, refusal));
-    }
+    TRY(found_label_verify(labels->context, &message, refusal));
     if (is_orphan) {
         return orphan_keep(labels, node, &command->disk_found, bytes);
     }
@@ -149,18 +168,21 @@ void found_labels_receive(struct found_labels *labels, const struct node *node,
 
 void found_labels_reconcile(struct found_labels *labels, const struct vm *vm)
 {
-    struct orphan_label *orphan = record_map_find(labels->orphans, &vm->id);
+    const struct orphan *orphan = record_map_find(labels->orphans, &vm->id);
 
-    if (orphan && vm_has_ended(vm)) {
-        const struct node *node = registry_node(context_registry(labels->context), orphan->node);
-        OWN(bytes) struct bytes label = TAKE(orphan->label);
+    if (!orphan || !vm_has_ended(vm)) {
+        return;
+    }
+    for (unsigned i = 0; i < SENDER_COUNT; i++) {
+        const struct orphan_label *kept = &orphan->from[i];
+        const struct node *node = registry_node(context_registry(labels->context), kept->node);
         struct refusal refusal;
 
-        record_map_remove(labels->orphans, &vm->id, STATUS_OK);
         if (node) {
-            (void)handle_label(labels, node, bytes_view(&label), &refusal);
+            (void)handle_label(labels, node, bytes_view(&kept->label), &refusal);
         }
     }
+    record_map_remove(labels->orphans, &vm->id, STATUS_OK);
 }
 
 bool found_labels_are_awaited(const struct found_labels *labels, const struct node *node)

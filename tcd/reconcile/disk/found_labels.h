@@ -9,8 +9,14 @@
 #ifndef TCCP_TCD_FOUND_LABELS_H
 #define TCCP_TCD_FOUND_LABELS_H
 
+#include "lib/protocol/wire/signed_message.h"
 #include "tcd/reconcile/disk/disk_search.h"
 #include "tcd/reconcile/inventory/vm_search.h"
+
+/* Whether this coordinator, or that of the last lost epoch, has signed the label. */
+WARN_UNUSED enum status found_label_verify(const struct reconcile_context *context,
+                                           const struct signed_message *message,
+                                           struct refusal *ret_refusal);
 
 struct found_labels *found_labels_new(struct reconcile_context *context, struct vm_search *search,
                                       struct disk_search *disks);

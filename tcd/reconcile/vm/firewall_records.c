@@ -2,7 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "tcd/core/cluster/lost_history.h"
-#include "tcd/keys/lost_signer.h"
+#include "tcd/reconcile/disk/found_labels.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -82,15 +82,7 @@ static uint64_t propose_if_news(struct reconcile_context *context, struct audit_
 
 static bool is_signed(const struct reconcile_context *context, const struct signed_message *message)
 {
-    const struct authority *authority = context->keyring->authority;
-    OWN(public_key) struct public_key *tc_sign = NULL;
-    const struct view document = bytes_view(&message->document);
-    const struct view signature = bytes_view(&message->signature);
-
-    return (public_key_parse(authority_tc_sign_public(authority), &tc_sign) == STATUS_OK &&
-            document_signature_check(SIGNED_DISK_LABEL, authority_scope(authority), document,
-                                     signature, tc_sign, NULL) == STATUS_OK) ||
-           lost_signer_has_signed(context->consensus, SIGNED_DISK_LABEL, document, signature);
+    return found_label_verify(context, message, NULL) == STATUS_OK;
 }
 
 static void orphan_keep(struct firewall_records *records, const struct audit_fact *fact,

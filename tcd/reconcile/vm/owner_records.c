@@ -10,11 +10,12 @@
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/disk/disk_commands.h"
+#include "tcd/reconcile/disk/found_labels.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { LABEL_COUNT_MAX = 2048, ORPHAN_COUNT_MAX = 2048, REPEAT_MS = 2000 };
+enum { LABEL_COUNT_MAX = 2048, REPEAT_MS = 2000 };
 
 struct owner_record {
     struct digest disk;
@@ -81,12 +82,15 @@ static void ignore_outcome(UNUSED void *argument, UNUSED enum status status,
 {
 }
 
-static void orphan_keep(struct owner_records *records, const struct owner_list *list)
+/* The list's own chain cannot be verified without its VM. Until then the coordinator's signature on
+ * the label keeps a made-up list from displacing the real one. */
+static void orphan_keep(struct owner_records *records, const struct owner_list *list,
+                        const struct signed_message *label)
 {
     struct orphan *orphan = table_find(&records->orphans, &list->table.subject);
 
-    if (orphan ? orphan->number >= list->table.number
-               : records->orphans.count >= ORPHAN_COUNT_MAX) {
+    if (!label || (orphan && orphan->number >= list->table.number) ||
+        found_label_verify(records->context, label, NULL) != STATUS_OK) {
         return;
     }
     free(table_remove(&records->orphans, &list->table.subject));
@@ -99,7 +103,9 @@ static void orphan_keep(struct owner_records *records, const struct owner_list *
     table_insert(&records->orphans, orphan);
 }
 
-static void list_receive(struct owner_records *records, struct view bytes)
+/* `label` is the one that holds the list, or NULL. */
+static void list_receive(struct owner_records *records, struct view bytes,
+                         const struct signed_message *label)
 {
     const struct registry *registry = context_registry(records->context);
     struct command command = {.kind = COMMAND_OWNERS_CHANGED, .owners_changed.list = bytes};
@@ -114,7 +120,7 @@ static void list_receive(struct owner_records *records, struct view bytes)
     }
     disk = registry_disk(registry, &list.table.subject);
     if (!disk) {
-        orphan_keep(records, &list);
+        orphan_keep(records, &list, label);
         return;
     }
     if (disk_is_deleted(disk) || list.table.number <= disk_owner_list_number(disk)) {
@@ -139,7 +145,7 @@ void owner_records_receive(struct owner_records *records, const Tccp__VmInventor
                                  NULL) == STATUS_OK &&
             command_decode(bytes_view(&message.document), &label) == STATUS_OK &&
             label->kind == COMMAND_DISK_FOUND) {
-            list_receive(records, label->disk_found.owner_list);
+            list_receive(records, label->disk_found.owner_list, &message);
         }
     }
 }
@@ -152,7 +158,7 @@ void owner_records_compare(struct owner_records *records, const struct vm *vm,
 
         record->generation = status->generation;
         record->confirmed_number = status->owner_number;
-        list_receive(records, protobuf_view(status->owner_list));
+        list_receive(records, protobuf_view(status->owner_list), NULL);
     }
 }
 
@@ -242,7 +248,7 @@ bool owner_records_reconcile(struct owner_records *records, const struct disk *d
     bool is_busy;
 
     if (orphan) {
-        list_receive(records, (struct view){orphan->list, orphan->size});
+        list_receive(records, (struct view){orphan->list, orphan->size}, NULL);
         free(orphan);
     }
     if (disk->owners.list.size == 0) {

@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disk_labels.h"
 #include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/vm/owner_records.h"
 
 enum { HOME, AWAY, NODE_COUNT };
 enum { VM = 1, LATER_WRITER = 5, STEP_MS = 3000, MESSAGE_SIZE_MAX = 4096 };
@@ -94,7 +95,7 @@ static void settle(void)
     }
 }
 
-static void comes_back_with(unsigned node, bool lists_copies, struct view label)
+static void inventory_send(unsigned node, bool lists_copies, struct view label)
 {
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
     ProtobufCBinaryData labels = protobuf_data(label);
@@ -102,9 +103,14 @@ static void comes_back_with(unsigned node, bool lists_copies, struct view label)
     inventory.lists_copies = lists_copies;
     inventory.labels = &labels;
     inventory.n_labels = label.size > 0;
-    fixture_register(&world.core, node);
     say(node, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, &inventory.base);
     settle();
+}
+
+static void comes_back_with(unsigned node, bool lists_copies, struct view label)
+{
+    fixture_register(&world.core, node);
+    inventory_send(node, lists_copies, label);
 }
 
 static void comes_back(unsigned node)
@@ -122,21 +128,32 @@ static void stores(unsigned node, struct digest disk, enum copy_area area)
                              .customer = fixture_key_id(FIXTURE_ALICE)};
 }
 
-static struct bytes later_label(void)
+static struct command later_finding(void)
 {
-    const struct signer signer = keyring_signer(&world.leader.keyring);
     struct command command = {.kind = COMMAND_DISK_FOUND};
-    OWN(bytes) struct bytes document = {0};
-    struct bytes label;
 
     disk_label_of(&vm()->disk, &command.disk_found);
     command.disk_found.state.writer = command.disk_found.hardware.generation = LATER_WRITER;
     command.disk_found.size = 2 * FIXTURE_DISK_SIZE;
+    return command;
+}
+
+static struct bytes label_sign(struct command command)
+{
+    const struct signer signer = keyring_signer(&world.leader.keyring);
+    OWN(bytes) struct bytes document = {0};
+    struct bytes label;
+
     assert_ok(command_encode(&command, &document));
     assert_ok(signed_message_make(SIGNED_DISK_LABEL,
                                   authority_scope(world.leader.keyring.authority),
                                   bytes_view(&document), &signer, &label));
     return label;
+}
+
+static struct bytes later_label(void)
+{
+    return label_sign(later_finding());
 }
 
 static bool may_start(void)
@@ -307,6 +324,59 @@ TEST(an_ordinary_node_supplies_neither_the_place_nor_the_state_of_a_protected_di
     assert_true(lies_on(HOME));
     assert_int_equal(vm()->disk.state.writer, 0);
     assert_int_equal(vm()->disk.size, FIXTURE_DISK_SIZE);
+}
+
+TEST(an_ordinary_nodes_label_of_a_forgotten_vm_does_not_displace_a_closed_nodes)
+{
+    struct command closed = fixture_registration(&world.core, HOME);
+    struct command finding = later_finding(), launch, end;
+    OWN(bytes) struct bytes label = {0};
+
+    closed.node_registered.traits = 1U << TRAIT_HOST_PROFILE;
+    fixture_must(&world.core, closed);
+    launch = fixture_lasting_launch(&world.core, VM + 1, HOME);
+    launch.launch_authorized.policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+    finding.disk_found.id = launch.launch_authorized.vm;
+    label = label_sign(finding);
+    comes_back_with(AWAY, false, bytes_view(&label));
+    inventory_send(HOME, false, bytes_view(&label));
+
+    fixture_must(&world.core, launch);
+    end = fixture_vm_command(&world.core, COMMAND_VM_STOPPED, VM + 1);
+    end.vm.cause = STOP_FAILED;
+    fixture_must(&world.core, end);
+    reconciler_visit(world.leader.reconciler, &finding.disk_found.id);
+    settle();
+    assert_int_equal(fixture_vm(&world.core, VM + 1)->disk.size, 2 * FIXTURE_DISK_SIZE);
+}
+
+TEST(only_a_signed_label_holds_the_owner_list_of_a_forgotten_vm)
+{
+    static const enum owner_role roles[] = {OWNER_ADMIN, OWNER_NONE, OWNER_NONE};
+    const struct disk forgotten = {.id = fixture_digest("forgotten", 0),
+                                   .customer = fixture_key_id(FIXTURE_ALICE)};
+    struct command finding = later_finding();
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    OWN(bytes) struct bytes label = {0};
+    struct owner_records records = {0};
+    ProtobufCBinaryData labels;
+
+    finding.disk_found.id = forgotten.id;
+    finding.disk_found.owner_list = fixture_owners_change(&forgotten, roles).owners_changed.list;
+    label = label_sign(finding);
+    labels = protobuf_data(bytes_view(&label));
+    inventory.labels = &labels;
+    inventory.n_labels = 1;
+    owner_records_init(&records, world.leader.reconciler->context);
+
+    /* The last byte belongs to the signature. */
+    label.data[label.size - 1] ^= 1;
+    owner_records_receive(&records, &inventory);
+    assert_int_equal(records.orphans.count, 0);
+    label.data[label.size - 1] ^= 1;
+    owner_records_receive(&records, &inventory);
+    assert_int_equal(records.orphans.count, 1);
+    owner_records_clear(&records);
 }
 
 static const struct listed_copy *listed(const struct digest *disk)
