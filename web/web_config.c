@@ -131,7 +131,7 @@ void web_config_read_arguments(struct web_config *config, int argc, char **argv)
 static enum exit_code service_load(struct web_config *config)
 {
     static const char *const variables[] = {"TCCP_ADDR", "TCCP_PERIMETER", "TCCP_IDENTITY",
-                                            "TCCP_PASSPHRASE_COMMAND"};
+                                            "TCCP_PASSPHRASE_COMMAND", "TCCP_SUCCESSION_PIN"};
     struct user_settings *settings = &config->settings;
     char error[CONFIG_ERROR_SIZE];
 

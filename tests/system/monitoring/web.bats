@@ -73,7 +73,7 @@ other_start() {
     [[ $output == "tccp-web: "*absent.key* ]]
     run -64 "$web" --identity carol.key
     [[ $output == *"needs --open"* ]]
-    TCCP_IDENTITY=absent.key check_with '1s/^/\xef\xbb\xbf/; s/$/\r/'
+    TCCP_IDENTITY=absent.key TCCP_SUCCESSION_PIN=malformed check_with '1s/^/\xef\xbb\xbf/; s/$/\r/'
 }
 
 @test "tccpctl does not link the HTTP server" {
