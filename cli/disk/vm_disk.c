@@ -137,8 +137,8 @@ const struct cli_command vm_disk_commands[] = {
     {"vm", "disk attach", "NAME|ID DISK", 2, 2, "attach a detached data disk to a VM",
      "DISK is the disk's name or id. A local disk that is on another node first moves to the "
      "VM's node, and the command waits for that. A shared disk must be in the same directory or "
-     "pool as the VM's boot disk. You must own both the VM and the disk. Afterwards all owners of "
-     "the VM can read the disk.\n"
+     "pool as the VM's boot disk. You must own both the VM and the disk. Afterwards all "
+     "administrators of the VM can read the disk.\n"
      "With --wait, the command waits until a running guest has the disk.\n"
      "Example:\n"
      "  tccpctl vm disk attach web2 data --wait",

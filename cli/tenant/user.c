@@ -163,7 +163,7 @@ const struct cli_command user_commands[] = {
     {"user", "remove", "NAME", 1, 1, "revoke a user's access",
      "The command first lists the VMs and data disks that the user owns. If there are any and "
      "you are at a terminal, it asks for confirmation. The VMs and disks are not changed, but "
-     "operators can then delete those that have no other owner.",
+     "operators can then delete those that have no other administrator.",
      user_remove_options, user_remove_run},
     {0},
 };

@@ -614,7 +614,7 @@ const struct cli_command vm_commands[] = {
     {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
      "The VM's policy must allow migration. Its owners and operators can migrate it. Local "
      "disks and their snapshots are copied while the guest keeps running. A guest that writes to "
-     "memory faster than the link carries it is throttled, and then paused for at most its "
+     "memory too fast for the link is throttled, and then paused for at most its "
      "policy's max-pause (see `vm policy set`). A node without KVM ignores that bound, and pauses "
      "the guest for the whole copy of its memory.\n"
      "With --wait, the command shows what remains and the rate until the VM runs on the new node. "
@@ -658,8 +658,8 @@ const struct cli_command vm_commands[] = {
     {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
      "The VM starts from its persistent disk, or from its image if it is ephemeral. If the VM "
      "is still stopping, the command first waits until it has stopped. A suspended VM is resumed.\n"
-     "The VM's owners can always start it. Operators can too, but they can start a lost VM "
-     "only if its policy has may-restart.\n"
+     "The VM's administrators can always start it. Operators can too, but they can start a lost "
+     "VM only if its policy has may-restart.\n"
      "With --wait, the command waits until the VM runs. It exits with status 3 if the disk is "
      "refused as older, newer or changed.\n"
      "With --rescue, an owner boots another image to repair the VM. That guest gets the VM's "

@@ -402,9 +402,10 @@ const struct cli_command vm_owner_commands[] = {
     {"vm", "owner add", "NAME|ID FILE", 2, 2, "add an owner to a VM, or change an owner's role",
      "FILE is a public key from `user new`. A VM has up to 16 owners, who can change while it "
      "runs. Its attached data disks get the same owners.\n"
-     "A viewer sees the VM in lists, events and the audit log. The role power can also start, stop "
-     "and reboot it. Neither gets a key. An admin gets the keys of the VM and its disks, but not "
-     "that of its image, and can do everything except rename the VM or change its tokens.\n"
+     "A viewer sees the VM in lists, events and the audit log. The role power can also start, "
+     "stop, suspend and reboot it. Neither gets a key. An admin gets the keys of the VM and its "
+     "disks, but not that of its image, and can do everything except rename the VM or change its "
+     "tokens.\n"
      "The operator can see the list, but cannot change it.\n"
      "Example:\n"
      "  tccpctl vm owner add web bob.key.pub --role admin",

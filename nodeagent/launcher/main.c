@@ -90,7 +90,7 @@ static int run(struct launcher_config *settings)
     settings->launcher.port.network_fd = settings->launcher.agent.network_fd;
     if (access(settings->disk_program, X_OK) != 0) {
         log_event(LOG_ERROR, "disk-helper-missing",
-                  "path=\"%s\" detail=\"no VM whose disk lasts starts here: install tccp-disk\"",
+                  "path=\"%s\" detail=\"most VMs cannot start here: install tccp-disk\"",
                   settings->disk_program);
     }
     notify_ready();

@@ -130,7 +130,7 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     }
     if (!options.vm || !is_socket(SANDBOX_FD_CONTROL, SOCK_SEQPACKET)) {
-        (void)fprintf(stderr, "tccp-disk: tccp-launcher starts it, for a VM whose disk lasts\n");
+        (void)fprintf(stderr, "tccp-disk: tccp-launcher starts it, for each VM\n");
         return EXIT_USAGE;
     }
     daemon_log_start(options.log_level);

@@ -308,7 +308,7 @@ static bool is_for_export(const char *name)
 }
 
 /* A full quota must not prevent a backup. Each disk gets only one such snapshot, which still counts
- * as used, so a customer cannot hold more than twice the quota. */
+ * as used, so exports add at most the quota again. */
 static bool may_exceed_quota(const struct registry *registry, const struct disk *disk,
                              const char *name)
 {
