@@ -48,12 +48,13 @@ struct owner_job owner_report_job(struct owner_report *report, struct client_ses
 void owner_report_warn(const struct owner_report *report)
 {
     if (report->has_lost_admin) {
-        client_alert(&report->cli->client, "former-administrator",
-                     "a former administrator still knows the keys of these VMs and disks, and who "
-                     "gets their files can read even what is written later, in snapshots and "
-                     "backups too; `tccpctl vm copy` moves a VM to a new key. SSH keys are "
-                     "separate: see `tccpctl vm policy set --help`. A VM's backups to a bucket stop "
-                     "too: revoke that login, and set a new one with `tccpctl vm backup schedule`");
+        client_alert(
+            &report->cli->client, "former-administrator",
+            "a former administrator still knows the keys of these VMs and disks, and who "
+            "gets their files can read even what is written later, in snapshots and "
+            "backups too; `tccpctl vm copy` moves a VM to a new key. SSH keys are "
+            "separate: see `tccpctl vm policy set --help`. A VM's backups to a bucket stop "
+            "too: revoke that login, and set a new one with `tccpctl vm backup schedule`");
     }
 }
 

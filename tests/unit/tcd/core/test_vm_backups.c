@@ -175,7 +175,11 @@ static void node_boot(unsigned node, uint32_t traits)
 
     command.node_registered.traits = traits;
     assert_done(command);
-    fixture_upgrade(&fixture, node);
+    command = OF_NODE(COMMAND_HOST_REPORTED, node);
+    command.host_reported = fixture_node(&fixture, node)->host;
+    command.host_reported.guest_version = GUEST_VERSION_LATEST;
+    command.host_reported.health_version = HEALTH_VERSION_SNAPSHOTS;
+    assert_done(command);
 }
 
 static void run_protected_on(unsigned node)
@@ -193,7 +197,7 @@ static void run_protected_on(unsigned node)
 /* The operator can give any ordinary node the name of a pool, and can switch closed nodes off. */
 TEST(an_ordinary_node_that_names_the_pool_gets_no_login_of_a_protected_vm)
 {
-    fixture_upgrade(&fixture, ALSO_SHARING);
+    node_boot(ALSO_SHARING, 0);
     run_protected_on(SHARING);
     stop_cleanly();
     fixture_expire(&fixture, SHARING);
@@ -328,6 +332,8 @@ TEST(a_recovery_does_not_remove_an_attempt_that_may_have_been_completed)
     attempt_begin();
     snapshot_take();
     assert_done(fixture_recovery(&fixture));
+    fixture_register(&fixture, SHARING);
+    assert_done(located(SHARING));
     assert_done(BACKUP(FAILED));
     assert_int_equal(backups()->expired_count, 0);
 }

@@ -329,11 +329,14 @@ TEST(an_ordinary_node_supplies_neither_the_place_nor_the_state_of_a_protected_di
 TEST(an_ordinary_nodes_label_of_a_forgotten_vm_does_not_displace_a_closed_nodes)
 {
     struct command closed = fixture_registration(&world.core, HOME);
-    struct command finding = later_finding(), launch, end;
+    struct command finding = later_finding(), host, launch, end;
     OWN(bytes) struct bytes label = {0};
 
     closed.node_registered.traits = 1U << TRAIT_HOST_PROFILE;
     fixture_must(&world.core, closed);
+    host = fixture_host(&world.core, HOME);
+    host.host_reported.health_version = HEALTH_VERSION_SNAPSHOTS;
+    fixture_must(&world.core, host);
     launch = fixture_lasting_launch(&world.core, VM + 1, HOME);
     launch.launch_authorized.policy.health.host_traits = 1U << TRAIT_HOST_PROFILE;
     finding.disk_found.id = launch.launch_authorized.vm;
