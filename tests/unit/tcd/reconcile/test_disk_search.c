@@ -358,12 +358,15 @@ TEST(only_a_signed_label_holds_the_owner_list_of_a_forgotten_vm)
     static const enum owner_role roles[] = {OWNER_ADMIN, OWNER_NONE, OWNER_NONE};
     const struct disk forgotten = {.id = fixture_digest("forgotten", 0),
                                    .customer = fixture_key_id(FIXTURE_ALICE)};
-    struct command finding = later_finding();
+    struct command finding = later_finding(), recovery = fixture_recovery(&world.core);
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
     OWN(bytes) struct bytes label = {0};
     struct owner_records records = {0};
     ProtobufCBinaryData labels;
 
+    recovery.recovered.lost =
+        (struct lost_history){.since_s = 1, .end_era = recovery.recovered.era};
+    fixture_must(&world.core, recovery);
     finding.disk_found.id = forgotten.id;
     finding.disk_found.owner_list = fixture_owners_change(&forgotten, roles).owners_changed.list;
     label = label_sign(finding);
