@@ -73,7 +73,7 @@ other_start() {
     [[ $output == "tccp-web: "*absent.key* ]]
     run -64 "$web" --identity carol.key
     [[ $output == *"needs --open"* ]]
-    TCCP_IDENTITY=absent.key TCCP_SUCCESSION_PIN=malformed check_with '1s/^/\xef\xbb\xbf/; s/$/\r/'
+    TCCP_IDENTITY=absent.key check_with '1s/^/\xef\xbb\xbf/; s/$/\r/'
 }
 
 @test "tccpctl does not link the HTTP server" {
@@ -82,7 +82,8 @@ other_start() {
 }
 
 @test "it enrolls by itself once its key is added, and again if its certificate is damaged" {
-    perimeter_web_run
+    # The service ignores the settings of the shell that starts it.
+    TCCP_SUCCESSION_PIN=malformed perimeter_web_run
     eventually 20 web -- page_has 'cannot enroll.*tccpctl user add'
     page_has '^ok$' /healthz
     perimeter_web_admit
