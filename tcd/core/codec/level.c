@@ -220,7 +220,7 @@ static const struct later {
     LATER(disk_removed, [2 /* keep_files */] = 7),
     LATER(disk_record, [9 /* keep_files */] = 7),
     LATER(disk_accepted, [3 /* disk_id */] = 5),
-    LATER(disk_snapshots, [360 /* deleted */] = 8),
+    LATER(disk_snapshots, [360 /* deleted */] = 8, [361 /* unconfirmed_below */] = 8),
     LATER(disk_resized, [3 /* disk_id */] = 5),
     LATER(snapshot_named, [3 /* disk_id */] = 5),
     LATER(restore_cancelled, [2 /* disk_id */] = 5),

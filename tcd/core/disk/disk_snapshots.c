@@ -691,6 +691,9 @@ void snapshots_doubt(struct registry *registry, struct disk *disk)
     if (disk->snapshots.restore != 0) {
         disk->state.closed = disk->state.writer != 0;
         restore_end(disk);
+        if (registry_level(registry) >= LEVEL_VM_BACKUPS) {
+            disk->snapshots.unconfirmed_below = disk->state.writer + 1;
+        }
     }
 }
 

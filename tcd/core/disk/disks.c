@@ -420,6 +420,7 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     }
     former_sequence = disk->state.sequence;
     disk->state = TAKE(disk->found);
+    disk->snapshots.unconfirmed_below = 0;
     vm_backups_end_chain(vm);
     snapshot_begin_anew(registry, disk);
     vm->peer_complete = false;

@@ -206,6 +206,10 @@ static const char *disk_obstacle(const struct disk *disk)
     if (disk->snapshots.restore != 0) {
         return "a snapshot is to be restored at the VM's next start";
     }
+    /* A node copies a stopped VM's files unread, and the manifest would name another state. */
+    if (disk->state.writer < disk->snapshots.unconfirmed_below) {
+        return "a recovery or a rotation has interrupted the restore of a snapshot: start the VM";
+    }
     if (disk_is_local(disk) && (disk->spare != 0 || disk->vm->peer_complete)) {
         return "the VM has not run since its last migration";
     }

@@ -315,6 +315,26 @@ TEST(a_restored_snapshot_ends_the_chain)
     assert_int_equal(backups()->base_count, 0);
 }
 
+TEST(no_backup_is_made_of_a_disk_whose_restore_a_recovery_has_dropped)
+{
+    run_scheduled();
+    assert_done(SNAPSHOT(REQUESTED, "a"));
+    snapshot_take();
+    assert_done(end_of(STOP_ENDED, closed_at(UINT64_C(2) * WRITTEN)));
+    assert_done(SNAPSHOT(RESTORED, "a"));
+    assert_done(fixture_recovery(&fixture));
+    fixture_register(&fixture, SHARING);
+    assert_done(located(SHARING));
+    fixture_restore(&fixture);
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+    assert_says(vm_backups_obstacle(fixture.registry, vm()), "start the VM");
+
+    assert_string_equal(start_on(SHARING), "none");
+    assert_done(opened(closed_at(WRITTEN)));
+    assert_done(end_of(STOP_ENDED, closed_at(WRITTEN + 1)));
+    assert_done(BACKUP(BEGUN));
+}
+
 TEST(a_recovery_ends_the_chain_and_interrupts_the_attempt)
 {
     run_scheduled();
