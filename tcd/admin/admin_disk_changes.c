@@ -346,6 +346,7 @@ void admin_vm_pool_move(struct admin_call *call)
             ? admin_find_disk(call, call->request->vm_pool_move->vm, (ProtobufCBinaryData){0})
             : NULL;
     Tccp__Done done = TCCP__DONE__INIT;
+    struct refusal refusal;
     const char *obstacle;
 
     if (!disk) {
@@ -358,6 +359,13 @@ void admin_vm_pool_move(struct admin_call *call)
             disk_find_node(admin_registry(admin), disk, disk->vm->owner.node, disk_is_in_reach));
         done.disk_in_place = true;
         admin_answer(call, &done.base);
+        return;
+    }
+    /* Empty images in the pool would take the place of files that a recovery has yet to find. */
+    if (vm_disk_lasts(disk->vm) &&
+        blank_disks_check_vm(admin->reconciler->listings, admin_registry(admin), disk->vm,
+                             &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
         return;
     }
     obstacle = vm_disk_lasts(disk->vm) ? pool_move_obstacle(admin_registry(admin), disk->vm)

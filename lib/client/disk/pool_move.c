@@ -5,7 +5,6 @@
 #include "lib/client/vm/disk_copies.h"
 #include "lib/client/vm/vm_wait.h"
 
-#include <string.h>
 #include <uv.h>
 
 enum { PAUSE_MS = 200 };
@@ -43,20 +42,6 @@ static bool is_disk_of(const Tccp__VmStatus *vm, const struct digest *disk)
     return is_found;
 }
 
-/* Local files go only if the pool lists a copy that is at least as new. */
-static bool is_superseded(const struct disk_copies *copies, const struct known_copy *local)
-{
-    for (size_t i = 0; i < copies->count; i++) {
-        const struct known_copy *copy = &copies->items[i];
-
-        if (copy->is_shared && strcmp(copy->status, "current") == 0 &&
-            digest_equal(&copy->stored.disk, &local->stored.disk)) {
-            return !stored_copy_is_later(&local->stored, &copy->stored);
-        }
-    }
-    return false;
-}
-
 static enum exit_code local_files_discard(struct client_session *session, const Tccp__VmStatus *vm)
 {
     OWN(disk_copies) struct disk_copies copies = {0};
@@ -66,7 +51,7 @@ static enum exit_code local_files_discard(struct client_session *session, const 
         const struct known_copy *copy = &copies.items[i];
 
         if (!copy->is_shared && copy->stored.area == COPY_AREA_LIVE &&
-            is_disk_of(vm, &copy->stored.disk) && is_superseded(&copies, copy)) {
+            is_disk_of(vm, &copy->stored.disk) && known_copy_is_in_pool(copy, &copies)) {
             CLIENT_TRY(known_copy_discard(session, copy));
         }
     }

@@ -150,6 +150,23 @@ bool known_copy_matches(const struct known_copy *copy, const char *word)
                      id_matches(&stored->vm, word));
 }
 
+bool known_copy_is_in_pool(const struct known_copy *local, const struct disk_copies *copies)
+{
+    for (size_t i = 0; i < copies->count; i++) {
+        const struct known_copy *copy = &copies->items[i];
+
+        if (copy->is_shared && strcmp(copy->status, "current") == 0 &&
+            digest_equal(&copy->stored.disk, &local->stored.disk)) {
+            /* A later writer may have begun from other files than those that a recovery forgot. */
+            const bool may_have_diverged = strcmp(local->status, "forgotten") == 0 &&
+                                           stored_copy_is_later(&copy->stored, &local->stored);
+
+            return !may_have_diverged && !stored_copy_is_later(&local->stored, &copy->stored);
+        }
+    }
+    return false;
+}
+
 struct phrase known_copy_title(const struct known_copy *copy)
 {
     const struct stored_copy *stored = &copy->stored;

@@ -39,6 +39,8 @@ enum exit_code disk_copies_list_forgotten(struct client_session *session,
 bool known_copy_has_id(const struct known_copy *copy, const char *word);
 /* The same, or the word is the name or id of its disk or VM. */
 bool known_copy_matches(const struct known_copy *copy, const char *word);
+/* Whether the disk's current copy in a pool has everything that this local one has. */
+bool known_copy_is_in_pool(const struct known_copy *local, const struct disk_copies *copies);
 /* For example "the deleted copy 0123456789abcdef of the boot disk of web". */
 struct phrase known_copy_title(const struct known_copy *copy);
 

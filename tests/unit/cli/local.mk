@@ -1,6 +1,7 @@
 # tests of cli
 UNIT_CLI = \
 	tests/unit/cli/test_answer \
+	tests/unit/cli/test_disk_copies \
 	tests/unit/cli/test_disk_key \
 	tests/unit/cli/test_file_measurements \
 	tests/unit/cli/test_last_lines \
@@ -51,6 +52,7 @@ tests_unit_cli_test_owned_labels_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_upgrade_review_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_disk_copies_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_disk_key_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_user_data_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_answer_LDADD = $(LINK_CLI) $(LINK_TEST)

@@ -436,6 +436,16 @@ static void ask_as(unsigned user, void (*handler)(struct admin_call *), Tccp__Ad
     node_answer(AWAY);
 }
 
+TEST(a_disk_that_may_exist_on_a_node_that_is_away_is_not_moved_into_a_pool)
+{
+    Tccp__VmPoolMove move = TCCP__VM_POOL_MOVE__INIT;
+
+    comes_back(HOME);
+    move.vm = protobuf_data(digest_view(&vm()->id));
+    ask_as(FIXTURE_ALICE, admin_vm_pool_move, (Tccp__AdminRequest){.vm_pool_move = &move});
+    assert_int_equal(world.answer, REFUSAL_DISK_MAY_EXIST);
+}
+
 TEST(another_customer_neither_sees_nor_reads_a_copy)
 {
     const struct digest disk = fixture_disk_id(1);
