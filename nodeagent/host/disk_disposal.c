@@ -83,8 +83,9 @@ enum status disk_dispose(const struct disk_place *place, const struct disk_order
     if (grounds->keeps_files) {
         const enum status status = disk_storage_keep(place, KEPT_DELETED, ret_refusal);
 
-        /* On a full file system the move can fail, and then erasing is what frees space. */
-        if (status != STATUS_FULL) {
+        /* On a full file system the move can fail, and then erasing is what frees space. A pool
+         * never gives up a kept disk for space, so there the coordinator asks again. */
+        if (status != STATUS_FULL || place->pool) {
             return status;
         }
     } else if (!grounds->is_deleted) {

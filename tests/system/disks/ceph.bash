@@ -50,6 +50,10 @@ ceph_full_at() {
     done
 }
 
+pool_is_full() {
+    ceph_tool ceph osd dump | grep -q '^pool.*,full'
+}
+
 # pool_holds TEXT: the names of all images, on one line.
 pool_holds() {
     [ "$(pool rbd ls | xargs)" = "$1" ]

@@ -48,10 +48,6 @@ image_is_deleted() {
     pool rbd ls | grep '^deleted\.'
 }
 
-pool_is_full() {
-    ceph_tool ceph osd dump | grep -q '^pool.*,full'
-}
-
 @test "a move says what it needs: a stopped VM, and a node with a pool" {
     launch db --may-migrate --vtpm
     customer vm disk add db extra 8M --wait
