@@ -2,6 +2,7 @@
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/vm_command.h"
+#include "cli/vm/policy_options.h"
 #include "cli/vm/vm_launch.h"
 
 #include "lib/base/message.h"
@@ -468,6 +469,14 @@ static enum exit_code name_check(const struct cli *cli, const char *name, const 
 
 static enum exit_code launch_options_refuse(const struct cli *cli)
 {
+    static const struct option_spec policy_options[] = {VM_POLICY_OPTIONS};
+
+    for (size_t i = 0; i < ARRAY_SIZE(policy_options); i++) {
+        if (option_is_set(cli, policy_options[i].name)) {
+            return report_usage(cli, "--%s is for the new VM, and needs --name",
+                                policy_options[i].name);
+        }
+    }
     for (const struct vm_field *field = vm_fields; field->key; field++) {
         if (field->help && field->type != VM_FIELD_POLICY && field->type != VM_FIELD_NAME &&
             option_is_set(cli, field->key)) {

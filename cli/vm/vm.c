@@ -500,6 +500,9 @@ OPTIONS(vm_start_options) = {
      "the directory or HTTP(S) URL where nodes find the rescue image (default: the image store, or "
      "else file://DIR)"},
     {"signed-by", 0, "FILE", "the public key that signed the rescue image (default: your own key)"},
+    {"allow-ordinary-hosts", 0, NULL,
+     "let ordinary hosts read an unreserved rescue image, even if the context sets "
+     "needs-host-profile"},
     IF_NEEDED_OPTION,
     OPTIONS_END,
 };

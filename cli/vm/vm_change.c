@@ -123,6 +123,8 @@ static enum exit_code rescue_run(struct cli *cli)
         .location = option_value(cli, "location"),
         .signed_by = option_value(cli, "signed-by"),
         .node = option_value(cli, "node"),
+        .needs_closed_hosts =
+            setting_needs_host_profile(cli) && !option_is_set(cli, "allow-ordinary-hosts"),
     };
 
     if (target.if_needed) {
@@ -150,8 +152,9 @@ enum exit_code vm_start(struct cli *cli)
         return rescue_run(cli);
     }
     if (option_is_set(cli, "key-file") || option_is_set(cli, "location") ||
-        option_is_set(cli, "signed-by")) {
-        return report_usage(cli, "--key-file, --location and --signed-by need --rescue");
+        option_is_set(cli, "signed-by") || option_is_set(cli, "allow-ordinary-hosts")) {
+        return report_usage(
+            cli, "--key-file, --location, --signed-by and --allow-ordinary-hosts need --rescue");
     }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_vm_start(session, &target, &options, &result));

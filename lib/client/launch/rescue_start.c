@@ -60,9 +60,12 @@ static enum exit_code state_check(const struct client_context *client, const cha
 
 /* Whoever has K_VM gets the image's passphrase. The policy of an unchanged VM is only the
  * coordinator's word, and that counts only if the members of its epoch are closed. */
-static enum exit_code hosts_check(struct client_session *session, const struct owned_vm *owned)
+static enum exit_code hosts_check(struct client_session *session, const struct owned_vm *owned,
+                                  bool is_reserved)
 {
-    static const char hint[] = "nothing was sent; seal a rescue image that is not reserved";
+    const char *hint = is_reserved ? "nothing was sent; seal a rescue image that is not reserved"
+                                   : "nothing was sent; pass --allow-ordinary-hosts if the "
+                                     "operator may read the rescue image";
     OWN(bytes) struct bytes bundle_bytes = {0};
     OWN(bytes) struct bytes statement = {0};
     OWN(bundle) struct bundle *bundle = NULL;
@@ -73,13 +76,16 @@ static enum exit_code hosts_check(struct client_session *session, const struct o
         CLIENT_TRY(bundle_ask(session, &bundle_bytes));
         CLIENT_TRY(session_verify_bundle(session, what, bytes_view(&bundle_bytes), &bundle));
         CLIENT_TRY(closed_members_ask(session, &statement));
-        if (closed_members_check(bytes_view(&statement), bundle, NULL) == STATUS_OK) {
+        /* The bundle may be newer than the coordinator that has described the VM. */
+        if (bundle_scope(bundle).epoch == owned->scope.epoch &&
+            closed_members_check(bytes_view(&statement), bundle, NULL) == STATUS_OK) {
             return EXIT_DONE;
         }
     }
     refusal = refusal_make(REFUSAL_NOT_CLOSED,
-                           "the image is reserved for closed hosts, and nothing shows that only "
-                           "those have the key of %s",
+                           "%s, and nothing shows that only closed hosts have the key of %s",
+                           is_reserved ? "the image is reserved for closed hosts"
+                                       : "the context sets needs-host-profile",
                            owned->name);
     return client_refuse_with(session_context(session), what, &refusal, hint);
 }
@@ -99,8 +105,8 @@ static enum exit_code start_check(struct client_session *session, const struct v
     CLIENT_TRY(session_require_level(session, what, RESCUE_LEVEL, "--rescue needs",
                                      "`tccpctl vm export` gets a copy of the disks without it"));
     CLIENT_TRY(image_check(session, request, source));
-    if (source->protection != PROTECTION_NONE) {
-        CLIENT_TRY(hosts_check(session, &owned));
+    if (source->protection != PROTECTION_NONE || request->needs_closed_hosts) {
+        CLIENT_TRY(hosts_check(session, &owned, source->protection != PROTECTION_NONE));
     }
     if (digest_equal(&owned.request.image, &source->image.image) &&
         source->image.manifest.kernel.size == 0) {

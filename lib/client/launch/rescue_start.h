@@ -12,11 +12,12 @@
 #include "lib/client/vm/vm_goal.h"
 
 struct rescue_start {
-    const char *directory; /* of the sealed image */
-    const char *key_file;  /* NULL: vm.key in that directory */
-    const char *location;  /* NULL: the image store, or else that directory */
-    const char *signed_by; /* NULL: the caller */
-    const char *node;      /* NULL: the coordinator chooses */
+    const char *directory;   /* of the sealed image */
+    const char *key_file;    /* NULL: vm.key in that directory */
+    const char *location;    /* NULL: the image store, or else that directory */
+    const char *signed_by;   /* NULL: the caller */
+    const char *node;        /* NULL: the coordinator chooses */
+    bool needs_closed_hosts; /* even if the image is not reserved */
 };
 
 /* First waits for a stop that is in progress. target->if_needed has no effect. */

@@ -30,6 +30,7 @@ refused_for() {
     run -1 customer vm backup schedule web --to "${bucket[0]}/no/parent" "${bucket[@]:1}"
     [[ $output == *'cannot be created'* ]]
     run -64 customer vm backup restore web --out restored --vcpu 2
+    run -64 customer vm backup restore web --out restored --needs-host-profile
     run -4 customer vm backup verify web
     schedule_has web '.state == "off" and .destination == null'
 }

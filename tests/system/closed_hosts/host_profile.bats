@@ -408,6 +408,15 @@ request_renewal() {
     finds_no_node launch reserved --name leak
 }
 
+@test "an ordinary VM does not boot a reserved rescue image, and under a strict context none" {
+    run ! customer vm start plain --rescue reserved --allow-ordinary-hosts
+    [[ $output == *"the image is reserved for closed hosts"* ]]
+    run ! customer vm start plain --rescue unreserved --context strict
+    [[ $output == *"the context sets needs-host-profile"*--allow-ordinary-hosts* ]]
+    # The client agrees now, and the coordinator finds that node cordoned.
+    finds_no_node start plain --rescue unreserved --context strict --allow-ordinary-hosts --node n1
+}
+
 @test "a rescue keeps the requirement, also without the launch record" {
     customer vm rescue "$(find shared -name "$(vm_id twin)")" --image twin --out rescued
     finds_no_node import rescued --name leak
