@@ -2,10 +2,26 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "tcd/admin/admin_call.h"
+#include "tcd/core/tenant/owner_lists.h"
 #include "tcd/reconcile/image/image_search.h"
 #include "tcd/reconcile/image/store_logins.h"
 
 #include <stdio.h>
+
+/* The image stays in the first owner's directory, who may no longer even see the VM. */
+static uint32_t ceded_vms_count(const struct registry *registry, const struct digest *customer,
+                                const struct digest *image)
+{
+    const struct vm *vm;
+    size_t cursor = 0;
+    uint32_t count = 0;
+
+    while ((vm = registry_vm_next(registry, &cursor))) {
+        count += vm->state != VM_DELETED && digest_equal(&vm->customer, customer) &&
+                 digest_equal(&vm->image, image) && !vm_is_owned_by(vm, customer);
+    }
+    return count;
+}
 
 void admin_image_store_get(struct admin_call *call)
 {
@@ -13,6 +29,7 @@ void admin_image_store_get(struct admin_call *call)
     OWN(image_store) struct image_store store = {.url = ""}, of_nodes = {.url = ""};
     Tccp__ImageStore message;
     struct refusal refusal;
+    struct digest image;
 
     if (store_logins_of_customer(&admin->store_logins, &call->session->key_id, &store, &refusal) !=
         STATUS_OK) {
@@ -24,6 +41,10 @@ void admin_image_store_get(struct admin_call *call)
         store_logins_of_nodes(&admin->store_logins, &of_nodes, NULL) == STATUS_OK &&
         *of_nodes.login;
     message.ca = protobuf_data(admin->image_store_ca);
+    if (digest_of_view(protobuf_view(call->request->image_store_get->image), &image) == STATUS_OK) {
+        message.ceded_vm_count =
+            ceded_vms_count(admin_registry(admin), &call->session->key_id, &image);
+    }
     admin_answer(call, &message.base);
 }
 

@@ -194,6 +194,24 @@ static enum exit_code unused_check(struct client_session *session, const char *l
                                         "cannot remove the image: it is needed by %s", names.text);
 }
 
+static enum exit_code ceded_check(struct client_session *session, const struct digest *image)
+{
+    Tccp__ImageStoreGet request = TCCP__IMAGE_STORE_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    request.image = protobuf_data(digest_view(image));
+    CLIENT_TRY(session_ask_if_known(session, "find out whether the image is in use",
+                                    ADMIN_REQUEST(image_store_get, &request), &response));
+    return !response || response->image_store->ceded_vm_count == 0
+               ? EXIT_DONE
+               : client_fail(session_context(session), EXIT_FAILED,
+                             "the image has to stay until their administrators have deleted them; "
+                             "`tccpctl vm copy` gives them a VM with an image of its own",
+                             "cannot remove the image: it is needed by VMs that you have launched "
+                             "and no longer administer (%u)",
+                             response->image_store->ceded_vm_count);
+}
+
 /* A rescue needs the image too, and the coordinator has no record of the disks that it reads. */
 static enum exit_code copies_check(struct client_session *session, struct image_removal *removal)
 {
@@ -269,6 +287,7 @@ enum exit_code image_remove(struct client_session *session, const char *prefix,
     CLIENT_TRY(image_find(&store, prefix, &removal->image));
     image_delivery_location(&store, &removal->image, location);
     CLIENT_TRY(unused_check(session, location));
+    CLIENT_TRY(ceded_check(session, &removal->image));
     CLIENT_TRY(copies_check(session, removal));
     if (removal->deleted_disks.text[0] && removal->spares_deleted_disks) {
         return EXIT_DONE;

@@ -231,6 +231,18 @@ log_has() {
     run -4 laptop home image remove small
 }
 
+@test "nor is it removed while a VM needs it that its first owner has left to another" {
+    seal ceded 1M
+    laptop home vm launch ceded --name ceded --wait
+    laptop home vm stop ceded --force --yes --wait
+    perimeter_tool user new dave --no-passphrase --out home/dave.key
+    laptop home vm owner add ceded dave.key.pub --role admin --yes
+    laptop home vm owner remove ceded "$key_id" --yes
+    run -1 laptop home image remove ceded
+    [[ $output == *"no longer administer (1)"* ]]
+    [ -n "$(listed ceded .image)" ]
+}
+
 @test "a launch and an export wait out an outage and name it, in a store that serves nobody without a login" {
     local private='auth_basic private;'
 
