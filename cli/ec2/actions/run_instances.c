@@ -24,6 +24,7 @@ struct run_request {
     Tccp__Ec2Instance instance; /* These two are copied for each instance, and own nothing. */
     Tccp__Ec2Volume boot_volume;
     size_t min_count, max_count, count;
+    bool is_retry;
     struct ec2_id ids[RUN_COUNT_MAX];
 };
 
@@ -176,6 +177,7 @@ static enum status instances_store(struct run_request *run)
         TRY(ec2_token_check(call, change.records, EC2_INSTANCE, &is_retry));
     }
     if (is_retry) {
+        run->is_retry = true;
         retry_collect(run, change.records);
         ec2_call_renew(call);
         return STATUS_OK;
@@ -215,13 +217,16 @@ static void launches_await(const struct run_request *run)
     }
 }
 
-/* If fewer than MinCount could be launched, the others are terminated and the request fails. */
+/* If fewer than MinCount could be launched, the others are terminated and the request fails. A
+ * retry terminates nothing, because an earlier answer may have named instances that are in use by
+ * now. */
 static enum status minimum_check(const struct run_request *run)
 {
     struct ec2_call *call = run->call;
     OWN(ec2_change) struct ec2_change change = {0};
     const Tccp__Ec2Failure *failure = NULL;
     size_t failed_count = 0;
+    bool has_survivor = false;
 
     for (size_t i = 0; i < run->count; i++) {
         const Tccp__Ec2Record *record = instance_at(run, call->snapshot->records, i);
@@ -229,9 +234,12 @@ static enum status minimum_check(const struct run_request *run)
         if (record && launch_failure_of(record)) {
             failure = launch_failure_of(record);
             failed_count++;
+        } else if (record && !record->instance->terminates) {
+            has_survivor = true;
         }
     }
-    if (!failure || run->max_count - failed_count >= run->min_count) {
+    if (!failure || run->max_count - failed_count >= run->min_count ||
+        (run->is_retry && has_survivor)) {
         return STATUS_OK;
     }
     change = ec2_change_begin(call->site->store);

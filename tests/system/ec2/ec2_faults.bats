@@ -140,6 +140,25 @@ proof_has_failed() {
     perimeter_ctl quota set carol --vms 100
 }
 
+# The endpoint is killed while it waits for the launches, so that it is the retry which sees one of them fail.
+@test "a retry terminates no instance, even if fewer than MinCount were launched" {
+    local request client
+
+    request=(RunInstances "ImageId=$(image_id blank)" InstanceType=t2.nano MinCount=3 MaxCount=3 ClientToken=short)
+    perimeter_ctl quota set carol --vms 2
+    process_signal tc1 -STOP
+    api "${request[@]}" 3>&- &
+    client=$!
+    eventually 30 ec2 -- grep -qa short ec2.state
+    endpoint_kill
+    process_signal tc1 -CONT
+    refute wait "$client"
+    endpoint_start
+    [ "$(get instanceId "${request[@]}" | wc -l)" = 2 ]
+    vm_count_is 2
+    perimeter_ctl quota set carol --vms 100
+}
+
 @test "too many requests are refused, and --new-credentials ends the old ones" {
     # shellcheck disable=SC2016  # for the inner shell
     client sh -c 'curl -s -Z --aws-sigv4 aws:amz:us-east-1:ec2 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" \
