@@ -150,7 +150,7 @@ const struct cli_command user_commands[] = {
      user_add_options, user_add},
     {"user", "replace-key", "FILE", 1, 1, "move your VMs, disks and quota to a new key",
      "Run it with your old identity. FILE is the new private key, which an operator must have "
-     "admitted as a customer who has no VM or disk yet. The new key takes the old one's place "
+     "admitted as a customer who has no VM yet. The new key takes the old one's place "
      "wherever that is an administrator, and gets its user name, quota and reserved networks. The "
      "old key is then no user's any more.\n"
      "VMs keep running, and keep their names, addresses, vTPMs and token subjects. They also keep "

@@ -53,8 +53,9 @@ void owner_report_warn(const struct owner_report *report)
             "a former administrator still knows the keys of these VMs and disks, and who "
             "gets their files can read even what is written later, in snapshots and "
             "backups too; `tccpctl vm copy` moves a VM to a new key. SSH keys are "
-            "separate: see `tccpctl vm policy set --help`. A VM's backups to a bucket stop "
-            "too: revoke that login, and set a new one with `tccpctl vm backup schedule`");
+            "separate: see `tccpctl vm policy set --help`. Scheduled backups may have "
+            "stopped: repeat `tccpctl vm backup schedule --to`, for a bucket with a new login, and "
+            "revoke the old one");
     }
 }
 

@@ -2,8 +2,8 @@
  * Moves a customer's account to another key: VMs, data disks, quota, reserved networks and the user
  * name. The leader verifies that the new key has agreed. Invariants:
  *
- * - The old key asks for it, and the new key is a customer's who has no VM or disk, so that no two
- *   names collide.
+ * - The old key asks for it, and the new key is a customer's who has no VM, so that no two VMs'
+ *   names collide. A data disk whose name is taken shares it.
  * - The old key no longer administers anything of the account that can have an owner list. So
  *   nothing is left that only the old key can open.
  * - A VM remembers the key that launched it, and its name stays taken under that key too.
