@@ -1,5 +1,6 @@
 #include "lib/client/store/image_catalog.h"
 
+#include "lib/base/protobuf.h"
 #include "lib/client/vm/disk_copies.h"
 
 #include <stdio.h>

@@ -324,7 +324,7 @@ TEST(no_backup_is_made_of_a_disk_whose_restore_a_recovery_has_dropped)
     assert_done(SNAPSHOT(RESTORED, "a"));
     assert_done(fixture_recovery(&fixture));
     fixture_register(&fixture, SHARING);
-    assert_done(located(SHARING));
+    assert_done(OF_VM(COMMAND_VM_LOCATED));
     fixture_restore(&fixture);
     assert_verdict(BACKUP(BEGUN), "wrong-state");
     assert_says(vm_backups_obstacle(fixture.registry, vm()), "start the VM");

@@ -440,6 +440,7 @@ TEST(a_disk_that_may_exist_on_a_node_that_is_away_is_not_moved_into_a_pool)
 {
     Tccp__VmPoolMove move = TCCP__VM_POOL_MOVE__INIT;
 
+    world.leader.consensus.raft_id = ERA_SPAN;
     comes_back(HOME);
     move.vm = protobuf_data(digest_view(&vm()->id));
     ask_as(FIXTURE_ALICE, admin_vm_pool_move, (Tccp__AdminRequest){.vm_pool_move = &move});
