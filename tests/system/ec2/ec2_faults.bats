@@ -140,20 +140,16 @@ proof_has_failed() {
     perimeter_ctl quota set carol --vms 100
 }
 
-# The endpoint is killed while it waits for the launches, so that it is the retry which sees one of them fail.
+# The endpoint is killed once it has stored the request, so that it is the retry which sees a launch fail.
 @test "a retry terminates no instance, even if fewer than MinCount were launched" {
-    local request client
+    local request kill_count=0
 
     request=(RunInstances "ImageId=$(image_id blank)" InstanceType=t2.nano MinCount=3 MaxCount=3 ClientToken=short)
     perimeter_ctl quota set carol --vms 2
-    process_signal tc1 -STOP
-    api "${request[@]}" 3>&- &
-    client=$!
-    eventually 30 ec2 -- grep -qa short ec2.state
-    endpoint_kill
-    process_signal tc1 -CONT
-    refute wait "$client"
-    endpoint_start
+    endpoint_doom fsync 2
+    refute api "${request[@]}"
+    grep -qa short ec2.state
+    endpoint_restart
     [ "$(get instanceId "${request[@]}" | wc -l)" = 2 ]
     vm_count_is 2
     perimeter_ctl quota set carol --vms 100

@@ -5,6 +5,7 @@
 #include "tests/support/vm/guest_fixture.h"
 
 #include "lib/base/message.h"
+#include "lib/perimeter/era.h"
 #include "tcd/core/disk/disk_labels.h"
 #include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/node_messages.h"
