@@ -157,11 +157,9 @@ bool known_copy_is_in_pool(const struct known_copy *local, const struct disk_cop
 
         if (copy->is_shared && strcmp(copy->status, "current") == 0 &&
             digest_equal(&copy->stored.disk, &local->stored.disk)) {
-            /* A later writer may have begun from other files than those that a recovery forgot. */
-            const bool may_have_diverged = strcmp(local->status, "forgotten") == 0 &&
-                                           stored_copy_is_later(&copy->stored, &local->stored);
-
-            return !may_have_diverged && !stored_copy_is_later(&local->stored, &copy->stored);
+            /* After a recovery, a later writer may have begun from other files than these. */
+            return copy->stored.writer == local->stored.writer &&
+                   copy->stored.sequence >= local->stored.sequence;
         }
     }
     return false;

@@ -3,34 +3,29 @@
 
 #include "tests/support/base/test.h"
 
-#include <stdio.h>
-
 enum { POOL_WRITER = 7, POOL_SEQUENCE = 100 };
 
-static bool is_in_pool(const char *status, uint64_t writer, uint64_t sequence)
+static bool is_in_pool(uint64_t writer, uint64_t sequence)
 {
     struct known_copy items[] = {
-        {.stored = {.writer = writer, .sequence = sequence}},
+        {.stored = {.writer = writer, .sequence = sequence}, .status = "stale"},
         {.stored = {.writer = POOL_WRITER, .sequence = POOL_SEQUENCE},
          .is_shared = true,
          .status = "current"},
     };
 
-    (void)snprintf(items[0].status, sizeof items[0].status, "%s", status);
     return known_copy_is_in_pool(&items[0],
                                  &(struct disk_copies){.items = items, .count = ARRAY_SIZE(items)});
 }
 
-TEST(a_stale_copy_goes_unless_it_is_newer)
+TEST(only_the_files_that_were_moved_go)
 {
-    assert_true(is_in_pool("stale", POOL_WRITER, POOL_SEQUENCE));
-    assert_true(is_in_pool("stale", POOL_WRITER - 1, POOL_SEQUENCE));
-    assert_false(is_in_pool("stale", POOL_WRITER, POOL_SEQUENCE + 1));
+    assert_true(is_in_pool(POOL_WRITER, POOL_SEQUENCE));
+    assert_false(is_in_pool(POOL_WRITER, POOL_SEQUENCE + 1));
+    assert_false(is_in_pool(POOL_WRITER + 1, POOL_SEQUENCE));
 }
 
-TEST(a_forgotten_copy_goes_only_if_it_is_the_one_that_was_moved)
+TEST(the_files_of_an_earlier_writer_stay_because_they_may_have_diverged)
 {
-    assert_true(is_in_pool("forgotten", POOL_WRITER, POOL_SEQUENCE));
-    assert_false(is_in_pool("forgotten", POOL_WRITER - 1, POOL_SEQUENCE + 1));
-    assert_false(is_in_pool("forgotten", POOL_WRITER + 1, POOL_SEQUENCE));
+    assert_false(is_in_pool(POOL_WRITER - 1, POOL_SEQUENCE));
 }
