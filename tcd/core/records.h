@@ -239,7 +239,7 @@ struct vm_snapshots {
     uint64_t
         restore; /* number of the one that the disk is to become, until it is opened; 0: none */
     struct disk_state before_restore; /* what was remembered until then */
-    /* A recovery has dropped a restore, so the state of a lower writer may not fit the files. */
+    /* A restore was dropped, so the state of a lower writer may not fit the files. */
     uint64_t unconfirmed_below;
     /* Snapshots of earlier eras that an owner has deleted, until their files are removed. */
     unsigned deleted_count;

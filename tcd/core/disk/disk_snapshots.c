@@ -666,6 +666,16 @@ void restore_end(struct disk *disk)
     disk->snapshots.before_restore = (struct disk_state){0};
 }
 
+/* A start may have replaced the files, or not. Only an opening after `writer` shows what they are.
+ */
+static void restore_drop(const struct registry *registry, struct disk *disk, uint64_t writer)
+{
+    restore_end(disk);
+    if (registry_level(registry) >= LEVEL_VM_BACKUPS) {
+        disk->snapshots.unconfirmed_below = writer + 1;
+    }
+}
+
 /* Else a snapshot whose files are gone would keep the VM from a disk that is whole. */
 enum refusal_code restore_cancel(struct registry *registry, const struct command *command)
 {
@@ -677,7 +687,7 @@ enum refusal_code restore_cancel(struct registry *registry, const struct command
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no snapshot is to be restored");
     }
     former = disk->snapshots.before_restore;
-    restore_end(disk);
+    restore_drop(registry, disk, former.writer);
     remember(registry, disk, former, "the restore of a snapshot was cancelled");
     digest_touch_vm(registry, disk->vm);
     return REFUSAL_NONE;
@@ -690,10 +700,7 @@ void snapshots_doubt(struct registry *registry, struct disk *disk)
     snapshot_give_up(registry, disk, "the coordinator was recovered");
     if (disk->snapshots.restore != 0) {
         disk->state.closed = disk->state.writer != 0;
-        restore_end(disk);
-        if (registry_level(registry) >= LEVEL_VM_BACKUPS) {
-            disk->snapshots.unconfirmed_below = disk->state.writer + 1;
-        }
+        restore_drop(registry, disk, disk->state.writer);
     }
 }
 

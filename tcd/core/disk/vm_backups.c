@@ -208,7 +208,7 @@ static const char *disk_obstacle(const struct disk *disk)
     }
     /* A node copies a stopped VM's files unread, and the manifest would name another state. */
     if (disk->state.writer < disk->snapshots.unconfirmed_below) {
-        return "a recovery or a rotation has interrupted the restore of a snapshot: start the VM";
+        return "the restore of a snapshot was cancelled or interrupted: start the VM once";
     }
     if (disk_is_local(disk) && (disk->spare != 0 || disk->vm->peer_complete)) {
         return "the VM has not run since its last migration";

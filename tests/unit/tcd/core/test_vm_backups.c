@@ -315,6 +315,20 @@ TEST(a_restored_snapshot_ends_the_chain)
     assert_int_equal(backups()->base_count, 0);
 }
 
+TEST(no_backup_is_made_of_a_disk_whose_restore_was_cancelled_after_a_start)
+{
+    run_scheduled();
+    assert_done(SNAPSHOT(REQUESTED, "a"));
+    snapshot_take();
+    stop_cleanly();
+    assert_done(SNAPSHOT(RESTORED, "a"));
+    assert_string_equal(start_on(SHARING), "none");
+    assert_done(end_of(STOP_ENDED, (struct disk_state){0}));
+    assert_verdict_as(FIXTURE_ALICE, OF_VM(COMMAND_RESTORE_CANCELLED), "none");
+    assert_verdict(BACKUP(BEGUN), "wrong-state");
+    assert_says(vm_backups_obstacle(fixture.registry, vm()), "start the VM");
+}
+
 TEST(no_backup_is_made_of_a_disk_whose_restore_a_recovery_has_dropped)
 {
     run_scheduled();
