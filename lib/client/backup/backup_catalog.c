@@ -322,6 +322,12 @@ enum exit_code backup_catalog_open(const struct client_context *client,
     if (!query->from) {
         CLIENT_TRY(live_vm_open(query->session, query->word, &catalog->vm, &status));
     }
+    /* The search for a directory goes by name, and would find the caller's own VM instead. */
+    if (!status && client->owner) {
+        return client_fail(client, EXIT_NOT_FOUND,
+                           "leave out --owner, and name the backups of a deleted VM by its id",
+                           "--owner selects only a VM that exists, and not with --from");
+    }
     if (status && status->vm_backups->plan) {
         return planned_open(catalog, status->vm_backups);
     }
@@ -379,6 +385,46 @@ enum exit_code backup_catalog_load(struct backup_catalog *catalog, uint64_t time
 
 /* --- deleting --- */
 
+/* A directory keeps the name that its VM had at first, and that may be another VM's by now. */
+static enum exit_code meaning_check(struct backup_catalog *catalog, const struct owned_vm *vm)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__VmStatus *listed;
+
+    CLIENT_TRY(vm_look_up_if_any(catalog->query->session, catalog->query->word, false, &response,
+                                 &listed));
+    return listed && view_equal(protobuf_view(listed->vm), digest_view(&vm->id))
+               ? EXIT_DONE
+               : client_fail(catalog->client, EXIT_FAILED,
+                             phrase_of("if you mean those, name the VM by its id, %s",
+                                       hex_short(digest_view(&vm->id)).text)
+                                 .text,
+                             "nothing was deleted: the backups named %s are those of the VM %s",
+                             catalog->query->word, vm->name);
+}
+
+/* Two URLs can name the same bucket. */
+static enum exit_code current_check(const struct backup_catalog *catalog,
+                                    const Tccp__VmBackups *backups)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        bool is_current = catalog->entries[i].time_s == backups->running_s;
+
+        for (size_t j = 0; j < backups->n_kept; j++) {
+            is_current |= catalog->entries[i].time_s == backups->kept[j]->time_s;
+        }
+        if (is_current) {
+            return client_fail(
+                catalog->client, EXIT_FAILED,
+                "remove an older or a copied backup with the bucket's own tools, or "
+                "leave out --from to delete all of them",
+                "nothing was deleted: that directory holds the VM's current backup %s",
+                backup_name_of(catalog->entries[i].time_s).text);
+        }
+    }
+    return EXIT_DONE;
+}
+
 /* Otherwise the next increment would continue a backup that is gone. */
 static enum exit_code plan_forget(struct backup_catalog *catalog)
 {
@@ -393,6 +439,7 @@ static enum exit_code plan_forget(struct backup_catalog *catalog)
     session_begin_anew(session);
     CLIENT_TRY(live_vm_open(session, hex_digest(&catalog->vm.id).text, &vm, &status));
     backups = status ? status->vm_backups : NULL;
+    CLIENT_TRY(status ? meaning_check(catalog, &vm) : EXIT_DONE);
     if (!backups || !backups->plan) {
         return EXIT_DONE;
     }
@@ -400,7 +447,7 @@ static enum exit_code plan_forget(struct backup_catalog *catalog)
         return backup_schedule_forget(session, &vm.id);
     }
     return catalog->query->from
-               ? EXIT_DONE
+               ? current_check(catalog, backups)
                : client_fail(catalog->client, EXIT_DENIED,
                              "ask that owner to delete them, or choose another destination with "
                              "`tccpctl vm backup schedule --to`",

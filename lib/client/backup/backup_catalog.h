@@ -7,6 +7,7 @@
  * - Anyone can name the caller as an owner of a VM, and write its backups into a bucket. Without
  * the coordinator, a VM is therefore accepted only if the caller or `launched_by` has launched it.
  * - A name that could mean several VMs is refused.
+ * - The backups of a VM that exists are deleted only by its present name or its id.
  */
 #ifndef TCCP_CLIENT_BACKUP_CATALOG_H
 #define TCCP_CLIENT_BACKUP_CATALOG_H

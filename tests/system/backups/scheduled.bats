@@ -119,6 +119,18 @@ refused_for() {
     [ "$(restored_digest web)" = "$(<digest)" ]
 }
 
+# The VM has backups in the bucket, and older ones in the image store.
+deletion_hits_nothing_else() {
+    run -1 customer vm backup delete web --from "$(<store/url)/./bucket" "${bucket[@]:1}" --yes
+    [[ $output == *'current backup'* ]]
+    customer vm policy set web --name prod --yes
+    run -1 customer vm backup delete web --yes
+    [[ $output == *'are those of the VM prod'* ]]
+    run -4 customer vm backup delete web --owner operator.key.pub --yes
+    customer vm policy set prod --name web --yes
+    customer vm backup verify web
+}
+
 @test "the backups outlive the VM and its image, and a new VM runs from them" {
     rmdir store/objects/bucket
     run -0 customer vm backup schedule web --off --to "${bucket[@]}"
@@ -128,6 +140,7 @@ refused_for() {
     customer vm backup verify web --from store/objects/[0-9a-f][0-9a-f]*/
     refute grep -rlaF "$(cut -d: -f2 logins/bucket)" tc1/state n1/state run
     customer vm stop web --force --wait
+    deletion_hits_nothing_else
     customer vm delete web --yes
     rm -r image store/objects/*/[0-9a-f][0-9a-f][0-9a-f][0-9a-f]*
     customer vm backup restore web --name web2 --wait
